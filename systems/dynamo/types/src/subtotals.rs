@@ -3,6 +3,9 @@
 //! A sum has only the stamp of its last increment, so an abandoned increment would share the fate
 //! of later ones. A client abandons a write only after a fault. So the first increment after each
 //! fault that its coordinator notices leaves a *subtotal*: what that actor had added until then.
+//!
+//! The origin of an increment may notice the fault first. It then replies to its client, and takes
+//! resets, only once the coordinator has had the time to notice.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -30,6 +30,7 @@ mod coordinator;
 mod execution;
 mod fences;
 mod freshness;
+mod grace;
 #[cfg(feature = "lab")]
 mod inspection;
 mod interface;
@@ -128,6 +129,8 @@ pub struct Node {
     has_been_active: bool,
     /// The hybrid clock at the last fault that it has noticed.
     fault_time: u64,
+    /// The hybrid clock at the last tick at which it had caught up with all members.
+    drained_time: u64,
     /// The number of members that were overdue at the last tick.
     overdue_members: usize,
     /// The keys whose writes lacked acknowledgements at the last tick, although these were due.
@@ -147,6 +150,7 @@ pub struct Node {
     /// The requests of its clients, by the tags of their attempts.
     attempts: BTreeMap<u64, origin::Attempt>,
     fences: fences::PendingFences,
+    grace: grace::GracePeriods,
     /// The writes that it has accepted from each start of each origin.
     accepted: BTreeMap<(NodeId, u64), origin::Window>,
     /// The requests that it coordinates.
@@ -177,6 +181,7 @@ impl Node {
             store: Store::new(settings.layout, roster.clone()),
             given: roster,
             fences: fences::PendingFences::new(settings.batch),
+            grace: grace::GracePeriods::default(),
             settings,
             ring: Ring::default(),
             boot: 0,
@@ -185,6 +190,7 @@ impl Node {
             last_step: None,
             has_been_active: false,
             fault_time: 0,
+            drained_time: 0,
             overdue_members: 0,
             late_keys: BTreeSet::new(),
             is_ready: false,

@@ -3,14 +3,14 @@
 //! An increment undoes an abandoned reset of its counter, but adds to an acknowledged one. An
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
-use dynamo_types::{Edit, Field, Kind, commands};
+use dynamo_types::{Edit, Field, Kind, Version, commands};
 use model::{NodeId, Out};
 
 use super::coordinator::OPERATION_TICKS;
 use super::operation::Operation;
 use super::{Mutant, Node};
 use crate::key::Key;
-use crate::request::{Consistency, Quorum};
+use crate::request::{Consistency, Quorum, Request};
 
 /// The ticks of silence after which a member may soon suspect this node, which takes about ten.
 const OVERDUE_TICKS: u32 = 3;
@@ -69,7 +69,9 @@ impl Node {
             outage.reset_micros = outage.is_possible.then_some(u64::MAX);
             return outage;
         }
-        let may_be_stranded = outage.is_possible || self.late_keys.contains(&operation.request.key);
+        let may_be_stranded = outage.is_possible
+            || self.late_keys.contains(&operation.request.key)
+            || self.adds_to_stranded_write(&operation.request);
         if may_be_stranded && !self.is(Mutant::NoSubtotals) {
             outage.fault_time = Some(self.fault_time);
         }
@@ -83,6 +85,19 @@ impl Node {
             outage.reset_micros = Some(u64::MAX);
         }
         outage
+    }
+
+    /// Returns whether a request adds to a write from before the last fault that a home may lack.
+    /// This node can have caught up with the others before they have caught up with it.
+    fn adds_to_stranded_write(&self, Request { key, action, .. }: &Request) -> bool {
+        let Some(replica) = self.store.replica(key.place()) else { return false };
+        let Some(slot) = replica.slot(key) else { return false };
+        let is_stranded = |version: &Version| {
+            version.stamp.time <= self.fault_time
+                && replica.header().seen.contains(version.dot)
+                && !self.stable_writes(key).contains(version.dot)
+        };
+        action.commands().iter().any(|it| commands::adds_to_write(it, &slot.object, is_stranded))
     }
 
     /// Notes a fault as soon as a message is overdue. An origin may give up on this node before
@@ -102,17 +117,26 @@ impl Node {
         if is_new_fault {
             self.fault_time = self.store.clock();
         }
+        if self.is_drained() {
+            self.drained_time = self.store.clock();
+        }
     }
 
     /// Returns whether an abandoned reset could erase an increment. Without a majority no witness
-    /// may restore the counter, because an acknowledged reset would look the same.
+    /// may restore the counter, because an acknowledged reset would look the same. Nor may a
+    /// witness undo a write for one field of a hash, if that has changed others.
     pub(super) fn may_lose_increment(&self, operation: &Operation, outage: Outage) -> bool {
-        if operation.is_majority || !outage.follows_fences {
+        if !outage.follows_fences {
             return false;
         }
         let request = &operation.request;
         let Some(object) = self.store.get(&request.key).0 else { return false };
-        request.action.commands().iter().any(|words| commands::may_lose_increment(words, object))
+        // This node has fetched the writes with earlier fences. It may notice an outage late.
+        let since = self.drained_time.saturating_sub(OPERATION_TICKS * self.tick_micros());
+        request.action.commands().iter().any(|words| {
+            commands::may_split_write(words, object, since)
+                || (!operation.is_majority && commands::may_lose_increment(words, object))
+        })
     }
 
     /// Returns whether R and W are majorities. Lower ones choose availability over order.

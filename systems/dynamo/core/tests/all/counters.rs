@@ -139,6 +139,204 @@ fn the_increments_of_a_third_side_do_not_keep_an_abandoned_one() {
     assert_eq!(healed_value(cluster), "1");
 }
 
+/// Reconnects all nodes, and returns the value of `k`.
+fn reconnected_value(mut cluster: Cluster) -> i64 {
+    cluster.side.clear();
+    cluster.announce_connections();
+    healed_value(cluster).parse().unwrap()
+}
+
+#[test]
+fn an_abandoned_increment_ends_although_its_coordinator_notices_the_fault_last() {
+    let (start, nodes) = with_counter(5);
+    let side = [nodes[2], nodes[3]];
+    let mut wrong = Vec::new();
+    for (reset, number) in [("set k 500", 500), ("del k", 0)] {
+        for (client, is_hot) in [(side[0], false), (side[0], true), (side[1], true)] {
+            let mut cluster = start.clone();
+            let call = cluster.send(side[0], USUAL, "incrby k 10000");
+            cluster.run(1);
+            cluster.side = side.into();
+            cluster.run(10);
+            cluster.announce_connections_to(&side);
+            assert_eq!(cluster.reply(call), "Err(Unknown)");
+            let call = cluster.send(client, USUAL, reset);
+            let mut concurrent = 0;
+            while is_hot && !cluster.has_outcome(call) {
+                cluster.ask(nodes[0], USUAL, "incr k");
+                concurrent += 1;
+                cluster.run(20);
+            }
+            assert!(!cluster.reply(call).starts_with("Err"));
+            cluster.run(20);
+            assert!(!cluster.ask(nodes[0], USUAL, "incr k").starts_with("Err"));
+            let value = reconnected_value(cluster);
+            if !(1..=1 + concurrent).contains(&(value - number)) {
+                wrong.push(format!("{value} after {reset} at {client}, {is_hot}"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_reset_before_the_reply_to_an_abandoned_increment_is_refused_at_once() {
+    let (mut cluster, nodes) = with_counter(3);
+    let increment = cluster.send(nodes[2], USUAL, "incrby k 100");
+    cluster.disconnect(nodes[0]);
+    cluster.run(200);
+    // A reset that waited could overtake the later writes of a client that gives up on it.
+    let reset = cluster.send(nodes[2], USUAL, "del k");
+    assert!(cluster.has_outcome(reset));
+    assert_eq!(cluster.reply(reset), "Err(Unavailable)");
+    assert_eq!(cluster.ask(nodes[2], USUAL, "incr k"), "11");
+    assert_eq!(cluster.reply(increment), "Err(Unknown)");
+    assert_eq!(cluster.ask(nodes[2], USUAL, "getdel k"), "11");
+}
+
+#[test]
+fn an_abandoned_increment_ends_although_its_coordinator_still_hears_its_origin() {
+    let (mut start, nodes) = with_counter(16);
+    // The first home surveys each member once in three seconds.
+    for _ in 0..3 {
+        start.run(1_000);
+        let mut cluster = start.clone();
+        cluster.side = nodes[2..4].into();
+        cluster.is_side_heard = true;
+        assert_eq!(cluster.ask(nodes[2], USUAL, "incrby k 100"), "Err(Unknown)");
+        assert_eq!(cluster.ask(nodes[2], USUAL, "set k 50"), "OK");
+        cluster.run(20);
+        assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), "111");
+        cluster.split(&[]);
+        assert_eq!(cluster.ask(nodes[0], USUAL, "get k"), "51");
+    }
+}
+
+#[test]
+fn an_abandoned_increment_ends_although_its_coordinator_has_just_recovered() {
+    fn without_data(message: &Message) -> Option<u64> {
+        let has_data =
+            matches!(message, Message::Update { .. } | Message::Repair(_) | Message::Page { .. });
+        (!has_data).then_some(1)
+    }
+    let (start, nodes) = with_counter(3);
+    let mut wrong = Vec::new();
+    for has_subtotal in [false, true] {
+        let mut cluster = start.clone();
+        cluster.run(CALM);
+        cluster.delay = without_data;
+        cluster.send(nodes[2], USUAL, "incrby k 100");
+        cluster.run(5);
+        cluster.restart(nodes[2]);
+        if has_subtotal {
+            cluster.run(500);
+            cluster.send(nodes[1], USUAL, "incrby k 0");
+            cluster.run(5);
+            cluster.restart(nodes[1]);
+        }
+        cluster.run(2 * CALM);
+
+        // The first home has caught up, and the others have not. Its next read precedes the reset.
+        cluster.delay = |it| match it {
+            Message::Checked { .. } => Some(100),
+            _ => without_data(it),
+        };
+        let rival = cluster.send(nodes[0], USUAL, "incr k");
+        cluster.run(2);
+        cluster.delay = |_| Some(1);
+        cluster.side = vec![nodes[0]];
+        cluster.announce_connections_to(&nodes[1..]);
+        cluster.run(20);
+        assert_eq!(cluster.ask(nodes[2], USUAL, "getset k 50"), "10");
+        cluster.delay = without_data;
+        cluster.side.clear();
+        cluster.run(100);
+        cluster.delay = |_| Some(1);
+        assert_eq!(cluster.reply(rival), "111");
+        let value = reconnected_value(cluster);
+        if value != 51 {
+            wrong.push(format!("{value}, {has_subtotal}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_counter_stores_only_its_sum_once_all_homes_have_caught_up() {
+    let (mut cluster, nodes) = with_counter(3);
+    abandon(&mut cluster, &nodes[..1], Origin::Fences, "incr k");
+    cluster.heal();
+    let versions = |cluster: &Cluster| {
+        cluster.node(nodes[0]).store().get(&Key::new(0, "k".into())).0.unwrap().iter().count()
+    };
+    let before = versions(&cluster);
+    for _ in 0..100 {
+        cluster.ask(nodes[2], USUAL, "incr k");
+        assert_eq!(versions(&cluster), before);
+    }
+    let call = cluster.send(nodes[2], USUAL, "del k");
+    cluster.run(10);
+    assert!(cluster.has_outcome(call), "An old fence delays no reset.");
+}
+
+#[test]
+fn an_abandoned_write_of_a_hash_applies_to_all_its_fields_or_to_none() {
+    let mut start = Cluster::new(3, Settings::default(), None);
+    let nodes = start.preference("k");
+    let mut wrong = Vec::new();
+    // The last column has the fields if the write precedes the increment.
+    for (fields, abandoned, is_refused, after) in [
+        ("a 10 b 7", "del k", true, "[1 nil]"),
+        ("a 10 b 7", "hdel k a b", true, "[1 nil]"),
+        ("a 10 b 7", "hset k a 50 b 8", true, "[51 8]"),
+        ("a 10 b 7", "del k & hset k a 50", true, "[51 nil]"),
+        ("a 10", "hset k a 50 b 8", true, "[51 8]"),
+        ("a 10", "del k", false, "[1 nil]"),
+        ("a 10 b 7", "hdel k a", false, "[1 7]"),
+        ("a 10 b 7", "hset k a 50", false, "[51 7]"),
+        ("a 10 b 7", "hset k a text", false, ""),
+        ("a 10 b 7", "hset k b 7 c a", false, ""),
+        ("a 10 b 7", "hincrby k a 0 & hset k b 7 & hlen k", false, ""),
+    ] {
+        for origin in [Origin::Fences, Origin::Restarts] {
+            let mut cluster = start.clone();
+            cluster.ask(nodes[0], (2, 3), &format!("hset k {fields}"));
+            abandon(&mut cluster, &nodes[..1], origin, abandoned);
+            let reply = cluster.ask(nodes[2], USUAL, "hincrby k a 1");
+            let case = format!("{fields}; {abandoned}; {origin:?}");
+            if (reply == "Err(Unavailable)") != (is_refused && origin == Origin::Fences) {
+                wrong.push(format!("{reply}: {case}"));
+            }
+            if reply != "11" {
+                // A client that repeats its write can go on.
+                cluster.ask(nodes[2], USUAL, abandoned);
+                cluster.ask(nodes[2], USUAL, "hincrby k a 1");
+            }
+            let shown = cluster.ask(nodes[2], USUAL, "hmget k a b");
+            cluster.heal();
+            let healed = cluster.ask(nodes[2], USUAL, "hmget k a b");
+            if healed != shown && (origin == Origin::Fences || healed != after)
+                || reply != "11" && healed != after
+            {
+                wrong.push(format!("{shown}, then {healed}: {case}"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+
+    start.ask(nodes[0], (2, 3), "hset k a 10 b 7");
+    start.delay = |it| (!matches!(it, Message::Forward(_))).then_some(1);
+    let call = start.send(nodes[2], USUAL, "del k");
+    start.disconnect(nodes[0]);
+    start.delay = |_| Some(1);
+    assert_eq!(start.reply(call), "Err(Unknown)");
+    start.side.clear();
+    start.announce_connections();
+    start.run(3 * CALM);
+    start.split(&nodes[..1]);
+    assert_eq!(start.ask(nodes[2], USUAL, "hincrby k a 1"), "11", "That outage has ended.");
+}
+
 fn act(cluster: &mut Cluster, action: Action) -> Answer {
     let key = Key::new(0, "k".into());
     let request = Request { key, action, consistency: Consistency::default(), past: None };

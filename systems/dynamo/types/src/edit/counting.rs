@@ -109,10 +109,15 @@ impl<'a> Edit<'a> {
 
     /// Returns whether all homes have the writes that have ended other actors' sums. Until then, a
     /// sum can grow that only the tallies can split. `is_stable` says that of one write.
+    ///
+    /// They must also have its actor's subtotals, or a reset may still miss what those include.
     pub fn are_tallies_stable(&self, is_stable: impl Fn(Dot) -> bool) -> bool {
+        let subtotals = self.object.with_prefix(markers::outage(Outage::Subtotal, &[]));
+        let mut own = subtotals.filter(|(_, it)| it.dot.actor == self.author.dot.actor);
         let markers = self.object.with_prefix(markers::tallies(false));
         let mut tallies = markers.filter_map(|(_, marker)| counters::decode(marker));
-        tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
+        own.all(|(_, subtotal)| is_stable(subtotal.dot))
+            && tallies.all(|tally| tally.enders.dots().iter().all(|dot| is_stable(*dot)))
     }
 
     /// Notes an increment. Returns whether it has added to a view, which is then all it changes.
@@ -127,6 +132,9 @@ impl<'a> Edit<'a> {
         let begins_tally = is_witness && self.has_room_for_tally();
         if !begins_tally && !counter.has_tally() {
             return false;
+        }
+        if is_witness && field.kind == Kind::Hash {
+            self.mark_other_fields(field);
         }
         let shown = self.object.value(field).and_then(|value| number(&value));
         let pending = self.pending(field);
@@ -362,6 +370,17 @@ impl<'a> Edit<'a> {
         let views = self.object.versions(field).iter().filter(|it| it.stamp.is_view());
         for dot in Vec::from_iter(views.map(|view| view.dot)) {
             self.drop_version(field, dot);
+        }
+    }
+
+    /// Stores whether the resets that a witness has missed may have removed other fields too.
+    fn mark_other_fields(&mut self, field: &Field) {
+        let name = markers::of_counter(Outage::OtherFields, field);
+        let has_others = self.object.length(Kind::Hash) > usize::from(self.object.has(field));
+        if !has_others || fences::may_be_replaced_alone(self.object, field) {
+            self.remove_versions(&name);
+        } else if !self.object.has(&name) {
+            self.insert(name, Content::Value(Bytes::new()));
         }
     }
 
