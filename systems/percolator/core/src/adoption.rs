@@ -1,13 +1,13 @@
 //! Records in a table that the oracle is past all of its commits.
 //!
 //! A restored commit that the oracle passes during a transaction looks exactly like a concurrent
-//! one. So a snapshot ignores later cells only if the table has a *stamp* of this oracle from before
-//! it. Otherwise the client searches the table for cells that are ahead of the oracle, advances the
+//! one. So a snapshot ignores later cells only if the table has an earlier *stamp* of this oracle.
+//! Otherwise the client searches the table for cells that are ahead of the oracle, advances the
 //! oracle past them, and writes the stamp.
 //!
-//! Bigtable's `restore` leaves out both the stamp and the oracle's identity. It keeps a second cell,
-//! which says that the table has had a stamp. A table without that cell is from an earlier version
-//! of Percolator, and is trusted until a collection stamps it.
+//! Bigtable's `restore` leaves out both the stamp and the oracle's identity. It keeps a second
+//! cell, which says that the table has had a stamp. A table without that cell is from an earlier
+//! version of Percolator, and is trusted until a collection stamps it.
 
 use alloc::vec;
 

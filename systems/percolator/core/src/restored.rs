@@ -7,8 +7,8 @@
 //! Transactions that began before can then no longer tell the two kinds apart. The oracle therefore
 //! keeps the end of its last jump, and they fail too when they meet a later cell.
 //!
-//! The counter may also have passed a restored cell by itself, since the snapshot began. The table's
-//! [stamp](crate::adoption) rules that out.
+//! The counter may also have passed a restored cell by itself, since the snapshot began. The
+//! table's [stamp](crate::adoption) rules that out.
 
 use alloc::boxed::Box;
 

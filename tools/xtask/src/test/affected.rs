@@ -26,8 +26,10 @@ pub struct Package {
     /// Its directory, from the root.
     pub folder: PathBuf,
     pub has_doctests: bool,
-    /// The crates that it or its tests link.
+    /// The crates that it links.
     dependencies: Vec<String>,
+    /// The crates that only its tests link. A change of them does not reach its users.
+    test_dependencies: Vec<String>,
     /// Its manifest and all its code, which name the files that it reads and the programs that it
     /// starts.
     text: String,
@@ -58,12 +60,21 @@ impl Package {
         // `synod` links the systems only to install them.
         let installed = package["features"]["systems"].as_array().cloned().unwrap_or_default();
         let is_linked = |name: &&str| !installed.contains(&format!("dep:{name}").into());
-        let names = package["dependencies"].as_array()?.iter().filter_map(|it| it["name"].as_str());
+        let all = package["dependencies"].as_array()?;
+        let names = |is_for_tests: bool| {
+            let chosen = all.iter().filter(|it| (it["kind"] == "dev") == is_for_tests);
+            chosen
+                .filter_map(|it| it["name"].as_str())
+                .filter(is_linked)
+                .map(String::from)
+                .collect()
+        };
         Some(Package {
             name: package["name"].as_str()?.into(),
             folder: folder.strip_prefix(root()).ok()?.into(),
             has_doctests: package["targets"].as_array()?.iter().any(|it| it["doctest"] == true),
-            dependencies: names.filter(is_linked).map(String::from).collect(),
+            dependencies: names(false),
+            test_dependencies: names(true),
             text: String::new(),
         })
     }
@@ -138,6 +149,7 @@ pub fn by<'a>(changed: &[String], packages: &'a [Package]) -> BTreeSet<&'a str> 
     while let Some(name) = rebuilt.pop() {
         if reached.insert(name) {
             rebuilt.extend(select(&|package| package.uses(name)));
+            tested.extend(select(&|package| package.test_dependencies.iter().any(|it| it == name)));
         }
     }
     &tested | &reached
@@ -157,7 +169,11 @@ mod tests {
         let packages = Package::all().unwrap();
         for (file, tested, spared) in [
             ("systems/dynamo/types/src/lib.rs", "dynamo synod-dynamo tidy", "synod gfs node"),
-            ("systems/gfs/core/src/lib.rs", "synod-coda synod-percolator", "coda spanner"),
+            (
+                "systems/gfs/core/src/lib.rs",
+                "synod-coda synod-percolator gfs-model",
+                "coda spanner",
+            ),
             ("systems/gfs/core/tests/all/main.rs", "gfs", "synod-gfs"),
             ("systems/coda/stories/new.story", "coda synod-coda synod", "gfs"),
             ("docs/lessons/maekawa.md", "synod tidy", "synod-gfs"),
