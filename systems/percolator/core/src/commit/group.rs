@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bigtable_rows::{ByteRange, Filter, Mutation, Name, Read, Row};
+use bigtable_rows::{ByteRange, Filter, Mutation, Name, Read, Request, Row};
 use bytes::Bytes;
 
 use crate::layout::{
@@ -90,7 +90,7 @@ impl Group {
         let locks = LockedCell::all(&self.table, core::slice::from_ref(&row))?;
         match (first(ROLLBACK), first(WRITE), first(COLLECTED)) {
             // One request wrote all locks of the group. If some are gone, so is the primary's.
-            _ if locks.iter().any(|lock| lock.start == id.start) => Ok(Obstacle::OwnLock),
+            _ if locks.iter().any(|lock| lock.owner() == *id) => Ok(Obstacle::OwnLock),
             (Some(_), ..) => Err(Error::RolledBack),
             (_, Some(cell), _) => {
                 Err(Error::Conflict(Box::new(Address::of(&self.table, &row, cell))))
@@ -123,13 +123,25 @@ impl Group {
 
     /// Returns the request that undoes the prewrite of a transaction that will never commit. The
     /// primary keeps a record, which spares the reader of a remaining lock a search of all tables.
+    ///
+    /// Only a lock shows that a value is its own. A restored one can have the same start.
     pub fn abort(&self, id: &TransactionId, context: Context) -> Operation {
-        let unlocks = self.cells.iter().flat_map(|(column, _)| layout::unlock(column, id.start));
-        let mut mutations = Vec::from_iter(unlocks);
+        let mut otherwise = Vec::new();
         if self.has_primary(id) && !context.has(Mutant::ForgetsRollback) {
-            mutations.push(layout::rollback_record(id));
+            otherwise.push(layout::rollback_record(id));
         }
-        Purpose::Abort.mutate(&self.table, &self.row, mutations).at(id.start)
+        let columns = || self.cells.iter().map(|(column, _)| column);
+        let unlocks = columns().flat_map(|column| layout::unlock(column, id.start));
+        let if_matched = unlocks.chain(otherwise.clone()).collect();
+        let locks = columns().map(|column| layout::lock_of(column, id.start));
+        let predicate = match <[Filter; 1]>::try_from(Vec::from_iter(locks)) {
+            Ok([lock]) => lock,
+            Err(locks) => Filter::Interleave(locks),
+        };
+        let table = self.table.clone();
+        let key = self.row.clone();
+        let request = Request::CheckAndMutateRow { table, key, predicate, if_matched, otherwise };
+        Purpose::Abort.send(request).at(id.start)
     }
 
     fn if_locked(&self, purpose: Purpose, id: &TransactionId, then: Vec<Mutation>) -> Operation {

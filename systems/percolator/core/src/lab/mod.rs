@@ -89,8 +89,8 @@ impl Exhibit for Node {
     };
     const PINNED: Pinned = Pinned {
         states: &[
-            state_space!(nodes = 3, settings = "timeouts=0", states = 4_352),
-            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 10_868),
+            state_space!(nodes = 3, settings = "timeouts=0", states = 4_430),
+            state_space!(nodes = 3, settings = "timeouts=0 scenario=conflict", states = 11_424),
         ],
         steps: &[shortest!(
             mutant = "trusts-expiry",

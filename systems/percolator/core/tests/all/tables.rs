@@ -303,3 +303,13 @@ fn a_copy_with_the_locks_of_a_run_is_refused_once_the_record_of_its_commit_is_co
     // The other tables are still collected.
     collect(&mut bigtable);
 }
+
+#[test]
+fn an_abort_spares_the_restored_value_of_a_transaction_with_the_same_start() {
+    let mut source = bigtable();
+    commit(&mut source, "t/b/x=old");
+    let mut target = restore(&mut source);
+    let transaction = begin(&mut target, "t/a/x=new t/b/x=new");
+    assert!(target.run(Commit::new(transaction)).unwrap_err().is_retryable());
+    assert_eq!(read(&mut target), "t/b/x=old");
+}
