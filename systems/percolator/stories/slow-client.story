@@ -125,10 +125,10 @@ n1 sets #1 300ms..600ms
 n1 sends n0 abort lists/a @1
 n1 sends n0 abort lists/b @1
 n0 saves abort lists/a @1
-n0 waits to send n1 ok
+n0 waits to send n1 no effect
 n0 saves abort lists/b @1
-n0 waits to send n1 ok
-n0 sends n1 ok
-n0 sends n1 ok
+n0 waits to send n1 no effect
+n0 sends n1 no effect
+n0 sends n1 no effect
 n1 cancels #1
 n1 outputs #1 aborted: rolled back
