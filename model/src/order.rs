@@ -2,7 +2,7 @@
 //! as Raft, Multi-Paxos, Zab, Viewstamped Replication and PBFT.
 //!
 //! The interface lives in this crate because three crates share it and do not depend on each other:
-//! `protocols` implements it, `monitors` checks it and `store` builds on it.
+//! `protocols` implements it, `monitors` checks it and `replica` builds on it.
 //!
 //! Properties, checked by the `TotalOrder` monitor:
 //! - agreement: no two nodes deliver different commands at the same slot, even if nodes crash;

@@ -331,10 +331,13 @@ impl PlannedRun<'_> {
     }
 
     /// Runs a settling span of a quiet plan. Clients complete what they have begun, and in the
-    /// second half of the span, nothing should be left to do.
-    fn run_to_rest(&mut self, end: u64, plan: &Plan) {
+    /// second half of the span, the `remaining` nodes should have nothing left to do.
+    fn run_to_rest(&mut self, end: u64, plan: &Plan, remaining: NodeSet) {
         self.run_until(end - plan.settle / 2);
-        self.simulation.watch_rest(plan.core);
+        // A node outside the core that has stayed up can be the leader.
+        let running = remaining.intersection(self.simulation.up());
+        let correct = running.iter().filter(|node| !plan.byzantine.contains(*node));
+        self.simulation.watch_rest(plan.core.union(correct.collect()));
         self.run_until(end);
     }
 
@@ -366,7 +369,7 @@ impl PlannedRun<'_> {
         for round in 1..=SETTLING_SPANS {
             let end = plan.heal + round * plan.settle;
             match plan.quiet {
-                true => self.run_to_rest(end, plan),
+                true => self.run_to_rest(end, plan, remaining),
                 false => {
                     self.run_until(end - plan.settle / QUIET_PART);
                     self.run_without_requests(end);

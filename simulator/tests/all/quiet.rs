@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 use std::time::Duration;
 
-use model::{Never, NodeId, Out, Process};
+use model::{Never, NodeId, NodeSet, Out, Process};
 use monitors::Monitor;
 use serde::{Deserialize, Serialize};
 use simulator::timed::{Conditions, SECONDS, Violation};
@@ -21,6 +21,8 @@ enum Habit {
     Output,
     ChangeEpoch,
     SetDueTimer,
+    /// Waits for all others, so that none of them stays down.
+    WaitForAll,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -83,7 +85,7 @@ impl Process for Idler {
             Habit::Output => out.indicate(Count(7)),
             Habit::ChangeEpoch => self.epoch += 1,
             Habit::SendToItself => out.send(self.me, Message::Other),
-            Habit::EchoHeartbeats | Habit::SetDueTimer => {}
+            Habit::EchoHeartbeats | Habit::SetDueTimer | Habit::WaitForAll => {}
         }
         let is_due = self.habit == Habit::SetDueTimer;
         let span = if is_due { Duration::ZERO } else { Duration::from_millis(100) };
@@ -132,6 +134,17 @@ impl Subject for Habit {
     fn epoch(&self, process: &Idler) -> Option<Epoch> {
         Some(Epoch { number: process.epoch, leads: false })
     }
+
+    fn is_joining(&self, _: &Idler) -> bool {
+        *self == Habit::WaitForAll
+    }
+
+    fn check_at_rest(&self, processes: &[&Idler]) -> Result<(), String> {
+        match processes.len() == self.nodes() {
+            true => Ok(()),
+            false => Err("A node is missing.".into()),
+        }
+    }
 }
 
 /// Returns the violation of a run without requests and faults, which takes a few seconds.
@@ -162,6 +175,18 @@ fn nodes_without_a_task_may_only_send_heartbeats() {
         let Some(Violation::Liveness(what)) = &found else { panic!("{habit:?}: {found:?}") };
         assert!(what.contains(expected), "{habit:?}: {what}");
         assert_eq!(violation(habit, false), None, "Clients may be the reason for {habit:?}.");
+    }
+}
+
+/// A node outside the core can be the leader if it stays up.
+#[test]
+fn the_checks_at_rest_see_every_node_that_stays_up() {
+    for (habit, is_found_missing) in [(Habit::WaitForAll, false), (Habit::SendHeartbeats, true)] {
+        let subject = AnySubject::from(habit);
+        let drawn = draw(&subject, 1, &Options::default());
+        let plan = Plan { core: NodeSet::first(1), settle: SECONDS, quiet: true, ..drawn };
+        let found = perform(&subject, &plan, 1, 0).violation;
+        assert_eq!(found.is_some(), is_found_missing, "{habit:?}: {found:?}");
     }
 }
 
