@@ -26,6 +26,9 @@ Start here:
   synod chaos                           inject faults into the real store and check its clients
 ";
 
+/// The commands of the store that [`StoreCommand`] lacks. `synod-etcd` parses and runs them.
+const MORE_STORE_COMMANDS: [&str; 3] = ["backup", "drill", "engines"];
+
 /// Distributed systems, written once: checked, simulated, explained and served.
 #[derive(Parser)]
 #[command(name = "synod", arg_required_else_help = true)]
@@ -81,11 +84,13 @@ pub fn main() -> ExitCode {
     STORIES.register(texts::STORIES);
     SAMPLES.register(texts::SAMPLES);
     external::register(system_protocols::PROTOCOLS);
-    let mut program = SERVERS.add_flags(Program::command());
+    let mut program = command_line();
     let first = arguments.get(1).and_then(|command| command.to_str()).unwrap_or_default();
     match first {
         "serve" => return synod_etcd::serve(&arguments[2..]),
-        "drill" | "up" => return synod_etcd::run("synod", &arguments[1..]),
+        name if name == "up" || MORE_STORE_COMMANDS.contains(&name) => {
+            return synod_etcd::run("synod", &arguments[1..]);
+        }
         "etcd" => return synod_etcd::run("synod etcd", &arguments[2..]),
         "" | "help" | "-h" | "--help" => program = with_start(program, &systems::help()),
         name if program.find_subcommand(name).is_none() => {
@@ -116,6 +121,13 @@ pub fn main() -> ExitCode {
     finish(result, asks_for_json())
 }
 
+/// Returns the commands and flags of `synod`.
+fn command_line() -> clap::Command {
+    let store = synod_etcd::command_line();
+    let more = store.get_subcommands().filter(|it| MORE_STORE_COMMANDS.contains(&it.get_name()));
+    SERVERS.add_flags(Program::command()).subcommands(more.cloned())
+}
+
 /// Adds the commands to try first, the installed systems and the exit codes to the help.
 fn with_start(program: clap::Command, systems: &str) -> clap::Command {
     let start = format!("{START}{systems}");
@@ -124,7 +136,7 @@ fn with_start(program: clap::Command, systems: &str) -> clap::Command {
 
 /// Returns the command lines of `synod` and of the programs that it contains.
 fn command_lines() -> Vec<clap::Command> {
-    vec![with_start(SERVERS.add_flags(Program::command()), ""), synod_etcd::command_line()]
+    vec![with_start(command_line(), ""), synod_etcd::command_line()]
 }
 
 /// Runs a command of the lab, in the program of another system if it names one.

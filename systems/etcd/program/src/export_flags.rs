@@ -22,7 +22,7 @@ pub struct TracingFlags {
     /// The name of the service in spans, the same for all nodes
     #[arg(long, value_name = "NAME", default_value = SERVICE)]
     distributed_tracing_service_name: String,
-    /// The name of this node in spans. Without it: its number, such as n0
+    /// The name of this node in spans [default: its number, such as n0]
     #[arg(long, value_name = "NAME")]
     distributed_tracing_instance_id: Option<String>,
     /// How many in a million requests without a traceparent --enable-distributed-tracing samples

@@ -79,7 +79,7 @@ pub struct TlsFlags {
     /// Both --auto-tls and --peer-auto-tls, for development
     #[arg(long, value_name = "KIND", value_parser = ["self-signed"])]
     tls: Option<String>,
-    /// The years for which a certificate that this node makes is valid. Without it, there is no end
+    /// The years for which a certificate that this node makes is valid [default: no end]
     #[arg(long, value_name = "YEARS")]
     self_signed_cert_validity: Option<u32>,
     /// The oldest version of TLS that is accepted: TLS1.2 or TLS1.3

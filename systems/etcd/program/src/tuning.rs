@@ -17,12 +17,12 @@ const MIN_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 /// The settings of timers, of the disk and of the clients' connections.
 #[derive(Args)]
 pub struct Tuning {
-    /// The milliseconds between two heartbeats of the leader: about one round trip. Without it: 50,
-    /// or 100 with --election-timeout
+    /// The milliseconds between two heartbeats of the leader: about one round trip [default: 50, or
+    /// 100 with --election-timeout]
     #[arg(long, value_name = "MS")]
     heartbeat_interval: Option<u64>,
     /// The milliseconds for which a follower waits for its leader: at least five heartbeats, and
-    /// about ten round trips. Without it: 175, or 1000 with --heartbeat-interval
+    /// about ten round trips [default: 175, or 1000 with --heartbeat-interval]
     #[arg(long, value_name = "MS")]
     election_timeout: Option<u64>,
     /// The directory of the log's segments, if they are to be on a disk of their own
@@ -31,7 +31,7 @@ pub struct Tuning {
     /// Make this node the only member of its cluster, with the data that it has
     #[arg(long)]
     force_new_cluster: bool,
-    /// The number of members that may be learners. Without it: any number
+    /// The number of members that may be learners [default: any number]
     #[arg(long, value_name = "NUMBER")]
     max_learners: Option<usize>,
     /// Serve the API as JSON, too
@@ -44,10 +44,10 @@ pub struct Tuning {
     /// The host names under which clients without TLS may call this node over HTTP
     #[arg(long, value_name = "HOSTS", value_delimiter = ',', default_value = "*")]
     host_whitelist: Vec<String>,
-    /// The interval at which this node pings a client; 0 for no pings. Without it: 1m
+    /// The interval at which this node pings a client; 0 for no pings [default: 1m]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     grpc_keepalive_interval: Option<Duration>,
-    /// The time that a client has to respond to a ping; 0 for no pings. Without it: 30s
+    /// The time that a client has to respond to a ping; 0 for no pings [default: 30s]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     grpc_keepalive_timeout: Option<Duration>,
     /// The number of streams that one connection may open, if it is to be less than usual

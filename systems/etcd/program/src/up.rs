@@ -33,8 +33,8 @@ pub struct Up {
     /// lie. The members can change only with raft and zab
     #[arg(long, default_value_t, value_parser = crate::serve::order())]
     order: StoreOrder,
-    /// The signatures of a new cluster with pbft or hotstuff; see `synod keys --help`. Without it:
-    /// ed25519
+    /// The signatures of a new cluster with pbft or hotstuff; see `synod keys --help`
+    /// [default: ed25519]
     #[arg(long, value_parser = crate::keys::scheme())]
     scheme: Option<Scheme>,
     /// Make n0, which leads first, lie to its peers, to see that pbft or hotstuff tolerates it
