@@ -74,6 +74,10 @@ impl Binder<'_> {
                     *argument = self.printed(argument.clone(), name.starts_with("quote"))?;
                 }
             }
+            // A cast would drop the padding.
+            ("array_to_string", [array, _]) if array.ty.element() == Some(Type::Bpchar) => {
+                array.ty = Type::Array(&Type::Text);
+            }
             ("array_to_string", [array, _])
                 if array.ty.element().is_some_and(|it| it != Type::Bool) =>
             {
@@ -176,10 +180,11 @@ impl Binder<'_> {
         };
         let level = self.level();
         (level.clause, level.sets) = (None, sets);
+        let may_share = level.may_share(aggregate.inputs.iter().chain(&aggregate.filter));
         let index = level
             .aggregates
             .iter()
-            .position(|it| *it == aggregate)
+            .position(|it| may_share && *it == aggregate)
             .unwrap_or(level.aggregates.len());
         level.aggregates.extend((index == level.aggregates.len()).then_some(aggregate));
         Ok(Typed::new(Expr::Column(level.used.len() + index), result))

@@ -69,6 +69,8 @@ struct Level {
     operators: usize,
     /// The clause that is being bound, if it allows no aggregate.
     clause: Option<&'static str>,
+    /// Whether a key of ORDER BY or DISTINCT ON is being bound, which can repeat an output.
+    is_in_key: bool,
     /// The calls that return rows, if the clause allows them and windows.
     sets: Option<Vec<Expr>>,
     /// The slots through which the subquery that is being bound reads this query's row.

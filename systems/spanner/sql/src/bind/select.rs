@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use spanner_syntax::ast::{self, Expr as Syntax};
-use spanner_values::{Expr, Result, Type, error, fail};
+use spanner_values::{Expr, Result, Type, Volatility, error, fail};
 
 use super::call::FIRST_SET;
 use super::query::Bound;
@@ -181,7 +181,9 @@ impl Binder<'_> {
         if let Some(index) = named_output(key, fields, clause)? {
             return Ok(index);
         }
+        self.level().is_in_key = true;
         let expr = self.expr(key)?.expr;
+        self.level().is_in_key = false;
         let index = outputs.iter().position(|it| *it == expr).unwrap_or(outputs.len());
         outputs.extend((index == outputs.len()).then_some(expr));
         Ok(index)
@@ -233,6 +235,12 @@ impl Binder<'_> {
 }
 
 impl Level {
+    /// Returns whether a call with these inputs may share the result of an equal call. Each call of
+    /// a volatile function has its own result, unless it only names an output.
+    pub(super) fn may_share<'e>(&self, mut inputs: impl Iterator<Item = &'e Expr>) -> bool {
+        self.is_in_key || inputs.all(|it| it.volatility() != Volatility::Volatile)
+    }
+
     /// Replaces the keys within an expression, and refuses columns that vary within a group.
     fn group(&self, expr: &mut Expr, keys: &[Expr]) -> Result<()> {
         let is_key = |column: &usize| keys.contains(&Expr::Column(*column));

@@ -55,8 +55,9 @@ impl Binder<'_> {
             end: over.end,
         };
         let level = self.level();
-        let index =
-            level.windows.iter().position(|it| *it == window).unwrap_or(level.windows.len());
+        let may_share = level.may_share(window.inputs[..=count].iter());
+        let shared = level.windows.iter().position(|it| may_share && *it == window);
+        let index = shared.unwrap_or(level.windows.len());
         level.windows.extend((index == level.windows.len()).then_some(window));
         (level.sets, level.operators) = (Some(sets), level.operators + 1);
         Ok(Typed::new(Expr::Column(FIRST_WINDOW + index), result))

@@ -102,7 +102,9 @@ impl Context {
                 let new = it.new.as_ref().map(|it| pick(it, &key.parent_columns));
                 let is_due =
                     if phase == 0 { action(&new) != 'a' } else { "ad".contains(action(&new)) };
-                (is_due && !old.contains(&Value::Null) && Some(&old) != new.as_ref())
+                // A cascade also copies a key that is only spelled otherwise, as 1.00 for 1.0.
+                let is_kept = |new: &Row| old.iter().zip(new).all(|(a, b)| a.is_identical(b));
+                (is_due && !old.contains(&Value::Null) && !new.as_ref().is_some_and(is_kept))
                     .then_some((old, new))
             });
             let moved: BTreeMap<Row, Option<Row>> = moved.collect();

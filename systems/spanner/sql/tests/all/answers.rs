@@ -44,6 +44,9 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select to_char(1, '9')",
         "select regexp_match('a', 'a')",
         "select date 'J2451187'",
+        "set time zone 'UTC+0200'",
+        "select timestamp '2024-07-01 12:00' at time zone '+0530'",
+        "select timestamptz 'Mon Jul 01 2024 12:00:00 GMT+0200'",
         "select ctid from t",
         "select relminmxid from pg_class",
     ] {

@@ -59,6 +59,10 @@ impl Zone {
         }
         let offset = upper.strip_prefix("UTC").or(upper.strip_prefix("GMT")).unwrap_or(&upper);
         if let Some(west) = parse_offset(offset) {
+            // POSIX has no form `+HHMM`. JavaScript's `GMT+0200` counts eastward, as ISO 8601 does.
+            if !offset.contains(':') && offset.len() > "+HH".len() {
+                return None;
+            }
             return Self::fixed(-west).map(|zone| Zone { name: upper, ..zone });
         }
         let rules = TimeZone::get(name).ok()?;

@@ -11,7 +11,7 @@ use crate::functions::{Body, Function, Volatility, check_size};
 use crate::{Error, Result, Type, Value, Zone, cast, fit};
 
 /// An operation and its arguments.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 pub enum Expr {
     /// A value.
     Constant(Value, Type),
@@ -49,6 +49,35 @@ pub enum Expr {
     Fit(Type, i32, bool, Box<Expr>),
     /// The subquery with this number, and the values that it takes from the current row.
     Subquery(usize, Vec<Expr>),
+}
+
+/// Equal expressions can replace each other, so their constants must be identical.
+impl PartialEq for Expr {
+    fn eq(&self, other: &Expr) -> bool {
+        use Expr::*;
+        let is_same_operation = match (self, other) {
+            (Constant(a, s), Constant(b, t)) => s == t && a.is_identical(b),
+            (Column(a), Column(b))
+            | (Parameter(a), Parameter(b))
+            | (Outer(a), Outer(b))
+            | (Subquery(a, _), Subquery(b, _)) => a == b,
+            (Call(a, _), Call(b, _)) => a == b,
+            (Compare(a, _), Compare(b, _)) => a == b,
+            (Any(a, s, _), Any(b, t, _)) => (a, s) == (b, t),
+            (Array(a, _), Array(b, _)) => a == b,
+            (Cast(a, s, _), Cast(b, t, _)) => (a, s) == (b, t),
+            (Fit(a, m, s, _), Fit(b, n, t, _)) => (a, m, s) == (b, n, t),
+            (Distinct(_), Distinct(_))
+            | (And(_), And(_))
+            | (Or(_), Or(_))
+            | (Not(_), Not(_))
+            | (IsNull(_), IsNull(_))
+            | (Case(_), Case(_))
+            | (Coalesce(_), Coalesce(_)) => true,
+            _ => false,
+        };
+        is_same_operation && self.arguments() == other.arguments()
+    }
 }
 
 /// An operator of comparison.

@@ -94,6 +94,27 @@ impl Value {
             }
     }
 
+    /// Returns whether no function can tell two values apart. Equal values can differ, as `1.0` and
+    /// `1.00` do, or `1 month` and `30 days`.
+    pub fn is_identical(&self, other: &Value) -> bool {
+        if self != other {
+            return false;
+        }
+        match (self, other) {
+            (Value::Float(a), Value::Float(b)) => a.is_nan() || a.to_bits() == b.to_bits(),
+            (Value::Numeric(a), Value::Numeric(b)) => match (&**a, &**b) {
+                (Numeric::Finite(_, own), Numeric::Finite(_, others)) => own == others,
+                _ => true,
+            },
+            (Value::Padded(a), Value::Padded(b)) => a == b,
+            (Value::Interval(a), Value::Interval(b)) => a == b,
+            (Value::Array(a), Value::Array(b)) => {
+                a.iter().zip(b.iter()).all(|(a, b)| a.is_identical(b))
+            }
+            _ => true,
+        }
+    }
+
     /// Returns the bits of a float, such that their order as integers is SQL's.
     pub(crate) fn float_key(number: f64) -> u64 {
         let bits = if number.is_nan() { f64::NAN.abs() } else { number + 0.0 }.to_bits();

@@ -2,7 +2,9 @@
 
 use std::cell::RefCell;
 
+use regex_automata::Input;
 use regex_automata::meta::Regex;
+use regex_automata::util::captures::Captures;
 use regex_automata::util::syntax;
 
 use super::strings::lower;
@@ -124,16 +126,36 @@ fn with_regex<T>(
     })
 }
 
+/// Returns the library's form of a class of characters, if it differs. The classes are those of
+/// PostgreSQL with the locale C.UTF-8, in which a no-break space is no space.
+fn translate_class(class: &str) -> Option<String> {
+    const SPACE: &str =
+        r"\t-\r \x{1680}\x{2000}-\x{2006}\x{2008}-\x{200A}\x{2028}\x{2029}\x{205F}\x{3000}";
+    const ALPHANUMERIC: &str = r"\p{Alphabetic}\p{Nd}";
+    const UNPRINTABLE: &str = r"\p{Cc}\p{Cn}\p{Zl}\p{Zp}";
+    /// These letters, such as the digraph Dz, are both upper and lower case.
+    const DIGRAPHS: &str = r"\x{1C5}\x{1C8}\x{1CB}\x{1F2}";
+    Some(match class {
+        r"\d" => "[0-9]".into(),
+        r"\D" => "[^0-9]".into(),
+        r"\s" | "[:space:]" => format!("[{SPACE}]"),
+        r"\S" => format!("[^{SPACE}]"),
+        r"\w" | "[:word:]" => format!("[{ALPHANUMERIC}_]"),
+        r"\W" => format!("[^{ALPHANUMERIC}_]"),
+        "[:alpha:]" => format!("[{ALPHANUMERIC}--0-9]"),
+        "[:alnum:]" => format!("[{ALPHANUMERIC}]"),
+        "[:upper:]" => r"[\p{Uppercase}\p{Lt}]".into(),
+        "[:lower:]" => format!(r"[\p{{Lowercase}}{DIGRAPHS}]"),
+        "[:cntrl:]" => r"\p{Cc}".into(),
+        "[:print:]" => format!("[^{UNPRINTABLE}]"),
+        "[:graph:]" => format!("[^{UNPRINTABLE}{SPACE}]"),
+        "[:punct:]" => format!("[^{UNPRINTABLE}{SPACE}{ALPHANUMERIC}]"),
+        _ => return None,
+    })
+}
+
 /// Rewrites a pattern for the library, unless a part has no counterpart there.
 fn translate(pattern: &str) -> Option<String> {
-    const CLASSES: [(&str, &str); 6] = [
-        (r"\d", "[0-9]"),
-        (r"\D", "[^0-9]"),
-        ("[:alpha:]", r"\p{Alphabetic}"),
-        ("[:alnum:]", r"\p{Alphabetic}0-9"),
-        ("[:upper:]", r"\p{Uppercase}"),
-        ("[:lower:]", r"\p{Lowercase}"),
-    ];
     let (mut text, mut rest, mut is_in_brackets) = (String::new(), pattern, false);
     while let Some(it) = rest.chars().next() {
         let next = rest.chars().nth(1);
@@ -163,7 +185,7 @@ fn translate(pattern: &str) -> Option<String> {
         if part == "{" && !next.is_some_and(|next| next.is_ascii_digit()) {
             text.push('\\');
         }
-        text += CLASSES.iter().find(|class| class.0 == part).map_or(part, |class| class.1);
+        text += translate_class(part).as_deref().unwrap_or(part);
         is_in_brackets = it == '[' || is_in_brackets && it != ']';
     }
     Some(text)
@@ -177,6 +199,22 @@ fn compile(pattern: &str, ignores_case: bool) -> Result<Regex> {
     built.map_err(|_| error!(REGULAR_EXPRESSION, "invalid regular expression: \"{pattern}\""))
 }
 
+/// Returns the matches in a text. Unlike the library, PostgreSQL also finds an empty match right
+/// after another match.
+fn matches(regex: &Regex, text: &str) -> impl Iterator<Item = Captures> {
+    let mut next_start = Some(0);
+    std::iter::from_fn(move || {
+        let mut found = regex.create_captures();
+        regex.search_captures(&Input::new(text).range(next_start?..), &mut found);
+        let whole = found.get_match()?;
+        next_start = match whole.is_empty() {
+            true => text[whole.end()..].chars().next().map(|it| whole.end() + it.len_utf8()),
+            false => Some(whole.end()),
+        };
+        Some(found)
+    })
+}
+
 fn replace(arguments: &[Value]) -> Result<Value> {
     let (text, flags) = (arguments[0].text(), arguments.get(3).map_or("", Value::text));
     if flags.contains(|flag| flag != 'g' && flag != 'i') {
@@ -184,9 +222,8 @@ fn replace(arguments: &[Value]) -> Result<Value> {
     }
     with_regex(without_choice(arguments[1].text())?, flags.contains('i'), |regex| {
         let (mut result, mut end) = (String::new(), 0);
-        for found in
-            regex.captures_iter(text).take(if flags.contains('g') { usize::MAX } else { 1 })
-        {
+        let limit = if flags.contains('g') { usize::MAX } else { 1 };
+        for found in matches(regex, text).take(limit) {
             let group = |index| found.get_group(index).map_or(0..0, |span| span.range());
             result += &text[end..group(0).start];
             end = group(0).end;
