@@ -69,13 +69,9 @@ impl<'a> Trace<'a> {
         let mut trace = Trace::read(exports);
         // An exporter that gets no acknowledgement sends its spans again, perhaps elsewhere.
         let identity = |it: &Node<'a>| {
-            (
-                it.span.id,
-                it.span.start,
-                it.span.end,
-                it.span.name,
-                trace.resources[it.resource].service,
-            )
+            let resource = &trace.resources[it.resource];
+            let order = (it.span.id, it.span.start, it.span.end, it.span.name, resource.service);
+            (order, it.span.bytes, it.scope, resource.resource)
         };
         trace.nodes.sort_by(|a, b| identity(a).cmp(&identity(b)));
         if mutant != Some(Mutant::ShowsRepeats) {

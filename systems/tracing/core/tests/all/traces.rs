@@ -77,6 +77,15 @@ fn repeats_are_dropped_and_flaws_are_named() {
 }
 
 #[test]
+fn a_span_with_other_contents_is_no_repeat() {
+    let plain = export(&[span(1, 0, 0, 9)]);
+    let other = export(&[Draft { kind: Span::CLIENT, ..span(1, 0, 0, 9) }]);
+    let trace = Trace::assemble(&[&plain, &other, &plain], true, None);
+    let flaws = Vec::from_iter(trace.nodes.iter().map(|it| it.flaw));
+    assert_eq!(flaws, [None, Some(Flaw::SharedId)]);
+}
+
+#[test]
 fn any_spans_make_a_forest_whose_critical_path_never_overlaps() {
     for mut random in (0..500).map(Random::new) {
         let drafts = Vec::from_iter((1..=1 + random.below(12)).map(|id| {
