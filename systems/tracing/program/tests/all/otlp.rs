@@ -61,6 +61,16 @@ fn json_keeps_every_value_and_counts_an_invalid_span() {
 }
 
 #[test]
+fn json_keeps_the_last_digit_of_a_double() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let export = EXPORT.replace(r#""NaN""#, "-124.73598341712345");
+    server.post(&[JSON], export.as_bytes()).expect(200, "");
+    server.get("/api/traces/ab").expect(200, r#""nan":-124.73598341712345"#);
+    server.get("/api/search?attribute=nan%3D-124.73598341712345").expect(200, "pay");
+}
+
+#[test]
 fn a_text_that_is_cut_inside_a_character_costs_no_span() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
