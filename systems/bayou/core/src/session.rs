@@ -48,6 +48,11 @@ impl Session {
         self.read.stamps().map(|(replica, _)| replica).chain(self.written.keys()).cloned().collect()
     }
 
+    /// Returns whether one of the session's reads has shown a write.
+    pub fn has_reads(&self) -> bool {
+        self.read != VersionVector::default()
+    }
+
     /// Returns whether the session's reads have shown all these writes.
     pub fn has_read(&self, writes: &VersionVector) -> bool {
         self.read.covers(writes)

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use crate::encoding::{seal, unseal};
-use crate::error::{Result, invalid};
+use crate::error::{Error, Result, invalid};
 use crate::files::Files;
 use crate::folder::{Folder, Replica};
 use crate::sql::database::KEPT_OUTCOMES;
@@ -19,7 +19,7 @@ use crate::sql::operation::{Document, Operation};
 use crate::sql::outcome::Outcome;
 use crate::sql::reader::Table;
 use crate::sql::value::{Parameters, Value};
-use crate::sql::{history, roaming};
+use crate::sql::{history, reused_keys, roaming};
 
 /// The beginning of a session's token. Its number is the version of the format.
 const TOKEN: &str = "s1.";
@@ -77,17 +77,35 @@ pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> 
     in_session(folder, session, |replica, session| {
         replica.check_write(session)?;
         replica.catch_up()?;
-        let connection = &replica.storage().tentative.connection;
-        let overtaken = roaming::overtaken(connection, replica.state(), session)?;
-        // Only the inference of premises finds the rows that a write names.
-        let is_final = replica.state().id.is_primary() && overtaken.is_empty();
-        let Files { tentative, log, .. } = replica.storage_mut();
-        let named = tentative.try_out(&mut operation, is_final, &|id| log.tentative_write(id))?;
-        roaming::check_write(&tentative.connection, &overtaken, &named, session)?;
-        replica.storage().moved_keys().check_write(&operation, named, session)?;
+        add_premises(replica, &mut operation, session)?;
         let id = replica.update(operation, session)?;
         look_up(replica, &id)
     })
+}
+
+/// Tries a new write out, and adds its premises. Refuses it if its client may mean other rows.
+fn add_premises(replica: &mut Replica, operation: &mut Operation, session: &Session) -> Result<()> {
+    let state = replica.state();
+    let overtaken = roaming::overtaken(&replica.storage().tentative.connection, state, session)?;
+    let is_behind = reused_keys::is_behind(session, &state.known.vector);
+    let may_be_final = state.id.is_primary() && overtaken.is_empty();
+    let Files { tentative, log, .. } = replica.storage_mut();
+    let mut try_out =
+        |is_final| tentative.try_out(operation, is_final, &|id| log.tentative_write(id));
+    // Only the inference of premises finds the rows that a write names.
+    let named = match try_out(may_be_final && !is_behind) {
+        // Some writes are beyond that inference, and only the primary accepts them.
+        Err(Error::Invalid(_)) if may_be_final && is_behind => try_out(true)?,
+        named => named?,
+    };
+
+    let connection = &replica.storage().tentative.connection;
+    roaming::check_write(connection, &overtaken, &named, session)?;
+    roaming::check_values(connection, &overtaken, operation, |id| logged(replica, id))?;
+    if is_behind {
+        reused_keys::check_write(connection, operation, &named, session)?;
+    }
+    replica.storage().moved_keys().check_write(operation, named, session)
 }
 
 pub fn read(
@@ -113,7 +131,7 @@ pub fn fate(folder: &Folder, write: &str) -> Result<Fate> {
     folder.with(|replica| {
         let mut fate = look_up(replica, &id)?;
         if fate.outcome.as_ref().is_some_and(Outcome::is_failure) {
-            fate.content = content(replica, &id, &fate)?.as_ref().map(Operation::to_json);
+            fate.content = content(replica, &id)?.as_ref().map(Operation::to_json);
         }
         Ok(fate)
     })
@@ -207,17 +225,25 @@ pub fn look_up(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
 }
 
 /// Returns the content of a write, from the log or else from the history.
-fn content(replica: &Replica, id: &WriteId, fate: &Fate) -> Result<Option<Operation>> {
-    let files = replica.storage();
-    let write = match fate.commit {
-        Some(number) if number > replica.state().omitted => files.committed_write(number)?,
-        None if fate.state == "tentative" => files.write(id)?,
-        _ => return Ok(history::content(&files.tentative.connection, id)?),
-    };
-    Ok(match write.action {
-        Action::Update(operation) => Some(operation),
-        Action::Create | Action::Retire => None,
+fn content(replica: &Replica, id: &WriteId) -> Result<Option<Operation>> {
+    Ok(match logged(replica, id)? {
+        Some(Action::Update(operation)) => Some(operation),
+        Some(Action::Create | Action::Retire) => None,
+        None => history::content(&replica.storage().tentative.connection, id)?,
     })
+}
+
+/// Returns the content of an executed write, if the log has it.
+fn logged(replica: &Replica, id: &WriteId) -> Result<Option<Action<Operation>>> {
+    let files = replica.storage();
+    let write = match files.tentative.outcome(id)? {
+        Some((Some(number), _)) if number > replica.state().omitted => {
+            files.committed_write(number)?
+        }
+        Some((None, _)) => files.write(id)?,
+        _ => return Ok(None),
+    };
+    Ok(Some(write.action))
 }
 
 impl Display for Fate {

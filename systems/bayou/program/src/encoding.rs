@@ -3,8 +3,13 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+/// Returns the bytes that a value has inside a sealed one.
+pub fn encode(value: &impl Serialize) -> Vec<u8> {
+    postcard::to_allocvec(value).expect("Every value has a known length.")
+}
+
 pub fn seal(value: &impl Serialize) -> Vec<u8> {
-    let mut bytes = postcard::to_allocvec(value).expect("Every value has a known length.");
+    let mut bytes = encode(value);
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     bytes
 }

@@ -294,3 +294,36 @@ fn read_frame<T: DeserializeOwned>(input: &mut dyn Read) -> Result<T> {
     fill(&mut bytes)?;
     unseal(&bytes).ok_or_else(damaged)
 }
+
+#[cfg(test)]
+mod tests {
+    use bayou::Refusal;
+
+    use super::*;
+    use crate::folder::{MAX_STEPS, new_identity};
+
+    #[test]
+    fn a_snapshot_with_a_stamp_above_the_clock_of_its_sender_is_refused() -> Result<()> {
+        let directory = tempfile::tempdir()?;
+        let identity = new_identity(MAX_STEPS)?;
+        let create = |name, id| Folder::create(&directory.path().join(name), &identity, id);
+        let primary = create("primary", ReplicaId::PRIMARY)?;
+        let receiver = create("receiver", primary.with(|it| Ok(it.create_replica()?))?)?;
+        primary.with(|it| Ok(it.truncate(0)?))?;
+        let receive = |clock| {
+            let batch =
+                primary.with(|it| Ok(it.next_batch(&mut Summary::default(), |_| false)?))?;
+            let batch = Batch { clock, ..batch.unwrap() };
+            assert!(batch.snapshot.is_some() && batch.items.is_empty());
+            receiver.with(|it| Ok(it.receive(batch)?))
+        };
+        let commit = || receiver.with(|it| Ok(it.state().known.commit));
+
+        // The receiver's first write would get the stamp 1, which its creation has.
+        assert!(matches!(receive(0), Err(Error::Refused(Refusal::Malformed))));
+        assert_eq!(commit()?, 0);
+        receive(1)?;
+        assert_eq!(commit()?, 1);
+        Ok(())
+    }
+}

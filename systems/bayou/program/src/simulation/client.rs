@@ -1,17 +1,13 @@
 //! Draws the writes of a client from the rows that its replica shows.
 
-use std::collections::BTreeMap;
-
 use model::Random;
 use rusqlite::Connection;
 
+use super::joins::{self, Join};
 use super::reference::COPY;
-use super::schema::{COLUMNS, INDEXES, Key, Shape, pick};
+use super::schema::{COLUMNS, INDEXES, Key, Row, Shape, pick};
 use super::script::{Address, Insertion, LINK, Script, Statement};
 use crate::error::Result;
-
-/// The literal of each column.
-type Row = BTreeMap<&'static str, String>;
 
 pub struct Client<'a> {
     pub random: &'a mut Random,
@@ -124,7 +120,11 @@ impl Client<'_> {
         }
         let tag = format!("r{}.{}", self.replica, self.name);
         let values = Vec::from_iter(COLUMNS.map(|column| row[column].as_str())).join(", ");
-        let rest = format!("INTO {} (id, a, b, u, tag) VALUES ({values}, '{tag}')", table.name);
+        let mut rows = format!("VALUES ({values}, '{tag}')");
+        if !self.is_calm && self.random.chance(1, 4) {
+            rows = joins::select_from_json(&format!("{values}, '{tag}'"), COLUMNS.len() + 1);
+        }
+        let rest = format!("INTO {} (id, a, b, u, tag) {rows}", table.name);
         let sql = match kind {
             0..=3 => format!("INSERT {rest}"),
             4 => format!("INSERT OR IGNORE {rest}"),
@@ -157,22 +157,12 @@ impl Client<'_> {
         let name = &table.name;
         let column = *pick(self.random, &COLUMNS);
         let value = self.value(table, column);
-        let parts = key.parts.iter().map(|(form, column)| {
-            format!(
-                "{} IN (SELECT {} FROM given)",
-                form.replace('#', column),
-                form.replace('#', &format!("k{column}"))
-            )
-        });
-        let lookup = Vec::from_iter(parts).join(" AND ") + key.filter;
-        let given =
-            Vec::from_iter(row.iter().map(|(column, value)| format!("{value} AS k{column}")));
-        let sql = match self.random.below(11) {
-            10 if !self.is_calm => {
-                format!(
-                    "WITH given AS (SELECT {}) DELETE FROM {name} WHERE {lookup}",
-                    given.join(", ")
-                )
+        let sql = match self.random.below(14) {
+            10.. => {
+                let statement =
+                    Join::draw(self.random, table, key, &row).change(self.random, &self.name);
+                found.needs_row = statement.needs_row;
+                return Ok(Statement { addresses: vec![found], ..Statement::plain(statement.sql) });
             }
             0..=3 => format!("DELETE FROM {name} WHERE {condition}"),
             4 | 5 => format!("INSERT INTO journal SELECT tag FROM {name} WHERE {condition}"),

@@ -13,6 +13,7 @@
 //! | in the end, all writes are committed, and all databases are equal | |
 
 mod client;
+mod joins;
 mod machine;
 mod reference;
 mod schema;

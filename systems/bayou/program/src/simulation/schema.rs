@@ -2,6 +2,8 @@
 //!
 //! The column `tag` holds the identity of a row. It belongs to no key, and no update changes it.
 
+use std::collections::BTreeMap;
+
 use model::Random;
 use rusqlite::Connection;
 
@@ -31,6 +33,9 @@ const CONSTRAINTS: [&str; 3] = [", UNIQUE (u)", ", UNIQUE (u COLLATE NOCASE)", "
 
 /// What follows the table in `CREATE UNIQUE INDEX`.
 pub const INDEXES: [&str; 3] = ["(lower(u))", "(u) WHERE a > 0", "(id, b)"];
+
+/// The literal of each column.
+pub type Row = BTreeMap<&'static str, String>;
 
 /// A way to find at most one row.
 #[derive(Clone, Copy)]
@@ -105,7 +110,7 @@ pub fn pick<'a, T>(random: &mut Random, choices: &'a [T]) -> &'a T {
 
 /// Returns the statements that create the tables of a run.
 pub fn draw(random: &mut Random) -> Vec<String> {
-    let mut statements = vec!["CREATE TABLE journal (entry)".to_string()];
+    let mut statements = vec!["CREATE TABLE journal (entry); CREATE TABLE staged (k0, k1)".into()];
     let mut primary_key = pick(random, &PRIMARY_KEYS);
     for table in TABLES {
         if random.chance(1, 2) {

@@ -45,11 +45,16 @@ const BOUNDARIES: [&str; 35] = [
     "DO",
 ];
 
-const COMPOUNDS: [&str; 3] = ["UNION", "EXCEPT", "INTERSECT"];
+pub const COMPOUNDS: [&str; 3] = ["UNION", "EXCEPT", "INTERSECT"];
+
+/// The tokens that negate an operator. Two of them, as in `IS NOT DISTINCT FROM`, do not.
+const NEGATIONS: [&str; 4] = ["!", "<", "NOT", "DISTINCT"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     Condition,
+    /// A comparison by which the statement selects no row: a negated one, or one in an assignment.
+    Test,
     /// The statement stores the values.
     Assignment,
 }
@@ -67,6 +72,7 @@ pub struct Equality<'a> {
 #[derive(Clone)]
 pub enum Values<'a> {
     Rows(Vec<Vec<Fragment<'a>>>),
+    /// A query, or the name of a table after `IN`.
     Query(Fragment<'a>),
 }
 
@@ -81,6 +87,8 @@ pub struct Target<'a> {
     pub rows: Vec<Vec<Fragment<'a>>>,
     /// What follows the `FROM` of that query.
     pub from: Option<Fragment<'a>>,
+    /// The whole query.
+    pub query: Option<Fragment<'a>>,
 }
 
 /// Returns the comparisons and assignments of a statement.
@@ -88,48 +96,112 @@ pub fn find(statement: Fragment<'_>) -> Vec<Equality<'_>> {
     let mut assignments = BTreeSet::new();
     let mut found = Vec::new();
     let left_boundaries = [&BOUNDARIES[..], &["(", "CASE"]].concat();
-    let right_boundaries = [&BOUNDARIES[..], &[")", "END"]].concat();
+    let right_boundaries = [&BOUNDARIES[..], &[")", "END", "RIGHT", "FULL", "NATURAL"]].concat();
+    // The position before which every comparison is a test.
+    let mut end_of_tests = 0;
     for at in statement.start..statement.end {
         let rest = statement.after(at);
+        let mut role = if at < end_of_tests { Role::Test } else { Role::Condition };
         if statement.has_at(at, &["SET"]) {
             let clause = rest.until(&["FROM", "WHERE", "ON", ";"]);
             assignments.extend(clause.split(",").iter().map(|it| it.find(&["="])));
+            end_of_tests = clause.end;
+        } else if statement.has_at(at, &["NOT"]) && rest.begins_with(&["EXISTS", "("]) {
+            end_of_tests = end_of_tests.max(rest.until(&right_boundaries).end);
         } else if statement.has_at(at, &["CASE"]) {
             let mut arms = rest.until(&["END"]).split("WHEN").into_iter();
             let terms = vec![arms.next().and_then(Fragment::term)];
             let values = Values::Rows(arms.map(|it| vec![it.until(&["THEN"])]).collect());
-            found.push(Equality { role: Role::Condition, conjunction: at, terms, values });
+            found.push(Equality { role, conjunction: at, terms, values });
+        } else if statement.has_at(at, &["USING"]) {
+            let columns = rest.first_group().split(",");
+            found.push(Equality::of_rows(role, at, &columns, vec![columns.clone()]));
+        } else if statement.has_at(at, &["AS"]) {
+            found.extend(aliases(statement, at, &left_boundaries));
         }
         let Some(length) = operator_length(statement, at) else { continue };
         let conjunction =
             statement.before(at).since(&["OR", "WHERE", "ON", ",", "(", "CASE"]).start;
-        let left = statement.before(at).since(&left_boundaries);
+        let left = statement.before(at).since(&left_boundaries).items();
         let right = statement.after(at + length - 1).until(&right_boundaries);
-        let role = if assignments.contains(&at) { Role::Assignment } else { Role::Condition };
-        let terms =
-            |side: Fragment<'_>| Vec::from_iter(side.items().into_iter().map(Fragment::term));
-        if statement.has_at(at + length - 1, &["IN"]) {
-            found.push(Equality {
-                role,
-                conjunction,
-                terms: terms(left),
-                values: list(right.first_group()),
-            });
+        let negations = (at..at + length).filter(|at| statement.has_at(*at, &NEGATIONS));
+        if assignments.contains(&at) {
+            role = Role::Assignment;
+        } else if negations.count() == 1 {
+            role = Role::Test;
+            end_of_tests = end_of_tests.max(right.end);
+        }
+
+        let is_list = statement.has_at(at + length - 1, &["IN"]);
+        let query = right.unwrap();
+        let is_table = is_list && !right.begins_with(&["("]);
+        if is_table || (query.is_query() && (is_list || left.len() > 1)) {
+            if left.iter().all(|it| it.is_constant()) {
+                let as_terms =
+                    |row: &Vec<_>| Equality::of_rows(role, conjunction, row, vec![left.clone()]);
+                found.extend(results(query).iter().map(as_terms));
+            }
+            let terms = left.into_iter().map(Fragment::term).collect();
+            found.push(Equality { role, conjunction, terms, values: Values::Query(query) });
             continue;
         }
-        found.push(Equality {
-            role,
-            conjunction,
-            terms: terms(left),
-            values: Values::Rows(vec![right.items()]),
-        });
-        if role == Role::Condition {
-            let values = Values::Rows(vec![left.items()]);
-            found.push(Equality { role, conjunction, terms: terms(right), values });
+        let rows = if is_list {
+            right.first_group().split(",").into_iter().map(Fragment::items).collect()
+        } else {
+            vec![right.items()]
+        };
+        if role != Role::Assignment {
+            for row in rows.iter().filter(|row| !row.iter().all(|it| it.is_constant())) {
+                found.push(Equality::of_rows(role, conjunction, row, vec![left.clone()]));
+            }
         }
+        found.push(Equality::of_rows(role, conjunction, &left, rows));
     }
     found.retain(|it| it.terms.iter().any(Option::is_some));
     found
+}
+
+/// Returns the names that an `AS` gives to the results of a query: in `name AS who`, and in
+/// `WITH v (who) AS (SELECT name ...)`. A value for such a name is one for its result.
+fn aliases<'a>(statement: Fragment<'a>, at: usize, boundaries: &[&str]) -> Vec<Equality<'a>> {
+    let (before, after) = (statement.before(at).since(boundaries), statement.after(at));
+    let link = |results: &[_], names| Equality::of_rows(Role::Test, at, results, vec![names]);
+    if !after.begins_with(&["(", "MATERIALIZED", "NOT"]) {
+        return vec![link(&[before], vec![after.before(at + 2)])];
+    }
+    let names = before.first_group().split(",");
+    results(after.first_group()).iter().map(|row| link(row, names.clone())).collect()
+}
+
+/// Returns the results of each `SELECT` of a query, without their names.
+pub fn results(query: Fragment<'_>) -> Vec<Vec<Fragment<'_>>> {
+    let mut rows = Vec::new();
+    for select in query.split_at_any(&COMPOUNDS) {
+        let mut body = select.after(select.find(&["SELECT"]));
+        if body.begins_with(&["DISTINCT", "ALL"]) {
+            body = body.after(body.start);
+        }
+        let results = body.until(&["FROM", "WHERE", "ON", "LIMIT"]).split(",");
+        rows.push(results.into_iter().map(|it| it.until(&["AS"])).collect());
+    }
+    rows
+}
+
+impl<'a> Equality<'a> {
+    fn of_rows(
+        role: Role,
+        conjunction: usize,
+        terms: &[Fragment<'a>],
+        rows: Vec<Vec<Fragment<'a>>>,
+    ) -> Equality<'a> {
+        let terms = terms.iter().map(|it| it.term()).collect();
+        Equality { role, conjunction, terms, values: Values::Rows(rows) }
+    }
+
+    /// Returns the position of a term among its own.
+    pub fn place(&self, term: &str) -> Option<usize> {
+        self.terms.iter().position(|it| it.as_ref().is_some_and(|it| it.text == term))
+    }
 }
 
 impl<'a> Target<'a> {
@@ -150,7 +222,8 @@ impl<'a> Target<'a> {
             rest = rest.after(rest.start + 1);
         }
         let table = rest.tokens().first()?.name();
-        let mut target = Target { table, verb, columns: Vec::new(), rows: Vec::new(), from: None };
+        let mut target =
+            Target { table, verb, columns: Vec::new(), rows: Vec::new(), from: None, query: None };
         if verb == "INSERT" {
             target.read_rows(rest);
         }
@@ -167,6 +240,10 @@ impl<'a> Target<'a> {
         let names = head.first_group().split(",").into_iter();
         self.columns.extend(names.filter_map(|it| it.tokens().first().map(|name| name.name())));
         let body = insertion.after(head.end);
+        let conflict = body.find(&["CONFLICT"]);
+        let end = if body.has_at(conflict - 1, &["ON"]) { conflict - 1 } else { body.end };
+        let query = insertion.part(head.end..end);
+        self.query = Some(query);
         if insertion.has_at(head.end, &["WITH"]) || body.find(&COMPOUNDS) < body.end {
             return;
         }
@@ -177,11 +254,9 @@ impl<'a> Target<'a> {
             self.rows.resize(self.rows.len().max(1), Vec::new());
             return;
         }
-        let is_marked = body.begins_with(&["DISTINCT", "ALL"]);
-        let body = if is_marked { body.after(body.start) } else { body };
-        let results = body.until(&["FROM", "WHERE", "ON", "LIMIT"]);
-        self.rows.push(results.split(",").into_iter().map(|it| it.until(&["AS"])).collect());
-        self.from = body.has_at(results.end, &["FROM"]).then(|| body.after(results.end));
+        self.rows = results(query);
+        let end = body.find(&["FROM", "WHERE", "ON", "LIMIT"]);
+        self.from = body.has_at(end, &["FROM"]).then(|| body.after(end));
     }
 }
 
@@ -220,12 +295,4 @@ fn operator_length(statement: Fragment<'_>, at: usize) -> Option<usize> {
     }
     let matches = |words: &&[&str]| (at..).zip(*words).all(|(at, it)| statement.has_at(at, &[it]));
     OPERATORS.into_iter().find(matches).map(<[&str]>::len)
-}
-
-/// Returns the values between the parentheses after `IN`.
-fn list(content: Fragment<'_>) -> Values<'_> {
-    if content.is_query() {
-        return Values::Query(content);
-    }
-    Values::Rows(content.split(",").into_iter().map(Fragment::items).collect())
 }

@@ -127,10 +127,21 @@ impl<'a> Fragment<'a> {
         self
     }
 
-    pub fn split(mut self, separator: &str) -> Vec<Fragment<'a>> {
+    /// Returns whether another fragment is a part of this one.
+    pub fn contains(self, other: Fragment<'_>) -> bool {
+        std::ptr::eq(self.source, other.source)
+            && self.start <= other.start
+            && other.end <= self.end
+    }
+
+    pub fn split(self, separator: &str) -> Vec<Fragment<'a>> {
+        self.split_at_any(&[separator])
+    }
+
+    pub fn split_at_any(mut self, separators: &[&str]) -> Vec<Fragment<'a>> {
         let mut items = Vec::new();
         while self.start < self.end {
-            let at = self.find(&[separator]);
+            let at = self.find(separators);
             items.push(self.before(at));
             self = self.after(at);
         }

@@ -1,13 +1,14 @@
 //! The lookups by unique values that only the effect of a write shows.
 //!
-//! A value can reach a condition through a `WITH` clause, a function or a column's default. So a
-//! changed row counts as looked up if the write spells its unique value anywhere.
+//! A value can reach a condition through a function or a column's default. So a changed row counts
+//! as looked up if the write spells its unique value anywhere, or joins by that key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{Connection, Result};
 use serde_json::Value as Json;
 
+use super::joined_keys::JoinedKey;
 use super::journal::Keys;
 use super::lookups::{Lookup, Lookups, Purpose, condition};
 use super::mentions::Mentions;
@@ -59,6 +60,32 @@ pub fn find(
                         .insert(values);
                 }
             }
+        }
+    }
+    Ok(lookups)
+}
+
+/// Returns lookups by the joined keys for such rows. Primary keys need only their origins.
+pub fn by_joined_keys(
+    connection: &Connection,
+    tables: &Tables,
+    joined: &BTreeSet<JoinedKey>,
+    changed: &Keys,
+    found: &Keys,
+) -> Result<Lookups> {
+    let mut lookups = Lookups::new();
+    for JoinedKey { table: name, key, is_upsert } in joined {
+        let (Some(table), Some(rows)) = (tables.get(name), changed.get(name)) else { continue };
+        let columns = BTreeSet::from_iter(key.parts.iter().flat_map(|it| it.columns.clone()));
+        let columns = Vec::from_iter(columns);
+        let is_older = table.keys(connection)?.contains(key);
+        if key.kind == KeyKind::Primary || columns.is_empty() || !is_older {
+            continue;
+        }
+        let purpose = if *is_upsert { Purpose::Upsert } else { Purpose::Other };
+        let values = lookups.entry(lookup(table, key, &columns, purpose)).or_default();
+        for row in rows.iter().filter(|row| !found.get(name).is_some_and(|it| it.contains(*row))) {
+            values.extend(table.look_up(connection, &columns, &table.key, row)?);
         }
     }
     Ok(lookups)

@@ -1,6 +1,7 @@
 //! Finds the lookups of a statement: the values that it gives for all parts of some unique key.
 //!
-//! It follows them through joins, foreign keys, views and triggers. SQLite computes the values.
+//! It follows them through joins, inline rows, foreign keys, views and triggers. SQLite computes
+//! the values.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,11 +10,14 @@ use rusqlite::Connection;
 use super::connection::own;
 use super::equalities::{self, Equality, Role, Target, Values};
 use super::fragment::{Fragment, Source, Term};
+use super::inline_rows::{InlineRows, InlineValues};
+use super::joined_keys::{Change, JoinedKey};
 use super::lexer::Kind;
 use super::sandbox::{Sandbox, Stop};
 use super::table::{Table, Tables, quote};
 use super::unique_key::UniqueKey;
 use super::value::{Parameters, Value};
+use crate::encoding::digest;
 
 /// The lookups for one key in one statement. A write of 1 MiB lists fewer values; only lists for
 /// several parts of a key multiply to more.
@@ -63,15 +67,19 @@ pub struct Finder<'a> {
     pub tables: &'a Tables,
     pub catalog: &'a Catalog,
     pub parameters: &'a Parameters,
+    pub inline: &'a InlineRows<'a>,
     pub lookups: Lookups,
-    /// The statements of the triggers that may fire.
-    pub triggered: BTreeSet<String>,
+    pub joined: BTreeSet<JoinedKey>,
+    /// The statements of the triggers that may fire, each with digests of those that fire it.
+    pub triggered: BTreeMap<String, BTreeSet<u32>>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Operand {
     Constant(Value),
     Subquery(String),
+    /// It stands for constants. Those of one source come from the same row.
+    Inline(InlineValues),
 }
 
 /// The operands that one row of an equality has for the parts of a key.
@@ -102,6 +110,10 @@ impl Catalog {
 
 impl Finder<'_> {
     pub fn find(&mut self, statement: Fragment<'_>) -> Result<(), Stop> {
+        if self.inline.has_natural_join() {
+            let why = "NATURAL JOIN hides the keys that the write names: join with ON or USING";
+            return Err(Stop::Fails(why.into()));
+        }
         self.visit(statement, Vec::new(), 0)
     }
 
@@ -123,7 +135,7 @@ impl Finder<'_> {
         let names = BTreeSet::from_iter(names.chain(target.iter().map(|it| it.table.clone())));
         for table in names.iter().filter_map(|name| self.tables.get(name)) {
             let verb = target.iter().find(|it| it.table == table.name).map(|it| it.verb);
-            self.visit_table(&scope, table, verb, depth == 0)?;
+            self.visit_table(&scope, &names, table, verb, depth == 0)?;
         }
         if depth == MAX_DEPTH {
             return Ok(());
@@ -142,9 +154,10 @@ impl Finder<'_> {
             if !all.has_at(event, &[target.verb]) && !scope.overwrites() {
                 continue;
             }
-            for statement in all.after(all.find(&["BEGIN"])).split(";") {
-                if self.triggered.insert(statement.text().into()) {
-                    self.visit(statement, scope.seen_by_trigger(), depth + 1)?;
+            let cause = digest(&statement.text());
+            for action in all.after(all.find(&["BEGIN"])).split(";") {
+                if self.triggered.entry(action.text().into()).or_default().insert(cause) {
+                    self.visit(action, scope.seen_by_trigger(), depth + 1)?;
                 }
             }
         }
@@ -162,17 +175,20 @@ impl Finder<'_> {
         let term =
             |column: &String| Term { qualifier: Some(target.table.clone()), text: column.clone() };
         let terms = target.columns_among(&all).iter().map(term).map(Some).collect();
-        Ok(Equality {
-            role: Role::Assignment,
-            conjunction: 0,
-            terms,
-            values: Values::Rows(target.rows.clone()),
-        })
+        let values = match target.query {
+            Some(query) if target.rows.is_empty() => Values::Query(query),
+            Some(query) if target.from.is_some() && self.inline.is_inline(query)? => {
+                Values::Query(query)
+            }
+            _ => Values::Rows(target.rows.clone()),
+        };
+        Ok(Equality { role: Role::Assignment, conjunction: 0, terms, values })
     }
 
     fn visit_table(
         &mut self,
         scope: &Scope<'_>,
+        names: &BTreeSet<String>,
         table: &Table,
         verb: Option<&str>,
         is_direct: bool,
@@ -192,14 +208,24 @@ impl Finder<'_> {
             }
         }
         // A new value that some row has already fails the statement, unless that replaces the row.
-        own.retain(|it| it.role == Role::Condition || overwrites);
+        own.retain(|it| it.role != Role::Assignment || overwrites);
         let purpose = match verb {
             Some("UPDATE") if is_direct => Purpose::Update,
             Some("INSERT") if overwrites => Purpose::Upsert,
             _ => Purpose::Other,
         };
-        for key in table.keys(self.connection)? {
+        let Finder { connection, tables, .. } = *self;
+        let change = Change { connection, tables, table, names, equalities: &own };
+        for key in table.keys(connection)? {
             self.add(table, key, &own, purpose)?;
+            if verb.is_some() && change.joins(key)? {
+                let is_upsert = purpose == Purpose::Upsert;
+                self.joined.insert(JoinedKey {
+                    table: table.name.clone(),
+                    key: key.clone(),
+                    is_upsert,
+                });
+            }
         }
         Ok(())
     }
@@ -212,20 +238,19 @@ impl Finder<'_> {
         equalities: &[Equality<'_>],
         purpose: Purpose,
     ) -> Result<(), Stop> {
-        let parts = Vec::from_iter(key.parts.iter().map(|it| &it.term));
-        let columns = BTreeSet::from_iter(key.parts.iter().flat_map(|it| &it.columns));
-        let mut spellings = vec![parts];
-        if key.parts.iter().any(|it| it.expression.is_some()) {
-            spellings.push(Vec::from_iter(columns));
-        }
-        for terms in spellings {
+        for terms in key.spellings() {
+            let mut all = Vec::new();
             for operands in self.combine(&terms, equalities)? {
+                all.extend(self.expand(operands)?);
+                check_count(all.len())?;
+            }
+            for operands in all {
                 let mut values = Vec::new();
                 let mut texts = BTreeMap::new();
                 for (term, operand) in terms.iter().zip(operands) {
                     texts.insert(term.as_str(), operand.into_sql(&mut values));
                 }
-                // Subqueries alone find whichever row they select.
+                // Subqueries alone select whichever row. The key then counts as joined.
                 if values.is_empty() {
                     continue;
                 }
@@ -248,15 +273,12 @@ impl Finder<'_> {
         terms: &[&String],
         equalities: &[Equality<'_>],
     ) -> Result<Vec<Vec<Operand>>, Stop> {
-        let place = |equality: &Equality<'_>, term: &String| {
-            equality.terms.iter().position(|it| it.as_ref().is_some_and(|it| it.text == *term))
-        };
-        if !terms.iter().all(|term| equalities.iter().any(|it| place(it, term).is_some())) {
+        if !terms.iter().all(|term| equalities.iter().any(|it| it.place(term).is_some())) {
             return Ok(Vec::new());
         }
         let mut conjunctions = BTreeMap::<usize, BTreeSet<Partial>>::new();
         for equality in equalities {
-            let places = Vec::from_iter(terms.iter().map(|term| place(equality, term)));
+            let places = Vec::from_iter(terms.iter().map(|term| equality.place(term)));
             if places.iter().any(Option::is_some) {
                 let rows = self.evaluate(equality, &places)?;
                 conjunctions.entry(equality.conjunction).or_default().extend(rows);
@@ -276,52 +298,110 @@ impl Finder<'_> {
         Ok(all)
     }
 
-    /// Returns the operands at these places in each row of an equality.
-    fn evaluate(
-        &mut self,
-        equality: &Equality<'_>,
-        places: &[Option<usize>],
-    ) -> Result<Vec<Partial>, Stop> {
-        let mut all = Vec::new();
-        match &equality.values {
-            Values::Query(query) if reads_tables(*query) => {}
-            Values::Query(query) => {
-                for row in self.query(&format!("SELECT * FROM ({})", query.text()))? {
-                    let value = |place: &Option<usize>| row.get((*place)?).cloned();
-                    all.push(places.iter().map(|it| value(it).map(Operand::Constant)).collect());
-                }
+    /// Replaces the inline values among the operands of a key with each of their rows.
+    fn expand(&mut self, operands: Vec<Operand>) -> Result<Vec<Vec<Operand>>, Stop> {
+        let mut sources = BTreeMap::<&str, (Vec<usize>, Vec<&str>)>::new();
+        for (at, operand) in operands.iter().enumerate() {
+            if let Operand::Inline(InlineValues { source, expression }) = operand {
+                let (places, expressions) = sources.entry(source).or_default();
+                places.push(at);
+                expressions.push(expression);
             }
-            Values::Rows(rows) => {
-                for row in rows.iter().filter(|row| row.len() == equality.terms.len()) {
-                    let mut operands = Vec::new();
-                    for place in places {
-                        operands.push(place.map_or(Ok(None), |at| self.operand(row[at]))?);
+        }
+        if sources.is_empty() {
+            return Ok(vec![operands]);
+        }
+        let mut all = vec![operands.clone()];
+        for (source, (places, expressions)) in sources {
+            let rows = match self.query(&self.inline.select(source, &expressions)) {
+                // An expression can fail for rows that its statement skips. Its key is joined.
+                Err(Stop::Fails(_)) => Vec::new(),
+                rows => rows?,
+            };
+            check_count(all.len() * rows.len())?;
+            for mut partial in std::mem::take(&mut all) {
+                for row in &rows {
+                    for (at, value) in places.iter().zip(row) {
+                        partial[*at] = Operand::Constant(value.clone());
                     }
-                    all.push(operands);
+                    all.push(partial.clone());
                 }
             }
         }
         Ok(all)
     }
 
-    /// Returns the value of an expression, unless it depends on the row.
-    fn operand(&mut self, expression: Fragment<'_>) -> Result<Option<Operand>, Stop> {
-        let literal = match expression.tokens() {
-            [it] if it.kind == Kind::String => Some(Value::Text(it.text.replace("''", "'").into())),
-            [it] if it.kind == Kind::Parameter => self.parameters.get(&it.text[1..]).cloned(),
-            [it] if it.kind == Kind::Word => it.text.parse().ok().map(Value::Integer),
-            _ => None,
+    /// Returns the operands at these places in each row of an equality.
+    fn evaluate(
+        &mut self,
+        equality: &Equality<'_>,
+        places: &[Option<usize>],
+    ) -> Result<Vec<Partial>, Stop> {
+        let width = equality.terms.len();
+        let results;
+        let rows = match &equality.values {
+            Values::Rows(rows) => rows,
+            Values::Query(query) => {
+                if (query.is_query() && !reads_tables(*query)) || self.inline.is_inline(*query)? {
+                    let column = |at| Operand::Inline(InlineValues::of_query(*query, width, at));
+                    return Ok(vec![places.iter().map(|place| place.map(column)).collect()]);
+                }
+                results = equalities::results(*query);
+                &results
+            }
         };
-        if literal.is_some() || expression.column().is_some() {
-            return Ok(literal.map(Operand::Constant));
+        let mut all = Vec::new();
+        for row in rows.iter().filter(|row| row.len() == width) {
+            let mut operands = Vec::new();
+            for place in places {
+                operands.push(match (place, &equality.values) {
+                    (None, _) => None,
+                    (Some(at), Values::Rows(_)) => self.operand(row[*at])?,
+                    (Some(at), Values::Query(_)) => self.result(row[*at])?,
+                });
+            }
+            all.push(operands);
+        }
+        Ok(all)
+    }
+
+    /// Returns the value of an expression, unless it depends on a row of a table.
+    fn operand(&mut self, expression: Fragment<'_>) -> Result<Option<Operand>, Stop> {
+        if let Some(operand) = self.literal(expression) {
+            return Ok(Some(operand));
         }
         let query = format!("SELECT ({})", expression.text());
-        if reads_tables(expression) {
-            let is_uncorrelated =
-                self.sandbox.prepare(self.connection, &query, self.parameters).is_ok();
-            return Ok(is_uncorrelated.then(|| Operand::Subquery(expression.text().into())));
+        let has_source = reads_tables(expression);
+        if !has_source
+            && expression.column().is_none()
+            && let Some(value) = self.query(&query)?.into_iter().flatten().next()
+        {
+            return Ok(Some(Operand::Constant(value)));
         }
-        Ok(self.query(&query)?.into_iter().flatten().next().map(Operand::Constant))
+        if let Some(values) = self.inline.resolve(expression)? {
+            return Ok(Some(Operand::Inline(values)));
+        }
+        let is_uncorrelated =
+            has_source && self.sandbox.prepare(self.connection, &query, self.parameters).is_ok();
+        Ok(is_uncorrelated.then(|| Operand::Subquery(expression.text().into())))
+    }
+
+    /// Returns the values of one result of a query that also reads tables, if they come from none.
+    fn result(&self, expression: Fragment<'_>) -> Result<Option<Operand>, Stop> {
+        Ok(match self.literal(expression) {
+            None => self.inline.resolve(expression)?.map(Operand::Inline),
+            literal => literal,
+        })
+    }
+
+    fn literal(&self, expression: Fragment<'_>) -> Option<Operand> {
+        let value = match expression.tokens() {
+            [it] if it.kind == Kind::String => Value::Text(it.text.replace("''", "'").into()),
+            [it] if it.kind == Kind::Parameter => self.parameters.get(&it.text[1..])?.clone(),
+            [it] if it.kind == Kind::Word => Value::Integer(it.text.parse().ok()?),
+            _ => return None,
+        };
+        Some(Operand::Constant(value))
     }
 
     fn query(&mut self, sql: &str) -> Result<Vec<Vec<Value>>, Stop> {
@@ -335,6 +415,7 @@ impl Operand {
     fn into_sql(self, values: &mut Vec<Value>) -> String {
         match self {
             Operand::Subquery(query) => format!("({query})"),
+            Operand::Inline(_) => unreachable!("Its constants have replaced it."),
             Operand::Constant(value) => {
                 values.push(value);
                 format!("@{}", values.len() - 1)
@@ -371,7 +452,14 @@ impl<'a> Scope<'a> {
                         || it.qualifier.is_none()
                         || from.qualifier.is_none())
             };
-            let found = rename(&self.equalities, |it| is_same(it).then(|| to.clone()));
+            let mut found = rename(&self.equalities, |it| is_same(it).then(|| to.clone()));
+            // The link itself would equate the column with itself.
+            found.retain(|it| match &it.values {
+                Values::Rows(rows) if rows.len() == 1 => {
+                    rows[0].iter().all(|value| value.column().as_ref() != Some(&to))
+                }
+                _ => true,
+            });
             derived.extend(found.into_iter().map(|it| Equality { role, ..it }));
         }
         self.equalities.extend(derived);
@@ -410,7 +498,7 @@ impl<'a> Scope<'a> {
         let as_row =
             |row: &str, term: &Term| Term { qualifier: Some(row.into()), text: term.text.clone() };
         let mut all = rename(&self.equalities, |term| Some(as_row("old", term)));
-        all.retain(|it| it.role == Role::Condition);
+        all.retain(|it| it.role != Role::Assignment);
         all.extend(rename(&self.equalities, |term| Some(as_row("new", term))));
         all
     }
@@ -422,10 +510,7 @@ fn complete(rows: &BTreeSet<Partial>, width: usize) -> Result<Vec<Vec<Operand>>,
     for at in 0..width {
         let open = Vec::from_iter(combinations.extract_if(.., |it| it[at].is_none()));
         let fitting = Vec::from_iter(rows.iter().filter(|row| row[at].is_some()));
-        if open.len() * fitting.len() > MAX_LOOKUPS {
-            let why = "the write names too many keys: split it, or send it to the primary";
-            return Err(Stop::Fails(why.into()));
-        }
+        check_count(open.len() * fitting.len())?;
         for partial in &open {
             for row in &fitting {
                 let both = partial.iter().zip(*row);
@@ -435,6 +520,14 @@ fn complete(rows: &BTreeSet<Partial>, width: usize) -> Result<Vec<Vec<Operand>>,
         }
     }
     Ok(combinations.into_iter().filter_map(|it| it.into_iter().collect()).collect())
+}
+
+fn check_count(lookups: usize) -> Result<(), Stop> {
+    if lookups > MAX_LOOKUPS {
+        let why = "the write names too many keys: split it, or send it to the primary";
+        return Err(Stop::Fails(why.into()));
+    }
+    Ok(())
 }
 
 /// Returns the equalities of which some term has a translation, with only those terms.

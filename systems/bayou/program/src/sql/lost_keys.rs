@@ -1,8 +1,8 @@
 //! The primary keys that tentative writes have given to their rows, and have lost to other rows.
 //!
 //! A write loses its keys if it fails when it is redone, or gives other ones. The replica treats
-//! them like [moved rowids](super::moved_keys). It does the same with the unique values of a failed
-//! write's new rows.
+//! them like [moved rowids](super::moved_keys). It does the same with unique values: those of
+//! a write with another outcome, and [computed ones](super::computed_values).
 
 use std::collections::BTreeMap;
 
@@ -10,6 +10,7 @@ use bayou::{Session, VersionVector, WriteId};
 use rusqlite::{Connection, Transaction};
 use serde::{Deserialize, Serialize};
 
+use super::computed_values::{self, ComputedValue};
 use super::connection::own;
 use super::given_rows::key_digest;
 use super::history::{self, Deviating, Replaced};
@@ -45,8 +46,14 @@ pub struct LostKeys<'a> {
 struct UndoneKey {
     key: Key,
     write: WriteId,
+    /// The history's entry for a primary key. For a unique value, a digest of the write's deviation.
     replacement: Option<u32>,
 }
+
+/// The other kind of row in `undone_keys`. Its first two fields are empty, so that neither kind
+/// decodes as the other.
+#[derive(Serialize, Deserialize)]
+struct UndoneValues<T>([u8; 2], T);
 
 impl LostKeys<'_> {
     /// Stores the keys of the tentative writes, before those are undone.
@@ -68,25 +75,41 @@ impl LostKeys<'_> {
                     if row.len() != table.key.len() {
                         continue;
                     }
+                    let mut outcome = None;
+                    if !unique.is_empty() && deviating.may_contain(&source.write) {
+                        outcome = history::deviation(self.tentative, &source.write)?;
+                    }
                     for columns in &unique {
                         let values = table.look_up(self.tentative, columns, &table.key, row)?;
                         let write = source.write.clone();
                         let undone = values.map(|it| UndoneKey {
                             key: value_key(columns, &it),
                             write,
-                            replacement: None,
+                            replacement: outcome.as_ref().map(digest),
                         });
                         by_source.entry(&source.table).or_default().extend(undone);
                     }
                 }
             }
             for (source, keys) in by_source {
-                self.log.execute_batch(SCHEMA)?;
-                for chunk in keys.chunks(KEYS_PER_ROW) {
-                    own(self.log, "INSERT INTO undone_keys VALUES (?, ?)")?
-                        .execute((name, seal(&(chunk, source))))?;
-                }
+                self.store(name, keys.chunks(KEYS_PER_ROW).map(|it| seal(&(it, source))))?;
             }
+        }
+        for name in &index.tables {
+            let Some(table) = Table::find(self.tentative, name)? else { continue };
+            let values = computed_values::find(self.log, self.tentative, &table)?;
+            if !values.is_empty() {
+                let chunks = values.chunks(KEYS_PER_ROW);
+                self.store(name, chunks.map(|it| seal(&UndoneValues([0; 2], it))))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn store(&self, table: &str, chunks: impl Iterator<Item = Vec<u8>>) -> Result<()> {
+        self.log.execute_batch(SCHEMA)?;
+        for chunk in chunks {
+            own(self.log, "INSERT INTO undone_keys VALUES (?, ?)")?.execute((table, chunk))?;
         }
         Ok(())
     }
@@ -108,14 +131,28 @@ impl LostKeys<'_> {
             let (name, keys): (String, Vec<u8>) = chunk?;
             let new_name = renames.iter().find(|it| it.from == name).map_or(&name, |it| &it.to);
             let table = Table::find(self.tentative, new_name)?;
+            let lose =
+                |key: &Key, write: &WriteId| {
+                    own(self.log, "INSERT INTO lost_keys VALUES (NULL, ?, ?, ?, ?, TRUE)")?
+                        .execute((&name, seal(key), write.to_string(), &known))
+                };
+            if let Some(table) = &table
+                && let Some(UndoneValues([0, 0], values)) =
+                    unseal::<UndoneValues<Vec<ComputedValue>>>(&keys)
+            {
+                for value in values {
+                    if value.is_lost(self.tentative, table)? {
+                        lose(&value_key(&value.columns, &value.values), &value.write)?;
+                    }
+                }
+                continue;
+            }
             // Format 3 lacks the name that the table had for the write.
             let (keys, source): (Vec<UndoneKey>, String) =
                 unseal(&keys).unwrap_or_else(|| (unseal(&keys).unwrap_or_default(), name.clone()));
             for undone in keys {
                 if self.is_lost(&undone, &source, &deviating)? {
-                    let key = self.present_form(table.as_ref(), undone.key)?;
-                    own(self.log, "INSERT INTO lost_keys VALUES (NULL, ?, ?, ?, ?, TRUE)")?
-                        .execute((&name, seal(&key), undone.write.to_string(), &known))?;
+                    lose(&self.present_form(table.as_ref(), undone.key)?, &undone.write)?;
                 }
             }
         }
@@ -232,8 +269,12 @@ impl LostKeys<'_> {
         if !deviating.may_contain(write) {
             return Ok(replacement.is_some());
         }
-        Ok(history::deviation(self.tentative, write)?.is_some_and(|it| it.is_failure())
-            || (!is_value_key(key) && self.replacement(write, table, key)? != *replacement))
+        let outcome = history::deviation(self.tentative, write)?;
+        if is_value_key(key) {
+            return Ok(outcome.as_ref().map(digest) != *replacement);
+        }
+        Ok(outcome.is_some_and(|it| it.is_failure())
+            || self.replacement(write, table, key)? != *replacement)
     }
 
     /// Returns a lost key as the row that has taken it spells it. A collation can make them differ.

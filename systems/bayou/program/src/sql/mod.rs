@@ -1,5 +1,6 @@
 //! Writes in SQL, and databases that execute them alike on every replica.
 
+mod computed_values;
 pub mod connection;
 pub mod database;
 mod equalities;
@@ -10,13 +11,16 @@ mod given_rows;
 pub mod history;
 mod implied_lookups;
 mod inference;
+mod inline_rows;
 mod intent;
+mod joined_keys;
 mod journal;
 pub mod json;
 mod key_changes;
 mod key_inference;
 mod lexer;
 mod lineage;
+mod links;
 mod lookups;
 mod lost_keys;
 mod mentions;
@@ -30,6 +34,7 @@ mod pinning;
 mod reach;
 pub mod reader;
 mod renames;
+pub mod reused_keys;
 pub mod roaming;
 mod runner;
 mod sandbox;

@@ -188,7 +188,7 @@ impl MovedKeys<'_> {
         Ok(())
     }
 
-    /// Refuses a lookup by a unique value that a failed write has lost.
+    /// Refuses a lookup by a unique value that a redone write has lost.
     fn check_values(&self, named: &NamedRows, session: &Session) -> Result<()> {
         let Some(columns) = &named.columns else { return Ok(()) };
         let table = Table::describe(self.tentative, &named.table)?;

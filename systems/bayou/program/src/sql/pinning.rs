@@ -8,6 +8,7 @@ use bayou::{Action, Write, WriteId};
 use rusqlite::Connection;
 
 use super::intent::{Intent, Note, Premise};
+use super::joined_keys::JoinedKey;
 use super::journal::{Key, Keys, rowid_of};
 use super::key_changes::Name;
 use super::lookups::{Lookup, Lookups, Purpose};
@@ -93,11 +94,15 @@ impl Pinning<'_> {
             &implied,
             &mut found,
         )?);
+        let joined = self.pin_joined_rows(&mut search, tables, &trial, &found.all, intent)?;
         let own_rows = trial.own_rows.into_iter().map(|row| OwnRow { alternative, ..row });
         intent.premises.extend(own_rows.map(Premise::SameOwnRow));
         let mut named = trial.named;
-        let computed =
+        let mut computed =
             origin_inference::computed_rows(tables, intent, &named, &found.by_primary_key);
+        for (table, rows) in joined {
+            computed.entry(table).or_default().extend(rows);
+        }
         intent.premises.extend(origin_inference::keys(
             connection,
             tables,
@@ -120,6 +125,38 @@ impl Pinning<'_> {
             named.entry(table).or_default().extend(rows);
         }
         Ok(named)
+    }
+
+    /// Adds the premises about the rows that a trial has changed through joins, unless lookups have
+    /// `found` them. Returns those that it has joined by their primary keys, which still need some.
+    fn pin_joined_rows(
+        &self,
+        search: &mut Search<'_>,
+        tables: &Tables,
+        trial: &Trial,
+        found: &Keys,
+        intent: &mut Intent,
+    ) -> Part<Keys> {
+        let Trial { joined, changed, untracked, .. } = trial;
+        let mut by_primary_key = Keys::new();
+        for JoinedKey { table, key, .. } in joined {
+            if untracked.contains(table) {
+                return Err(Stop::Fails(format!(
+                    "the write finds rows of {table:.60} by a join, and rebuilds that table or \
+                     changes too many rows: split it, or send it to the primary"
+                )));
+            }
+            if key.kind == KeyKind::Primary {
+                let mut rows = changed.get(table).cloned().unwrap_or_default();
+                rows.retain(|row| !found.get(table).is_some_and(|it| it.contains(row)));
+                by_primary_key.insert(table.clone(), rows);
+            }
+        }
+        let lookups =
+            implied_lookups::by_joined_keys(search.connection, tables, joined, changed, found)?;
+        let premises = self.named_rows(search, tables, trial, &lookups, &mut Found::default())?;
+        intent.premises.extend(premises);
+        Ok(by_primary_key)
     }
 
     /// Adds the lookups of the statements after a failure. A redo may reach them.

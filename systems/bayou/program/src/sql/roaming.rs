@@ -6,15 +6,18 @@
 
 use std::collections::BTreeSet;
 
-use bayou::{ReplicaId, Session, State, WriteId};
+use bayou::{Action, ReplicaId, Session, State, WriteId};
 use rusqlite::Connection;
 
 use super::connection::{own, write_ids};
 use super::given_rows::key_digest;
 use super::history;
+use super::intent::{Intent, Note, Premise};
 use super::journal::{Keys, rowid_of};
+use super::lexer;
+use super::operation::{Operation, changes_schema};
 use super::table::Table;
-use crate::error::{Result, invalid};
+use crate::error::{Error, Result, invalid};
 
 /// The overtaken writes that are examined for one new write. With more, no key is trusted.
 const MAX_OVERTAKEN: usize = 1_000;
@@ -111,14 +114,64 @@ pub fn check_write(
                     write.is_none_or(|it| !session.has_seen(&it) || overtaken.contains(&it));
             }
             if is_doubtful {
-                return Err(invalid(format!(
-                    "the keys of {name:.60} may differ from those that the session has seen: read \
-                     the key again at this replica, and then retry"
-                )));
+                return Err(refusal(name));
             }
         }
     }
     Ok(())
+}
+
+/// Does the same for the unique values that a write names. `logged` returns the content of a write,
+/// unless it has left the log.
+pub fn check_values(
+    connection: &Connection,
+    overtaken: &[WriteId],
+    operation: &Operation,
+    logged: impl Fn(&WriteId) -> Result<Option<Action<Operation>>>,
+) -> Result<()> {
+    if overtaken.is_empty() {
+        return Ok(());
+    }
+    let mut tables = BTreeSet::new();
+    for premise in Intent::of(operation)?.unwrap_or_default().premises {
+        if let Premise::SameNamedRows(rows) = premise
+            && rows.columns.is_some()
+        {
+            tables.insert(rows.table);
+        }
+    }
+    let Some(first) = tables.first() else { return Ok(()) };
+    if overtaken.len() >= MAX_OVERTAKEN {
+        return Err(refusal(first));
+    }
+    let query = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger'";
+    let has_triggers = own(connection, query)?.exists([])?;
+    // A write that the primary has accepted has never had another effect.
+    for write in overtaken.iter().filter(|it| !it.replica.is_primary()) {
+        let earlier = match logged(write)? {
+            Some(Action::Update(earlier)) => earlier,
+            Some(Action::Create | Action::Retire) => continue,
+            None => return Err(refusal(first)),
+        };
+        let intent = Intent::of(&earlier)?.unwrap_or_default();
+        let deviates = history::deviation(connection, write)?.is_some();
+        for table in &tables {
+            let names_table = |sql| lexer::tokens(sql).iter().any(|it| it.name() == *table);
+            let may_touch = has_triggers
+                || earlier.statements().any(|sql| changes_schema(sql) || names_table(sql));
+            if may_touch && (deviates || !intent.has_note(Note::ListsValues(table.clone()))) {
+                return Err(refusal(table));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn refusal(table: &str) -> Error {
+    invalid(format!(
+        "the keys of {table:.60} may differ from those that the session has seen: read the key \
+         again at this replica, and then retry"
+    ))
 }
 
 /// Returns the writes of a replica from a stamp on, while they are wanted.

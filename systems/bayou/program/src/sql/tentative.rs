@@ -39,6 +39,8 @@ pub struct TentativeIndex {
     pub rows: BTreeMap<String, BTreeMap<Key, Vec<Source>>>,
     /// The first write that has changed the schema or very many rows, and all later ones.
     pub since_migration: Vec<WriteId>,
+    /// The tables in which they have touched rows.
+    pub tables: BTreeSet<String>,
     last: Option<WriteId>,
 }
 
@@ -88,6 +90,11 @@ impl TentativeIndex {
         for (id, (footprint, renames)) in writes {
             if footprint.touched.is_none() || !self.since_migration.is_empty() {
                 self.since_migration.push(id.clone());
+            }
+            for table in footprint.touched.as_ref().unwrap_or(&footprint.inserted).keys() {
+                if !self.tables.contains(table) {
+                    self.tables.insert(table.clone());
+                }
             }
             for (from, to) in renames {
                 self.rename(&from, &to);
@@ -146,6 +153,30 @@ pub fn touched(connection: &Connection) -> Result<Option<Keys>> {
         }
     }
     Ok(Some(all))
+}
+
+/// Returns the rows of a table that each tentative write has touched, without the `omitted` writes.
+/// For a write that has touched everything, returns those that it has inserted.
+pub fn touched_in(
+    connection: &Connection,
+    table: &str,
+    omitted: &BTreeSet<(i64, String)>,
+) -> Result<Vec<(WriteId, BTreeSet<Key>)>> {
+    let query = "SELECT stamp, replica, touched FROM bayou_tentative
+        WHERE instr(touched, CAST(? AS BLOB))";
+    let mut query = own(connection, query)?;
+    let mut records = query.query([table])?;
+    let mut writes = Vec::new();
+    while let Some(record) = records.next()? {
+        let id = (record.get(0)?, record.get(1)?);
+        if !omitted.contains(&id)
+            && let Some((footprint, _)) = decode(&record.get::<_, Vec<u8>>(2)?)
+            && let Some(rows) = footprint.touched.unwrap_or(footprint.inserted).remove(table)
+        {
+            writes.push((write_id(id.0, &id.1)?, rows));
+        }
+    }
+    Ok(writes)
 }
 
 fn decode(bytes: &[u8]) -> Option<(Footprint, Renames)> {

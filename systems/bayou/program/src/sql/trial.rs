@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::fragment::Source;
 use super::given_rows::values_digest;
 use super::inference::{self, BeforeTrial};
+use super::inline_rows::InlineRows;
 use super::intent::{Intent, Note, Premise};
+use super::joined_keys::JoinedKey;
 use super::journal::Keys;
 use super::lineage::{Descent, Lineage};
 use super::lookups::{Catalog, Finder, Lookup, Lookups, Purpose};
@@ -26,6 +28,8 @@ pub struct Trial {
     pub named: Keys,
     /// Its lookups, for the tables before the write.
     pub lookups: Lookups,
+    /// Its joined keys, for the same tables.
+    pub joined: BTreeSet<JoinedKey>,
     /// The rows that it has updated or deleted, by the former names of their tables.
     pub changed: Keys,
     /// The former tables for which `changed` is not known.
@@ -117,11 +121,14 @@ impl Trial {
             let unique = unique(table)?;
             if descent.is_new || journal.has_omitted_rows {
                 self.untracked.insert(former.clone());
-            } else if !self.lookups.is_empty() || !unique.is_empty() {
+            } else if !self.lookups.is_empty() || !self.joined.is_empty() || !unique.is_empty() {
                 self.changed.insert(former.clone(), changes.changed.clone());
             }
 
-            let is_listed = unique.is_disjoint(&descent.computed) && changes.rekeyed.is_empty();
+            let is_generated = unique.iter().any(|column| !table.columns.contains(column));
+            let is_listed = unique.is_disjoint(&descent.computed)
+                && changes.rekeyed.is_empty()
+                && !is_generated;
             if !has_schema && !unique.is_empty() && is_listed {
                 self.listed.insert(name.clone());
             }
@@ -217,7 +224,7 @@ impl Observer {
         }
         runner.watch()?;
         let source = Source::new(sql);
-        let mut triggered = BTreeSet::new();
+        let mut triggered = BTreeMap::new();
         if let Some(trial) = trial {
             let catalog = match &mut self.catalog {
                 Some(catalog) => catalog,
@@ -229,11 +236,17 @@ impl Observer {
                 tables: &runner.tracker.tables,
                 catalog,
                 parameters,
+                inline: &InlineRows::find(source.all()),
                 lookups: Lookups::new(),
+                joined: BTreeSet::new(),
                 triggered,
             };
             finder.find(source.all())?;
             triggered = finder.triggered;
+            for key in finder.joined {
+                let former = self.lineage.descent(&key.table).and_then(|it| it.former.clone());
+                trial.joined.extend(former.map(|table| JoinedKey { table, ..key }));
+            }
             for (lookup, rows) in finder.lookups {
                 if let Some(descent) = self.lineage.descent(&lookup.table) {
                     trial.add(runner, parameters, descent, lookup, rows)?;
@@ -242,7 +255,7 @@ impl Observer {
             trial.seen_statements += 1;
         }
         self.lineage.note_statement(source.all(), &runner.tracker.tables);
-        for sql in triggered {
+        for sql in triggered.into_keys() {
             self.lineage.note_statement(Source::new(&sql).all(), &runner.tracker.tables);
         }
         Ok(())

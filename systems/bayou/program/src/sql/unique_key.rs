@@ -1,5 +1,7 @@
 //! The ways to find at most one row of a table: its primary key, its rowid, and its unique indexes.
 
+use std::collections::BTreeSet;
+
 use rusqlite::{Connection, Result};
 
 use super::connection::own;
@@ -47,6 +49,16 @@ impl UniqueKey {
         let part =
             Part { term: column.into(), expression: None, collation, columns: columns.clone() };
         UniqueKey { kind, parts: vec![part], filter: None, columns }
+    }
+
+    /// Returns the lists of terms that determine the key: its parts, and the columns in those.
+    pub fn spellings(&self) -> Vec<Vec<&String>> {
+        let mut spellings = vec![Vec::from_iter(self.parts.iter().map(|it| &it.term))];
+        if self.parts.iter().any(|it| it.expression.is_some()) {
+            let columns = BTreeSet::from_iter(self.parts.iter().flat_map(|it| &it.columns));
+            spellings.push(Vec::from_iter(columns));
+        }
+        spellings
     }
 
     /// Returns the keys of a table that have an index.
