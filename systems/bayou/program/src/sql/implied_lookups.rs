@@ -74,7 +74,7 @@ pub fn by_joined_keys(
     found: &Keys,
 ) -> Result<Lookups> {
     let mut lookups = Lookups::new();
-    for JoinedKey { table: name, key, is_upsert } in joined {
+    for JoinedKey { table: name, key, is_upsert, .. } in joined {
         let (Some(table), Some(rows)) = (tables.get(name), changed.get(name)) else { continue };
         let columns = BTreeSet::from_iter(key.parts.iter().flat_map(|it| it.columns.clone()));
         let columns = Vec::from_iter(columns);

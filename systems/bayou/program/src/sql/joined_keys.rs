@@ -22,6 +22,9 @@ pub struct JoinedKey {
     pub key: UniqueKey,
     /// Whether the statement inserts a row where none has the key.
     pub is_upsert: bool,
+    /// Whether it is a rowid from a column that no replica takes for a reference. That number stays
+    /// as it is when its row gets another rowid.
+    pub is_plain_number: bool,
 }
 
 /// A statement that changes the rows of a table.
@@ -29,6 +32,7 @@ pub struct Change<'a> {
     pub connection: &'a Connection,
     pub tables: &'a Tables,
     pub table: &'a Table,
+    pub statement: Fragment<'a>,
     /// All names in the statement.
     pub names: &'a BTreeSet<String>,
     /// Its equalities about that table.
@@ -54,6 +58,25 @@ impl Change<'_> {
                 }
             }
             if is_joined {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether the statement can find the table's present rowids: in the table itself, or
+    /// in a column that refers to it.
+    pub fn reads_rowids(&self) -> Result<bool> {
+        let name = &self.table.name;
+        let tokens = (self.statement.start..).zip(self.statement.tokens());
+        let uses =
+            tokens.filter(|(at, it)| it.name() == *name && !self.statement.has_at(at + 1, &["."]));
+        if uses.count() > 1 {
+            return Ok(true);
+        }
+        for other in self.names.iter().filter_map(|it| self.tables.get(it)) {
+            let links = links::find(self.connection, self.tables, other)?;
+            if links.iter().any(|it| it.parent.name == *name && self.names.contains(&it.column)) {
                 return Ok(true);
             }
         }

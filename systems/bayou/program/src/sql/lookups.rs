@@ -15,7 +15,7 @@ use super::joined_keys::{Change, JoinedKey};
 use super::lexer::Kind;
 use super::sandbox::{Sandbox, Stop};
 use super::table::{Table, Tables, quote};
-use super::unique_key::UniqueKey;
+use super::unique_key::{KeyKind, UniqueKey};
 use super::value::{Parameters, Value};
 use crate::encoding::digest;
 
@@ -215,15 +215,19 @@ impl Finder<'_> {
             _ => Purpose::Other,
         };
         let Finder { connection, tables, .. } = *self;
-        let change = Change { connection, tables, table, names, equalities: &own };
+        let statement = scope.statement;
+        let change = Change { connection, tables, table, statement, names, equalities: &own };
         for key in table.keys(connection)? {
             self.add(table, key, &own, purpose)?;
             if verb.is_some() && change.joins(key)? {
-                let is_upsert = purpose == Purpose::Upsert;
+                let has_view =
+                    names.iter().any(|it| self.catalog.find("view", it).next().is_some());
+                let is_rowid = key.kind == KeyKind::Primary && table.is_keyed_by_rowid();
                 self.joined.insert(JoinedKey {
                     table: table.name.clone(),
                     key: key.clone(),
-                    is_upsert,
+                    is_upsert: purpose == Purpose::Upsert,
+                    is_plain_number: is_rowid && !has_view && !change.reads_rowids()?,
                 });
             }
         }

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bayou::{Action, Write, WriteId};
 use rusqlite::Connection;
 
+use super::given_rows::key_digest;
+use super::history::{self, Replaced};
 use super::intent::{Intent, Note, Premise};
 use super::joined_keys::JoinedKey;
 use super::journal::{Key, Keys, rowid_of};
@@ -14,6 +16,7 @@ use super::key_changes::Name;
 use super::lookups::{Lookup, Lookups, Purpose};
 use super::named_rows::{NamedRow, NamedRows, OwnRow, Search, Tenure};
 use super::operation::{Operation, changes_schema};
+use super::outcome::Outcome;
 use super::runner::{Part, Runner};
 use super::sandbox::Stop;
 use super::table::{Table, Tables};
@@ -21,7 +24,7 @@ use super::tentative::{self, Source, TentativeIndex};
 use super::trial::{Observer, Trial};
 use super::unique_key::KeyKind;
 use super::value::Value;
-use super::{history, implied_lookups, key_inference, origin_inference};
+use super::{implied_lookups, key_inference, origin_inference};
 use crate::error::{Result, invalid};
 
 /// Reads a tentative write from the log.
@@ -110,6 +113,9 @@ impl Pinning<'_> {
             alternative,
             &computed,
         )?);
+        for rows in [&computed, &found.all] {
+            intent.premises.extend(self.former_givers(connection, tables, rows)?);
+        }
         intent.premises.extend(key_inference::named_rows(connection, index, alternative, &named)?);
         intent.premises.extend(key_inference::named_rows(
             connection,
@@ -139,7 +145,7 @@ impl Pinning<'_> {
     ) -> Part<Keys> {
         let Trial { joined, changed, untracked, .. } = trial;
         let mut by_primary_key = Keys::new();
-        for JoinedKey { table, key, .. } in joined {
+        for JoinedKey { table, key, is_plain_number, .. } in joined {
             if untracked.contains(table) {
                 return Err(Stop::Fails(format!(
                     "the write finds rows of {table:.60} by a join, and rebuilds that table or \
@@ -149,6 +155,9 @@ impl Pinning<'_> {
             if key.kind == KeyKind::Primary {
                 let mut rows = changed.get(table).cloned().unwrap_or_default();
                 rows.retain(|row| !found.get(table).is_some_and(|it| it.contains(row)));
+                if *is_plain_number {
+                    intent.premises.extend(tentative_rowids(search.connection, table, &rows)?);
+                }
                 by_primary_key.insert(table.clone(), rows);
             }
         }
@@ -157,6 +166,53 @@ impl Pinning<'_> {
         let premises = self.named_rows(search, tables, trial, &lookups, &mut Found::default())?;
         intent.premises.extend(premises);
         Ok(by_primary_key)
+    }
+
+    /// Returns the premises that no write takes back the key of one of these rows. Such a write gave
+    /// the key to its own row once, and has since failed, merged or computed another key. If a redo
+    /// restores its effect, it looks like an upsert that brings the named row back.
+    fn former_givers(
+        &self,
+        connection: &Connection,
+        tables: &Tables,
+        rows: &Keys,
+    ) -> Result<Vec<Premise>> {
+        let mut premises = Vec::new();
+        if self.index.deviating.is_empty() || rows.values().all(BTreeSet::is_empty) {
+            return Ok(premises);
+        }
+        let mut keys = BTreeSet::new();
+        for (name, rows) in rows {
+            let Some(table) = tables.get(name) else { continue };
+            for row in rows {
+                keys.extend(table.primary_key_of(connection, row)?.as_deref().map(key_digest));
+            }
+        }
+        for write in &self.index.deviating {
+            let Some(intent) = self.intent_of(write)? else { continue };
+            let outcome = history::deviation(connection, write)?;
+            for (table, given) in intent.given_rows().into_iter().flatten() {
+                // After a migration, any name may be a former one of these tables.
+                let is_other = !rows.contains_key(table)
+                    && self.index.since_migration.is_empty()
+                    && tables.contains_key(table);
+                let mut states = BTreeMap::new();
+                for key in given.rows.iter().map(|it| it.key).filter(|it| keys.contains(it)) {
+                    let state = history::replacement(connection, write, table, Replaced::Key(key))?;
+                    states.insert(key, state);
+                }
+                if is_other || states.is_empty() {
+                    continue;
+                }
+                let (alternative, write, table) = (self.alternative, write.clone(), table.clone());
+                premises.push(if outcome.as_ref().is_some_and(Outcome::is_failure) {
+                    Premise::SameOutcome(write, outcome.clone())
+                } else {
+                    Premise::SameGivenRows { alternative, write, table, states }
+                });
+            }
+        }
+        Ok(premises)
     }
 
     /// Adds the lookups of the statements after a failure. A redo may reach them.
@@ -278,12 +334,32 @@ impl Pinning<'_> {
     }
 
     fn lists_values(&self, source: &Source) -> Result<bool> {
-        let Action::Update(operation) = (self.earlier)(&source.write)?.action else {
-            return Ok(false);
-        };
         let note = Note::ListsValues(source.table.clone());
-        Ok(Intent::of(&operation)?.is_some_and(|it| it.has_note(note)))
+        Ok(self.intent_of(&source.write)?.is_some_and(|it| it.has_note(note)))
     }
+
+    fn intent_of(&self, write: &WriteId) -> Result<Option<Intent>> {
+        match (self.earlier)(write)?.action {
+            Action::Update(operation) => Intent::of(&operation),
+            Action::Create | Action::Retire => Ok(None),
+        }
+    }
+}
+
+/// Returns the premises that rows keep the rowids which SQLite has chosen for tentative writes.
+fn tentative_rowids(
+    connection: &Connection,
+    table: &str,
+    rows: &BTreeSet<Key>,
+) -> rusqlite::Result<Vec<Premise>> {
+    let mut premises = Vec::new();
+    for rowid in rows.iter().filter_map(|row| rowid_of(row)) {
+        let origin = history::origin(connection, table, rowid)?;
+        if tentative::find(connection, origin.as_ref().map(|it| it.write.as_str()))?.is_some() {
+            premises.push(Premise::SameRow { table: table.into(), rowid, origin });
+        }
+    }
+    Ok(premises)
 }
 
 /// Removes the premises about committed rowids that lookups have `found`. Theirs say the same.

@@ -7,6 +7,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::connection::{key, own, write_id};
+use super::history;
 use super::journal::{ANY_KEY, Journal, Key, Keys};
 use crate::encoding::{seal, unseal};
 use crate::error::Result;
@@ -39,6 +40,9 @@ pub struct TentativeIndex {
     pub rows: BTreeMap<String, BTreeMap<Key, Vec<Source>>>,
     /// The first write that has changed the schema or very many rows, and all later ones.
     pub since_migration: Vec<WriteId>,
+    /// Those that have another outcome or give other keys than for their authors. Only a redo can
+    /// do that to a replica's own writes, so the list omits some that have arrived since.
+    pub deviating: Vec<WriteId>,
     /// The tables in which they have touched rows.
     pub tables: BTreeSet<String>,
     last: Option<WriteId>,
@@ -85,6 +89,16 @@ impl TentativeIndex {
             let id = write_id(stamp, &replica)?;
             if self.last.as_ref() < Some(&id) {
                 writes.extend(decode(&bytes).map(|record| (id, record)));
+            }
+        }
+        if self.last.is_none() && !writes.is_empty() {
+            let deviating = history::deviating_writes(connection)?;
+            for id in writes.keys().filter(|id| deviating.may_contain(id)) {
+                if history::deviation(connection, id)?.is_some()
+                    || !history::replaced_keys(connection, id)?.is_empty()
+                {
+                    self.deviating.push(id.clone());
+                }
             }
         }
         for (id, (footprint, renames)) in writes {

@@ -110,9 +110,25 @@ fn a_join_follows_its_rows_through_a_clash_of_rowids() {
     let offline = [
         &order(7),
         "UPDATE orders SET total = price FROM lines WHERE id = order_id",
+        "UPDATE orders SET total = x.total FROM (SELECT * FROM orders) x WHERE orders.id = x.id",
         "UPDATE bills SET total = orders.total FROM orders WHERE order_id = id",
     ];
     expect(&meet(schema, &[&order(3)], &offline), "SELECT * FROM bills", "1:3 2:7", 0);
+}
+
+#[test]
+fn a_plain_number_does_not_hit_the_row_that_has_taken_a_tentative_rowid() {
+    let schema = "CREATE TABLE t (id INTEGER PRIMARY KEY, note); CREATE TABLE picks (number)";
+    let insert = |note| format!("INSERT INTO t (note) VALUES ('{note}')");
+    let it = Workspace::with_writes(&[schema]);
+    it.ok("p", &["write", &insert("theirs")]);
+    it.ok("a", &["write", &format!("{}; INSERT INTO picks VALUES (1)", insert("mine"))]);
+    it.carry("a", "p");
+    it.ok("p", &["write", "DELETE FROM t WHERE id = 2"]);
+    it.ok("a", &["write", "DELETE FROM t WHERE id IN (SELECT number FROM picks)"]);
+    it.carry("a", "p");
+    it.carry("p", "a");
+    expect(&it, "SELECT note FROM t", "theirs", 1);
 }
 
 #[test]

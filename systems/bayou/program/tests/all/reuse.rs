@@ -197,3 +197,21 @@ fn a_write_does_not_hit_the_next_column_with_its_name() {
         expect(&meet(schema, at_primary, &offline), "SELECT a, c FROM t", rows, 2);
     }
 }
+
+#[test]
+fn an_own_insertion_that_succeeds_after_all_does_not_take_the_place_of_a_named_row() {
+    let schema = "CREATE TABLE t (id PRIMARY KEY, note)";
+    for key in ["0", "(SELECT count(*) FROM t)"] {
+        let it = Workspace::with_writes(&[schema]);
+        it.ok("p", &["write", "INSERT INTO t VALUES (0, 'theirs')"]);
+        it.ok("a", &["write", &format!("INSERT INTO t VALUES ({key}, 'mine')")]);
+        it.carry("p", "a");
+        assert_eq!(it.rows("a", &["SELECT note FROM t WHERE id = 0"]), "theirs");
+        for replica in ["a", "p"] {
+            it.ok(replica, &["write", "DELETE FROM t WHERE id = 0"]);
+        }
+        it.carry("a", "p");
+        it.carry("p", "a");
+        expect(&it, "SELECT * FROM t", "0:mine", 1);
+    }
+}
