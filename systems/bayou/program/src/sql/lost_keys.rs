@@ -46,7 +46,7 @@ pub struct LostKeys<'a> {
 struct UndoneKey {
     key: Key,
     write: WriteId,
-    /// The history's entry for a primary key. For a unique value, a digest of the write's deviation.
+    /// The history's entry for a primary key. A unique value has a digest of the deviation.
     replacement: Option<u32>,
 }
 

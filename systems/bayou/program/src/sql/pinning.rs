@@ -168,9 +168,9 @@ impl Pinning<'_> {
         Ok(by_primary_key)
     }
 
-    /// Returns the premises that no write takes back the key of one of these rows. Such a write gave
-    /// the key to its own row once, and has since failed, merged or computed another key. If a redo
-    /// restores its effect, it looks like an upsert that brings the named row back.
+    /// Returns the premises that no write takes back the key of one of these rows. Such a write
+    /// once gave the key to its own row, and has since failed, merged or computed another key. If a
+    /// redo restores its effect, it looks like an upsert that brings the named row back.
     fn former_givers(
         &self,
         connection: &Connection,

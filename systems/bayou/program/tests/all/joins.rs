@@ -87,7 +87,8 @@ fn a_condition_applies_to_the_next_row_with_a_key() {
 
     let schema = format!(
         "{USERS}; ALTER TABLE t ADD edits DEFAULT 0; CREATE TRIGGER tally AFTER UPDATE OF note ON t
-         BEGIN UPDATE t SET edits = edits + 1 WHERE id = new.id; END; INSERT INTO posts SELECT name FROM t"
+         BEGIN UPDATE t SET edits = edits + 1 WHERE id = new.id; END;
+         INSERT INTO posts SELECT name FROM t"
     );
     let reuse = [
         "DELETE FROM posts WHERE author = 'bob'; DELETE FROM t WHERE id = 5",
@@ -103,7 +104,8 @@ fn a_join_follows_its_rows_through_a_clash_of_rowids() {
         CREATE TABLE lines (order_id, price); CREATE TABLE bills (order_id UNIQUE, total)";
     let order = |price| {
         format!(
-            "INSERT INTO orders DEFAULT VALUES; INSERT INTO lines SELECT max(id), {price} FROM orders;
+            "INSERT INTO orders DEFAULT VALUES;
+             INSERT INTO lines SELECT max(id), {price} FROM orders;
              INSERT INTO bills SELECT max(id), 0 FROM orders"
         )
     };
@@ -135,7 +137,8 @@ fn a_plain_number_does_not_hit_the_row_that_has_taken_a_tentative_rowid() {
 fn the_parts_of_a_key_in_one_row_do_not_multiply() {
     let rows = "WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000)";
     let schema = format!(
-        "CREATE TABLE t (a, b, note, PRIMARY KEY (a, b)); {rows} INSERT INTO t SELECT i, -i, 0 FROM n"
+        "CREATE TABLE t (a, b, note, PRIMARY KEY (a, b));
+         {rows} INSERT INTO t SELECT i, -i, 0 FROM n"
     );
     let update = format!("{rows} UPDATE t SET note = 1 FROM n WHERE a = i AND b = -i");
     expect(&meet(&schema, &[], &[&update]), "SELECT sum(note) FROM t", "1000", 0);
