@@ -74,6 +74,7 @@ impl Pinning<'_> {
         runner.sandbox.begin_write(true);
         let tables = &runner.tracker.tables;
         let mut search = Search { connection, sandbox: runner.sandbox, parameters };
+        let mut named = std::mem::take(&mut trial.named);
         let mut found = Found::default();
         intent.premises.extend(self.named_rows(
             &mut search,
@@ -97,10 +98,10 @@ impl Pinning<'_> {
             &implied,
             &mut found,
         )?);
-        let joined = self.pin_joined_rows(&mut search, tables, &trial, &found.all, intent)?;
+        let joined =
+            self.pin_joined_rows(&mut search, tables, &trial, &found.all, &mut named, intent)?;
         let own_rows = trial.own_rows.into_iter().map(|row| OwnRow { alternative, ..row });
         intent.premises.extend(own_rows.map(Premise::SameOwnRow));
-        let mut named = trial.named;
         let mut computed =
             origin_inference::computed_rows(tables, intent, &named, &found.by_primary_key);
         for (table, rows) in joined {
@@ -134,13 +135,15 @@ impl Pinning<'_> {
     }
 
     /// Adds the premises about the rows that a trial has changed through joins, unless lookups have
-    /// `found` them. Returns those that it has joined by their primary keys, which still need some.
+    /// `found` them. A plain number names its row as a literal does, so such rows go to `named`.
+    /// Returns the others that it has joined by their primary keys. Their keys must not be reused.
     fn pin_joined_rows(
         &self,
         search: &mut Search<'_>,
         tables: &Tables,
         trial: &Trial,
         found: &Keys,
+        named: &mut Keys,
         intent: &mut Intent,
     ) -> Part<Keys> {
         let Trial { joined, changed, untracked, .. } = trial;
@@ -156,9 +159,18 @@ impl Pinning<'_> {
                 let mut rows = changed.get(table).cloned().unwrap_or_default();
                 rows.retain(|row| !found.get(table).is_some_and(|it| it.contains(row)));
                 if *is_plain_number {
-                    intent.premises.extend(tentative_rowids(search.connection, table, &rows)?);
+                    for rowid in rows.iter().filter_map(|row| rowid_of(row)) {
+                        let origin = history::origin(search.connection, table, rowid)?;
+                        intent.premises.insert(Premise::SameRow {
+                            table: table.clone(),
+                            rowid,
+                            origin,
+                        });
+                    }
+                    named.entry(table.clone()).or_default().extend(rows);
+                } else {
+                    by_primary_key.insert(table.clone(), rows);
                 }
-                by_primary_key.insert(table.clone(), rows);
             }
         }
         let lookups =
@@ -344,22 +356,6 @@ impl Pinning<'_> {
             Action::Create | Action::Retire => Ok(None),
         }
     }
-}
-
-/// Returns the premises that rows keep the rowids which SQLite has chosen for tentative writes.
-fn tentative_rowids(
-    connection: &Connection,
-    table: &str,
-    rows: &BTreeSet<Key>,
-) -> rusqlite::Result<Vec<Premise>> {
-    let mut premises = Vec::new();
-    for rowid in rows.iter().filter_map(|row| rowid_of(row)) {
-        let origin = history::origin(connection, table, rowid)?;
-        if tentative::find(connection, origin.as_ref().map(|it| it.write.as_str()))?.is_some() {
-            premises.push(Premise::SameRow { table: table.into(), rowid, origin });
-        }
-    }
-    Ok(premises)
 }
 
 /// Removes the premises about committed rowids that lookups have `found`. Theirs say the same.

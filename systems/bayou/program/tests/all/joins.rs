@@ -134,6 +134,18 @@ fn a_plain_number_does_not_hit_the_row_that_has_taken_a_tentative_rowid() {
 }
 
 #[test]
+fn a_plain_number_does_not_hit_another_row_after_a_rebuild_without_a_primary_key() {
+    let schema = "CREATE TABLE t (note); INSERT INTO t VALUES ('a'), ('b'), ('c');
+        CREATE TABLE picks (number); INSERT INTO picks VALUES (2)";
+    let rebuild = "CREATE TABLE next (note); INSERT INTO next SELECT note FROM t; DROP TABLE t;
+        ALTER TABLE next RENAME TO t";
+    let shift = "DELETE FROM t WHERE note = 'a'; INSERT INTO t VALUES ('d')";
+    let delete = "DELETE FROM t WHERE rowid IN picks";
+    expect(&meet(schema, &[shift, rebuild], &[delete]), "SELECT * FROM t", "b c d", 1);
+    expect(&meet(schema, &[shift], &[rebuild, delete]), "SELECT * FROM t", "b c d", 1);
+}
+
+#[test]
 fn the_parts_of_a_key_in_one_row_do_not_multiply() {
     let rows = "WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000)";
     let schema = format!(
