@@ -66,7 +66,7 @@ impl Pinning<'_> {
         mut trial: Trial,
         intent: &mut Intent,
     ) -> Part<Keys> {
-        let Pinning { index, operation, alternative, .. } = *self;
+        let Pinning { operation, alternative, .. } = *self;
         let connection = runner.connection;
         let parameters = &operation.parameters;
         let statements = &operation.alternatives[alternative].statements;
@@ -107,23 +107,7 @@ impl Pinning<'_> {
         for (table, rows) in joined {
             computed.entry(table).or_default().extend(rows);
         }
-        intent.premises.extend(origin_inference::keys(
-            connection,
-            tables,
-            index,
-            alternative,
-            &computed,
-        )?);
-        for rows in [&computed, &found.all] {
-            intent.premises.extend(self.former_givers(connection, tables, rows)?);
-        }
-        intent.premises.extend(key_inference::named_rows(connection, index, alternative, &named)?);
-        intent.premises.extend(key_inference::named_rows(
-            connection,
-            index,
-            alternative,
-            &found.all,
-        )?);
+        intent.premises.extend(self.givers(connection, tables, &named, &computed, &found.all)?);
         if operation.alternatives.len() == 1 && !statements.iter().any(|it| changes_schema(it)) {
             remove_covered_rowids(connection, intent, &found.by_primary_key)?;
         }
@@ -132,6 +116,28 @@ impl Pinning<'_> {
             named.entry(table).or_default().extend(rows);
         }
         Ok(named)
+    }
+
+    /// Returns the premises about the writes that have given keys to the rows of a trial: to those
+    /// that it has `named`, those whose keys it has `computed`, and those that it has `found`.
+    fn givers(
+        &self,
+        connection: &Connection,
+        tables: &Tables,
+        named: &Keys,
+        computed: &Keys,
+        found: &Keys,
+    ) -> Result<Vec<Premise>> {
+        let Pinning { index, alternative, .. } = *self;
+        let mut premises =
+            origin_inference::keys(connection, tables, index, alternative, computed)?;
+        for rows in [computed, found] {
+            premises.extend(self.former_givers(connection, tables, rows)?);
+        }
+        for rows in [named, found] {
+            premises.extend(key_inference::named_rows(connection, index, alternative, rows)?);
+        }
+        Ok(premises)
     }
 
     /// Adds the premises about the rows that a trial has changed through joins, unless lookups have
