@@ -7,12 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use bayou::{Action, Write, WriteId};
 use rusqlite::Connection;
 
+use super::given_rows::key_digest;
+use super::history::{self, Replaced};
 use super::intent::{Intent, Note, Premise};
+use super::joined_keys::JoinedKey;
 use super::journal::{Key, Keys, rowid_of};
 use super::key_changes::Name;
 use super::lookups::{Lookup, Lookups, Purpose};
 use super::named_rows::{NamedRow, NamedRows, OwnRow, Search, Tenure};
 use super::operation::{Operation, changes_schema};
+use super::outcome::Outcome;
 use super::runner::{Part, Runner};
 use super::sandbox::Stop;
 use super::table::{Table, Tables};
@@ -20,7 +24,7 @@ use super::tentative::{self, Source, TentativeIndex};
 use super::trial::{Observer, Trial};
 use super::unique_key::KeyKind;
 use super::value::Value;
-use super::{history, implied_lookups, key_inference, origin_inference};
+use super::{implied_lookups, key_inference, origin_inference};
 use crate::error::{Result, invalid};
 
 /// Reads a tentative write from the log.
@@ -62,7 +66,7 @@ impl Pinning<'_> {
         mut trial: Trial,
         intent: &mut Intent,
     ) -> Part<Keys> {
-        let Pinning { index, operation, alternative, .. } = *self;
+        let Pinning { operation, alternative, .. } = *self;
         let connection = runner.connection;
         let parameters = &operation.parameters;
         let statements = &operation.alternatives[alternative].statements;
@@ -70,6 +74,7 @@ impl Pinning<'_> {
         runner.sandbox.begin_write(true);
         let tables = &runner.tracker.tables;
         let mut search = Search { connection, sandbox: runner.sandbox, parameters };
+        let mut named = std::mem::take(&mut trial.named);
         let mut found = Found::default();
         intent.premises.extend(self.named_rows(
             &mut search,
@@ -93,25 +98,16 @@ impl Pinning<'_> {
             &implied,
             &mut found,
         )?);
+        let joined =
+            self.pin_joined_rows(&mut search, tables, &trial, &found.all, &mut named, intent)?;
         let own_rows = trial.own_rows.into_iter().map(|row| OwnRow { alternative, ..row });
         intent.premises.extend(own_rows.map(Premise::SameOwnRow));
-        let mut named = trial.named;
-        let computed =
+        let mut computed =
             origin_inference::computed_rows(tables, intent, &named, &found.by_primary_key);
-        intent.premises.extend(origin_inference::keys(
-            connection,
-            tables,
-            index,
-            alternative,
-            &computed,
-        )?);
-        intent.premises.extend(key_inference::named_rows(connection, index, alternative, &named)?);
-        intent.premises.extend(key_inference::named_rows(
-            connection,
-            index,
-            alternative,
-            &found.all,
-        )?);
+        for (table, rows) in joined {
+            computed.entry(table).or_default().extend(rows);
+        }
+        intent.premises.extend(self.givers(connection, tables, &named, &computed, &found.all)?);
         if operation.alternatives.len() == 1 && !statements.iter().any(|it| changes_schema(it)) {
             remove_covered_rowids(connection, intent, &found.by_primary_key)?;
         }
@@ -120,6 +116,121 @@ impl Pinning<'_> {
             named.entry(table).or_default().extend(rows);
         }
         Ok(named)
+    }
+
+    /// Returns the premises about the writes that have given keys to the rows of a trial: to those
+    /// that it has `named`, those whose keys it has `computed`, and those that it has `found`.
+    fn givers(
+        &self,
+        connection: &Connection,
+        tables: &Tables,
+        named: &Keys,
+        computed: &Keys,
+        found: &Keys,
+    ) -> Result<Vec<Premise>> {
+        let Pinning { index, alternative, .. } = *self;
+        let mut premises =
+            origin_inference::keys(connection, tables, index, alternative, computed)?;
+        for rows in [computed, found] {
+            premises.extend(self.former_givers(connection, tables, rows)?);
+        }
+        for rows in [named, found] {
+            premises.extend(key_inference::named_rows(connection, index, alternative, rows)?);
+        }
+        Ok(premises)
+    }
+
+    /// Adds the premises about the rows that a trial has changed through joins, unless lookups have
+    /// `found` them. A plain number names its row as a literal does, so such rows go to `named`.
+    /// Returns the others that it has joined by their primary keys. Their keys must not be reused.
+    fn pin_joined_rows(
+        &self,
+        search: &mut Search<'_>,
+        tables: &Tables,
+        trial: &Trial,
+        found: &Keys,
+        named: &mut Keys,
+        intent: &mut Intent,
+    ) -> Part<Keys> {
+        let Trial { joined, changed, untracked, .. } = trial;
+        let mut by_primary_key = Keys::new();
+        for JoinedKey { table, key, is_plain_number, .. } in joined {
+            if untracked.contains(table) {
+                return Err(Stop::Fails(format!(
+                    "the write finds rows of {table:.60} by a join, and rebuilds that table or \
+                     changes too many rows: split it, or send it to the primary"
+                )));
+            }
+            if key.kind == KeyKind::Primary {
+                let mut rows = changed.get(table).cloned().unwrap_or_default();
+                rows.retain(|row| !found.get(table).is_some_and(|it| it.contains(row)));
+                if *is_plain_number {
+                    for rowid in rows.iter().filter_map(|row| rowid_of(row)) {
+                        let origin = history::origin(search.connection, table, rowid)?;
+                        intent.premises.insert(Premise::SameRow {
+                            table: table.clone(),
+                            rowid,
+                            origin,
+                        });
+                    }
+                    named.entry(table.clone()).or_default().extend(rows);
+                } else {
+                    by_primary_key.insert(table.clone(), rows);
+                }
+            }
+        }
+        let lookups =
+            implied_lookups::by_joined_keys(search.connection, tables, joined, changed, found)?;
+        let premises = self.named_rows(search, tables, trial, &lookups, &mut Found::default())?;
+        intent.premises.extend(premises);
+        Ok(by_primary_key)
+    }
+
+    /// Returns the premises that no write takes back the key of one of these rows. Such a write
+    /// once gave the key to its own row, and has since failed, merged or computed another key. If a
+    /// redo restores its effect, it looks like an upsert that brings the named row back.
+    fn former_givers(
+        &self,
+        connection: &Connection,
+        tables: &Tables,
+        rows: &Keys,
+    ) -> Result<Vec<Premise>> {
+        let mut premises = Vec::new();
+        if self.index.deviating.is_empty() || rows.values().all(BTreeSet::is_empty) {
+            return Ok(premises);
+        }
+        let mut keys = BTreeSet::new();
+        for (name, rows) in rows {
+            let Some(table) = tables.get(name) else { continue };
+            for row in rows {
+                keys.extend(table.primary_key_of(connection, row)?.as_deref().map(key_digest));
+            }
+        }
+        for write in &self.index.deviating {
+            let Some(intent) = self.intent_of(write)? else { continue };
+            let outcome = history::deviation(connection, write)?;
+            for (table, given) in intent.given_rows().into_iter().flatten() {
+                // After a migration, any name may be a former one of these tables.
+                let is_other = !rows.contains_key(table)
+                    && self.index.since_migration.is_empty()
+                    && tables.contains_key(table);
+                let mut states = BTreeMap::new();
+                for key in given.rows.iter().map(|it| it.key).filter(|it| keys.contains(it)) {
+                    let state = history::replacement(connection, write, table, Replaced::Key(key))?;
+                    states.insert(key, state);
+                }
+                if is_other || states.is_empty() {
+                    continue;
+                }
+                let (alternative, write, table) = (self.alternative, write.clone(), table.clone());
+                premises.push(if outcome.as_ref().is_some_and(Outcome::is_failure) {
+                    Premise::SameOutcome(write, outcome.clone())
+                } else {
+                    Premise::SameGivenRows { alternative, write, table, states }
+                });
+            }
+        }
+        Ok(premises)
     }
 
     /// Adds the lookups of the statements after a failure. A redo may reach them.
@@ -241,11 +352,15 @@ impl Pinning<'_> {
     }
 
     fn lists_values(&self, source: &Source) -> Result<bool> {
-        let Action::Update(operation) = (self.earlier)(&source.write)?.action else {
-            return Ok(false);
-        };
         let note = Note::ListsValues(source.table.clone());
-        Ok(Intent::of(&operation)?.is_some_and(|it| it.has_note(note)))
+        Ok(self.intent_of(&source.write)?.is_some_and(|it| it.has_note(note)))
+    }
+
+    fn intent_of(&self, write: &WriteId) -> Result<Option<Intent>> {
+        match (self.earlier)(write)?.action {
+            Action::Update(operation) => Intent::of(&operation),
+            Action::Create | Action::Retire => Ok(None),
+        }
     }
 }
 
