@@ -13,7 +13,6 @@ use super::flags::{Target, path};
 use crate::api::{self, SessionText};
 use crate::error::{Result, invalid};
 use crate::files;
-use crate::sql;
 use crate::sql::operation::Document;
 use crate::sql::value::parameters_from_json;
 
@@ -149,7 +148,7 @@ fn parameter(text: &str) -> std::result::Result<(String, Json), String> {
     let (name, value) = text.split_once('=').ok_or("write NAME=TEXT or NAME:=JSON")?;
     match name.strip_suffix(':') {
         Some(name) => {
-            let value = sql::json::parse(value.as_bytes());
+            let value = serde_json::from_str(value);
             Ok((name.into(), value.map_err(|why| format!("no JSON: {why}"))?))
         }
         None => Ok((name.into(), value.into())),

@@ -16,7 +16,6 @@ use super::console;
 use crate::api::{self, SessionText};
 use crate::error::{Error, Result, invalid};
 use crate::folder::Folder;
-use crate::sql;
 use crate::sql::operation::Document;
 use crate::sql::value::parameters_from_json;
 use crate::transfer::{self, BATCH_ITEMS, Counts, Extent};
@@ -107,7 +106,7 @@ pub fn refuse(status: StatusCode, why: &str) -> Response<Body> {
 
 fn read(folder: &Folder, body: &[u8], session: &mut SessionText) -> Result<Json> {
     let Query { query, view, params } =
-        sql::json::parse(body).map_err(|why| invalid(format!("this is no read: {why}")))?;
+        serde_json::from_slice(body).map_err(|why| invalid(format!("this is no read: {why}")))?;
     let view = view.map_or(Some(View::Tentative), |name| View::from_name(&name));
     let view = view.ok_or_else(|| invalid("the view is \"committed\" or \"tentative\""))?;
     let table = api::read(folder, view, &query, &parameters_from_json(&params)?, session)?;

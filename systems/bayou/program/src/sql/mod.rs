@@ -15,7 +15,6 @@ mod inline_rows;
 mod intent;
 mod joined_keys;
 mod journal;
-pub mod json;
 mod key_changes;
 mod key_inference;
 mod lexer;

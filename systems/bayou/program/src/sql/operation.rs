@@ -109,7 +109,7 @@ impl Operation {
 
 impl Document {
     pub fn parse(json: &[u8]) -> Result<Document> {
-        super::json::parse(json).map_err(|why| invalid(format!("this is no write: {why}")))
+        serde_json::from_slice(json).map_err(|why| invalid(format!("this is no write: {why}")))
     }
 
     pub fn from_sql(update: impl Into<String>) -> Document {

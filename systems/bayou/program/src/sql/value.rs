@@ -10,7 +10,6 @@ use rusqlite::types::{Assign, ValueRef};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::json::REAL;
 use crate::error::{Result, invalid};
 
 /// The values of named parameters. A name has no colon.
@@ -31,7 +30,7 @@ impl Value {
     pub fn from_json(json: &Json) -> Result<Value> {
         let field = |name| json.as_object().filter(|it| it.len() == 1)?.get(name)?.as_str();
         let blob = || BASE64_STANDARD.decode(field("base64")?).ok().map(Value::Blob);
-        let real = || field(REAL)?.parse::<f64>().ok().filter(|it| it.is_finite());
+        let real = || field("real")?.parse::<f64>().ok().filter(|it| it.is_finite());
         let value = match json {
             Json::Null => Some(Value::Null),
             Json::Bool(is_true) => Some(Value::Integer((*is_true).into())),

@@ -2,18 +2,26 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 
 use crate::install;
 use crate::process::{Run, command};
 use crate::system::Check;
+use crate::workspace::root;
 
 /// The checks that CI runs.
-pub const CHECKS: &[Check] = &[Check {
-    name: "sqlite3",
-    about: "replicas dump alike, and as sqlite3 does after the same SQL in the order of commits",
-    run: compare,
-}];
+pub const CHECKS: &[Check] = &[
+    Check {
+        name: "sqlite3",
+        about: "replicas dump alike, and as sqlite3 does after the same SQL in the order of commits",
+        run: compare,
+    },
+    Check {
+        name: "dump",
+        about: "the manual's command moves a database of sqlite3 in, with its counters",
+        run: move_in,
+    },
+];
 
 const SCHEMA: &str = "
     CREATE TABLE rooms (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE, seats REAL);
@@ -79,5 +87,35 @@ fn compare(program: &Path) -> Result<()> {
         (shell(reference, dump)?, shell(file(REPLICAS - 1, "committed"), dump)?);
     ensure!(expected == found, "sqlite3 computes\n{expected}\nbut the replicas have\n{found}");
     println!("{} writes on {REPLICAS} replicas give what sqlite3 computes", writes.len());
+    Ok(())
+}
+
+fn move_in(program: &Path) -> Result<()> {
+    const OLD: &str = "
+        CREATE TABLE bills (id INTEGER PRIMARY KEY AUTOINCREMENT, sum);
+        INSERT INTO bills (sum) VALUES (1), (2), (3);
+        DELETE FROM bills WHERE id > 1";
+    const NEXT: &str = "INSERT INTO bills (sum) VALUES (4)";
+    const IDS: &str = "SELECT group_concat(id) FROM bills";
+    let (sqlite3, folder) = (install::debian("sqlite3", "sqlite3")?, tempfile::tempdir()?);
+    let manual = std::fs::read_to_string(root().join("docs/systems/bayou/usage.md"))?;
+    let recipe = manual.split("```").nth(1).and_then(|block| block.strip_prefix("sh"));
+    let script = format!(
+        "set -e
+        synod-bayou() {{ \"$0\" \"$@\" --data=new; }}
+        synod-bayou create
+        {}
+        synod-bayou write '{NEXT}'",
+        recipe.context("the manual begins with no command")?
+    );
+    let shell = |file: &str, input: &str| {
+        command(&sqlite3, "-bail").args([file, input]).current_dir(&folder).read()
+    };
+    shell("old.db", OLD)?;
+    let program = std::path::absolute(program)?;
+    command("bash", "-c").arg(script).arg(program).current_dir(&folder).read()?;
+    shell("old.db", NEXT)?;
+    let (expected, found) = (shell("old.db", IDS)?, shell("new/committed.db", IDS)?);
+    ensure!(expected == found, "sqlite3 gives the ids {expected}, but the replica {found}");
     Ok(())
 }
