@@ -67,10 +67,13 @@ pub(crate) fn resets(counter: Counter<'_>) -> impl Iterator<Item = (Dot, Reset)>
         // The marker of a later reset in the key replaces that of an earlier one.
         let later = key_resets(counter).iter().filter(|it| it.dot.actor == marker.dot.actor);
         let deadlines = later.filter(|it| it.dot >= marker.dot).map(deadline);
-        (marker, deadlines.fold(own_deadline(marker), u64::max))
+        let deadline = deadlines.fold(own_deadline(marker), u64::max);
+        // A later write leaves a ledger without flags if it drops sums on behalf of a reset.
+        let time = if marker.stamp.has_flags() { marker.stamp.time } else { 0 };
+        (marker.dot, Reset { stamp: Stamp { time, ..marker.stamp }, deadline })
     });
-    let all = ledgers.chain(key_resets(counter).iter().map(|marker| (marker, deadline(marker))));
-    all.map(|(marker, deadline)| (marker.dot, Reset { stamp: marker.stamp, deadline }))
+    let of_key = |it: &Version| (it.dot, Reset { stamp: it.stamp, deadline: deadline(it) });
+    ledgers.chain(key_resets(counter).iter().map(of_key))
 }
 
 /// Returns whether a version is a resolution with sums that a reset may have ended.
