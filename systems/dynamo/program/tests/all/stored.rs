@@ -114,11 +114,15 @@ fn the_tallies_in_the_sample_of_format_5_are_served_and_count_on() {
 }
 
 /// One node has incremented alone before and after a reset elsewhere. The log has its subtotals.
+/// In a later outage, a `DEL` and an `HSET` of hashes were abandoned, and a field was incremented.
 #[test]
 fn the_sample_of_format_6_is_served() {
     let copy = copy_of("tests/samples/v6");
     let node = Single::start(copy.path(), &[]);
-    node.connect().expect(&[("dbsize", "1"), ("get counter", "53"), ("incr counter", "54")]);
+    let mut client = node.connect();
+    client.expect(&[("dbsize", "4"), ("get counter", "53"), ("incr counter", "54")]);
+    client.expect(&[("hmget hash1 a b", "[10 7]"), ("hmget hash11 a b", "[10 7]")]);
+    client.expect(&[("hmget hash3 a b", "[11 7]"), ("hincrby hash1 a 1", "11")]);
 }
 
 #[test]
