@@ -164,6 +164,11 @@ impl Action {
         !self.is_plain_set() && !matches!(self, Action::Put(..))
     }
 
+    /// Returns whether it concerns all keys of a partition.
+    pub(crate) fn is_listing(&self) -> bool {
+        matches!(self, Action::Keys { .. } | Action::Count(_))
+    }
+
     /// Returns its commands, if it has any.
     pub(crate) fn commands(&self) -> &[Vec<Bytes>] {
         if let Action::Commands(all) = self { all } else { &[] }

@@ -284,9 +284,12 @@ impl Protocol for Machine {
     ];
 
     fn is_periodic(message: &Message) -> bool {
-        use Message::{Heartbeat, Members, Offers, Survey, Swim};
+        use Message::{Copies, Heartbeat, Members, Offers, Survey, Swim};
         // A node that is not a member gets the roster for each of its heartbeats.
-        matches!(message, Heartbeat { .. } | Swim(_) | Survey { .. } | Offers { .. } | Members(_))
+        matches!(
+            message,
+            Heartbeat { .. } | Swim(_) | Survey { .. } | Offers { .. } | Members(_) | Copies(_)
+        )
     }
 
     fn check_at_rest(machines: &[&Self]) -> Result<(), String> {

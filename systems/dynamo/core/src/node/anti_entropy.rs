@@ -56,6 +56,9 @@ pub(super) struct Exchange {
     stale_round: Option<u64>,
     /// The number of the survey that the offers answer.
     round: u64,
+    /// The hybrid clock at the last survey, and at the last one of which it has everything.
+    surveyed_time: u64,
+    fetched_time: u64,
     /// The fingerprints of the offers of which it has everything.
     fetched: BTreeMap<Partition, u64>,
     /// Those of this node's offers of which the other has everything.
@@ -83,7 +86,10 @@ impl Exchange {
 
     /// Notes that this node has everything of the offers.
     fn end_round(&mut self) {
-        self.is_drained |= self.is_whole;
+        if self.is_whole {
+            self.is_drained = true;
+            self.fetched_time = self.surveyed_time;
+        }
         self.stale_round.take_if(|stale| self.is_whole && *stale < self.round);
     }
 
@@ -123,6 +129,32 @@ impl Node {
         for exchange in self.exchanges.values_mut() {
             exchange.stale_round = Some(self.last_number);
         }
+    }
+
+    /// Surveys a member out of turn, because it has a write that this node lacks.
+    pub(super) fn doubt_exchange(&mut self, node: NodeId) {
+        if let Some(exchange) = self.exchanges.get_mut(&node) {
+            exchange.stale_round.get_or_insert(self.last_number);
+        }
+    }
+
+    /// Returns a time such that this node has all writes that two members had by then.
+    pub(super) fn fetched_time(&self) -> u64 {
+        let times = self.exchanges.values().map(|exchange| exchange.fetched_time);
+        let lowest_two = times.fold((u64::MAX, u64::MAX), |(first, second), time| {
+            (first.min(time), second.min(first.max(time)))
+        });
+        lowest_two.1
+    }
+
+    /// Returns whether this node has everything of a member's offer.
+    pub(super) fn has_offer(&self, node: NodeId, offer: &Offer) -> bool {
+        let Some(replica) = self.store.replicas().get(&offer.partition) else { return false };
+        let seen = &replica.header().seen;
+        let fetched = self.exchanges.get(&node).and_then(|it| it.fetched.get(&offer.partition));
+        (seen.covers(&offer.seen) && seen.covers(&offer.beyond))
+            || fetched == Some(&offer.fingerprint())
+            || replica.root() == offer.root
     }
 
     /// Returns whether a replica has caught up with all homes that can be reached, and these are R.
@@ -238,7 +270,8 @@ impl Node {
         exchange.is_whole = view == self.ring.view();
         exchange.has_offered = true;
         self.peers.entry(from).and_modify(|peer| peer.is_fresh = true);
-        let is_current = exchange.is_current();
+        // Otherwise the next tick fetches, and ends the round.
+        let is_due = !exchange.is_current() || exchange.offers.is_empty();
         let knows_more = |offer: &Offer| {
             let own = self.store.replicas().get(&offer.partition).map(Replica::header);
             own.is_some_and(|it| {
@@ -251,12 +284,13 @@ impl Node {
                 "this node runs on an older copy of its directory, and fetches what it lacks";
             out.indicate(Output::Warning { event: "rollback".into(), text: text.into() });
             self.replace_actors(|_| true, out);
+            self.former_copies.clear();
             for partition in self.settings.layout.partitions() {
                 self.change_header(partition, out, |header| header.is_complete = false);
             }
         }
         self.become_ready(out);
-        if !is_current {
+        if is_due {
             self.fetch(from, out);
         }
     }
@@ -424,6 +458,9 @@ impl Node {
     fn ask_member(&mut self, node: NodeId, out: &mut Out<Self>) {
         let fresh = (self.next_number(), self.ticks);
         let Some(exchange) = self.exchanges.get_mut(&node) else { return };
+        if exchange.question.is_none() && exchange.place.is_none() {
+            exchange.surveyed_time = self.store.clock();
+        }
         let (number, _) = *exchange.question.get_or_insert(fresh);
         if let Some((from, replica)) =
             exchange.place.and_then(|it| Some((it, self.store.replica(it)?)))
@@ -440,15 +477,11 @@ impl Node {
 
     /// Goes through the offers of a node until one needs a pull.
     fn fetch(&mut self, node: NodeId, out: &mut Out<Self>) {
-        while let Some((exchange, offer)) =
-            self.exchanges.get(&node).and_then(|it| Some((it, it.offers.last()?)))
-        {
-            let Some(replica) = self.store.replicas().get(&offer.partition) else { return };
-            let seen = &replica.header().seen;
-            if (seen.covers(&offer.seen) && seen.covers(&offer.beyond))
-                || exchange.fetched.get(&offer.partition) == Some(&offer.fingerprint())
-                || replica.root() == offer.root
-            {
+        while let Some(offer) = self.exchanges.get(&node).and_then(|it| it.offers.last()) {
+            if !self.store.replicas().contains_key(&offer.partition) {
+                return;
+            }
+            if self.has_offer(node, offer) {
                 self.adopt(node, &offer.seen.clone(), out);
                 continue;
             }
@@ -512,12 +545,13 @@ impl Node {
             let header = self.store.replicas()[&partition].header();
             assert!(!header.is_complete, "A replica that counts for quorums is never dropped.");
             self.repairs.handed_over += 1;
+            self.former_copies.remove(&partition);
             self.save(Record::Drop(partition), out);
         }
     }
 }
 
-fn offer(partition: Partition, replica: &Replica) -> Offer {
+pub(super) fn offer(partition: Partition, replica: &Replica) -> Offer {
     let (header, mut beyond) = (replica.header(), replica.top().clone());
     beyond.strip(&header.seen);
     Offer {

@@ -18,7 +18,8 @@ use model::{NodeId, Out};
 use super::interface::Reply;
 use super::members::START_TICKS;
 use super::message::Message;
-use super::operation::{Operation, Origin, Phase, Step};
+use super::operation::{Operation, Origin, Phase, Step, Turn};
+use super::successors::SLOW_TICKS;
 use super::{Mutant, Node, is_retry};
 use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
@@ -49,9 +50,12 @@ impl Node {
             earlier,
             phase,
             began,
+            arrival: self.next_number(),
+            turn: Turn::Free,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
             has_written: false,
             written_at: None,
+            set_digest: None,
             reset_at: None,
             is_in_doubt: false,
             is_majority: false,
@@ -69,6 +73,7 @@ impl Node {
             && self.is_ready
             && !self.is_step_full()
             && !self.is_held(request, out)
+            && self.queued(&request.key).next().is_none()
             && !self.may_share_counter(&request.key, out)
             && request.past.is_none()
             && request.consistency.quorum == Quorum::Sloppy
@@ -78,6 +83,17 @@ impl Node {
             true => self.proceed(operation, true, out),
             false => self.begin_phase(operation, out),
         }
+    }
+
+    /// Returns the outcome of a request for which no other node is asked.
+    fn answer_alone(&self, request: &Request, out: &Out<Self>) -> Option<Outcome> {
+        let Request { action, consistency, .. } = request;
+        if action.is_listing() {
+            return self.lists_alone(request).then(|| self.list(request, out));
+        }
+        let is_refused =
+            consistency.quorum == Quorum::Linearizable && action.writes() && !action.is_plain_set();
+        is_refused.then_some(Err(Failure::NotLinearizable))
     }
 
     /// Counts the answer to a check, once this node has what it speaks of.
@@ -129,10 +145,8 @@ impl Node {
     /// Continues after a replica has refused a change. That replica is getting the whole state.
     pub(super) fn note_difference(&mut self, id: u64, from: NodeId, out: &mut Out<Self>) {
         let Some(mut operation) = self.operations.remove(&id) else { return };
-        let is_blind = matches!(operation.phase, Phase::Writing { after: Some(_), .. });
-        if is_blind {
-            operation.phase = Phase::Reading;
-            return self.begin_phase(operation, out);
+        if matches!(operation.phase, Phase::Writing { after: Some(_), .. }) {
+            return self.rewrite(operation, out);
         }
         // The change follows the state at once, but only once: the state may be lost.
         if !operation.repaired.contains(&from) {
@@ -154,6 +168,7 @@ impl Node {
 
     /// Repeats the questions that have no answer, and gives up the old operations.
     pub(super) fn tick_operations(&mut self, out: &mut Out<Self>) {
+        self.queue.retain(|_, id| self.operations.contains_key(id));
         for id in Vec::from_iter(self.operations.keys().copied()) {
             let Some(operation) = self.operations.get(&id) else { continue };
             let age = self.ticks - operation.began;
@@ -202,21 +217,48 @@ impl Node {
     fn begin_phase(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
         operation.asked.clear();
         let id = self.next_number();
-        if operation.phase == Phase::Waiting {
-            self.waiting.insert((operation.request.key.clone(), id));
+        match operation.phase {
+            Phase::Reading => self.enqueue(id, &operation),
+            Phase::Waiting => _ = self.waiting.insert((operation.request.key.clone(), id)),
+            Phase::Writing { .. } => {}
         }
         self.drive(id, operation, out);
+    }
+
+    /// Begins a plain `SET` again, unless it is slow and its key has changed since. Its client may
+    /// have given up, and have made that change.
+    fn rewrite(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
+        let is_slow = self.ticks - operation.began >= SLOW_TICKS;
+        if is_slow && operation.set_digest != Some(self.digest(&operation.request.key)) {
+            return self.finish(&operation, Err(Failure::Unknown), out);
+        }
+        operation.phase = Phase::Reading;
+        self.begin_phase(operation, out);
+    }
+
+    fn digest(&self, key: &Key) -> u64 {
+        self.store.get(key).0.map_or(0, |object| object.digest())
     }
 
     fn drive(&mut self, id: u64, mut operation: Box<Operation>, out: &mut Out<Self>) {
         let age = self.ticks - operation.began;
         match self.next_step(&operation, out) {
             Step::Proceed if self.is_step_full() => out.send(self.me, Message::Continue(id)),
-            Step::Proceed => return self.proceed(operation, false, out),
-            Step::Rewrite if age < OPERATION_TICKS => {
-                operation.phase = Phase::Reading;
-                return self.begin_phase(operation, out);
+            Step::Proceed if !self.must_queue(&operation, out) => {
+                return self.proceed(operation, false, out);
             }
+            Step::Proceed | Step::Hold if age < OPERATION_TICKS => {
+                if operation.turn == Turn::Free {
+                    operation.turn = Turn::Delayed;
+                }
+                // The writes of a queue renew their answers together, and not each in its turn.
+                let fresh_until = out.now() + FRESH_TICKS * self.settings.tick;
+                if *operation.stale_after.get_or_insert(fresh_until) < out.now() {
+                    operation.stale_after = Some(fresh_until);
+                    return self.begin_phase(operation, out);
+                }
+            }
+            Step::Rewrite if age < OPERATION_TICKS => return self.rewrite(operation, out),
             Step::Ask(nodes) if age < OPERATION_TICKS => {
                 for node in nodes {
                     self.ask(id, &operation, node, out);
@@ -233,7 +275,7 @@ impl Node {
         self.operations.insert(id, operation);
     }
 
-    fn next_step(&self, operation: &Operation, out: &Out<Self>) -> Step {
+    pub(super) fn next_step(&self, operation: &Operation, out: &Out<Self>) -> Step {
         let Operation { request, asked, phase, .. } = operation;
         let ((read, write), homes) = (self.quorums(request.consistency), self.ring.replicas());
         let is_sloppy =
@@ -303,7 +345,11 @@ impl Node {
     }
 
     /// Returns whether this node lacks a write that a request must follow.
-    fn is_behind(&self, request: &Request) -> bool {
+    pub(super) fn is_behind(&self, request: &Request) -> bool {
+        // The past of a listing is that of its key, which it does not use.
+        if request.action.is_listing() {
+            return false;
+        }
         let mut needed = VersionVector::default();
         if let Action::Put(context, _) = &request.action {
             needed.join(context);
@@ -326,6 +372,9 @@ impl Node {
     /// Sends the question of an operation's phase. A check follows the earlier changes, so that the
     /// replica does not seem stale.
     fn ask(&mut self, id: u64, operation: &Operation, node: NodeId, out: &mut Out<Self>) {
+        if operation.request.action.is_listing() {
+            return self.probe(id, operation.request.place(), node, out);
+        }
         let message = match &operation.phase {
             Phase::Writing { before, after, update, .. } => Message::Update {
                 operation: id,
@@ -363,6 +412,14 @@ impl Node {
             }
             return self.finish(&operation, Ok(answer), out);
         }
+        if operation.request.action.is_listing() {
+            let outcome = self.list(&operation.request, out);
+            operation.asked.clear();
+            return self.finish(&operation, outcome, out);
+        }
+        if operation.turn == Turn::Missed {
+            return self.finish(&operation, Err(Failure::Unavailable), out);
+        }
         if self.may_be_abandoned(&operation) {
             return self.drop_write(&operation, out);
         }
@@ -383,13 +440,15 @@ impl Node {
             operation.asked.clear();
             return self.finish(&operation, outcome, out);
         }
+        self.advance_queue(&operation, out);
         match self.write(&mut operation, out) {
             Err(failure) => self.finish(&operation, Err(failure), out),
             Ok((answer, before, update)) => {
                 let request = &operation.request;
                 let (key, has_written) = (request.key.clone(), request.action.writes());
-                let after = (is_blind && !self.is(Mutant::StaysBlind))
-                    .then(|| self.store.get(&key).0.map_or(0, |it| it.digest()));
+                operation.set_digest = request.action.is_plain_set().then(|| self.digest(&key));
+                let checks_digest = is_blind && !self.is(Mutant::StaysBlind);
+                let after = if checks_digest { operation.set_digest } else { None };
                 let phase = Phase::Writing { before, after, update, answer };
                 (operation.phase, operation.has_written) = (phase, has_written);
                 operation.written_at = Some(self.ticks);
@@ -427,7 +486,7 @@ impl Node {
         }
     }
 
-    fn finish(&mut self, operation: &Operation, outcome: Outcome, out: &mut Out<Self>) {
+    pub(super) fn finish(&mut self, operation: &Operation, outcome: Outcome, out: &mut Out<Self>) {
         let Some(Origin { node, boot, tag }) = operation.origin else { return };
         // The acknowledgement of another node shows that this one has the write on its disk, too.
         let is_durable = outcome.is_ok() && operation.asked.iter().any(|(_, vote)| vote.is_some());

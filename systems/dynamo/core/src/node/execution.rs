@@ -14,9 +14,6 @@ use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
 use crate::store::{Record, Update};
 
-/// The most keys that one listing examines, so that it takes a millisecond.
-const MAX_LISTED: usize = 10_000;
-
 /// The most bytes of the replies to one request. A message has at most 64 MiB.
 const MAX_ANSWER_BYTES: usize = 48 << 20;
 
@@ -36,45 +33,6 @@ struct Knowledge {
 type Run = fn(&Action, &mut Edit<'_>, Knowledge) -> Outcome;
 
 impl Node {
-    /// Returns the outcome of a request for which no other node is asked. A listing needs a replica
-    /// that has caught up with the other homes.
-    pub(super) fn answer_alone(&self, request: &Request, out: &Out<Self>) -> Option<Outcome> {
-        let Request { key, action, consistency, .. } = request;
-        let (from, count) = match *action {
-            Action::Keys { from, count } => (from, Some((count as usize).clamp(1, MAX_LISTED))),
-            Action::Count(from) => (self.settings.layout.start(self.partition(from)), None),
-            _ => {
-                let is_refused = consistency.quorum == Quorum::Linearizable
-                    && action.writes()
-                    && !action.is_plain_set();
-                return is_refused.then_some(Err(Failure::NotLinearizable));
-            }
-        };
-        let is_current =
-            self.is_current(self.partition(from), *consistency) || self.is(Mutant::ListsEarly);
-        let Some(replica) = self.store.replica(from).filter(|_| is_current) else {
-            return Some(Err(Failure::Incomplete));
-        };
-        let (now, mut slots) = (micros(out) / 1_000, replica.slots(from).peekable());
-        let kind = |slot: &crate::store::Slot| {
-            if slot.key.database != key.database {
-                return None;
-            }
-            self.visible(&slot.key, &slot.object, now).kind(now)
-        };
-        let Some(count) = count else {
-            return Some(Ok(Answer::Count(slots.filter_map(kind).count() as u64)));
-        };
-        let (mut keys, mut examined, mut last) = (Vec::new(), 0, from);
-        // Keys with one place stay together, because the cursor cannot point between them.
-        while let Some(slot) = slots.next_if(|slot| examined < count || slot.key.place() == last) {
-            keys.extend(kind(slot).map(|kind| (slot.key.name.clone(), kind)));
-            (examined, last) = (examined + 1, slot.key.place());
-        }
-        let end = self.settings.layout.partition_end(from).checked_add(1);
-        Some(Ok(Answer::Keys(keys, slots.next().map(|slot| slot.key.place()).or(end))))
-    }
-
     /// Returns whether a blocked pop may find something in a key.
     pub(super) fn exists(&self, key: &Key, out: &Out<Self>) -> bool {
         self.store.get(key).0.is_some_and(|it| commands::has_unclaimed(it, micros(out) / 1_000))
@@ -91,7 +49,7 @@ impl Node {
     }
 
     /// Returns the versions of a key that its next write would begin with.
-    fn visible(&self, key: &Key, object: &Arc<Object>, now: u64) -> Arc<Object> {
+    pub(super) fn visible(&self, key: &Key, object: &Arc<Object>, now: u64) -> Arc<Object> {
         let needs_sweep = object.has_markers_to_apply() && !self.swept.contains(key);
         let mut object = object.clone();
         let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
@@ -174,6 +132,7 @@ impl Node {
         let stamp = Stamp { time: self.stamp_time(*is_majority, outage.is_possible, out), tag };
         let now = micros(out) / 1_000;
         let stable = if origin.is_none() { self.stable_writes(key) } else { Default::default() };
+        let keeps_order = self.asks_for_majorities(request.consistency);
         let oversized = self.store.oversized(key);
         let (result, update) = self.store.write_stamped(key, stamp, now, |edit| {
             let before = edit.object().digest();
@@ -188,6 +147,11 @@ impl Node {
                     edit.enable_flags(*is_majority);
                 }
                 outage.enable_markers(edit, knows_key);
+                if keeps_order
+                    && action.commands().iter().any(|it| edit.lacks_room_for_subtotal(it))
+                {
+                    return Err(Failure::Unavailable);
+                }
                 clean_up(edit, origin.is_none(), outage.is_possible, &stable);
                 earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
                 let answer = run(action, edit, knowledge)?;

@@ -27,8 +27,7 @@ impl Node {
             return Step::Stall;
         }
         if self.is_held(request, out) {
-            // Each tick tries again.
-            return Step::Ask(Vec::new());
+            return Step::Hold;
         }
         let is_known = self.has_evidence(operation, Evidence::EveryMajority)
             || self.has_evidence(operation, self.evidence(request, out))
@@ -200,7 +199,9 @@ impl Node {
             Action::Siblings => of(&["get".into()]),
             // A put adds a value to the siblings, as to a set.
             Action::Put(..) => of(&["sadd".into()]),
-            Action::Wait | Action::Keys { .. } | Action::Count(_) => Evidence::Nothing,
+            // A listing takes the keys that it lacks for absent.
+            Action::Keys { .. } | Action::Count(_) => Evidence::ReadQuorum,
+            Action::Wait => Evidence::Nothing,
         }
     }
 }

@@ -4,6 +4,7 @@
 //! detector tells this node whom it can reach, which decides where requests go. SWIM tells whether
 //! anybody can reach a node, which decides whether that may be removed without a handover.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,6 +19,7 @@ use served::{Exit, Output, Peers};
 use super::clock::ClockReading;
 use super::message::{Message, Timer};
 use super::{Node, Settings, micros};
+use crate::key::Partition;
 use crate::ring::Ring;
 use crate::roster::{Description, MAX_MEMBERS, Member, Roster, Stage};
 use crate::store::Record;
@@ -30,6 +32,9 @@ pub(super) const FORMAT_3_BOOT: u64 = 1 << 62;
 
 /// The same for format 4, whose programs also take all pages of a pull from one snapshot.
 pub(super) const FORMAT_4_BOOT: u64 = 1 << 63;
+
+/// With both of those, this bit announces the messages `Probe`, `Probed` and `Copies`.
+pub(super) const PROBES_BOOT: u64 = 1 << 61;
 
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -44,6 +49,10 @@ pub(super) struct Peer {
     pub is_outdated: bool,
     /// Whether it came from a program of format 1, 2 or 3.
     pub lacks_format_4: bool,
+    /// Whether it came from a program that announces [`PROBES_BOOT`].
+    pub knows_probes: bool,
+    /// The partitions of which it has reported a whole copy during this outage.
+    pub copies: Vec<Partition>,
 }
 
 /// Returns the failure detectors of a node.
@@ -127,6 +136,10 @@ impl Node {
         peer.boot = Some(boot);
         peer.is_outdated = boot & FORMAT_3_BOOT == 0;
         peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
+        peer.knows_probes = !peer.lacks_format_4 && boot & PROBES_BOOT != 0;
+        if has_returned {
+            peer.copies.clear();
+        }
         self.with_accrual(out, |accrual, out| match has_returned {
             true => accrual.watch(from, out),
             false => accrual.message(from, beat, out),
@@ -203,59 +216,6 @@ impl Node {
         roster.0.insert(node, Member { stage: Stage::Invited, version: 0, description });
         self.set_roster(roster, out);
         Ok(node)
-    }
-
-    pub(super) fn remove(&mut self, node: NodeId, out: &mut Out<Self>) -> Result<(), String> {
-        let roster = self.store.roster();
-        let stage = roster.stage(node).filter(|stage| *stage < Stage::Removed);
-        let stage = stage.ok_or_else(|| format!("{node} is no member"))?;
-        if roster.active().all(|(other, _)| other == node) {
-            return Err(format!("{node} is the last member with a part of the ring"));
-        }
-        // SWIM hears of a node that runs within a few periods, even from its start.
-        let has_failed =
-            self.verdict(node).map_or(self.ticks > 3 * START_TICKS, |it| it == Status::Failed);
-        let next = match (stage, self.can_reach(node), has_failed) {
-            (Stage::Invited, ..) => Stage::Removed,
-            (_, false, true) if self.may_have_last_copy(node) => {
-                return Err(format!(
-                    "no member that can be reached has a copy of some keys of {node}: start it \
-                     again first, with an empty directory if its data is lost"
-                ));
-            }
-            (_, false, true) if self.may_have_first_copy(node) => {
-                return Err(format!(
-                    "this node has not fetched its keys yet, and {node} may have their only copy: \
-                     ask a member that has its keys. If there is none, start {node} again first, \
-                     with an empty directory if its data is lost"
-                ));
-            }
-            (_, false, true) => Stage::Removed,
-            (_, true, _) => Stage::Leaving,
-            _ => {
-                return Err(format!("{node} cannot be reached, but has not failed yet: try again"));
-            }
-        };
-        self.set_stage(node, next, out);
-        Ok(())
-    }
-
-    /// Returns whether a member may be a sole founder from which no other has fetched all keys.
-    fn may_have_first_copy(&self, node: NodeId) -> bool {
-        self.store.roster().active().all(|(other, _)| node <= other)
-            && self.store.replicas().values().all(|replica| !replica.header().is_complete)
-    }
-
-    /// Returns whether a member has a partition of which no home can be reached.
-    fn may_have_last_copy(&self, node: NodeId) -> bool {
-        // The successors of a member that leaves may have nothing yet.
-        let mut roster = self.store.roster().clone();
-        for member in roster.0.values_mut().filter(|it| it.stage == Stage::Leaving) {
-            member.stage = Stage::Active;
-        }
-        let ring = Ring::new(&roster, self.settings.layout);
-        let mut all = self.settings.layout.partitions().map(|partition| ring.homes(partition));
-        all.any(|homes| homes.contains(&node) && !homes.iter().any(|home| self.can_reach(*home)))
     }
 
     pub(super) fn with_swim(
@@ -352,7 +312,7 @@ impl Node {
         }
     }
 
-    fn set_stage(&mut self, node: NodeId, stage: Stage, out: &mut Out<Self>) {
+    pub(super) fn set_stage(&mut self, node: NodeId, stage: Stage, out: &mut Out<Self>) {
         let mut roster = self.store.roster().clone();
         roster.0.entry(node).and_modify(|member| member.stage = stage);
         self.set_roster(roster, out);
@@ -388,6 +348,7 @@ impl Node {
         self.peers.retain(|node, _| others.contains(node));
         self.peers.extend(new.iter().map(|node| (*node, Peer::default())));
         self.save(Record::Members(roster), out);
+        self.former_copies = if is_surprised { BTreeSet::new() } else { self.copies().collect() };
         for partition in self.settings.layout.partitions() {
             let is_home = self.ring.is_home(self.me, partition);
             is_home.then(|| self.open_replica(partition, out));

@@ -67,6 +67,12 @@ pub enum Message {
     Page { pull: u64, page: Option<Box<Page>> },
     /// These members have run. It precedes the answer of an incomplete replica to a check.
     Met(Vec<NodeId>),
+    /// Asks for what a replica has, on behalf of a listing. `root` is that of the sender's.
+    Probe { operation: u64, partition: Partition, root: u64 },
+    /// The answer. `view` is there if the replica is complete, and `offer` if it has another root.
+    Probed { operation: u64, view: Option<u64>, offer: Option<Box<Offer>> },
+    /// The sender has a whole copy of these partitions. It says so while it misses a member.
+    Copies(Vec<Partition>),
 }
 
 /// One attempt to have a request executed.
@@ -156,6 +162,9 @@ impl Display for Message {
             Message::Repair(state) => write!(f, "Repair {state}"),
             Message::Repaired(key) => write!(f, "Repaired {key}"),
             Message::Met(nodes) => write!(f, "Met {}", nodes.len()),
+            Message::Probe { partition, .. } => write!(f, "Probe p{partition}"),
+            Message::Probed { .. } => f.write_str("Probed"),
+            Message::Copies(partitions) => write!(f, "Copies of {}", partitions.len()),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

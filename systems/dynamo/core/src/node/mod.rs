@@ -6,9 +6,10 @@
 //! preference list that it can reach |
 //! | coordinator | `coordinator.rs`, `knowledge.rs`, `execution.rs` | merges the key from R nodes,
 //! executes the request, and has the change stored on W |
+//! | coordinator of a listing | `listings.rs` | lists a replica that has all that R nodes have |
 //! | replica | `replicas.rs` | answers the coordinator, and takes its repairs |
 //! | home | `anti_entropy.rs` | fetches what other nodes have of its partitions |
-//! | member | `members.rs` | gossips the roster, and detects failures |
+//! | member | `members.rs`, `removal.rs` | gossips the roster, and detects failures |
 //!
 //! While all nodes agree on who can be reached, a key has one coordinator, so it behaves as in
 //! Redis. Otherwise it has several, and their writes merge.
@@ -35,14 +36,18 @@ mod grace;
 mod inspection;
 mod interface;
 mod knowledge;
+mod listings;
 mod members;
 mod message;
 mod operation;
 mod origin;
 mod outage;
 mod process;
+mod queue;
+mod removal;
 mod replicas;
 mod serving;
+mod successors;
 mod unsendable;
 
 use alloc::boxed::Box;
@@ -141,6 +146,8 @@ pub struct Node {
     /// Whether it has begun without a log and without other members.
     is_new_and_alone: bool,
     peers: BTreeMap<NodeId, members::Peer>,
+    /// The partitions whose replicas were complete since its start, until the ring changed.
+    former_copies: BTreeSet<Partition>,
     /// The roster with which it was created. If all founders have moved, only that has their URLs.
     given: Roster,
     /// The nodes to which it has a connection, if its driver has connections.
@@ -151,11 +158,15 @@ pub struct Node {
     attempts: BTreeMap<u64, origin::Attempt>,
     fences: fences::PendingFences,
     grace: grace::GracePeriods,
+    successors: successors::Successors,
     /// The writes that it has accepted from each start of each origin.
     accepted: BTreeMap<(NodeId, u64), origin::Window>,
     /// The requests that it coordinates.
     operations: BTreeMap<u64, Box<operation::Operation>>,
-    /// Those that wait until their key exists.
+    /// The writes that read their keys, by key and arrival, with the numbers of their operations.
+    /// An entry counts only while that operation exists.
+    queue: BTreeMap<(Key, u64), u64>,
+    /// The operations that wait until their key exists.
     waiting: BTreeSet<(Key, u64)>,
     /// The keys that have got no versions from others since their *sweep*, which applies their
     /// markers.
@@ -182,6 +193,7 @@ impl Node {
             given: roster,
             fences: fences::PendingFences::new(settings.batch),
             grace: grace::GracePeriods::default(),
+            successors: successors::Successors::default(),
             settings,
             ring: Ring::default(),
             boot: 0,
@@ -197,12 +209,14 @@ impl Node {
             has_caught_up: false,
             is_new_and_alone: false,
             peers: BTreeMap::new(),
+            former_copies: BTreeSet::new(),
             connected: None,
             accrual,
             swim,
             attempts: BTreeMap::new(),
             accepted: BTreeMap::new(),
             operations: BTreeMap::new(),
+            queue: BTreeMap::new(),
             waiting: BTreeSet::new(),
             swept: BTreeSet::new(),
             unsendable: BTreeMap::new(),

@@ -18,12 +18,17 @@ pub(super) struct Operation {
     pub earlier: Vec<u64>,
     pub phase: Phase,
     pub began: u64,
+    /// Its place among the operations of this node.
+    pub arrival: u64,
+    pub turn: Turn,
     /// The time after which it reads once more before it writes. Ticks do not show a pause.
     pub stale_after: Option<Moment>,
     /// Whether it has changed the key.
     pub has_written: bool,
     /// The tick at which it has sent its change.
     pub written_at: Option<u64>,
+    /// The digest of the key after its change, if it is a plain `SET`.
+    pub set_digest: Option<u64>,
     /// The time at which it has deleted or replaced a counter.
     pub reset_at: Option<Moment>,
     /// Whether this node has paused, or has lost its origin, since it began.
@@ -60,12 +65,24 @@ pub(super) enum Phase {
     },
 }
 
+/// What has delayed a write that has read its key.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Turn {
+    Free,
+    /// It has waited for a rename or for an earlier write.
+    Delayed,
+    /// Another coordinator has changed the key since. That may be its client's next write.
+    Missed,
+}
+
 /// An answer: whether it is that of a complete home with the coordinator's view.
 type Vote = bool;
 
 /// What an operation does next.
 pub(super) enum Step {
     Ask(Vec<NodeId>),
+    /// A rename holds the key. Each tick tries again.
+    Hold,
     /// Too few nodes can be reached.
     Stall,
     /// A plain `SET` begins again with the nodes that are left.

@@ -22,7 +22,9 @@ use super::grace::GRACE_TICKS;
 use super::interface::Reply;
 use super::message::{Forward, Message};
 use super::operation::Origin;
+use super::successors::SLOW_TICKS;
 use super::{Mutant, Node, is_retry};
+use crate::key::Key;
 use crate::request::{Action, Answer, Failure, Quorum, Request};
 
 /// The ticks after which a request fails, unless its coordinator has said so before.
@@ -45,6 +47,8 @@ pub(super) struct Attempt {
     /// The coordinator, with the random number of its start.
     coordinator: (NodeId, u64),
     began: u64,
+    /// Its place among the calls of this node.
+    arrival: u64,
     /// The earlier attempts, each with its coordinator.
     earlier: Vec<(u64, NodeId)>,
 }
@@ -60,7 +64,8 @@ pub(super) struct Window {
 impl Node {
     /// Begins the request of a client.
     pub(super) fn submit(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
-        self.begin(self.attempt(Some(call)), request, out);
+        let attempt = Attempt { arrival: self.next_number(), ..self.attempt(Some(call)) };
+        self.begin(attempt, request, out);
     }
 
     /// Abandons the calls below a number, for which no client waits any more.
@@ -126,6 +131,7 @@ impl Node {
 
     /// Repeats the attempts that may have been lost, and gives up the old ones.
     pub(super) fn tick_attempts(&mut self, out: &mut Out<Self>) {
+        self.successors.watch(self.attempts.values().filter_map(|it| it.slow_key(self.ticks)));
         for tag in Vec::from_iter(self.attempts.keys().copied()) {
             let Some(attempt) = self.attempts.get(&tag) else { continue };
             let age = self.ticks - attempt.began;
@@ -133,7 +139,10 @@ impl Node {
                 let is_read = attempt.request.as_ref().is_some_and(|it| !it.action.writes());
                 let failure = if is_read { Failure::Unavailable } else { Failure::Unknown };
                 self.answer(tag, Reply::Outcome(Err(failure)), out);
-            } else if is_retry(age) && attempt.coordinator.0 != self.me {
+            } else if is_retry(age)
+                && attempt.coordinator.0 != self.me
+                && (attempt.held.is_some() || !self.is_followed(attempt))
+            {
                 self.forward(tag, out);
             }
         }
@@ -169,7 +178,8 @@ impl Node {
                 }
                 Some(it)
                     if it.action.is_plain_set()
-                        && it.consistency.quorum != Quorum::Linearizable => {}
+                        && it.consistency.quorum != Quorum::Linearizable
+                        && !self.is_passed(&attempt) => {}
                 _ => {
                     self.conclude(attempt, Reply::Outcome(Err(Failure::Unknown)), out);
                     continue;
@@ -177,6 +187,16 @@ impl Node {
             }
             self.try_next(attempt, Failure::Unknown, out);
         }
+    }
+
+    fn is_followed(&self, attempt: &Attempt) -> bool {
+        let key = attempt.slow_key(self.ticks);
+        key.is_some_and(|key| self.successors.is_followed(key, attempt.arrival))
+    }
+
+    fn is_passed(&self, attempt @ Attempt { arrival, coordinator, .. }: &Attempt) -> bool {
+        let key = attempt.slow_key(self.ticks);
+        key.is_some_and(|key| self.successors.is_passed(key, *arrival, coordinator.0))
     }
 
     /// Sends a request, or first the fences that it must follow.
@@ -221,8 +241,15 @@ impl Node {
 
     /// Ends a request that is not tried again.
     fn conclude(&mut self, attempt: Attempt, mut reply: Reply, out: &mut Out<Self>) {
-        let next = Attempt { began: attempt.began, ..self.attempt(attempt.call) };
+        let next = Attempt {
+            began: attempt.began,
+            arrival: attempt.arrival,
+            ..self.attempt(attempt.call)
+        };
         let is_success = matches!(reply, Reply::Outcome(Ok(_)));
+        if is_success && let Some(key) = attempt.written_key() {
+            self.successors.note_acknowledged(key, attempt.arrival);
+        }
         if !attempt.fenced.is_empty() {
             // A key without room refuses a fence.
             let is_stored = matches!(&reply, Reply::Outcome(Ok(Answer::Replies(all, _)))
@@ -230,8 +257,9 @@ impl Node {
             if is_stored && let Some(request) = &attempt.request {
                 self.fences.confirm(&request.key, &attempt.fenced);
             }
+            let may_begin = is_stored && !self.is_followed(&attempt);
             reply = Reply::Outcome(Err(match attempt.held {
-                Some(request) if is_stored => return self.begin(next, request, out),
+                Some(request) if may_begin => return self.begin(next, request, out),
                 Some(_) => Failure::Unavailable,
                 None => Failure::Unknown,
             }));
@@ -259,6 +287,7 @@ impl Node {
             request: None,
             coordinator,
             began: self.ticks,
+            arrival: 0,
             earlier: Vec::new(),
         }
     }
@@ -297,6 +326,9 @@ impl Node {
             return self.conclude(attempt, Reply::Outcome(Err(failure)), out);
         };
         attempt.coordinator = (node, self.boot_of(node));
+        if let Some(key) = attempt.written_key() {
+            self.successors.note_sent(key, attempt.arrival, node);
+        }
         let tag = self.next_number();
         self.attempts.insert(tag, attempt);
         self.forward(tag, out);
@@ -319,6 +351,20 @@ impl Node {
 }
 
 impl Attempt {
+    /// Returns the key of its request, if that is the write of a client.
+    fn written_key(&self) -> Option<&Key> {
+        let request = self.request.as_ref()?;
+        (self.fenced.is_empty() && request.action.writes()).then_some(&request.key)
+    }
+
+    /// Returns the key of its client's write, if the client may have given up by a tick.
+    fn slow_key(&self, tick: u64) -> Option<&Key> {
+        if tick - self.began < SLOW_TICKS {
+            return None;
+        }
+        self.held.as_ref().map(|request| &request.key).or_else(|| self.written_key())
+    }
+
     fn may_have_written(&self) -> bool {
         !self.earlier.is_empty() && self.request.as_ref().is_some_and(|it| it.action.writes())
     }

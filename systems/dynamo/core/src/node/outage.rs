@@ -30,6 +30,8 @@ pub(super) struct Outage {
     reset_micros: Option<u64>,
     /// The time up to which the increments of this node may be abandoned.
     fault_time: Option<u64>,
+    /// The time up to which this node has the resets that two nodes have acknowledged.
+    seen_time: u64,
 }
 
 impl Outage {
@@ -45,6 +47,7 @@ impl Outage {
         }
         if let Some(time) = self.fault_time {
             edit.enable_subtotals(time);
+            edit.expect_resets_after(self.seen_time);
         }
     }
 }
@@ -74,6 +77,8 @@ impl Node {
             || self.adds_to_stranded_write(&operation.request);
         if may_be_stranded && !self.is(Mutant::NoSubtotals) {
             outage.fault_time = Some(self.fault_time);
+            outage.seen_time =
+                self.fetched_time().saturating_sub(OPERATION_TICKS * self.tick_micros());
         }
         outage.follows_fences = outage.is_possible
             && (operation.is_majority || self.asks_for_majorities(operation.request.consistency));

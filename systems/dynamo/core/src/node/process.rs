@@ -10,7 +10,7 @@ use served::{Connection, Exit, Input, Output};
 
 use super::clock::ClockReading;
 use super::interface::{Call, Reply};
-use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT};
+use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT};
 use super::message::{Message, Timer};
 use super::{Node, random};
 use crate::store::Record;
@@ -33,7 +33,7 @@ impl Process for Node {
     fn start(&mut self, out: &mut Out<Self>) {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
-        self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT;
+        self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT;
         self.save(Record::Format6, out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
@@ -88,6 +88,15 @@ impl Process for Node {
                 self.send_repair(from, &key, &Vec::from_iter(dot).into(), out);
                 self.note_difference(operation, from, out);
             }
+            Message::Probe { operation, partition, root } => {
+                self.answer_probe(from, operation, partition, root, out);
+            }
+            Message::Probed { operation, view, offer } => {
+                self.take_probe(operation, from, view, offer.as_deref(), out);
+            }
+            Message::Copies(partitions) => {
+                self.peers.entry(from).and_modify(|peer| peer.copies = partitions);
+            }
             Message::Met(nodes) => nodes.into_iter().for_each(|node| self.meet(node, out)),
             Message::Repair(state) => self.repair(from, *state, out),
             Message::Repaired(key) => self.end_repair(from, key, out),
@@ -113,6 +122,7 @@ impl Process for Node {
                 self.ticks += 1;
                 out.set(Timer::Tick, self.settings.tick..self.settings.tick);
                 self.tick_member(out);
+                self.tick_copies(out);
                 self.tick_clock(out);
                 self.tick_faults(out);
                 self.tick_replicas();

@@ -194,6 +194,7 @@ impl Node {
         self.saved_bytes += update.bytes();
         self.save(self.store.record_of(update.clone()), out);
         self.swept.remove(&update.key);
+        self.note_rival(&update);
         self.note_late_versions(&update, source);
         self.wake(&update.key, out);
     }

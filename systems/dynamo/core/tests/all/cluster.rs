@@ -98,6 +98,28 @@ impl Cluster {
         cluster
     }
 
+    /// Returns a sole founder, and nodes that have not joined it. Their messages are ignored.
+    pub fn with_sole_founder(count: usize) -> Cluster {
+        let mut cluster = Cluster::new(count, Settings::default(), None);
+        cluster.timers.clear();
+        cluster.in_flight.clear();
+        cluster.frames.clear();
+        for me in NodeId::first(count) {
+            let has_joined = me != NodeId(0);
+            let stage = if has_joined { Stage::Invited } else { Stage::Active };
+            let mut roster = cluster.fresh[me.index()].store().roster().clone();
+            roster.0.retain(|node, _| [NodeId(0), me].contains(node));
+            roster.0.values_mut().for_each(|member| member.stage = stage);
+            let description = roster.0[&me].description.clone();
+            let settings =
+                Settings { description, has_joined, layout: Layout::SMALL, ..Settings::default() };
+            cluster.fresh[me.index()] = Node::new(me, roster, settings, None);
+            cluster.restart(me);
+        }
+        cluster.run(2_000);
+        cluster
+    }
+
     pub fn node(&self, node: NodeId) -> &Node {
         &self.nodes[node.index()]
     }

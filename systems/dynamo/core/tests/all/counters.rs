@@ -380,3 +380,42 @@ fn a_put_replaces_a_counter_only_if_it_has_seen_all_increments() {
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
+
+/// Lets the first home notice a fault of a node on its side, and then increment `k`.
+fn increment_after_fault(cluster: &mut Cluster, [first, other]: [NodeId; 2]) -> String {
+    cluster.broken_link = Some([first, other]);
+    cluster.run(500);
+    cluster.broken_link = None;
+    cluster.run(300);
+    cluster.ask(first, USUAL, "incr k")
+}
+
+#[test]
+fn an_abandoned_increment_ends_after_any_number_of_faults() {
+    let (mut cluster, nodes) = with_counter(5);
+    let side = [nodes[0], nodes[3]];
+    cluster.isolated = Some(nodes[4]);
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), "11");
+    abandon(&mut cluster, &side, Origin::Fences, "incrby k 10000");
+    assert_eq!(cluster.ask(nodes[2], USUAL, "set k 50"), "OK");
+    let replies = Vec::from_iter((0..300).map(|_| increment_after_fault(&mut cluster, side)));
+    let count = replies.iter().filter(|it| *it != "Err(Unavailable)").count();
+    cluster.isolated = None;
+    cluster.split(&[]);
+    cluster.heal();
+    assert_eq!(cluster.ask(nodes[0], USUAL, "incr k"), (51 + count).to_string());
+    assert!((120..300).contains(&count), "{count}");
+}
+
+#[test]
+fn faults_refuse_no_increment_while_only_one_member_is_down() {
+    let (mut cluster, nodes) = with_counter(5);
+    cluster.isolated = Some(nodes[1]);
+    cluster.run(CALM);
+    for value in 11..310 {
+        assert_eq!(increment_after_fault(&mut cluster, [nodes[0], nodes[3]]), value.to_string());
+    }
+    let object = cluster.node(nodes[0]).store().get(&Key::new(0, "k".into())).0.unwrap();
+    assert!(object.iter().count() < 24);
+}

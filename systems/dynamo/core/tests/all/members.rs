@@ -202,3 +202,82 @@ fn an_empty_disk_does_not_take_a_key_for_absent_once_any_founder_has_heard_of_th
         assert_eq!(cluster.ask(homes[0], USUAL, "get k"), "Err(Unavailable)");
     }
 }
+
+/// Asks a node to give up a silent member, and returns whether it has.
+fn gives_up(cluster: &mut Cluster, asked: NodeId, member: NodeId) -> bool {
+    cluster.call(asked, Call::Remove(member));
+    cluster.node(asked).store().roster().stage(member) == Some(Stage::Removed)
+}
+
+#[test]
+fn a_sole_founder_is_not_given_up_while_it_has_the_only_copy_of_a_key() {
+    let founder = NodeId(0);
+    let mut cluster = Cluster::with_sole_founder(7);
+    assert_eq!(cluster.ask(founder, USUAL, "set k v"), "OK");
+    cluster.delay = loses_pages;
+    let joiners = Vec::from_iter(NodeId::first(7).skip(1));
+    for node in &joiners {
+        cluster.call(founder, Call::Invite(format!("http://{node}"), *node));
+    }
+    cluster.run(2 * CALM);
+    let mut fetched = cluster.clone();
+    cluster.isolated = Some(founder);
+    cluster.run(FAILURE);
+    for node in &joiners {
+        assert!(!cluster.stores(*node, "k"));
+        assert!(!gives_up(&mut cluster, *node, founder), "{node}");
+    }
+
+    fetched.heal();
+    fetched.isolated = Some(founder);
+    fetched.run(FAILURE);
+    for node in joiners {
+        assert!(gives_up(&mut fetched.clone(), node, founder), "{node}");
+    }
+}
+
+#[test]
+fn no_node_gives_up_the_last_home_that_has_not_lost_its_disk() {
+    let mut start = Cluster::new(5, Settings::default(), None);
+    let nodes = start.preference("k");
+    assert_eq!(start.ask(nodes[0], (2, 3), "set k v"), "OK");
+    for last in &nodes[..3] {
+        let mut cluster = start.clone();
+        cluster.isolated = Some(*last);
+        nodes[..3].iter().filter(|it| *it != last).for_each(|it| cluster.wipe(*it));
+        cluster.run(FAILURE);
+        for asked in nodes.iter().filter(|it| *it != last) {
+            assert!(!gives_up(&mut cluster, *asked, *last), "{asked} gives up {last}");
+        }
+    }
+}
+
+#[test]
+fn the_only_survivor_gives_up_both_other_members() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let survivor = NodeId(2);
+    assert_eq!(cluster.ask(survivor, (2, 3), "set k v"), "OK");
+    cluster.isolated = Some(survivor);
+    cluster.run(FAILURE);
+    assert!(gives_up(&mut cluster, survivor, NodeId(1)));
+    assert!(gives_up(&mut cluster, survivor, NodeId(0)));
+    assert_eq!(cluster.ask(survivor, USUAL, "get k"), "v");
+}
+
+#[test]
+fn a_node_that_is_cut_off_without_all_keys_cancels_no_invitation() {
+    let [founder, joiner, invited] = [0, 1, 2].map(NodeId);
+    let mut cluster = Cluster::with_sole_founder(3);
+    assert_eq!(cluster.ask(founder, USUAL, "set k v"), "OK");
+    cluster.delay = loses_pages;
+    cluster.isolated = Some(invited);
+    for node in [joiner, invited] {
+        cluster.call(founder, Call::Invite(format!("http://{node}"), node));
+    }
+    cluster.run(CALM);
+    assert!(gives_up(&mut cluster.clone(), joiner, invited));
+    cluster.isolated = Some(joiner);
+    cluster.run(CALM);
+    assert_eq!(cluster.node(founder).store().roster().stage(invited), Some(Stage::Active));
+    assert!(!gives_up(&mut cluster, joiner, invited));
+}

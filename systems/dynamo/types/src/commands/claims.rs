@@ -13,6 +13,7 @@ use model::Fingerprint;
 use super::arguments::Outcome;
 use super::command::Access::{Read, Write};
 use super::command::Command;
+use super::fence;
 use super::fields::{field, length};
 use super::position::End;
 use crate::edit::Edit;
@@ -69,6 +70,12 @@ pub(super) const INTERNAL: &[Command] = &[
 pub fn must_wait(commands: &[Vec<Bytes>], object: &Object, now: u64) -> bool {
     is_leased(object, &markers::hold(), HOLD_MILLIS, now)
         && !commands.iter().any(|words| words.first().is_some_and(|name| name == DELETE_COPIED))
+}
+
+/// Returns whether a write may pass earlier ones: those wait for it, or it fences them.
+pub fn skips_queue(commands: &[Vec<Bytes>]) -> bool {
+    let mut names = commands.iter().filter_map(|words| words.first());
+    names.any(|name| name == DELETE_COPIED || name == fence::NAME)
 }
 
 /// Returns whether a key exists, and has more than claimed elements.

@@ -120,7 +120,7 @@ pub fn adds_to_write(
     })
 }
 
-fn incremented_field(words: &[Bytes]) -> Option<Field> {
+pub(crate) fn incremented_field(words: &[Bytes]) -> Option<Field> {
     match words {
         [name, _, member, _] if is(name, "hincrby") => Some(field(Kind::Hash, member)),
         _ => is_among(words, INCREMENTS).then(|| Field::first(Kind::String)),

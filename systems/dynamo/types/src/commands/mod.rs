@@ -31,10 +31,11 @@ mod transfers;
 pub use arguments::{
     arity_error, error, fits_arity, integer, is, keyword, syntax_error, type_error,
 };
-pub use claims::{has_unclaimed, must_wait};
+pub use claims::{has_unclaimed, must_wait, skips_queue};
 pub use command::{Access, Command, Keys};
 pub use dump::dump;
 pub use evidence::{Evidence, evidence, overwrites, renews};
+pub(crate) use fence::incremented_field;
 pub use fence::{adds_to_write, fence, is_increment, may_lose_increment, may_split_write};
 pub use fields::MAX_KEY_BYTES;
 pub use keys::type_name;

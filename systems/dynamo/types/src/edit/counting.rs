@@ -10,18 +10,15 @@ use bytes::Bytes;
 
 use super::{Author, Edit};
 use crate::causality::{Dot, VersionVector};
-use crate::commands::MAX_KEY_BYTES;
+use crate::commands::{MAX_KEY_BYTES, incremented_field};
 use crate::counters::{self, Counter, Settlement};
 use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
 use crate::object::{losers, number};
-use crate::subtotals;
+use crate::subtotals::{self, Horizon, Renewal};
 use crate::tally::{Reset, Tally, Witness};
-
-/// The subtotals that an actor keeps of a counter: those of its first fault and its latest ones.
-const MAX_SUBTOTALS: usize = 16;
 
 /// What one write does to counters.
 #[derive(Default)]
@@ -31,8 +28,8 @@ pub(super) struct Counting<'a> {
     pub is_witness: bool,
     /// The time until which another coordinator may miss it although it is acknowledged.
     deadline: Option<u64>,
-    /// The time of the last fault that its coordinator has noticed, during an outage.
-    fault_time: Option<u64>,
+    /// It is there during an outage.
+    horizon: Option<Horizon>,
     /// Whether it may have reset a counter that it has not seen.
     has_overwritten: bool,
     /// Whether it has removed a key that has expired.
@@ -68,7 +65,21 @@ impl<'a> Edit<'a> {
 
     /// Keeps its increments apart from those up to a time, which may be abandoned.
     pub fn enable_subtotals(&mut self, fault_time: u64) {
-        self.counting.fault_time = Some(fault_time);
+        self.counting.horizon = Some(Horizon { fault_time, seen_time: u64::MAX });
+    }
+
+    /// Keeps the subtotals that a reset after a time may need. It follows
+    /// [`Edit::enable_subtotals`].
+    pub fn expect_resets_after(&mut self, time: u64) {
+        if let Some(horizon) = &mut self.counting.horizon {
+            horizon.seen_time = time;
+        }
+    }
+
+    /// Returns whether a command is an increment that has no room for its subtotal.
+    pub fn lacks_room_for_subtotal(&self, words: &[Bytes]) -> bool {
+        self.counting.horizon.is_some()
+            && incremented_field(words).is_some_and(|field| self.renewal(&field) == Renewal::Full)
     }
 
     /// Returns whether a counter has a view with a write that a client has not seen.
@@ -386,23 +397,22 @@ impl<'a> Edit<'a> {
 
     /// Leaves a subtotal, unless its actor has done so since the last fault.
     fn mark_subtotal(&mut self, field: &Field) {
-        let Some(fault_time) = self.counting.fault_time else { return };
-        let name = markers::subtotal(field);
-        let actor = self.author.dot.actor;
-        let own = self.object.versions(&name).iter().filter(|it| it.dot.actor == actor);
-        if own.clone().any(|it| it.stamp.time > fault_time)
-            || !self.object.has(field)
-            || !self.has_room_for_tally()
-        {
+        let Renewal::Replace(dropped) = self.renewal(field) else { return };
+        if !self.has_room_for_tally() {
             return;
         }
-        if let dots @ [_, second, ..] = &Vec::from_iter(own.map(|it| it.dot))[..]
-            && dots.len() >= MAX_SUBTOTALS
-        {
-            self.drop_version(&name, *second);
+        let name = markers::subtotal(field);
+        for dot in dropped {
+            self.drop_version(&name, dot);
         }
-        let sums = subtotals::encode(Counter { object: self.object, field }, actor);
+        let sums = subtotals::encode(Counter { object: self.object, field }, self.author.dot.actor);
         self.insert(name, Content::Value(sums));
+    }
+
+    fn renewal(&self, field: &Field) -> Renewal {
+        let Some(horizon) = self.counting.horizon else { return Renewal::Needless };
+        let counter = Counter { object: self.object, field };
+        subtotals::renewal(counter, self.author.dot.actor, horizon)
     }
 
     /// Leaves the deadline of its resets, where no tally does.

@@ -13,6 +13,7 @@ use super::pick;
 use super::port::{Port, until};
 use super::tasks::within;
 use crate::connection::errors::is_refusal;
+use crate::key::Key;
 use crate::request::{Consistency, Quorum};
 
 /// The first write, the abandoned one, the later ones, and a read. `K` stands for the key, and `T`
@@ -68,6 +69,8 @@ struct Trial<'a> {
     reply: Option<Reply>,
     /// The number of its writes, if the client has failed over. Only stamps order those.
     unfenced_writes: Option<usize>,
+    /// Whether the client has given up on the write while its node still ran it.
+    is_impatient: bool,
 }
 
 pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), String> {
@@ -77,7 +80,8 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
         count += 1;
         let key = format!("{name}-{count}");
         let story = pick(STORIES, random);
-        let mut trial = Trial { port, key, story, reply: None, unfenced_writes: None };
+        let mut trial =
+            Trial { port, key, story, reply: None, unfenced_writes: None, is_impatient: false };
         if trial.play(random).await.is_some() {
             trials.push(trial);
         }
@@ -96,6 +100,9 @@ impl Trial<'_> {
         let port = self.port;
         let mut link = Link::new(port, port.choose_server(random).await, Quorum::Strict);
         self.write(&link, first).await?;
+        if random.chance(1, 6) {
+            return self.give_up_early(&link, random).await;
+        }
         port.strand_next_write(&self.key);
         if abandoned.starts_with("lset") || random.chance(2, 3) {
             link.consistency.quorum = *pick(&[Quorum::Sloppy, Quorum::Strict], random);
@@ -125,6 +132,22 @@ impl Trial<'_> {
         (!link.has_missed.get()).then_some(())
     }
 
+    /// Gives up on a write that waits, as for a rename, and goes on at the same node.
+    async fn give_up_early(&mut self, link: &Link<'_>, random: &mut Random) -> Option<()> {
+        let [_, abandoned, later, _] = *self.story;
+        self.is_impatient = true;
+        if random.chance(1, 2) {
+            let key = Key::new(0, self.key.clone().into());
+            let hold = vec!["delete copied".into(), key.name.clone(), "outdated".into()];
+            link.execute(key, vec![hold]).await.ok()?;
+        }
+        let timeout = self.port.sleep(NOTICE_NANOS + random.below(4 * NOTICE_NANOS));
+        if within(timeout, link.send(&self.commands(abandoned)[0])).await.is_some() {
+            return None;
+        }
+        self.write(link, later).await
+    }
+
     /// Sends some writes, and returns nothing unless all succeed.
     async fn write(&self, link: &Link<'_>, lines: &str) -> Option<()> {
         for line in lines.split("; ") {
@@ -149,6 +172,10 @@ impl Trial<'_> {
     async fn check(&self, random: &mut Random) -> Result<(), String> {
         let stamps = Vec::from_iter(self.stamps().into_iter().map(|(_, stamp)| stamp));
         if self.unfenced_writes.is_some_and(|count| stamps.len() != count || !stamps.is_sorted()) {
+            return Ok(());
+        }
+        // Without a fence, only stamps order the writes of two coordinators.
+        if self.is_impatient && self.stamps().windows(2).any(|pair| pair[0].0 != pair[1].0) {
             return Ok(());
         }
         let [first, abandoned, later, read] = *self.story;

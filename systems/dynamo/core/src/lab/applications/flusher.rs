@@ -1,7 +1,7 @@
 //! An application that lists and flushes a database of its own.
 //!
-//! A listing reads one replica, so it must show the keys that all homes have. A flush must delete
-//! those, and no key of another database.
+//! A listing must show the keys that a majority of the homes has. A flush must delete those, and no
+//! key of another database.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,7 @@ use dynamo_types::{Reply, Text};
 use model::Random;
 
 use super::link::Link;
+use super::pick;
 use super::port::Port;
 use super::tasks::all;
 use crate::connection::keyspace::{Listing, Page, PageRequest, Walk, deletion};
@@ -23,7 +24,7 @@ struct Database<'a> {
     link: Link<'a>,
     number: u8,
     page_keys: usize,
-    /// The keys that all homes have.
+    /// The keys that a majority of the homes has.
     present: BTreeSet<Bytes>,
     /// The keys that some home may have, those included.
     written: BTreeSet<Bytes>,
@@ -38,7 +39,8 @@ pub async fn run(port: &Port, name: &str, number: u8, random: &mut Random) -> Re
         written: BTreeSet::new(),
     };
     while port.think(random).await {
-        database.link = Link::new(port, port.choose_server(random).await, Quorum::Sloppy);
+        let quorum = *pick(&[Quorum::Sloppy, Quorum::Strict], random);
+        database.link = Link::new(port, port.choose_server(random).await, quorum);
         let problem = match random.below(16) {
             0 => database.flush().await,
             1 => database.count().await,
@@ -59,7 +61,6 @@ pub async fn run(port: &Port, name: &str, number: u8, random: &mut Random) -> Re
 impl Database<'_> {
     async fn set(&mut self, name: Bytes) -> Option<String> {
         self.link.consistency.quorum = Quorum::Strict;
-        self.link.consistency.write = 3;
         self.written.insert(name.clone());
         let command = vec!["set".into(), name.clone(), "value".into()];
         if self.link.execute(self.key(&name), vec![command]).await.is_ok() {

@@ -63,6 +63,7 @@ fn describes_replica(message: &Message) -> bool {
         Message::Update { .. } | Message::Stored { .. } | Message::Repair(_) => true,
         Message::Check { context, .. } => !context.is_empty(),
         Message::Checked { news, .. } => news.is_some(),
+        Message::Probed { offer, .. } => offer.is_some(),
         Message::Survey { receipts, .. } => !receipts.is_empty(),
         Message::Offers { .. } | Message::Members(_) => true,
         Message::Page { page, .. } => page.is_some(),

@@ -31,6 +31,7 @@ struct Phase {
 impl Quorums {
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message) {
         let (Message::Checked { operation: id, view, .. }
+        | Message::Probed { operation: id, view, .. }
         | Message::Stored { operation: id, view }) = message
         else {
             return;
@@ -38,9 +39,9 @@ impl Quorums {
         // A write in the background fails without a reply, so its end proves nothing.
         let Some((request, true)) = node.operation(*id) else { return };
         self.answers.entry(*id).or_default().insert((from, *view));
-        let is_reading = matches!(message, Message::Checked { .. });
-        let finds_nothing =
-            is_reading && node.store().get(&request.key).0.is_none_or(|it| it.kind(0).is_none());
+        let is_reading = !matches!(message, Message::Stored { .. });
+        let finds_nothing = matches!(message, Message::Checked { .. })
+            && node.store().get(&request.key).0.is_none_or(|it| it.kind(0).is_none());
         self.answered =
             Some(Phase { id: *id, request: request.clone(), is_reading, finds_nothing });
     }
