@@ -18,6 +18,8 @@ pub struct Operator {
     losses: BTreeSet<u64>,
     /// The members that it has tried to remove. They would join again with new numbers.
     removed: NodeSet,
+    /// Whether the ring may have shrunk to one member, whose writes are on one disk.
+    may_have_had_one_member: bool,
 }
 
 impl Operator {
@@ -25,7 +27,13 @@ impl Operator {
         let random = &mut Random::child(seed, "operator");
         let is_shrinking = random.chance(1, 6);
         let max_losses = if !is_shrinking && random.chance(1, 4) { 2 } else { 1 };
-        Operator { is_shrinking, max_losses, losses: BTreeSet::new(), removed: NodeSet::EMPTY }
+        Operator {
+            is_shrinking,
+            max_losses,
+            losses: BTreeSet::new(),
+            removed: NodeSet::EMPTY,
+            may_have_had_one_member: false,
+        }
     }
 
     /// Returns a bound for the number of disks that are lost.
@@ -46,7 +54,7 @@ impl Operator {
         // A sole founder that has lost its disk cannot know that it had a cluster.
         let founder = NodeId(0);
         let order = match random.below(300) {
-            0 if may_lose && node != founder => Order::Wipe,
+            0 if may_lose && node != founder && !self.may_have_had_one_member => Order::Wipe,
             1 | 2 if may_lose && self.removed.len() < 2 => Order::Call(id, Call::Remove(other)),
             0..20 if self.is_shrinking => {
                 if !has_spare || other == founder || !ready.contains(other) {
@@ -61,6 +69,8 @@ impl Operator {
         };
         if order != Order::Wipe {
             self.removed.insert(other);
+            let staying = ready.iter().filter(|it| !self.removed.contains(*it));
+            self.may_have_had_one_member |= staying.count() < 2;
         }
         self.losses.insert(id);
         Some(order)
