@@ -37,7 +37,7 @@ pub(crate) enum Cause {
     #[default]
     Time,
     Message(NodeId, Message),
-    Bulk(Bulk),
+    Bulk(NodeId, Bulk),
     Job(JobId, Result<Done, Fault>),
     Task(Ticket, Task),
     /// The reply of the log, unless that is lost.

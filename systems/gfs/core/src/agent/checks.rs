@@ -3,7 +3,7 @@
 //! A write has succeeded when every part has a receipt, and the log knows enough to notice if a
 //! replica loses it. An attempt without an answer may still take effect, so its retry needs a later
 //! version. Bytes from a later version than the log has named count only if the file still has
-//! their chunk.
+//! their chunk. A task fails only for a reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,7 @@ use crate::message::{
     ToMaster,
 };
 use crate::metadata::{Applied, Command, Query};
+use crate::settings::Ticks;
 use crate::task::{Failure, Outcome, Place, Target, Task, Ticket};
 use crate::witness::{Cause, Checked, Path, Step, require};
 
@@ -45,7 +46,10 @@ struct Write {
     once: Option<RequestId>,
     /// The time of day at its start.
     began: u64,
+    /// The tick of its start, or at which the last part became safe.
+    progressed: Ticks,
     may_use_reserve: bool,
+    has_asked_for_reserve: bool,
     has_mutated: bool,
     /// The number of bytes that are safe.
     done: usize,
@@ -59,6 +63,8 @@ struct Write {
 struct Part {
     length: usize,
     route: NodeSet,
+    /// Whether an earlier attempt may have reached some replicas.
+    is_retry: bool,
     /// The chunk and the version, while the primary has not answered.
     pending: Option<Name>,
     /// The number of logged restarts of each replica, before the mutation.
@@ -73,6 +79,10 @@ struct Read {
     fetch: Option<Fetch>,
     /// The offset in the file of bytes that came from a later version.
     unconfirmed: Option<u64>,
+    began: Ticks,
+    is_of_one_replica: bool,
+    /// The holders that the master has named, and that have not answered since.
+    unasked: NodeSet,
 }
 
 impl Agent {
@@ -146,17 +156,25 @@ impl Witness {
                 self.leases.insert((lease.chunk, lease.version), lease.clone());
             }
             Cause::Message(_, Message::Agent(attempt, _))
-            | Cause::Bulk(Bulk { attempt, purpose: Purpose::Read(_), .. })
+            | Cause::Bulk(_, Bulk { attempt, purpose: Purpose::Read(_), .. })
                 if attempt.boot != step.cx.boot =>
             {
                 step.mark(Path::AnswerPredatesRestart, self.ticket(attempt.number).is_some());
                 require!(step.effects().count() == 0, "takes an answer from before its restart");
             }
+            Cause::Message(_, Message::Agent(attempt, ToAgent::Located(all))) => {
+                if let (Some(read), Some(it)) = (self.read(attempt.number), all.last()) {
+                    let holders = it.sound.iter().chain(&it.damaged).chain(&it.silent);
+                    read.unasked = holders.copied().collect();
+                }
+            }
             Cause::Message(_, Message::Agent(attempt, answer)) => {
                 return self.write(attempt.number).map_or(Ok(()), |it| it.answer(answer, step));
             }
-            Cause::Bulk(Bulk { attempt, purpose: Purpose::Read(Ok(version)), .. }) => {
-                return self.read(attempt.number).map_or(Ok(()), |it| it.piece(*version, step));
+            Cause::Bulk(from, Bulk { attempt, purpose: Purpose::Read(result), .. }) => {
+                let Some(read) = self.read(attempt.number) else { return Ok(()) };
+                read.unasked.remove(*from);
+                return result.map_or(Ok(()), |version| read.piece(version, step));
             }
             Cause::Reply(Asker::Agent(number), Some(Applied::Places(places))) => {
                 let place = places.first().copied();
@@ -177,8 +195,13 @@ impl Witness {
             }
             Task::WriteOnce(id, file, offset, data) => (file, Target::At(offset), data, Some(id)),
             Task::Read(read) => {
-                let place = read.hint.map(|hint| hint.place);
-                self.reads.insert(ticket, Read { place, ..Read::default() });
+                let read = Read {
+                    place: read.hint.map(|hint| hint.place),
+                    began: cx.now,
+                    is_of_one_replica: read.only.is_some(),
+                    ..Read::default()
+                };
+                self.reads.insert(ticket, read);
                 return;
             }
             _ => return,
@@ -190,6 +213,8 @@ impl Witness {
             once,
             began: cx.time_of_day,
             may_use_reserve: matches!(task, Task::MutateInReserve(..)),
+            progressed: cx.now,
+            has_asked_for_reserve: false,
             has_mutated: false,
             done: 0,
             doubts: BTreeMap::new(),
@@ -202,7 +227,7 @@ impl Witness {
         match effect {
             // The chunkserver passes bytes on when it has received them.
             Effect::SendBulk(first, Bulk { attempt, purpose: Purpose::Push(rest), data })
-                if !matches!(step.cause, Cause::Bulk(_)) =>
+                if !matches!(step.cause, Cause::Bulk(..)) =>
             {
                 let write = self.write(attempt.number).ok_or("pushes bytes of no task")?;
                 let is_next = write.data[write.done..].starts_with(data);
@@ -215,8 +240,9 @@ impl Witness {
                 result.map_err(|why| format!("sends `{order}`, {why}"))?;
             }
             Effect::Send(_, Message::Master(ToMaster::LeaseInReserve(attempt, _))) => {
-                let is_allowed = self.write(attempt.number).is_some_and(|it| it.may_use_reserve);
-                require!(is_allowed, "asks for the reserve without permission");
+                let write = self.write(attempt.number).filter(|it| it.may_use_reserve);
+                write.ok_or("asks for the reserve without permission")?.has_asked_for_reserve =
+                    true;
             }
             Effect::Propose(Asker::Agent(number), command) => {
                 let write = self.write(*number).ok_or("logs a command of no task")?;
@@ -229,10 +255,15 @@ impl Witness {
                 require!(is_pushed, "looks for the result of a retry before its push has ended");
             }
             Effect::Finish(ticket, result) => {
-                self.reads.remove(ticket);
-                if let Some(write) = self.writes.remove(ticket) {
+                let (read, write) = (self.reads.remove(ticket), self.writes.remove(ticket));
+                if let Some(write) = &write {
                     write.check_result(result, step.cx)?;
                 }
+                let Err(failure) = result else { return Ok(()) };
+                let has_reason = matches!(step.cause, Cause::Reply(_, Some(Applied::Failed(_))))
+                    || read.is_none_or(|it| it.may_fail(failure, step))
+                        && write.is_none_or(|it| it.may_fail(failure, step));
+                require!(has_reason, "fails a task without a reason: {failure}");
             }
             _ => {}
         }
@@ -242,8 +273,14 @@ impl Witness {
     fn check_order(&mut self, to: NodeId, order: &ToChunkserver, step: &Step<'_>) -> Checked {
         match *order {
             ToChunkserver::Mutate {
-                attempt: Attempt { number, .. }, chunk, version, at, ..
+                attempt: Attempt { number, .. },
+                oldest,
+                chunk,
+                version,
+                at,
             } => {
+                let is_awaited = self.tickets.iter().any(|(other, _)| *other < oldest);
+                require!(!is_awaited, "and gives up an attempt for which it still waits");
                 let lease = self.leases.get(&(chunk, version)).cloned().ok_or("without a lease")?;
                 require!(lease.servers[0] == to, "but not to the primary");
                 self.write(number).ok_or("for no task")?.mutate(&lease, at, step)
@@ -265,6 +302,39 @@ impl Write {
         self.once.is_some_and(|id| cx.metadata.names().has_result(&id))
     }
 
+    /// Returns whether the log may have forgotten the result of a retry.
+    fn has_expired(&self, cx: &Context<'_>) -> bool {
+        let patience = cx.settings.tick.as_millis() as u64 * cx.settings.patience;
+        self.once.is_some() && cx.time_of_day > self.began + patience
+    }
+
+    /// Returns whether it is a record that is too large, unless its file is gone.
+    fn is_too_large(&self, cx: &Context<'_>) -> Option<bool> {
+        let chunk_size = cx.metadata.names().layout(self.file)?.chunk_size;
+        Some(self.target == Target::Record && 4 * self.data.len() as u64 > chunk_size)
+    }
+
+    fn finish_part(&mut self, cx: &Context<'_>) {
+        self.done += self.part.length;
+        self.progressed = cx.now;
+    }
+
+    fn may_fail(&self, failure: &Failure, step: &Step<'_>) -> bool {
+        let cx = step.cx;
+        match failure {
+            Failure::Unknown(_) => {
+                cx.now > self.progressed + cx.settings.patience || self.has_expired(cx)
+            }
+            Failure::NoSpace => {
+                let Cause::Message(_, Message::Agent(_, answer)) = step.cause else { return false };
+                *answer == ToAgent::Refused(Refusal::NoSpace)
+                    && self.may_use_reserve == self.has_asked_for_reserve
+            }
+            Failure::TooLarge(_) => self.data.is_empty() || self.is_too_large(cx) != Some(false),
+            _ => false,
+        }
+    }
+
     fn mutate(&mut self, lease: &Lease, at: Position, step: &Step<'_>) -> Checked {
         let (cx, table) = (step.cx, &step.cx.metadata.table);
         let doubt = self.doubts.get(&lease.chunk);
@@ -276,15 +346,16 @@ impl Write {
             let is_owner = place == Some((self.file, offset + self.done as u64));
             require!(is_owner, "but its lease does not allow overwriting that place");
         }
+        require!(self.is_too_large(cx) != Some(true), "but the record is too large");
         if self.once.is_some() {
-            let patience = cx.settings.tick.as_millis() as u64 * cx.settings.patience;
             let is_fresh = matches!(step.cause, Cause::Reply(_, Some(_)));
-            let may_be_overtaken = !is_fresh || cx.time_of_day > self.began + patience;
+            let may_be_overtaken = !is_fresh || self.has_expired(cx);
             require!(!may_be_overtaken && !self.is_overtaken(cx), "but a retry may have ended");
             let is_conditional = matches!(at, Position::Unchanged(_));
             require!(is_conditional == table.is_upgraded(), "with the wrong condition");
         }
         self.has_mutated = true;
+        self.part.is_retry = doubt.is_some();
         self.part.pending = Some((lease.chunk, lease.version));
         self.part.restarts = lease.servers.iter().map(|it| (*it, table.restarts(*it))).collect();
         self.doubts.insert(lease.chunk, lease.version);
@@ -310,12 +381,12 @@ impl Write {
         }
         // The length of a replica shows whether it has the last piece of a stream.
         let is_last = self.data.len() < step.cx.settings.piece;
-        let shows = receipt.is_none_or(|it| is_last && !it.is_overwrite);
+        let shows = receipt.is_none_or(|it| is_last && !it.is_overwrite && !self.part.is_retry);
         require!(
             shows && matches!(self.target, Target::Stream(..)),
             "skips the commit of c{chunk}"
         );
-        self.done += self.part.length;
+        self.finish_part(step.cx);
         Ok(())
     }
 
@@ -325,7 +396,10 @@ impl Write {
             Command::Synced(_, watermark, commit) => (Some(watermark), commit, None),
             Command::Appended(at, watermark, commit) => (Some(watermark), Some(commit), Some(at)),
             _ => {
-                require!(!self.is_overtaken(cx), "but a retry has ended");
+                require!(
+                    !self.is_overtaken(cx) && !self.has_expired(cx),
+                    "but a retry may have ended"
+                );
                 return Ok(());
             }
         };
@@ -353,7 +427,7 @@ impl Write {
         step.mark(Path::RestartInCommit, is_unchecked && watermark.is_some());
         step.mark(Path::CommitFindsChange, *reply == Applied::Changed);
         if *reply == Applied::Done && !is_unchecked {
-            self.done += self.part.length;
+            self.finish_part(step.cx);
         }
     }
 
@@ -373,6 +447,20 @@ impl Write {
 }
 
 impl Read {
+    fn may_fail(&self, failure: &Failure, step: &Step<'_>) -> bool {
+        match (failure, step.cause) {
+            (Failure::Unavailable(_), _) => step.cx.now > self.began + step.cx.settings.patience,
+            // A stale replica says nothing about the current ones.
+            (Failure::Missing(_), Cause::Bulk(_, Bulk { purpose, .. }))
+                if *purpose == Purpose::Read(Err(Refusal::Stale)) =>
+            {
+                self.is_of_one_replica
+            }
+            (Failure::Missing(_), _) => self.unasked.is_empty(),
+            _ => false,
+        }
+    }
+
     fn piece(&mut self, version: Version, step: &Step<'_>) -> Checked {
         let Some((fetch, place)) = self.fetch.zip(self.place) else { return Ok(()) };
         if version > fetch.version {
@@ -393,6 +481,7 @@ impl Read {
         }
         self.place = place;
         self.fetch = None;
+        self.unasked = NodeSet::EMPTY;
         Ok(())
     }
 }

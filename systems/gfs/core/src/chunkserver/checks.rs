@@ -12,6 +12,9 @@ mod leases;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use model::{NodeId, NodeSet};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
 use super::{Chunkserver, Stage, Work};
 use crate::chunk::{ChunkId, Version, Watermark};
 use crate::disk::{Done, Fault, Job, JobId, Minimum, Name};
@@ -36,6 +39,7 @@ pub(crate) struct Witness {
     /// The fetches of its copies.
     fetches: BTreeMap<Attempt, Fetch>,
     copies: BTreeMap<ChunkId, Received>,
+    sources: BTreeMap<ChunkId, Sources>,
     /// The highest version that an order to copy a version lets it replace.
     replaceable: BTreeMap<Name, Version>,
     leases: Leases,
@@ -53,6 +57,8 @@ struct Findings {
     /// The job of its verification, and the bytes that this has read in a row from the start.
     verifying: Option<JobId>,
     verified: u64,
+    /// The hash of those bytes, which the master compares with that of other replicas.
+    digest: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -61,6 +67,13 @@ struct Received {
     length: u64,
     is_whole: bool,
     last_job: JobId,
+}
+
+/// The sources of a copy, and those that it has not asked for its next piece.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+struct Sources {
+    all: NodeSet,
+    unasked: NodeSet,
 }
 
 impl Findings {
@@ -103,8 +116,9 @@ impl Witness {
                     let result = self.check_job(*id, job, server, step);
                     result.map_err(|why| format!("runs the job `{job}`, {why}"))?;
                 }
-                Effect::Send(_, message) => {
+                Effect::Send(to, message) => {
                     let result = self.check_claim(message, server, step);
+                    let result = result.and_then(|()| self.check_sources(*to, message, step));
                     result.map_err(|why| format!("sends `{message}`, {why}"))?;
                 }
                 Effect::SendBulk(_, bulk) => check_piece(bulk, finished.as_ref(), step.cx)?,
@@ -193,6 +207,9 @@ impl Witness {
                 require!(!is_doubtful, "on a quarantined replica");
             }
             (_, Work::Verify((chunk, _))) => {
+                if let Some((_, ToChunkserver::Verify(_, _, least))) = step.for_chunkserver() {
+                    require!(server.replicas[chunk].version >= *least, "on a stale replica");
+                }
                 self.replicas.entry(*chunk).or_default().verifying = Some(id);
             }
             (&Job::Receive { chunk, offset, ref data }, _) => {
@@ -271,7 +288,7 @@ impl Witness {
         length: u64,
         step: &Step<'_>,
     ) -> Checked {
-        let Cause::Bulk(Bulk { attempt, .. }) = step.cause else { return Err("unasked".into()) };
+        let Cause::Bulk(_, Bulk { attempt, .. }) = step.cause else { return Err("unasked".into()) };
         let fetch = self.fetches.remove(attempt).ok_or("with a piece that it does not await")?;
         let is_asked = (fetch.chunk, fetch.offset) == (chunk, offset) && fetch.is_copy;
         let continues = |it: &Received| (it.version, it.length) == (fetch.version, offset);
@@ -281,6 +298,7 @@ impl Witness {
         let received =
             Received { version: fetch.version, length: offset + length, is_whole, last_job: job };
         self.copies.insert(chunk, received);
+        self.sources.entry(chunk).and_modify(|it| it.unasked = it.all);
         Ok(())
     }
 
@@ -323,6 +341,8 @@ impl Witness {
         {
             require!(offset == 0 || offset == findings.verified, "skips a part of c{chunk}");
             findings.verified = offset + data.len() as u64;
+            findings.digest =
+                xxh3_64_with_seed(data, if offset == 0 { 0 } else { findings.digest });
         }
         if shows_damage(job, work, result, step.cx) {
             findings.is_damaged = true;
@@ -357,13 +377,45 @@ impl Witness {
                 let holds = server.replicas.get(&chunk).is_some_and(|it| it.version >= version);
                 require!(holds && self.findings(chunk).is_sound(), "without a sound replica");
             }
-            ToMaster::Inventory { ref replicas, .. } => {
+            ToMaster::Heartbeat(ref heartbeat) => {
+                let own = server.replicas.range(step.cx.metadata.table.totals.base + 1..).count();
+                require!(heartbeat.replicas == own as u64, "but has {own} replicas");
+            }
+            ToMaster::Inventory { from, next, ref replicas, .. } => {
+                let page = server.replicas.range(from..next.unwrap_or(ChunkId::MAX));
+                let listed = replicas.iter().map(|(id, it)| (id, it.version));
+                require!(
+                    page.map(|(id, it)| (id, it.version)).eq(listed),
+                    "but has other replicas"
+                );
                 for (id, replica) in replicas {
                     require!(replica.is_damaged || self.findings(*id).is_sound(), "hiding c{id}");
                 }
             }
             ToMaster::Verified(_, chunk, verdict) if verdict != Verdict::Unusable => {
                 self.check_verdict(chunk, verdict, server, step)?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Checks that a copy asks every source for a piece before it fails. Only one may have that.
+    fn check_sources(&mut self, to: NodeId, message: &Message, step: &Step<'_>) -> Checked {
+        match message {
+            Message::Chunkserver(ToChunkserver::Fetch(_, fetch)) if fetch.is_copy => {
+                let known = self.sources.entry(fetch.chunk).or_default();
+                if let Some((_, ToChunkserver::Copy { sources, .. })) = step.for_chunkserver() {
+                    known.all = sources.iter().copied().collect();
+                    known.unasked = known.all;
+                }
+                known.unasked.remove(to);
+            }
+            Message::Master(ToMaster::Copying(chunk, _, CopyProgress::Failed))
+                if matches!(step.cause, Cause::Time | Cause::Bulk(..)) =>
+            {
+                let unasked = self.sources.get(chunk).map_or(NodeSet::EMPTY, |it| it.unasked);
+                require!(unasked.is_empty(), "before it has asked {unasked}");
             }
             _ => {}
         }
@@ -387,6 +439,9 @@ impl Witness {
         let version = server.replicas.get(&chunk).ok_or("without a replica")?.version;
         require!(!is_short((chunk, version), findings.verified, step.cx), "of a short replica");
         require!(verdict != Verdict::Sound || !findings.is_quarantined(), "in quarantine");
+        if let Verdict::Quarantined { length, digest } = verdict {
+            require!((length, digest) == (findings.verified, findings.digest), "of other bytes");
+        }
         findings.is_damaged = false;
         Ok(())
     }

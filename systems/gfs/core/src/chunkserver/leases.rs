@@ -89,7 +89,7 @@ impl Session {
     }
 
     /// Returns whether a mutation of a range was ordered after some bytes had arrived.
-    fn has_changed(&self, range: &Range<u64>, since: Arrival) -> bool {
+    pub fn has_changed(&self, range: &Range<u64>, since: Arrival) -> bool {
         let mut later = self.recent.iter().rev().take_while(|(at, _)| at.orders >= since.orders);
         later.any(|(_, other)| other.start < range.end && range.start < other.end)
     }

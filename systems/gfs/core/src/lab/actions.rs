@@ -21,8 +21,8 @@ const TROUBLE_MIXES: [[u64; 3]; 5] = [[2, 3, 0], [2, 2, 2], [10, 2, 2], [2, 10, 
 /// The number of kinds of sessions. The number of a session, modulo this, chooses one.
 pub const MIXES: u64 = MUTATION_MIXES * TROUBLE_MIXES.len() as u64;
 
-/// The request of a session that is a rehearsal.
-const REHEARSAL: u64 = 5;
+/// The requests of a session that are rehearsals.
+const REHEARSALS: [u64; 4] = [5, 6, 7, 8];
 
 /// A snapshot is taken, used and deleted within twice this many requests.
 const REQUESTS_PER_SNAPSHOT: u64 = 16;
@@ -33,17 +33,20 @@ const OVERWRITTEN: u64 = 0;
 /// The file that grows and is cut.
 const GROWING: u64 = 1;
 
+/// The size of the largest record that a file takes.
+const MAX_RECORD: u64 = CHUNK_SIZE / 4;
+
 /// Draws the action of a request at a node.
 pub fn draw(tuning: &Tuning, nodes: usize, node: NodeId, id: u64, random: &mut Random) -> Action {
     if id >= Probes::FIRST {
         let file = random.below(FIRST_FILES);
         return match random.below(3) {
             0 => write(file, random),
-            1 => append(file, random),
+            1 => append(file, MAX_RECORD, random),
             _ => read(file, None, random),
         };
     }
-    if id % SESSION_LENGTH == REHEARSAL {
+    if tuning.rehearses && REHEARSALS.contains(&(id % SESSION_LENGTH)) {
         return Action::Rehearse { seed: random.bits() };
     }
     let session = id / SESSION_LENGTH % MIXES;
@@ -71,14 +74,14 @@ pub fn draw(tuning: &Tuning, nodes: usize, node: NodeId, id: u64, random: &mut R
         0..4 => read(file, Some(node), random),
         4..6 => read(snapshot, None, random),
         6 => Action::Move { file: snapshot, through: pick(Detour::ALL, random) },
-        7..11 if file != OVERWRITTEN => match random.below(3 * CHUNK_SIZE) {
+        7..11 if file != OVERWRITTEN => match position(3 * CHUNK_SIZE, random) {
             length if random.chance(1, 3) => Action::Resize { file, length },
             length => Action::Truncate { file, length },
         },
         _ => match (mix, random.below(12)) {
             (0, _) | (1, 1..) | (4.., 0..4) => write(file, random),
-            (1 | 2, _) | (4.., 4..8) => append(file, random),
-            _ => stream(file, random),
+            (1 | 2, _) | (4.., 4..8) => append(file, MAX_RECORD + 1, random),
+            _ => stream(tuning, file, random),
         },
     }
 }
@@ -89,36 +92,49 @@ fn read(file: u64, only: Option<NodeId>, random: &mut Random) -> Action {
 }
 
 fn write(file: u64, random: &mut Random) -> Action {
-    let offset = random.below(if file == OVERWRITTEN { CHUNK_SIZE + 8 } else { 3 * CHUNK_SIZE });
+    let offset =
+        position(if file == OVERWRITTEN { CHUNK_SIZE + 8 } else { 3 * CHUNK_SIZE }, random);
     let change = pick(&[Change::Write(offset), Change::WriteOnce(offset)], random);
-    Action::Change { file, change, letter: letter(random), length: 1 + random.below(20) }
+    Action::Change { file, change, letter: letter(random), length: size(20, random) }
 }
 
 /// Draws a record. Only records have capitals, because their failed attempts can lie in any hole.
-fn append(file: u64, random: &mut Random) -> Action {
+fn append(file: u64, longest: u64, random: &mut Random) -> Action {
     let letter = b'A' + random.below(26) as u8;
-    Action::Change {
-        file,
-        change: Change::Append,
-        letter,
-        length: 1 + random.below(CHUNK_SIZE / 4),
-    }
+    Action::Change { file, change: Change::Append, letter, length: size(longest, random) }
 }
 
-fn stream(file: u64, random: &mut Random) -> Action {
+fn stream(tuning: &Tuning, file: u64, random: &mut Random) -> Action {
     let change = match random.below(6) {
         0 => Change::AbandonedStream,
         1 => Change::Concat,
+        // Its first piece is short too, so nothing would show that a disk has lost it.
+        2 | 3 if !tuning.rots => Change::Stream,
         _ => {
             Change::Upload { window: pick(&[1, 2, 32], random), idle: pick(&[0, 30, 500], random) }
         }
     };
     let longest = pick(&[CHUNK_SIZE / 4, 2 * CHUNK_SIZE], random);
-    Action::Change { file, change, letter: letter(random), length: 1 + random.below(longest) }
+    Action::Change { file, change, letter: letter(random), length: size(longest, random) }
+}
+
+/// Draws a number of bytes, which is often 1.
+fn size(largest: u64, random: &mut Random) -> u64 {
+    if random.chance(1, 6) { 1 } else { 1 + random.below(largest) }
+}
+
+/// Draws an offset before an end, which is often next to the start of a chunk.
+fn position(end: u64, random: &mut Random) -> u64 {
+    let any = random.below(end);
+    if random.chance(1, 4) {
+        (any - any % CHUNK_SIZE + random.below(3)).saturating_sub(1)
+    } else {
+        any
+    }
 }
 
 /// Draws a step of the operator. It never leaves the disk that rots with the only replica.
-fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Action {
+pub fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Action {
     let newest = NodeId(nodes as u16 - 1);
     let has_joiner = tuning.founders(nodes) < nodes;
     match (random.below(21), tuning.victim(nodes)) {
@@ -138,7 +154,8 @@ fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Act
     }
 }
 
-fn disturb(can_rot: bool, random: &mut Random) -> Action {
+/// Draws a fault of a disk.
+pub fn disturb(can_rot: bool, random: &mut Random) -> Action {
     let reserve = Settings::default().reserve;
     match random.below(30) {
         0 if can_rot || random.chance(1, 4) => Action::Fill,
@@ -161,7 +178,8 @@ fn disturb(can_rot: bool, random: &mut Random) -> Action {
     }
 }
 
-fn interfere(random: &mut Random) -> Action {
+/// Draws a fault of links.
+pub fn interfere(random: &mut Random) -> Action {
     let millis = duration(random);
     match random.below(10) {
         0..3 => Action::Echo { millis: random.below(2000) as u16 },
@@ -175,7 +193,7 @@ fn interfere(random: &mut Random) -> Action {
 }
 
 /// Draws milliseconds: within a retry, within the suspicion, or beyond all timeouts but patience.
-fn duration(random: &mut Random) -> u16 {
+pub fn duration(random: &mut Random) -> u16 {
     let longest = pick(&[80, 300, 1200], random);
     random.below(longest) as u16
 }

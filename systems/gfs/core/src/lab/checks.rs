@@ -3,10 +3,9 @@
 use model::{Epoch, Event, Invariant, Mark, Protocol};
 
 use super::server::{Message, Phase, Server, Timer};
-use super::{Engine, jobs, rest};
+use super::{Engine, rest};
 use crate::chunk::{ChunkId, Version};
 use crate::chunkserver::Stage;
-use crate::disk::{file_name, parse_name};
 use crate::message::Message::{Agent, Chunkserver, Master};
 use crate::message::{self, CopyProgress, Origin, Refusal, ToAgent, ToChunkserver, ToMaster};
 use crate::mutant::Mutant;
@@ -133,18 +132,12 @@ impl Server {
         other.node.member.directory().is_none_or(|it| it.get(self.node.member.id()).is_some())
     }
 
-    /// Returns whether its disk has a replica with at least this version.
-    fn stores(&self, chunk: ChunkId, least: Version) -> bool {
-        let name = file_name(chunk, Some(least));
-        let Some((found, _)) = self.disk.saved.range(name.clone()..).next() else { return false };
-        *found == name || matches!(parse_name(found), Some((id, Some(_))) if id == chunk)
-    }
-
-    /// Returns whether it has such a replica. Its memory is quicker to ask than its disk.
+    /// Returns whether it has a replica with at least this version. Its memory is quicker to ask
+    /// than its disk.
     fn holds(&self, chunk: ChunkId, least: Version) -> bool {
         let chunkserver = &self.node.roles.chunkserver;
         if chunkserver.stage == Stage::Listing {
-            return self.stores(chunk, least);
+            return self.disk.stores(chunk, least);
         }
         chunkserver.replicas.get(&chunk).is_some_and(|it| it.version >= least)
     }
@@ -185,13 +178,9 @@ fn chunks_survive(servers: &[&Server]) -> Result<(), String> {
         if !reads_files {
             continue;
         }
-        let (written, watermark) = (table.written(id), table.watermark(id));
-        for server in reliable.iter().filter(|server| !server.disk.suspects.contains(&id)) {
-            if let Some(file) = jobs::parse(&server.disk.saved, (id, chunk.version))
-                && (file.length() < written || file.watermark < watermark || !file.is_sound())
-            {
-                return Err(format!("{} lacks acknowledged bytes of c{id}.", server.id()));
-            }
+        let mut all = reliable.iter();
+        if let Some(server) = all.find(|it| it.disk.lacks_bytes((id, chunk.version), table)) {
+            return Err(format!("{} lacks acknowledged bytes of c{id}.", server.id()));
         }
     }
     Ok(())

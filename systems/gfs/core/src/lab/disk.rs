@@ -9,9 +9,10 @@ use files::{Image, MemoryFiles, Space};
 use model::Random;
 
 use super::glitch::{Glitch, GlitchingFiles, JobKind};
-use super::jobs::{After, Before};
+use super::jobs::{self, After, Before};
 use crate::chunk::{ChunkId, Version};
-use crate::disk::{Done, Fault, Format, Job, JobId};
+use crate::disk::{Done, Fault, Format, Job, JobId, Name, file_name, parse_name};
+use crate::metadata::Table;
 use crate::mutant::Mutant;
 
 /// The size of a sector: that of a replica's header.
@@ -145,19 +146,49 @@ impl Disk {
         self.files = MemoryFiles::new(SECTOR, image);
     }
 
-    /// Flips a bit anywhere, or one after the header of each file. A single bit mostly lies in a
-    /// header or in a replica that nobody reads.
+    /// Flips a bit anywhere, cuts a file, or gives it the content of another chunk's. Mostly it
+    /// flips a bit after the header of each file, because nobody may read a single one.
     pub fn rot(&mut self, random: &mut Random) {
-        if random.chance(1, 2) {
-            self.files.rot(random);
-            return;
-        }
         let mut image = self.files.durable();
-        for bytes in image.values_mut().filter(|bytes| bytes.len() > SECTOR) {
-            let blocks = &mut bytes[SECTOR..];
-            blocks[random.below(blocks.len() as u64) as usize] ^= 4;
+        let mut any = || image.iter().nth(random.below(image.len().max(1) as u64) as usize);
+        let (Some((name, bytes)), Some((other, content))) = (any(), any()) else { return };
+        let chunk = |name: &str| parse_name(name).map(|(chunk, _)| chunk);
+        match random.below(8) {
+            0 | 1 => {
+                self.files.rot(random);
+                return;
+            }
+            2 if !bytes.is_empty() => {
+                let rest = bytes[..random.below(bytes.len() as u64) as usize].to_vec();
+                image.insert(name.clone(), rest);
+            }
+            3 if chunk(name) != chunk(other) => _ = image.insert(name.clone(), content.clone()),
+            _ => {
+                for bytes in image.values_mut().filter(|bytes| bytes.len() > SECTOR) {
+                    let blocks = &mut bytes[SECTOR..];
+                    blocks[random.below(blocks.len() as u64) as usize] ^= 4;
+                }
+            }
         }
         self.restore(&image);
+    }
+
+    /// Returns whether it has a replica with at least this version.
+    pub fn stores(&self, chunk: ChunkId, least: Version) -> bool {
+        let name = file_name(chunk, Some(least));
+        let Some((found, _)) = self.saved.range(name.clone()..).next() else { return false };
+        *found == name || matches!(parse_name(found), Some((id, Some(_))) if id == chunk)
+    }
+
+    /// Returns whether it has a current replica without all that the log counts, although no job on
+    /// that has failed.
+    pub fn lacks_bytes(&self, (chunk, version): Name, table: &Table) -> bool {
+        !self.suspects.contains(&chunk)
+            && jobs::parse(&self.saved, (chunk, version)).is_some_and(|file| {
+                file.length() < table.written(chunk)
+                    || file.watermark < table.watermark(chunk)
+                    || !file.is_sound()
+            })
     }
 
     /// Returns the size of its files.

@@ -50,7 +50,7 @@ pub enum Action {
         server: NodeId,
         drains: bool,
     },
-    /// A bit flips in one file, or in the blocks of each.
+    /// A bit flips in one file or in the blocks of each, or a file is cut or misplaced.
     Rot,
     /// The disk is full for a while.
     Fill,
@@ -136,7 +136,7 @@ pub enum Action {
     Purge {
         deletion: u64,
     },
-    /// Applies random commands to a master's state of its own, and checks each.
+    /// Runs a master's state or a few roles of its own, and checks each step.
     Rehearse {
         seed: u64,
     },
@@ -214,6 +214,26 @@ pub fn byte(letter: u8, index: u64) -> u8 {
 /// Returns bytes as text, with a dot for each zero.
 pub fn show(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| if *byte == 0 { '.' } else { char::from(*byte) }).collect()
+}
+
+impl Action {
+    /// Returns whether it is a fault of a disk or of links.
+    pub(super) fn is_fault(self) -> bool {
+        use Action::*;
+        matches!(
+            self,
+            Rot | Fill
+                | Wipe
+                | Outage { .. }
+                | Rollback { .. }
+                | Glitch(_)
+                | IgnoreSyncs { .. }
+                | Stall { .. }
+                | Crowd { .. }
+                | Delay { .. }
+                | Echo { .. }
+        )
+    }
 }
 
 impl Display for Request {

@@ -4,10 +4,11 @@
 //! while a new question about the same chunk is open, and a lagging log only while other messages
 //! still flow. So a server can also hold back some kinds of messages, and *echo* old messages: send
 //! or receive them again when their chunk comes up. An old answer always returns if its client has
-//! restarted, and uses its number again.
+//! restarted, and uses its number again. Old orders return most often when a replica is damaged.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
+use std::sync::Arc;
 
 use model::{NodeId, Random};
 
@@ -18,7 +19,7 @@ use crate::message::{Attempt, Bulk, Purpose, ToAgent, ToChunkserver, ToMaster};
 use crate::node;
 
 /// The number of kinds of messages that a delay tells apart.
-pub const KINDS: u32 = 22;
+pub const KINDS: u32 = 23;
 
 /// The kind of the messages of the log.
 pub const LOG: u32 = 0;
@@ -26,8 +27,11 @@ pub const LOG: u32 = 0;
 /// The kind of the requests for bytes.
 pub const FETCH: u32 = 16;
 
-/// The number of old messages that are kept for each topic, and of pushes.
-const KEPT: usize = 8;
+/// The kind of the reports of damage.
+const DAMAGE: u32 = 8;
+
+/// The number of old pushes that are kept.
+const KEPT_PUSHES: usize = 8;
 
 /// The answers to attempts up to this number are kept. A node that restarts soon repeats it.
 const LAST_ATTEMPT: u64 = 400;
@@ -45,7 +49,8 @@ pub struct Links {
     pub delayed: u32,
     held: Vec<(NodeId, Message)>,
     pub has_echoes: bool,
-    old: BTreeMap<Topic, Vec<Packet>>,
+    /// An old and a recent message of each topic and kind. So frequent kinds push no rare one out.
+    old: BTreeMap<(Topic, u32), [Arc<Packet>; 2]>,
     /// Its last answer to each number of a node's attempts, with the start of that node.
     answers: BTreeMap<(NodeId, u64), (u32, Message)>,
     /// The last pushes that have arrived. A mutation can only be repeated with its bytes.
@@ -113,40 +118,47 @@ impl Links {
         if let Some(topic) = topic(peer, message)
             && (matches!(topic, Topic::Chunk(_)) || self.random.chance(1, PERIODIC_RARITY))
         {
+            let kind = kind(message).expect("A message with a topic has a kind.");
             if self.has_echoes {
-                self.echo(topic, &mut echoes);
+                self.echo(topic, kind == DAMAGE && !is_inbound, &mut echoes);
             }
-            let old = self.old.entry(topic).or_default();
-            if old.len() == KEPT {
-                old.swap_remove(self.random.below(KEPT as u64) as usize);
-            }
-            old.push(Packet { peer, is_inbound, message: message.clone() });
+            let packet = Arc::new(Packet { peer, is_inbound, message: message.clone() });
+            let kept = self.old.entry((topic, kind)).or_insert([packet.clone(), packet.clone()]);
+            kept[usize::from(self.random.chance(5, 6))] = packet;
         }
         if let Message::Bulk(bulk @ Bulk { purpose: Purpose::Push(_), .. }) = message
             && is_inbound
         {
-            self.pushes.truncate(KEPT - 1);
+            self.pushes.truncate(KEPT_PUSHES - 1);
             self.pushes.push_front((peer, bulk.clone()));
         }
         echoes
     }
 
-    fn echo(&mut self, topic: Topic, echoes: &mut Vec<Packet>) {
-        let Some(old) = self.old.get(&topic) else { return };
-        if matches!(topic, Topic::Chunk(_)) && !self.random.chance(1, ECHO_RARITY) {
+    fn echo(&mut self, topic: Topic, is_damaged: bool, echoes: &mut Vec<Packet>) {
+        let is_due = matches!(topic, Topic::Status(_)) || self.random.chance(1, ECHO_RARITY);
+        if !is_due && !is_damaged {
             return;
         }
-        let packet = old[self.random.below(old.len() as u64) as usize].clone();
-        let own = attempt(&packet.message);
-        if let Some((peer, push)) = self.pushes.iter().find(|(_, it)| Some(it.attempt) == own) {
-            let message = Message::Bulk(push.clone());
-            echoes.push(Packet { peer: *peer, is_inbound: true, message });
+        let old = self.old.range((topic, 0)..(topic, KINDS));
+        let chosen = self.random.below(old.clone().count().max(1) as u64) as usize;
+        for (index, (_, kept)) in old.enumerate() {
+            let packet = &kept[self.random.below(2) as usize];
+            if index != chosen && !(is_damaged && packet.is_inbound && self.random.chance(1, 3)) {
+                continue;
+            }
+            let own = attempt(&packet.message);
+            if let Some((peer, push)) = self.pushes.iter().find(|(_, it)| Some(it.attempt) == own) {
+                let message = Message::Bulk(push.clone());
+                echoes.push(Packet { peer: *peer, is_inbound: true, message });
+            }
+            echoes.push(Packet::clone(packet));
         }
-        echoes.push(packet);
     }
 }
 
-fn kind(message: &Message) -> Option<u32> {
+/// Returns the kind of a message that can wait.
+pub fn kind(message: &Message) -> Option<u32> {
     let message = match message {
         Message::Node(node::Message::Member(_)) => return Some(LOG),
         Message::Bulk(Bulk { purpose: Purpose::Push(_), .. }) => return Some(1),
@@ -160,7 +172,8 @@ fn kind(message: &Message) -> Option<u32> {
         Master(ToMaster::Advanced(..)) => 5,
         Master(ToMaster::Copying(..)) => 6,
         Master(ToMaster::Verified(..)) => 7,
-        Master(ToMaster::Damaged(_) | ToMaster::Yielded(..)) => 8,
+        Master(ToMaster::Damaged(_)) => DAMAGE,
+        Master(ToMaster::Yielded(..)) => 22,
         Master(_) => 9,
         Chunkserver(ToChunkserver::Advance { .. }) => 10,
         Chunkserver(ToChunkserver::Copy { .. }) => 11,
@@ -173,7 +186,7 @@ fn kind(message: &Message) -> Option<u32> {
         Chunkserver(_) => 18,
         Agent(_, ToAgent::Granted(_)) => 19,
         Agent(_, ToAgent::Synced(_) | ToAgent::Mutated(_)) => 20,
-        Agent(..) => KINDS - 1,
+        Agent(..) => 21,
     })
 }
 

@@ -11,7 +11,7 @@
 //! | each step of a role | `crate::witness` |
 //! | each job on files | `jobs` |
 //! | all nodes, during a run and at its end | `checks`, `rest` |
-//! | each command, on a master's state alone | `rehearsal` |
+//! | each command on a master's state alone, and the roles without consensus | `rehearsal` |
 
 mod actions;
 mod checks;
@@ -19,6 +19,7 @@ mod clients;
 mod disk;
 mod gateway;
 mod glitch;
+mod hardware;
 mod interface;
 mod jobs;
 mod lease;
@@ -59,6 +60,9 @@ const CHUNK_SIZE: u64 = 32;
 
 /// The number of files that exist from the start. Snapshots get the later numbers.
 const FIRST_FILES: u64 = 2;
+
+/// The time between two ticks.
+const TICK_MILLIS: u64 = 50;
 
 /// The ticks between two scrubs, unless a run draws a pause that outlasts it.
 const SCRUB_PAUSE: u16 = 4;
@@ -160,10 +164,31 @@ parameters! {
         removes: bool = true => [false],
         /// Whether the disk of that founder loses data. Otherwise files may have one replica.
         rots: bool = true => [false],
+        /// Whether sessions have rehearsals, which take about half of the time of a run.
+        rehearses: bool = true,
     }
 }
 
 impl Tuning {
+    fn settings(&self, node: NodeId) -> Settings {
+        Settings {
+            rack: format!("r{}", node.0 % self.racks),
+            tick: Duration::from_millis(TICK_MILLIS),
+            base: self.base.into(),
+            retry: self.retry.into(),
+            suspicion: self.suspicion.into(),
+            repair_delay: self.repair_delay.into(),
+            step: self.step.into(),
+            lease: self.lease.into(),
+            patience: self.patience.into(),
+            scrub_pause: self.scrub_pause.into(),
+            piece: self.piece,
+            buffer: self.buffer.saturating_mul(CHUNK_SIZE as usize),
+            page: self.page,
+            ..Settings::default()
+        }
+    }
+
     fn founders(&self, nodes: usize) -> usize {
         if self.joins && nodes >= 4 { nodes - 1 } else { nodes }
     }
@@ -219,7 +244,7 @@ impl Exhibit for Server {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { replication, racks, page, kept_weight, piece, .. } = lab.own;
+        let Tuning { replication, racks, kept_weight, piece, .. } = lab.own;
         let all = NodeSet::first(lab.own.founders(lab.nodes));
         let (founders, setup, phase) = if all.contains(node) {
             (all, Setup::founder(node, all.iter().map(member).collect()), Phase::Running)
@@ -230,22 +255,7 @@ impl Exhibit for Server {
         let limits = Limits { kept_weight, ..Limits::default() };
         let order = engine(node, founders);
         let replica = Replica::with_limits(node, founders, order, Replicated::default(), limits);
-        let settings = Settings {
-            rack: format!("r{}", node.0 % racks),
-            tick: Duration::from_millis(50),
-            base: lab.own.base.into(),
-            retry: lab.own.retry.into(),
-            suspicion: lab.own.suspicion.into(),
-            repair_delay: lab.own.repair_delay.into(),
-            step: lab.own.step.into(),
-            lease: lab.own.lease.into(),
-            patience: lab.own.patience.into(),
-            scrub_pause: lab.own.scrub_pause.into(),
-            piece,
-            buffer: lab.own.buffer.saturating_mul(CHUNK_SIZE as usize),
-            page,
-            ..Settings::default()
-        };
+        let settings = lab.own.settings(node);
         let gateway = Gateway::new(replication, piece, settings.base);
         let inner = Node::new(Membership::new(setup, replica), settings, lab.mutant);
         let mut server = Server::new(inner, gateway, phase);

@@ -9,7 +9,9 @@
 //! | a quarantine ends | no group of equal replicas is larger |
 //! | a member may leave | it gets no new chunk, and every chunk has another holder |
 
+mod beliefs;
 mod duties;
+mod removals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,11 +23,12 @@ use super::versions::Offer;
 use crate::chunk::{ChunkId, Version};
 use crate::effects::{Asker, Context, Effect};
 use crate::message::{
-    Attempt, Holders, Lease, Message, Origin, Removal, ToAgent, ToChunkserver, ToMaster, Verdict,
+    Attempt, Holders, Lease, Message, Origin, ToAgent, ToChunkserver, ToMaster, Verdict,
 };
 use crate::metadata::{Applied, Chunk, Command};
 use crate::settings::Ticks;
 use crate::witness::{Cause, Checked, Path, Step, require};
+use beliefs::{Beliefs, has_room, holders, is_alive};
 use duties::Duties;
 
 /// What the master of one epoch has heard and done.
@@ -42,8 +45,13 @@ pub(crate) struct Witness {
     logging: BTreeSet<ChunkId>,
     /// The last request to verify each chunk, and the verdicts so far.
     audits: BTreeMap<ChunkId, (Attempt, BTreeMap<NodeId, Verdict>)>,
+    /// The version that this request has named.
+    audited: BTreeMap<ChunkId, Version>,
     /// The chunks for which a client has asked for the reserve.
     in_reserve: BTreeSet<ChunkId>,
+    /// The nodes that have offered the upgrade since their start.
+    upgradable: NodeSet,
+    beliefs: Beliefs,
     duties: Duties,
 }
 
@@ -97,6 +105,7 @@ impl Witness {
         self.members = master.servers.len();
         self.note_cause(step);
         self.check_holders(master, step)?;
+        self.beliefs.check(master, step)?;
         self.duties.check(master, step)?;
         // A step can grant a lease, and then end it with a new offer.
         for effect in step.effects() {
@@ -132,6 +141,7 @@ impl Witness {
                 let heard = self.servers.entry(from).or_insert(Heard { boot, at, listed: 0 });
                 if heard.boot != boot {
                     self.audits.values_mut().for_each(|(_, verdicts)| _ = verdicts.remove(&from));
+                    self.upgradable.remove(from);
                 }
                 *heard = Heard { boot, at, ..*heard };
             }
@@ -160,6 +170,7 @@ impl Witness {
                     verdicts.insert(from, verdict);
                 }
             }
+            ToMaster::CanUpgradeTo4 => _ = self.upgradable.insert(from),
             ToMaster::LeaseInReserve(_, request) => _ = self.in_reserve.insert(request.chunk),
             _ => {}
         }
@@ -207,8 +218,8 @@ impl Witness {
             offer.room == Room::Ordinary || self.in_reserve.contains(&id),
             "with the reserve, for which no client has asked"
         );
-        let has_room = |node| master.servers[&node].has(offer.room, step.cx);
-        require!(offer.lease.is_none() || servers.iter().all(has_room), "to a full disk");
+        let can_write = |node| has_room(&master.servers[&node], offer.room, step.cx);
+        require!(offer.lease.is_none() || servers.iter().all(can_write), "to a full disk");
         if origin == Origin::Empty {
             self.check_placement(master, chunk, offer, step.cx)?;
         } else {
@@ -239,7 +250,7 @@ impl Witness {
         let is_short = offer.servers.len() < wanted(master, chunk, cx);
         require!(!is_short || self.knows(master, 0, cx), "before it has heard of all nodes");
         for (node, server) in &master.servers {
-            let stays = server.is_alive(cx) && !cx.is_draining(*node);
+            let stays = is_alive(server, cx) && !cx.is_draining(*node);
             if offer.includes(*node) {
                 require!(stays, "to {node}, which is silent or being drained");
             } else if stays && server.has_room() && server.shunned <= cx.now {
@@ -259,7 +270,7 @@ impl Witness {
         step: &Step<'_>,
     ) -> Checked {
         let (cx, source) = (step.cx, chunk.parent.unwrap_or(id));
-        let Holders { sound, damaged, silent } = master.holders(source, cx);
+        let Holders { sound, damaged, silent } = holders(master, source, cx);
         let wanted = wanted(master, chunk, cx);
         require!(offer.servers.iter().all(|it| sound.contains(it)), "to a node without a replica");
         if self.is_verified(id, offer, step) {
@@ -275,7 +286,7 @@ impl Witness {
         }
         for node in sound.iter().filter(|it| !offer.includes(**it)) {
             let server = &master.servers[node];
-            let is_full = offer.lease.is_some() && !server.has(offer.room, cx);
+            let is_full = offer.lease.is_some() && !has_room(server, offer.room, cx);
             require!(is_full || server.shunned > cx.now, "and leaves {node} out");
         }
         let is_known = self.knows(master, source, cx);
@@ -295,10 +306,15 @@ impl Witness {
 
     /// Returns whether every chunkserver has said if it holds a chunk, or is silent.
     fn knows(&self, master: &Master, chunk: ChunkId, cx: &Context<'_>) -> bool {
+        self.has_heard(master, chunk, cx.settings.suspicion, cx)
+    }
+
+    /// Returns whether every chunkserver has said if it holds a chunk, or exceeds a silence.
+    fn has_heard(&self, master: &Master, chunk: ChunkId, silence: Ticks, cx: &Context<'_>) -> bool {
         master.servers.keys().all(|node| {
             let (at, listed) =
                 self.servers.get(node).map_or((self.began, 0), |it| (it.at, it.listed));
-            listed > chunk || cx.now > at + cx.settings.suspicion
+            listed > chunk || cx.now > at + silence
         })
     }
 
@@ -320,8 +336,13 @@ impl Witness {
                 self.logging.insert(*id);
                 Ok(())
             }
-            Effect::Propose(_, Command::ReplaceEmpty(_)) => {
+            Effect::Propose(_, Command::ReplaceEmpty(ids)) => {
                 step.mark(Path::EmptyChunkIsReplaced, true);
+                removals::check_replacement(master, ids, step.cx)
+            }
+            Effect::Propose(_, Command::UpgradeTo4) => {
+                let is_ready = master.servers.keys().all(|it| self.upgradable.contains(*it));
+                require!(is_ready, "upgrades the log before all members can read that");
                 Ok(())
             }
             _ => Ok(()),
@@ -355,19 +376,27 @@ impl Witness {
                 let has_waited = cx.now - offered.began > cx.settings.suspicion / 2;
                 require!(offered.mutating.is_empty() || has_waited, "while writes are in flight");
             }
-            ToChunkserver::Copy { chunk, version, offered, .. } => {
+            ToChunkserver::Copy { chunk, version, offered, ref sources } => {
+                let Holders { sound, damaged, .. } = holders(master, chunk, cx);
+                let names_all = sound.iter().chain(&damaged).all(|it| sources.contains(it));
+                require!(
+                    names_all,
+                    "but a holder that it leaves out may have the last sound piece"
+                );
                 let logged = cx.metadata.table.chunk(chunk).map(|it| it.version);
                 require!(logged == Some(version), "but the log has another version");
                 let is_settled = offered <= master.last && !self.logging.contains(&chunk);
                 require!(is_settled, "which may replace a version that the log will take");
-                let is_fit = master.servers[&to].has_room() && !cx.is_draining(to);
+                let is_fit =
+                    has_room(&master.servers[&to], Room::Ordinary, cx) && !cx.is_draining(to);
                 require!(is_fit, "but that node is full or being drained");
                 self.offers.remove(&chunk);
             }
             ToChunkserver::Delete(ref replicas) => {
                 replicas.iter().try_for_each(|it| self.check_garbage(master, to, *it, cx))?;
             }
-            ToChunkserver::Verify(attempt, chunk, _) => {
+            ToChunkserver::Verify(attempt, chunk, version) => {
+                self.audited.insert(chunk, version);
                 let audit = self.audits.entry(chunk).or_insert((attempt, BTreeMap::new()));
                 if audit.0 != attempt {
                     *audit = (attempt, BTreeMap::new());
@@ -403,7 +432,7 @@ impl Witness {
             }
             Some(logged) => {
                 require!(below <= logged, "which can hit a current replica of c{id}");
-                let has_other = master.holders(id, cx).sound.iter().any(|it| *it != holder);
+                let has_other = holders(master, id, cx).sound.iter().any(|it| *it != holder);
                 require!(has_other, "but knows no other replica of c{id}");
             }
         }
@@ -423,65 +452,35 @@ impl Witness {
         step.mark(Path::QuarantineEnds, own.0 > 0);
         require!(verdicts.values().all(|it| rank(it) <= own), "but other replicas are better");
         let chunk = step.cx.metadata.table.chunk(id).ok_or("which is freed")?;
+        require!(
+            self.audited.get(&id) == Some(&chunk.version),
+            "after the audit of an old version"
+        );
         let wanted = wanted(master, chunk, step.cx);
         let is_decided = 2 * own.0 > wanted || verdicts.len() >= wanted;
-        require!(is_decided || master.knows_all_servers(step.cx), "but others may still return");
+        let silence = step.cx.settings.suspicion.max(step.cx.settings.repair_delay);
+        let is_known = self.has_heard(master, ChunkId::MAX - 1, silence, step.cx);
+        require!(is_decided || is_known, "but others may still return");
         Ok(())
     }
 
     fn check_answer(&self, master: &Master, answer: &ToAgent, step: &Step<'_>) -> Checked {
         match (step.for_master().map(|(_, question)| question), answer) {
-            (Some(ToMaster::Locate(_, chunks)), ToAgent::Located(_)) => {
+            (Some(ToMaster::Locate(_, chunks)), ToAgent::Located(all)) => {
                 let is_known = chunks.iter().all(|id| self.knows(master, *id, step.cx));
                 require!(is_known, "names the holders of {chunks:?} before it has heard of all");
+                let known = Vec::from_iter(chunks.iter().map(|id| holders(master, *id, step.cx)));
+                require!(*all == known, "names {all:?} instead of {known:?}");
                 Ok(())
             }
             (Some(&ToMaster::CheckRemoval(_, node, first)), ToAgent::Checked(removal)) => {
-                let end = match *removal {
-                    Removal::Safe => None,
-                    Removal::SafeBefore(end) => Some(end),
-                    _ => return Ok(()),
-                };
-                let result = self.check_removal(master, node, (first, end), step);
-                result.map_err(|why| format!("lets {node} leave, {why}"))
+                let is_known = self.knows(master, ChunkId::MAX - 1, step.cx);
+                let result =
+                    removals::check_answer(master, (node, first), *removal, is_known, step);
+                result.map_err(|why| format!("answers {removal:?} about {node}, {why}"))
             }
             _ => Ok(()),
         }
-    }
-
-    fn check_removal(
-        &self,
-        master: &Master,
-        node: NodeId,
-        (first, end): (ChunkId, Option<ChunkId>),
-        step: &Step<'_>,
-    ) -> Checked {
-        let cx = step.cx;
-        let members = cx.members.ok_or("before it knows the members")?;
-        if members.get(node).is_none_or(|it| it.name.is_empty()) || members.members().count() == 1 {
-            return Ok(());
-        }
-        let server = master.servers.get(&node).ok_or("of which it knows nothing")?;
-        require!(self.knows(master, ChunkId::MAX - 1, cx), "before it has heard of all replicas");
-        if end.is_none() {
-            let is_offered = master.offers.values().any(|offer| offer.includes(node));
-            require!(cx.metadata.is_draining(node) && !is_offered, "which may still get a chunk");
-        }
-        if server.is_alive(cx) {
-            let stored = server.heartbeat.as_ref().map_or(0, |it| it.replicas);
-            require!(stored == 0 && server.chunks.is_empty(), "which still has replicas");
-            return Ok(());
-        }
-        step.mark(Path::SilentMemberMayLeave, end.is_none());
-        let table = &cx.metadata.table;
-        let chunks = table.chunks(first).take_while(|(id, _)| end.is_none_or(|end| *id < end));
-        for (id, _) in chunks.filter(|(_, chunk)| chunk.version > Version::NONE) {
-            let may_hold = server.chunks.contains(&id) || !server.is_reported();
-            let is_needed = table.written(id) > 0 || table.has_format_5();
-            let is_alone = master.holders(id, cx).sound.is_empty();
-            require!(!(may_hold && is_needed && is_alone), "which may have the last c{id}");
-        }
-        Ok(())
     }
 }
 

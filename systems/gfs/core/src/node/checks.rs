@@ -48,7 +48,7 @@ impl Roles {
         }
     }
 
-    pub(super) fn note_call(&mut self, call: &Call) {
+    pub(crate) fn note_call(&mut self, call: &Call) {
         match call {
             Call::Start(ticket, task) => self.note_cause(|| Cause::Task(*ticket, task.clone())),
             Call::Finished(job, result) => self.note_cause(|| Cause::Job(*job, result.clone())),
@@ -57,7 +57,7 @@ impl Roles {
     }
 
     /// Checks the step that has ended. So many effects were queued before it.
-    pub(super) fn review(&mut self, earlier: usize, cx: &Context<'_>) {
+    pub(crate) fn review(&mut self, earlier: usize, cx: &Context<'_>) {
         let Some(mut witness) = self.witness.take() else { return };
         let cause = mem::take(&mut witness.cause);
         if witness.violation.is_none() {

@@ -8,9 +8,9 @@ use model::{Out, Process};
 use replica::ReplicatedReply;
 use served::{Input, Output};
 
-use super::{Effects, Member, Message, Node, Ordered, ReplicaOperation, Reply, Timer};
+use super::{Effects, Member, Message, Node, Ordered, ReplicaOperation, Reply, Roles, Timer};
 use crate::chunkserver::Stage;
-use crate::effects::{Asker, Effect};
+use crate::effects::{Asker, Context, Effect};
 use crate::master::Master;
 use crate::metadata::{Applied, Command};
 use crate::mutant::Mutant;
@@ -155,31 +155,41 @@ impl<O: Order<Command = Ordered>> Node<O> {
             (_, Some(ReplicatedReply::Machine(applied))) => Some(applied),
             _ => None,
         };
-        #[cfg(feature = "lab")]
-        self.roles.note_cause(|| crate::witness::Cause::Reply(asker, applied.clone()));
-        self.step(effects, out, |roles, cx| match (asker, applied, &mut roles.master) {
-            (Asker::Agent(number), applied, _) => roles.agent.applied(number, applied, cx),
-            // The query has revealed the upgrade.
-            (Asker::Chunkserver, Some(Applied::Draining(_)), _)
-                if roles.chunkserver.must_log_restart(&cx.metadata.table) =>
-            {
-                cx.emit(Effect::Propose(asker, Command::Restarted(cx.me)));
+        self.step(effects, out, |roles, cx| pass_reply(roles, asker, applied, cx));
+    }
+}
+
+/// Passes a reply to the role that has asked, or `None` if the result is unknown.
+pub(crate) fn pass_reply(
+    roles: &mut Roles,
+    asker: Asker,
+    applied: Option<Applied>,
+    cx: &mut Context<'_>,
+) {
+    #[cfg(feature = "lab")]
+    roles.note_cause(|| crate::witness::Cause::Reply(asker, applied.clone()));
+    match (asker, applied, &mut roles.master) {
+        (Asker::Agent(number), applied, _) => roles.agent.applied(number, applied, cx),
+        // The query has revealed the upgrade.
+        (Asker::Chunkserver, Some(Applied::Draining(_)), _)
+            if roles.chunkserver.must_log_restart(&cx.metadata.table) =>
+        {
+            cx.emit(Effect::Propose(asker, Command::Restarted(cx.me)));
+        }
+        (Asker::Chunkserver, Some(_), _) => {
+            roles.chunkserver.begin_serving(cx);
+            roles.readiness.advance(&roles.chunkserver, cx);
+        }
+        (Asker::Candidate, Some(Applied::Elected(epoch)), _) if cx.leader == Some(cx.me) => {
+            roles.master.insert(Master::new(epoch)).follow_members(cx);
+        }
+        (Asker::Master(epoch, chunk), applied, Some(master)) if master.last.epoch == epoch => {
+            match applied {
+                Some(Applied::Advanced(is_logged)) => master.note_logged(chunk, is_logged, cx),
+                // The version may still be logged. Only a new epoch rules that out.
+                _ => roles.master = None,
             }
-            (Asker::Chunkserver, Some(_), _) => {
-                roles.chunkserver.begin_serving(cx);
-                roles.readiness.advance(&roles.chunkserver, cx);
-            }
-            (Asker::Candidate, Some(Applied::Elected(epoch)), _) if cx.leader == Some(cx.me) => {
-                roles.master.insert(Master::new(epoch)).follow_members(cx);
-            }
-            (Asker::Master(epoch, chunk), applied, Some(master)) if master.last.epoch == epoch => {
-                match applied {
-                    Some(Applied::Advanced(is_logged)) => master.note_logged(chunk, is_logged, cx),
-                    // The version may still be logged. Only a new epoch rules that out.
-                    _ => roles.master = None,
-                }
-            }
-            _ => {}
-        });
+        }
+        _ => {}
     }
 }

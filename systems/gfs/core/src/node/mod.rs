@@ -6,7 +6,7 @@
 #[cfg(feature = "lab")]
 pub(crate) mod checks;
 mod interface;
-mod log;
+pub(crate) mod log;
 mod serving;
 
 use alloc::collections::{BTreeMap, VecDeque};
@@ -196,18 +196,20 @@ impl<O: Order<Command = Ordered>> Node<O> {
         let mut effects = Effects::new();
         self.campaign(&mut effects);
         self.catch_up(&mut effects);
-        self.step(&mut effects, out, |roles, cx| {
-            roles.chunkserver.tick(cx);
-            roles.readiness.advance(&roles.chunkserver, cx);
-            roles.agent.tick(cx);
-            roles.master.iter_mut().for_each(|master| master.tick(cx));
-        });
+        self.step(&mut effects, out, Roles::tick);
         self.carry_out(effects, out);
     }
 }
 
 impl Roles {
-    fn message(&mut self, from: NodeId, message: message::Message, cx: &mut Context<'_>) {
+    pub fn tick(&mut self, cx: &mut Context<'_>) {
+        self.chunkserver.tick(cx);
+        self.readiness.advance(&self.chunkserver, cx);
+        self.agent.tick(cx);
+        self.master.iter_mut().for_each(|master| master.tick(cx));
+    }
+
+    pub fn message(&mut self, from: NodeId, message: message::Message, cx: &mut Context<'_>) {
         #[cfg(feature = "lab")]
         self.note_cause(|| Cause::Message(from, message.clone()));
         match (message, &mut self.master) {
@@ -221,7 +223,7 @@ impl Roles {
         }
     }
 
-    fn receive(
+    pub fn receive(
         &mut self,
         from: NodeId,
         Bulk { attempt, purpose, data }: Bulk,
@@ -229,7 +231,7 @@ impl Roles {
     ) {
         #[cfg(feature = "lab")]
         self.note_cause(|| {
-            Cause::Bulk(Bulk { attempt, purpose: purpose.clone(), data: data.clone() })
+            Cause::Bulk(from, Bulk { attempt, purpose: purpose.clone(), data: data.clone() })
         });
         match purpose {
             Purpose::Push(route) => self.chunkserver.push(attempt, &route, data, cx),

@@ -7,7 +7,10 @@ use simulator::Options;
 #[test]
 fn random_runs_reach_every_mark() {
     let entry = gfs::lab::entries()[0];
-    let subject = entry.runs.unwrap().subject(&Settings::default()).unwrap();
+    // Rehearsals reach no marks.
+    let parameters = vec![("rehearses".into(), "false".into())];
+    let subject =
+        entry.runs.unwrap().subject(&Settings { parameters, ..Settings::default() }).unwrap();
     let options = Options { scale: Server::scale(), ..Options::default() };
     let mut missed = Vec::from_iter(entry.marks().into_iter().enumerate());
     for seed in 1..=200 {

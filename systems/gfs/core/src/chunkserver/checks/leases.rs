@@ -94,7 +94,7 @@ impl Leases {
     }
 
     pub fn check_cause(&mut self, server: &Chunkserver, step: &Step<'_>) -> Checked {
-        if let Cause::Bulk(Bulk { attempt, purpose: Purpose::Push(_), data }) = step.cause {
+        if let Cause::Bulk(_, Bulk { attempt, purpose: Purpose::Push(_), data }) = step.cause {
             self.pushed.entry(*attempt).or_insert((self.orders, data.clone()));
             let held: usize = server.pushed.values().map(|it| it.data.len()).sum();
             require!(held == server.pushed_bytes, "miscounts its {held} pushed bytes");
@@ -199,6 +199,7 @@ impl Leases {
                     self.check_room(chunk, step)?;
                     self.order(attempt, (chunk, version), at, step)?;
                     self.orders = server.orders;
+                    self.check_memory(chunk, server)?;
                 } else if is_open(server, (chunk, version)) && self.pushed.contains_key(&attempt) {
                     step.mark(Path::ConditionFails, matches!(at, Position::Unchanged(_)));
                 }
@@ -256,6 +257,21 @@ impl Leases {
             .attempts
             .insert(attempt, Ordered { moment, end, serial, receipt, is_answered: false });
         lease.order.insert(serial, (offset, data));
+        Ok(())
+    }
+
+    /// Checks that the primary would still refuse any pushed bytes that a mutation has overtaken.
+    fn check_memory(&self, chunk: ChunkId, server: &Chunkserver) -> Checked {
+        let (Some(lease), Some(session)) = (self.open.get(&chunk), server.sessions.get(&chunk))
+        else {
+            return Ok(());
+        };
+        for (attempt, pushed) in &server.pushed {
+            let mut later = lease.attempts.values().filter(|it| it.moment >= pushed.arrival.orders);
+            let remembers =
+                later.all(|it| session.has_changed(&(it.receipt.offset..it.end), pushed.arrival));
+            require!(remembers, "and forgets a mutation that has overtaken {attempt}");
+        }
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! The commands of masters and writers for three small files. Each was right when it was drawn, but
 //! may arrive much later, and more than once.
 
-use gfs_names::{Change, FileId, Layout, inodes};
+use gfs_names::{Caller, Change, FileId, Layout, inodes};
 use model::{NodeId, Random};
 use replica::Machine;
 
@@ -35,7 +35,7 @@ struct Rehearsal {
 pub fn rehearse(random: &mut Random, commands: &mut Vec<String>) -> Checked {
     let mut rehearsal = Rehearsal::default();
     let upgrade = Command::Names(gfs_names::Command::new("/", Change::Upgrade));
-    for command in [Command::Elect(0), Command::UpgradeTo4, Command::UpgradeTo5, upgrade] {
+    for command in [Command::Elect(0), Command::UpgradeTo5, upgrade] {
         rehearsal.state.apply(command, 0);
     }
     let (mut late, mut earlier) = (Vec::<Command>::new(), Metadata::default());
@@ -120,6 +120,23 @@ impl Rehearsal {
             Command::Restarted(node) => {
                 require!(after.table.restarts(node) > before.table.restarts(node), "none counts");
             }
+            Command::UpgradeTo4 => {
+                let highest = before.table.chunks(0).map(|(_, chunk)| chunk.version).max();
+                let expected = before.table.last_old_version().or(highest).unwrap_or_default();
+                require!(
+                    after.table.last_old_version() == Some(expected),
+                    "other versions are old"
+                );
+            }
+            Command::Commit(_)
+            | Command::Synced(..)
+            | Command::Appended(..)
+            | Command::Extend { .. }
+                if reply == Applied::Done =>
+            {
+                let [old, new] = [before, after].map(|state| time_of_change(state, files.0?));
+                require!(old < new, "the cache of a client of NFS would miss the change");
+            }
             _ => {}
         }
         Ok(())
@@ -165,9 +182,10 @@ impl Rehearsal {
                 by_number(0, file, self.count.into(), LAYOUT, change)
             }
             8 => Command::ReplaceEmpty([any_chunk, any_chunk.saturating_sub(1)].into()),
-            9 => match random.below(3) {
+            9 => match random.below(4) {
                 0 => Command::Elect(7),
                 1 => Command::Restarted(NodeId(1)),
+                2 => Command::UpgradeTo4,
                 _ => Command::Drain(NodeId(1), random.chance(1, 2)),
             },
             10 => self.advance(any_chunk, None),
@@ -231,4 +249,14 @@ impl Rehearsal {
         }
         Command::Extend { file, stream, length: end, closes: random.chance(1, 4), time_of_day: 0 }
     }
+}
+
+fn time_of_change(state: &Metadata, file: FileId) -> Option<u64> {
+    let scope = inodes::Scope {
+        caller: Caller::superuser(),
+        top: "/".into(),
+        volume: state.table.totals.base,
+    };
+    let query = inodes::Query { scope, file, read: inodes::Read::Attributes };
+    Some(state.names().read_inode(&query, &state.table).own.after?.changed)
 }

@@ -1,12 +1,15 @@
-//! Rehearsals: random commands for a master's state alone, without nodes and disks.
+//! Rehearsals: random runs of parts of a node, without consensus.
 //!
 //! A command costs a cluster a round of consensus, so its clients send few of each kind, and few
 //! arrive late. A rehearsal applies hundreds in the same time, lets days pass, and checks the whole
 //! state after each one.
 
 mod chunks;
+mod large;
 mod names;
+mod roles;
 mod tree;
+mod turns;
 
 use model::Random;
 
@@ -19,10 +22,12 @@ const SHOWN: usize = 12;
 pub fn perform(seed: u64) -> Checked {
     let mut random = Random::child(seed, "rehearsal");
     let mut commands = Vec::new();
-    let result = if random.chance(1, 2) {
-        chunks::rehearse(&mut random, &mut commands)
-    } else {
-        names::rehearse(&mut random, &mut commands)
+    let result = match random.below(18) {
+        0 if random.chance(1, 24) => large::rehearse(&mut random, &mut commands),
+        0 => turns::rehearse(&mut random, &mut commands),
+        1..4 => chunks::rehearse(&mut random, &mut commands),
+        4..7 => names::rehearse(&mut random, &mut commands),
+        _ => roles::rehearse(&mut random, &mut commands),
     };
     let last = &commands[commands.len().saturating_sub(SHOWN)..];
     result.map_err(|why| format!("rehearses `{}`, and then {why}", last.join("`, `")))

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use super::beliefs::{is_dead, is_silent, is_sound};
 use super::wanted;
 use crate::chunk::{ChunkId, Version};
 use crate::effects::{Context, Effect};
 use crate::master::Master;
-use crate::master::servers::{Room, Server};
+use crate::master::servers::Room;
 use crate::message::{LeaseRequest, Message, Refusal, ToAgent, ToMaster};
 use crate::metadata::Chunk;
 use crate::settings::Ticks;
@@ -69,18 +70,6 @@ impl Duties {
         }
         Ok(())
     }
-}
-
-fn is_silent(server: &Server, cx: &Context<'_>) -> bool {
-    cx.now - server.heard > cx.settings.suspicion
-}
-
-fn is_dead(server: &Server, cx: &Context<'_>) -> bool {
-    is_silent(server, cx) && cx.now - server.heard > cx.settings.repair_delay
-}
-
-fn is_sound(server: &Server, id: ChunkId) -> bool {
-    server.chunks.contains(&id) && !server.damaged.contains(&id)
 }
 
 fn awaits_report(master: &Master, cx: &Context<'_>) -> bool {

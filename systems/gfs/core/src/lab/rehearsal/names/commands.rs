@@ -1,7 +1,7 @@
 //! The random users, paths and changes of a rehearsal. Most paths fit their change.
 
 use gfs_names::acl::{Class, Entry};
-use gfs_names::inodes::{self, Creation, Settings};
+use gfs_names::inodes::{self, Creation, Settings, Time};
 use gfs_names::{AclChange, Caller, Change, Layout, Mode, RenameOptions, Special};
 use model::Random;
 
@@ -11,7 +11,7 @@ use crate::lab::rehearsal::tree::{Id, Kind, Node, ROOT, SNAPSHOTS, Tree};
 pub const LAYOUT: Layout = Layout { replication: 2, chunk_size: 4 };
 
 /// One name begins with another, so that a prefix of a path is not always an ancestor.
-const NAMES: [&str; 3] = ["a", "ab", "c"];
+pub const NAMES: [&str; 3] = ["a", "ab", "c"];
 const USERS: [&str; 2] = ["ann", "bob"];
 const GROUPS: [&str; 2] = ["staff", "guests"];
 const MODES: [u16; 10] = [0o777, 0o777, 0o777, 0o1777, 0o775, 0o755, 0o766, 0o733, 0o707, 0o570];
@@ -60,7 +60,10 @@ pub fn by_path(tree: &Tree, random: &mut Random) -> (String, Change) {
             (path, if random.chance(1, 4) { Change::Purge } else { undelete })
         }
         18 => (existing(tree, random), Change::CloneTo(new)),
-        19 => (file, Change::Concat(vec![any_path(tree, false, |node| node.length > 0, random)])),
+        19 => {
+            let source = |_| any_path(tree, false, |node| node.length > 0, random);
+            (file, Change::Concat((0..=u8::from(first)).map(source).collect()))
+        }
         20 => (file, Change::Truncate(random.below(8))),
         21 => (file, Change::SetReplication(1 + random.below(3) as u8)),
         22 if first => (file, Change::LinkTo(new)),
@@ -82,10 +85,14 @@ pub fn by_number(tree: &Tree, random: &mut Random) -> (String, String, inodes::C
     let (new, keeps) = (pick(&NAMES, random).to_string(), random.chance(2, 3));
     let set = |settings| inodes::Change::Set(settings, None);
     let none = Settings::default();
-    let (path, change) = match random.below(16) {
-        0..3 => {
-            let kinds = [Creation::AnyFile, Creation::NewFile, Creation::Directory];
-            let creation = kinds[random.below(3) as usize].clone();
+    let (path, change) = match random.below(18) {
+        0..3 | 16 => {
+            let creation = match random.below(5) {
+                0 => Creation::AnyFile,
+                1 => Creation::NewFile,
+                2 => Creation::Directory,
+                _ => Creation::ExclusiveFile(random.below(2)),
+            };
             (
                 path,
                 inodes::Change::Create(
@@ -108,6 +115,10 @@ pub fn by_number(tree: &Tree, random: &mut Random) -> (String, String, inodes::C
         12 => (any, set(Settings { mode: Some(mode_with_set_id(random)), ..none })),
         13 if keeps => (any, set(Settings { group: Some(pick(&GROUPS, random).into()), ..none })),
         13 => (any, set(Settings { owner: Some(pick(&USERS, random).into()), ..none })),
+        17 => {
+            let modified = Some(pick(&[Time::Now, Time::At(7_000_000)], random));
+            (any, set(Settings { modified, ..none }))
+        }
         14 => (file, inodes::Change::Prepare(random.below(10))),
         _ => (file, inodes::Change::Wrote),
     };
@@ -170,7 +181,7 @@ fn new_path(tree: &Tree, random: &mut Random) -> String {
 }
 
 /// Returns the path of a node that fits, or the root if there is none.
-fn any_path(
+pub fn any_path(
     tree: &Tree,
     enters_snapshots: bool,
     fits: impl Fn(&Node) -> bool,

@@ -2,11 +2,13 @@
 //! can list must equal the reference model.
 
 mod commands;
+mod reads;
+mod writes;
 
 use std::collections::BTreeMap;
 
 use gfs_names::acl::{EXECUTE, READ, WRITE};
-use gfs_names::limits::RETENTION;
+use gfs_names::limits::{RESULT_RETENTION, RETENTION};
 use gfs_names::{Caller, Change, FileId, Read, Reply, Status, inodes};
 use model::Random;
 use replica::Machine;
@@ -30,8 +32,8 @@ struct Rehearsal {
     numbers: BTreeMap<Id, FileId>,
     /// Each node as a client of NFS has last seen it, with its time of change.
     cached: BTreeMap<Id, (Node, u64)>,
-    /// The changes by number that the namespace still remembers, with their results.
-    recorded: Vec<(Command, Result<inodes::Outcome, inodes::Error>)>,
+    /// The changes by number that the namespace still remembers, with their results and times.
+    recorded: Vec<(Command, Result<inodes::Outcome, inodes::Error>, u64)>,
 }
 
 pub fn rehearse(random: &mut Random, log: &mut Vec<String>) -> Checked {
@@ -54,6 +56,7 @@ pub fn rehearse(random: &mut Random, log: &mut Vec<String>) -> Checked {
             rehearsal.compare()?;
         }
         rehearsal.check_access(random)?;
+        rehearsal.check_read(random)?;
         if rehearsal.tree.existing().len() > MAX_NODES {
             break;
         }
@@ -73,11 +76,11 @@ impl Rehearsal {
         log: &mut Vec<String>,
     ) -> Result<bool, String> {
         let caller = commands::caller(random);
-        match random.below(40) {
+        self.recorded.retain(|(.., time)| self.tree.now < time + RESULT_RETENTION);
+        match random.below(44) {
             0 => {
                 log.push("days pass".into());
                 self.tree.now += pick(&[RETENTION / 2, RETENTION - 20], random);
-                self.recorded.clear();
             }
             1 => {
                 let id = 1 + random.below(self.tree.deletions + 1);
@@ -85,8 +88,13 @@ impl Rehearsal {
                 self.state.apply(Command::Purge(vec![id]), self.tree.now);
                 self.tree.trash.remove(&id);
             }
-            2 | 3 if !self.recorded.is_empty() => {
-                let (command, first) =
+            2 => {
+                log.push("minutes pass".into());
+                self.tree.now += pick(&[RESULT_RETENTION / 2, RESULT_RETENTION - 20], random);
+            }
+            3 | 4 if self.tree.is_upgraded => self.write_twice(caller, step, random, log)?,
+            5..8 if !self.recorded.is_empty() => {
+                let (command, first, _) =
                     &self.recorded[random.below(self.recorded.len() as u64) as usize];
                 log.push(format!("repeat {command}"));
                 let reply = self.state.apply(command.clone(), self.tree.now);
@@ -146,6 +154,16 @@ impl Rehearsal {
         {
             *directory = number(&other)?;
         }
+        let mut is_guard_wrong = false;
+        if let inodes::Change::Set(_, guard) = &mut change
+            && random.chance(1, 3)
+        {
+            let own =
+                self.read_inode(Caller::superuser(), number(&path)?, inodes::Read::Attributes);
+            let changed = own.own.after.ok_or("a listed file has no attributes")?.changed;
+            *guard = Some(pick(&[changed, changed, changed.wrapping_sub(1), changed + 1], random));
+            is_guard_wrong = *guard != Some(changed);
+        }
         let top = if random.chance(1, 8) { "/a" } else { "/" };
         log.push(format!("{} in {top}: {path} {change:?} to {other}", caller.user));
         let node = |path: &str| self.tree.resolve(&Caller::superuser(), path)?.last();
@@ -155,6 +173,7 @@ impl Rehearsal {
             [&path, &other].iter().all(|it| node(it).is_some_and(|id| exported.contains(&id)));
         let mut tree = self.tree.clone();
         let is_allowed = is_inside
+            && !is_guard_wrong
             && !path.contains(SNAPSHOTS)
             && tree.change_inode(&caller, (&path, &other), &change, LAYOUT.replication).is_some();
         let is_recorded = !exported.is_empty() && !matches!(change, inodes::Change::Prepare(_));
@@ -174,7 +193,7 @@ impl Rehearsal {
             self.tree = tree;
         }
         if is_recorded && top == "/" {
-            self.recorded.push((command, reply.result));
+            self.recorded.push((command, reply.result, self.tree.now));
         }
         Ok(())
     }
@@ -194,6 +213,11 @@ impl Rehearsal {
         self.state
             .names()
             .query(&gfs_names::Query { caller, path: path.into(), read }, &self.state.table)
+    }
+
+    fn read_inode(&self, caller: Caller, file: FileId, read: inodes::Read) -> inodes::Reply {
+        let scope = inodes::Scope { caller, top: "/".into(), volume: 0 };
+        self.state.names().read_inode(&inodes::Query { scope, file, read }, &self.state.table)
     }
 
     /// Checks that a random user may read just what the model allows.
@@ -301,9 +325,8 @@ impl Rehearsal {
 
     /// Checks the listing of NFS, and that a client's cache would notice every change.
     fn compare_by_number(&mut self, id: Id, file: FileId) -> Checked {
-        let scope = inodes::Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 };
-        let query = inodes::Query { scope, file, read: inodes::Read::List { after: 2, count: 9 } };
-        let reply = self.state.names().read_inode(&query, &self.state.table);
+        let all = inodes::Read::List { after: 2, count: 9 };
+        let reply = self.read_inode(Caller::superuser(), file, all);
         let (Ok(inodes::Outcome::Listing(entries, true)), Some(own)) =
             (reply.result, reply.own.after)
         else {

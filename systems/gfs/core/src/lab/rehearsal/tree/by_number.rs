@@ -2,7 +2,7 @@
 
 use gfs_names::Caller;
 use gfs_names::acl::{EXECUTE, WRITE};
-use gfs_names::inodes::{Change, Creation, Settings};
+use gfs_names::inodes::{Change, Creation, Settings, Time};
 
 use super::{Id, Kind, Node, Place, Tree, allow};
 
@@ -26,9 +26,11 @@ impl Tree {
                 let path = child(path, name);
                 let at = self.entry(caller, &path)?;
                 if let Some(old) = at.last() {
-                    return allow(
-                        *creation == Creation::AnyFile && self.nodes[old].kind == Kind::File,
-                    );
+                    return allow(match *creation {
+                        Creation::AnyFile => self.nodes[old].kind == Kind::File,
+                        Creation::ExclusiveFile(it) => self.nodes[old].verifier == Some(it),
+                        _ => false,
+                    });
                 }
                 self.create(caller, &at, creation, settings.mode?, replication)?;
             }
@@ -82,6 +84,9 @@ impl Tree {
         } else {
             let id = self.add(caller, at.parent()?, at.name(), Kind::File, mode);
             self.nodes[id].replication = replication;
+            if let Creation::ExclusiveFile(number) = *creation {
+                self.nodes[id].verifier = Some(number);
+            }
             id
         };
         if let (Some(group), 0) = (caller.groups.first(), inherited) {
@@ -133,8 +138,14 @@ impl Node {
     }
 }
 
-/// Sets one of the length, the mode, the owner and the group.
+/// Sets one of the length, the time of modification, the mode, the owner and the group.
 fn set(node: &mut Node, caller: &Caller, settings: &Settings, now: u64) -> Option<()> {
+    node.verifier = None;
+    if let Some(time) = settings.modified {
+        allow(node.is_owned_by(caller) || (time == Time::Now && node.grants(caller, WRITE)))?;
+        node.modified = if let Time::At(nanos) = time { nanos / 1_000_000 } else { now };
+        return Some(());
+    }
     if let Some(length) = settings.length {
         allow(node.may_change_bytes(caller))?;
         node.length = length;

@@ -1,6 +1,6 @@
 //! The changes by path, with the rules of HDFS.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gfs_names::acl::{Class, EXECUTE, Entry, READ, STICKY, WRITE};
 use gfs_names::{AclChange, Caller, Change, RenameOptions};
@@ -86,7 +86,12 @@ impl Tree {
                 allow(is_recursive || self.nodes[at.last()?].entries.is_empty())?;
                 self.remove(at, (!purges).then_some(caller))?;
             }
-            Change::Concat(ref sources) => self.concat(caller, at, &sources[0])?,
+            Change::Concat(ref sources) => {
+                let files =
+                    BTreeSet::from_iter(sources.iter().map(|it| self.resolve(caller, it)?.last()));
+                allow(files.len() == sources.len())?;
+                sources.iter().try_for_each(|source| self.concat(caller, at, source))?;
+            }
             Change::AllowSnapshots
             | Change::DisallowSnapshots
             | Change::CreateSnapshot(_)

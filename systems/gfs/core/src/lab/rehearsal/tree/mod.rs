@@ -39,6 +39,8 @@ pub struct Node {
     pub modified: u64,
     pub length: u64,
     pub replication: u8,
+    /// The number of an exclusive creation, until a change by number sets attributes.
+    pub verifier: Option<u64>,
     pub entries: BTreeMap<String, Id>,
     /// The snapshots, if it allows them.
     pub snapshots: Option<BTreeMap<String, Id>>,
@@ -81,7 +83,7 @@ impl Node {
         self.kind == Kind::Directory
     }
 
-    fn is_owned_by(&self, caller: &Caller) -> bool {
+    pub fn is_owned_by(&self, caller: &Caller) -> bool {
         caller.is_superuser || caller.user == self.owner
     }
 
@@ -203,6 +205,7 @@ impl Tree {
             modified: self.now,
             length: 0,
             replication: 0,
+            verifier: None,
             entries: BTreeMap::new(),
             snapshots: None,
         });
