@@ -87,7 +87,7 @@ impl Client {
                 out.indicate(Indication::Begun(request));
                 return self.session.begin(seed, out);
             }
-            Action::Fail(_) => return,
+            Action::Fail(_) | Action::Rehearse(_) => return,
         };
         self.request = Some(request);
         out.indicate(Indication::Begun(request));

@@ -16,6 +16,9 @@ use super::storage::Storage;
 use super::{CELL, FILES, GFS, Node, Role, SERVERS};
 use crate::{MAX_TRANSFER, Settings};
 
+/// A gateway begins a rehearsal with one in this many of the requests that it could get.
+const REHEARSAL_RARITY: u64 = 16;
+
 /// Returns the exhibits of NFS.
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
@@ -147,7 +150,13 @@ impl Exhibit for Node {
             let fails = count < Probes::FIRST && random.chance(1, 16);
             return fails.then(|| Request { id: count + 1, action: Action::Fail(fault(random)) });
         }
-        let own = u8::try_from(client(lab, node)?).ok().filter(|index| *index < FILES);
+        let Some(index) = client(lab, node) else {
+            // A rehearsal has no mutants, so it would only delay the search for one.
+            let rehearses = lab.mutant.is_none() && count.is_multiple_of(REHEARSAL_RARITY);
+            return rehearses
+                .then(|| Request { id: count + 1, action: Action::Rehearse(random.bits() >> 32) });
+        };
+        let own = u8::try_from(index).ok().filter(|index| *index < FILES);
         let (file, first) =
             (random.below(FILES.into()) as u8, random.below(lab.own.cells.into()) as u8);
         let action = match (random.below(18), own) {

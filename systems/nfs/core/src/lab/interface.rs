@@ -38,6 +38,8 @@ pub enum Action {
     Work(u64),
     /// GFS has a fault for a while.
     Fail(Fault),
+    /// Gives a gateway or a router of its own random inputs, drawn from this seed.
+    Rehearse(u64),
 }
 
 /// A fault of GFS.
@@ -152,6 +154,7 @@ impl Display for Request {
             Action::Cycle => f.write_str("mkdir and rmdir"),
             Action::Rename(file) => write!(f, "rename {}", file_name(file)),
             Action::Work(seed) => write!(f, "work {seed}"),
+            Action::Rehearse(seed) => write!(f, "rehearse {seed}"),
             Action::Fail(Fault::Crash(server)) => write!(f, "crash server {server}"),
             Action::Fail(Fault::Outage) => f.write_str("crash all servers"),
             Action::Fail(Fault::Stall(server)) => write!(f, "stall server {server}"),

@@ -11,6 +11,7 @@ mod identity;
 mod interface;
 mod loopback;
 mod monitor;
+mod rehearsal;
 mod session;
 mod storage;
 mod volume;
@@ -129,6 +130,11 @@ impl Process for Node {
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match (&mut self.role, request.action) {
             (Role::Storage(storage), Action::Fail(fault)) => storage.inject(fault, out),
+            (_, Action::Rehearse(seed)) => {
+                if let Err(why) = rehearsal::perform(seed) {
+                    out.indicate(Indication::Failed(request.id, why));
+                }
+            }
             (Role::Client(client), _) => client.begin(request, out),
             _ => {}
         }

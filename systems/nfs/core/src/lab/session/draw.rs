@@ -86,7 +86,10 @@ impl Draw<'_> {
             34 => Operation::Link(file, self.new_entry()),
             35..37 => self.listing(),
             37 => Operation::Readlink(self.of_kind(FileType::Symlink)),
-            38 => Operation::Access(self.any_file()),
+            38 => Operation::Access(
+                self.any_file(),
+                (self.random.bits() | self.random.bits()) as u32 & 63,
+            ),
             _ if self.random.chance(1, 4) => self.mount.clone(),
             _ => Operation::Setattr(self.any_file(), self.attributes(false), None),
         };

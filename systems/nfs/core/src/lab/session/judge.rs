@@ -10,7 +10,7 @@ use bytes::Bytes;
 use gfs_model::{FileId, VOLUME};
 
 use super::operation::{Detail, Operation, Page, States, Success};
-use super::tree::{Caller, EXECUTE, READ, Tree, WRITE};
+use super::tree::{Caller, EXECUTE, Inode, READ, Tree, WRITE};
 use crate::handle::Handle;
 use crate::lab::identity::{Identity, ROOT, handle};
 use crate::lab::{BOOT_SHIFT, ensure};
@@ -174,11 +174,8 @@ impl Judge {
         let file = operation.file();
         let inode = &self.tree.0[&file];
         match (operation, detail) {
-            (_, Detail::Granted(granted)) => {
-                let needed = if inode.is_directory() { WRITE | EXECUTE } else { WRITE };
-                let may_modify = caller.may(needed, inode) && identity != Identity::Reader;
-                let expected = u32::from(caller.may(READ, inode)) * ACCESS_READ
-                    + u32::from(may_modify) * ACCESS_MODIFY;
+            (Operation::Access(_, wanted), Detail::Granted(granted)) => {
+                let expected = rights(caller, inode, identity != Identity::Reader) & wanted;
                 ensure!(granted == expected, "it grants {granted} instead of {expected}");
             }
             (_, Detail::Target(target)) => ensure!(target == inode.bytes, "it returns {target:?}"),
@@ -342,4 +339,17 @@ impl Knowledge {
     fn is_settled(&self) -> bool {
         self.verifiers.is_empty() && !self.is_undefined
     }
+}
+
+/// Returns the rights of ACCESS that a caller has. Root runs only a file that somebody may.
+fn rights(caller: Caller, inode: &Inode, is_writable: bool) -> u32 {
+    let grant = |is_granted: bool, rights: u32| if is_granted { rights } else { 0 };
+    let may_write = is_writable && caller.may(WRITE, inode);
+    let (may_execute, changes) = (caller.may(EXECUTE, inode), ACCESS_MODIFY | ACCESS_EXTEND);
+    let others = if inode.is_directory() {
+        grant(may_execute, ACCESS_LOOKUP | grant(may_write, changes | ACCESS_DELETE))
+    } else {
+        grant(may_write, changes) | grant(may_execute && inode.mode & 0o111 != 0, ACCESS_EXECUTE)
+    };
+    grant(caller.may(READ, inode), ACCESS_READ) | others
 }

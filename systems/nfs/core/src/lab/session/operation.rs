@@ -23,7 +23,8 @@ pub enum Operation {
     /// Sets attributes, with a guard or without.
     Setattr(FileId, NewAttributes, Option<Time>),
     Lookup(Entry),
-    Access(FileId),
+    /// Asks which of some rights the caller has.
+    Access(FileId, u32),
     Readlink(FileId),
     Read {
         file: FileId,
@@ -113,7 +114,7 @@ impl Operation {
     pub fn file(&self) -> FileId {
         use Operation::*;
         match self {
-            Mount(file, _) | Getattr(file) | Setattr(file, ..) | Access(file) => *file,
+            Mount(file, _) | Getattr(file) | Setattr(file, ..) | Access(file, _) => *file,
             Readlink(file) | Commit(file) | Link(file, _) => *file,
             Read { file, .. } | Write { file, .. } => *file,
             Lookup(at) | Create(at, ..) | Remove(at) | Rmdir(at) | Rename(at, _) => at.directory,
@@ -148,8 +149,7 @@ impl Operation {
                 (NFSPROC3_SETATTR, bytes(&SetattrArguments { file, attributes, guard }))
             }
             Operation::Lookup(at) => (NFSPROC3_LOOKUP, bytes(&at.place())),
-            Operation::Access(_) => {
-                let wanted = ACCESS_READ | ACCESS_MODIFY;
+            Operation::Access(_, wanted) => {
                 (NFSPROC3_ACCESS, bytes(&AccessArguments { file, wanted }))
             }
             Operation::Readlink(_) => (NFSPROC3_READLINK, opaque(&file)),
@@ -197,7 +197,7 @@ impl Operation {
                 let it = success!(LookupResult, bytes);
                 two(it.directory.into(), it.attributes.into(), Detail::Handle(it.file))
             }
-            Operation::Access(_) => {
+            Operation::Access(..) => {
                 let it = success!(AccessResult, bytes);
                 one(it.attributes.into(), Detail::Granted(it.granted))
             }

@@ -56,7 +56,7 @@ impl Tree {
         let (caller, inode) = (Caller(uid, groups), &self.0[&operation.file()]);
         let mut errors = Errors::default();
         match operation {
-            Operation::Mount(..) | Operation::Getattr(_) | Operation::Access(_) => {}
+            Operation::Mount(..) | Operation::Getattr(_) | Operation::Access(..) => {}
             Operation::Setattr(_, new, _) => errors.check_attributes(caller, inode, new),
             Operation::Lookup(at) => {
                 errors.check_directory(caller, inode, EXECUTE);
