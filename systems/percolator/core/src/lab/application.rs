@@ -9,6 +9,7 @@ use crate::collection::Collection;
 use crate::commit::Commit;
 use crate::observer::{Observer, Registration};
 use crate::read::{Entry, Query, Reading};
+use crate::tables::{Creation, Deletion};
 use crate::task::finish;
 use crate::transaction::Transaction;
 use crate::watermark::WatermarkCheck;
@@ -20,23 +21,34 @@ const COLUMN: &str = "list";
 /// The milliseconds for which a worker pauses when it has nothing to do.
 const POLL_INTERVAL: u64 = 150;
 
+/// One in so many transactions has a table of its own, if tables are deleted.
+const RUNS_PER_TABLE: u64 = 2;
+
+/// The most steps of a commit that an operator interrupts, to delete its table.
+const COMMIT_STEPS: u64 = 7;
+
 /// Carries out a request.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Session {
     request: Request,
     /// Whether each append moves its list to the other one of two rows.
     moves: bool,
+    /// The table that it creates for its primary, and the steps of the commit after which it
+    /// deletes that table.
+    own_table: Option<(String, u64)>,
     lists: Vec<(char, Vec<i64>)>,
     phase: Phase,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
+    Creating(Creation),
     Idle,
     Stamping,
     /// The earlier pages have had these cells.
     Reading(Transaction, Reading, Vec<Entry>),
     Committing(Commit),
+    Deleting(Deletion),
     Collecting(Collection),
     Interpreting(Interpreter),
 }
@@ -56,23 +68,42 @@ pub enum Copier {
 }
 
 impl Session {
-    pub fn new(request: Request, moves: bool) -> Session {
+    pub fn new(request: Request, moves: bool, deletes: bool) -> Session {
+        let mut own_table = None;
         let phase = match &request {
             Request::Script(number, statements) => {
                 Phase::Interpreting(Interpreter::new(*number, statements.clone()))
             }
+            Request::Run(number, _) if deletes && number.is_multiple_of(RUNS_PER_TABLE) => {
+                // The name precedes those of the other tables.
+                let table = format!("a{number}");
+                let creation = Creation::new(&[&table]).expect("The name is valid.");
+                own_table = Some((table, number / RUNS_PER_TABLE % COMMIT_STEPS + 1));
+                Phase::Creating(creation)
+            }
             _ => Phase::Idle,
         };
-        Session { request, moves, lists: Vec::new(), phase }
+        Session { request, moves, own_table, lists: Vec::new(), phase }
     }
 
     fn advance(&mut self, mut replies: Replies, context: Context) -> Result<Step<()>, Error> {
         let transaction = match &mut self.phase {
+            Phase::Creating(task) => {
+                finish!(task, replies, context)?;
+                self.phase = Phase::Idle;
+                return self.advance(Replies::default(), context);
+            }
             Phase::Idle => {
                 self.phase = Phase::Stamping;
                 return Ok(Step::call(Call::Timestamp));
             }
-            Phase::Stamping => Transaction::new(replies.grant()?.timestamp),
+            Phase::Stamping => {
+                let mut transaction = Transaction::new(replies.grant()?.timestamp);
+                if let Some((table, _)) = &self.own_table {
+                    transaction.write(Address::new(table, "primary", COLUMN), None)?;
+                }
+                transaction
+            }
             Phase::Reading(transaction, reading, cells) => {
                 let page = finish!(reading, replies, context)?;
                 cells.extend(page.cells);
@@ -86,8 +117,16 @@ impl Session {
                 transaction
             }
             Phase::Committing(task) => {
+                if let Some((table, steps)) = &mut self.own_table {
+                    if *steps == 0 {
+                        self.phase = Phase::Deleting(Deletion::new(table));
+                        return self.advance(Replies::default(), context);
+                    }
+                    *steps -= 1;
+                }
                 return finish!(task, replies, context).map(|_| Step::Done(()));
             }
+            Phase::Deleting(task) => return task.step(replies, context),
             Phase::Collecting(task) => {
                 return finish!(task, replies, context).map(|_| Step::Done(()));
             }
@@ -141,6 +180,7 @@ impl Session {
         };
         Step::Done(match self.request {
             Request::Collect(_) => Indication::Collected(number),
+            _ if matches!(self.phase, Phase::Deleting(_)) => Indication::Unknown(number),
             _ => outcome,
         })
     }

@@ -21,6 +21,7 @@ pub struct Client {
     pub is_observing: bool,
     place: u16,
     moves: bool,
+    deletes: bool,
     resends: u8,
     context: Context,
     oracle: Oracle<(JobId, usize)>,
@@ -45,6 +46,7 @@ impl Client {
             is_observing: settings.observed,
             place: me.0.wrapping_mul(0x9e37),
             moves: settings.moves,
+            deletes: settings.deletes,
             resends: settings.resends,
             context: Context { now: 0, lock_ttl: settings.ttl, lease: settings.lease, mutant },
             oracle: Oracle::new(mutant),
@@ -66,7 +68,7 @@ impl Client {
     pub fn request(&mut self, request: Request, out: &mut Out<Node>) {
         let number = request.number();
         if !self.sessions.contains_key(&number) {
-            self.sessions.insert(number, Session::new(request, self.moves));
+            self.sessions.insert(number, Session::new(request, self.moves, self.deletes));
             self.resume(JobId::Request(number), Replies::default(), out);
         }
     }

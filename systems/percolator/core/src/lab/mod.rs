@@ -62,6 +62,8 @@ parameters! {
         resends: u8 = 1 => [0, 0, 4],
         /// Whether each append deletes its list's row, and writes another one.
         moves: bool = false => [true],
+        /// Whether the tables of some primaries are deleted in the middle of their commits.
+        deletes: bool = false => [true],
         /// Whether each client runs a worker, whose observer copies the lists.
         observed: bool = false => [true],
         /// The milliseconds for which a worker has a notification to itself.
