@@ -13,7 +13,7 @@ use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bigtable_rows::{Code, Filter, Read, Row};
+use bigtable_rows::{Code, Filter, Mutation, Read, Row};
 
 use crate::layout::{
     self, COLLECTED, LOCK, Lock, LockedCell, ROLLBACK, TransactionId, WRITE, Write,
@@ -67,6 +67,8 @@ enum DecisionPhase {
     Idle,
     Checking,
     RollingBack,
+    /// It removes a primary lock that has a decision beside it.
+    Repairing,
     /// It has ended, and no collection explains why the primary has no trace.
     Lost,
 }
@@ -106,8 +108,8 @@ impl Decision {
     fn judge(&mut self, row: &Row, context: Context) -> Result<Step<Fate>, Error> {
         let first = |family| layout::family(row, family).first();
         let lock: Lock = match (first(WRITE), first(ROLLBACK), first(LOCK)) {
-            (Some(write), ..) => return Ok(Step::Done(Fate::Committed(Timestamp::of(write)))),
-            (_, Some(_), _) => return Ok(Step::Done(Fate::RolledBack)),
+            (Some(write), ..) => return self.conclude(row, Fate::Committed(Timestamp::of(write))),
+            (_, Some(_), _) => return self.conclude(row, Fate::RolledBack),
             (.., None) => {
                 if first(COLLECTED).is_none() {
                     self.phase = DecisionPhase::Lost;
@@ -135,6 +137,31 @@ impl Decision {
         })
     }
 
+    /// Returns the fate that the primary's row records. The same mutation has removed the lock, so
+    /// only a damaged table still has it. It must go, or its readers would meet it without end.
+    fn conclude(&mut self, row: &Row, fate: Fate) -> Result<Step<Fate>, Error> {
+        let TransactionId { start, primary } = &self.transaction;
+        let locks = LockedCell::all(&primary.table, core::slice::from_ref(row))?;
+        if locks.iter().all(|it| it.lock.primary != *primary) {
+            return Ok(Step::Done(fate));
+        }
+        let (purpose, mutations) = match fate {
+            Fate::RolledBack => (Purpose::RollBack, layout::unlock(&primary.column, *start).into()),
+            _ => {
+                let deletion = Mutation::delete(LOCK, primary.column.clone(), start.only());
+                (Purpose::RollForward, vec![deletion])
+            }
+        };
+        self.phase = DecisionPhase::Repairing;
+        Ok(Step::call(purpose.mutate_if(primary.place(), self.lock(), mutations).at(*start)))
+    }
+
+    /// Returns the filter that passes the primary lock.
+    fn lock(&self) -> Filter {
+        let TransactionId { start, primary } = &self.transaction;
+        layout::owned_by(layout::lock_of(&primary.column, *start), &self.transaction)
+    }
+
     /// The record stops a late copy of the prewrite. That would lock the primary again, and its
     /// owner could then commit although its other cells are rolled back.
     fn roll_back(&mut self, context: Context) -> Step<Fate> {
@@ -144,7 +171,7 @@ impl Decision {
             mutations.push(layout::rollback_record(&self.transaction));
         }
         self.phase = DecisionPhase::RollingBack;
-        let lock = layout::lock_of(&primary.column, *start);
+        let lock = self.lock();
         Step::call(Purpose::RollBackPrimary.mutate_if(primary.place(), lock, mutations).at(*start))
     }
 }
@@ -156,6 +183,7 @@ impl Task for Decision {
         match self.phase {
             DecisionPhase::Idle | DecisionPhase::Lost => Ok(self.check()),
             DecisionPhase::Checking => self.judge(&replies.row()?, context),
+            DecisionPhase::Repairing => replies.check().map(|()| self.check()),
             DecisionPhase::RollingBack => {
                 if replies.has_matched()? || context.has(Mutant::TrustsExpiry) {
                     return Ok(Step::Done(Fate::RolledBack));
@@ -199,7 +227,7 @@ impl Cleanup {
             };
             // The condition makes a late copy harmless, and also a fate that a collection has
             // changed from committed to forgotten.
-            let lock = layout::lock_of(&address.column, start);
+            let lock = layout::owned_by(layout::lock_of(&address.column, start), transaction);
             operations.push(purpose.mutate_if(address.place(), lock, mutations.into()).at(start));
         }
         operations

@@ -73,7 +73,8 @@ pub struct TransactionId {
 /// The value of a lock.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Lock {
-    /// The cell that decides whether the lock's transaction commits.
+    /// The cell that decides whether the lock's transaction commits. A filter finds it, because the
+    /// value begins with it.
     pub primary: Address,
     /// Whether the transaction deletes the locked cell.
     pub is_deletion: bool,
@@ -264,6 +265,12 @@ pub(crate) fn versions(family: &str, column: &[u8], time: TimeRange) -> Filter {
 /// Returns the filter that passes one transaction's lock of a column.
 pub(crate) fn lock_of(column: &[u8], start: Timestamp) -> Filter {
     versions(LOCK, column, start.only())
+}
+
+/// Returns the filter that passes, of some locks with a transaction's start, those with its primary.
+/// The lock of a restored transaction can have the same start.
+pub(crate) fn owned_by(locks: Filter, id: &TransactionId) -> Filter {
+    Filter::Chain(vec![locks, Filter::ValueRange(ByteRange::prefix(&encode(&id.primary)))])
 }
 
 /// Returns the filter that passes the mark of a collection that is too late for a transaction.

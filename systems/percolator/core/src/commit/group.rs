@@ -1,6 +1,7 @@
 //! The cells that one request locks or commits, and those requests.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -13,7 +14,8 @@ use crate::layout::{
 use crate::{Address, Context, Error, Mutant, Operation, Purpose, Timestamp, limits};
 
 /// The bytes of a group's column names, with [`COLUMN_OVERHEAD`] for each. Its filter holds each
-/// name four times, and the primary's six times: 4 × 3 + 2 × 2 KiB are below Bigtable's 20 KiB.
+/// name four times. That of an abort holds each name and the primary's address twice: 2 × 3 + 2 × 6
+/// KiB are below Bigtable's 20 KiB.
 const NAME_BYTES: usize = 3 << 10;
 const COLUMN_OVERHEAD: usize = 64;
 /// The bytes of the two names in [`Group::span`], which holds each twice more.
@@ -84,11 +86,19 @@ impl Group {
         Purpose::Inspect.read(read).at(id.start)
     }
 
-    /// Interprets the result of [`Group::inspect`].
-    pub fn obstacle(&self, id: &TransactionId, row: Row) -> Result<Obstacle, Error> {
+    /// Interprets the result of [`Group::inspect`]. The prewrites had these times of day. They tell
+    /// the own locks from restored ones with the same start and the same primary.
+    pub fn obstacle(
+        &self,
+        id: &TransactionId,
+        times: &BTreeSet<u64>,
+        row: Row,
+    ) -> Result<Obstacle, Error> {
         let first = |family| layout::family(&row, family).first();
         let locks = LockedCell::all(&self.table, core::slice::from_ref(&row))?;
+        let is_restored = |it: &LockedCell| it.owner() == *id && !times.contains(&it.lock.written);
         match (first(ROLLBACK), first(WRITE), first(COLLECTED)) {
+            _ if locks.iter().any(is_restored) => Err(Error::TooOld),
             // One request wrote all locks of the group. If some are gone, so is the primary's.
             _ if locks.iter().any(|lock| lock.owner() == *id) => Ok(Obstacle::OwnLock),
             (Some(_), ..) => Err(Error::RolledBack),
@@ -124,8 +134,9 @@ impl Group {
     /// Returns the request that undoes the prewrite of a transaction that will never commit. The
     /// primary keeps a record, which spares the reader of a remaining lock a search of all tables.
     ///
-    /// Only a lock shows that a value is its own. A restored one can have the same start.
-    pub fn abort(&self, id: &TransactionId, context: Context) -> Operation {
+    /// Only a lock shows that a value is its own. A restored one can have the same start. Unless the
+    /// client has held the primary, only that lock counts: others may be restored and committed.
+    pub fn abort(&self, id: &TransactionId, has_held_primary: bool, context: Context) -> Operation {
         let mut otherwise = Vec::new();
         if self.has_primary(id) && !context.has(Mutant::ForgetsRollback) {
             otherwise.push(layout::rollback_record(id));
@@ -133,11 +144,13 @@ impl Group {
         let columns = || self.cells.iter().map(|(column, _)| column);
         let unlocks = columns().flat_map(|column| layout::unlock(column, id.start));
         let if_matched = unlocks.chain(otherwise.clone()).collect();
-        let locks = columns().map(|column| layout::lock_of(column, id.start));
-        let predicate = match <[Filter; 1]>::try_from(Vec::from_iter(locks)) {
+        let count = if has_held_primary { self.cells.len() } else { 1 };
+        let locks = columns().take(count).map(|column| layout::lock_of(column, id.start));
+        let locks = match <[Filter; 1]>::try_from(Vec::from_iter(locks)) {
             Ok([lock]) => lock,
             Err(locks) => Filter::Interleave(locks),
         };
+        let predicate = layout::owned_by(locks, id);
         let table = self.table.clone();
         let key = self.row.clone();
         let request = Request::CheckAndMutateRow { table, key, predicate, if_matched, otherwise };
@@ -161,9 +174,10 @@ impl Group {
             filters = vec![Filter::Chain(vec![span, Filter::Interleave(filters)])];
         }
         filters.push(layout::collected_since(id.start));
-        if self.has_primary(id) {
-            filters.push(layout::versions(ROLLBACK, &id.primary.column, id.start.only()));
-        }
+        // Outside the primary, the record is that of a restored transaction with the same start. A
+        // commit of its cell would pass for that transaction's.
+        let only_start = Filter::TimeRange(id.start.only());
+        filters.push(Filter::Chain(vec![Filter::family(ROLLBACK), only_start]));
         Filter::Interleave(filters)
     }
 

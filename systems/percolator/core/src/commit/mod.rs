@@ -10,6 +10,7 @@
 mod group;
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -37,6 +38,8 @@ pub struct Commit {
     holds_primary: bool,
     /// The time of day in the primary lock.
     renewed: u64,
+    /// The times of day of all prewrites.
+    prewritten: BTreeSet<u64>,
     phase: Phase,
 }
 
@@ -84,7 +87,15 @@ impl Commit {
 
     fn of_groups(start: Timestamp, groups: Vec<Group>) -> Commit {
         let groups = groups.into();
-        Commit { start, groups, attempted: 0, holds_primary: false, renewed: 0, phase: Phase::Idle }
+        Commit {
+            start,
+            groups,
+            attempted: 0,
+            holds_primary: false,
+            renewed: 0,
+            prewritten: BTreeSet::new(),
+            phase: Phase::Idle,
+        }
     }
 
     /// Returns whether the transaction has committed, and only its secondaries remain.
@@ -164,6 +175,7 @@ impl Commit {
         let id = self.id();
         let step = Step::calls(indexes.iter().map(|&it| self.groups[it].prewrite(&id, context)));
         self.phase = Phase::Prewriting(indexes);
+        self.prewritten.insert(context.now);
         if !self.holds_primary {
             self.renewed = context.now;
         }
@@ -188,7 +200,7 @@ impl Commit {
         for &index in refused {
             let row = rows.row()?;
             let check = OracleCheck::of(core::slice::from_ref(&row), self.start);
-            match (self.groups[index].obstacle(&id, row), check) {
+            match (self.groups[index].obstacle(&id, &self.prewritten, row), check) {
                 (Ok(Obstacle::OwnLock), _) => {}
                 (Ok(Obstacle::Locks(found)), _) => {
                     blocked.push(index);
@@ -246,7 +258,9 @@ impl Commit {
         let groups = &self.groups[first..replace(&mut self.attempted, first)];
         if replies.check().is_ok() && !groups.is_empty() {
             let id = self.id();
-            return Ok(Step::calls(groups.iter().map(|group| group.abort(&id, context))));
+            return Ok(Step::calls(
+                groups.iter().map(|group| group.abort(&id, self.holds_primary, context)),
+            ));
         }
         let Phase::Aborting(error, locks) = replace(&mut self.phase, Phase::Idle) else {
             unreachable!("Only an aborting transaction releases its locks.")

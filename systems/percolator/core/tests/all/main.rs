@@ -2,6 +2,7 @@
 
 mod format;
 mod observers;
+mod repeated_starts;
 mod reports;
 mod support;
 mod tables;

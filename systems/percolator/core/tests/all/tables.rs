@@ -16,7 +16,7 @@ use percolator::{Address, Error, Purpose};
 use crate::support::{begin, bigtable, collect, commit, read, read_at, run_until};
 
 /// Returns a new database with a copy of the table `t`.
-fn restore(source: &mut Bigtable) -> Bigtable {
+pub fn restore(source: &mut Bigtable) -> Bigtable {
     let mut target = bigtable();
     replace(source, &mut target);
     target

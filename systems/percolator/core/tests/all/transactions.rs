@@ -4,7 +4,7 @@ use bigtable_rows::{ByteRange, FamilyChange, GcRule, Read, Request, Response, Sc
 use percolator::commit::Commit;
 use percolator::lab::Bigtable;
 use percolator::oracle::Oracle;
-use percolator::read::Query;
+use percolator::read::{Query, Reading};
 use percolator::tables::{Creation, TableCheck};
 use percolator::{Address, Call, Context, Error, Purpose, Replies, Step, Task, limits, oracle};
 
@@ -245,4 +245,25 @@ fn the_measured_costs_are_those_of_the_formulas() {
     let measures = (percolator::lab::entries()[0].runs().unwrap().theory)(2);
     assert!(!measures.is_empty());
     measures.iter().for_each(|measure| assert!(measure.holds(), "{measure}"));
+}
+
+#[test]
+fn a_primary_lock_that_returns_after_its_decision_stops_no_reader() {
+    for (calls, expected) in [(1, ""), (3, "t/a/x=1")] {
+        let mut bigtable = bigtable();
+        let transaction = begin(&mut bigtable, "t/a/x=1");
+        let (sent, _) = run_until(&mut bigtable, Commit::new(transaction), calls);
+        assert_eq!(read(&mut bigtable), expected);
+        // A Bigtable that has lost deletions has the cells of the prewrite again.
+        let mut prewrite = sent[0].request.clone();
+        let bigtable_rows::Request::CheckAndMutateRow { predicate, .. } = &mut prewrite else {
+            panic!()
+        };
+        *predicate = bigtable_rows::Filter::BlockAll;
+        bigtable.tables.execute(&prewrite, 0).unwrap();
+        let reading = Reading::new(Query::rows("t", ByteRange::default()), bigtable.timestamp());
+        let (_, result) = run_until(&mut bigtable, reading, 100);
+        assert!(result.is_some(), "The reader does not end.");
+        assert_eq!(read(&mut bigtable), expected);
+    }
 }
