@@ -46,8 +46,8 @@ pub struct Contact {
 impl Contact {
     /// Counts the time of a tick. Returns why the holder of `session` should give it up.
     pub fn tick(&mut self, session: Option<Session>, cx: &Context<'_>) -> Option<&'static str> {
-        // Without a lease, the view may be old and show servers that are dead.
-        let Some((me, (master, _))) = session.zip(cx.view.master).filter(|_| cx.has_lease) else {
+        // Without a session, the view may be old and show servers that are dead.
+        let Some((me, (master, _))) = session.zip(cx.view.master) else {
             (self.silent, self.unconnected, self.relayed) = Default::default();
             return None;
         };

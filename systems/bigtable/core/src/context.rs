@@ -67,8 +67,6 @@ pub struct Context<'a> {
     pub ticks: u64,
     /// The time of day in microseconds, for timestamps and garbage.
     pub micros: i64,
-    /// Whether the lease of the node's lock cannot have ended yet.
-    pub has_lease: bool,
     pub settings: &'a Settings,
     pub view: &'a View,
     /// The other nodes that messages can reach.

@@ -1,5 +1,8 @@
 //! The locks (§5.2). Each server holds one, and one server also holds the master's. Both end with
 //! the server's lease. A node learns who holds them by reading them all at every tick.
+//!
+//! A node gives up a lease that it has not renewed in time, even if the lock service still has it.
+//! The lock may have ended meanwhile, and a restored backup may have brought it back.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -54,6 +57,8 @@ pub struct Locks {
     pub description: Description,
     lease: Option<LeaseId>,
     valid_until: Moment,
+    /// The lease of the last lock that the node has given up. Its revocation may have been lost.
+    former: Option<LeaseId>,
     /// The tick before which the node does not ask for a lease or a lock again.
     next_attempt: u64,
 }
@@ -104,12 +109,16 @@ impl Locks {
         view.session_of(me).filter(|session| Some(view.servers[session].lease) == self.lease)
     }
 
-    pub fn has_lease(&self, now: Moment) -> bool {
-        self.lease.is_some() && now < self.valid_until
+    /// Returns whether the lease may have ended.
+    pub fn has_lapsed(&self, now: Moment) -> bool {
+        self.lease.is_some() && self.valid_until <= now
     }
 
-    /// Gives up a lease whose lock is gone.
+    /// Gives up the lease.
     pub fn abandon(&mut self, cx: &mut Context<'_>) {
+        if self.session(cx.me, cx.view).is_some() {
+            self.former = self.lease;
+        }
         if let Some(lease) = self.lease.take() {
             cx.run(Purpose::Nothing, Job::Revoke(lease));
         }
@@ -136,6 +145,11 @@ impl Locks {
         if cx.ticks < self.next_attempt {
             return;
         }
+        let former = self.former.filter(|old| cx.view.servers.values().any(|it| it.lease == *old));
+        if let (Some(_), Some(former)) = (self.lease, former) {
+            self.next_attempt = cx.ticks + RETRY_TICKS;
+            return cx.run(Purpose::Locks(Step::Acquire), Job::Revoke(former));
+        }
         let (key, value) = match (self.lease, self.session(cx.me, cx.view)) {
             (None, _) => {
                 self.next_attempt = cx.ticks + RETRY_TICKS;
@@ -157,16 +171,21 @@ impl Locks {
         );
     }
 
-    /// Takes the outcome of a job. Returns a view that is newer than the last.
+    /// Takes the outcome of a job. Returns a view that replaces the last.
     pub fn finish(&mut self, step: Step, outcome: Outcome, cx: &mut Context<'_>) -> Option<View> {
         // The lease ends no sooner than its time after the request began. The fifth that is left
         // out allows for clocks that are a tenth too slow here and too fast at the lock service.
         let span = Duration::from_secs(cx.settings.lease_seconds) * 4 / 5;
+        // A restored lock service can have other locks at the revision of the view.
+        let has_lock = self.session(cx.me, cx.view).is_some();
+        let least_revision = cx.view.revision + u64::from(has_lock);
         match (step, outcome) {
-            (Step::Poll, Ok(Done::Keys(revision, keys))) if revision > cx.view.revision => {
+            (Step::Poll, Ok(Done::Keys(revision, keys))) if revision >= least_revision => {
                 return Some(View::parse(revision, &keys));
             }
-            (Step::Grant(began), Ok(Done::Lease(lease))) if self.lease.is_none() => {
+            (Step::Grant(began), Ok(Done::Lease(lease)))
+                if self.lease.is_none() && cx.now < began + span =>
+            {
                 (self.lease, self.valid_until, self.next_attempt) = (Some(lease), began + span, 0);
                 self.acquire(cx);
             }
@@ -179,6 +198,9 @@ impl Locks {
             (Step::Acquire, Ok(_)) => {
                 self.next_attempt = 0;
                 cx.run(Purpose::Locks(Step::Poll), Job::Range(PREFIX.into()));
+            }
+            (Step::Acquire, Err(Fault::Failed(why))) if cx.ticks > 10 * RETRY_TICKS => {
+                cx.warn("lock_service_fails", format!("This server cannot take a lock: {why}."));
             }
             (_, Err(Fault::Failed(why))) if cx.ticks > 10 * RETRY_TICKS => {
                 cx.warn("lock_service_fails", format!("The lock service fails: {why}."));

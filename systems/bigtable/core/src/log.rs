@@ -2,7 +2,8 @@
 //!
 //! **The fence.** An entry is *durable* when GFS has stored the log up to its end, and a later read
 //! of the lock service has still shown the writer's lock. A successor reads the log only after it
-//! has seen that lock gone, so it finds every durable entry. No clock takes part in that.
+//! has seen that lock gone, so it finds every durable entry. No clock takes part in that, unless a
+//! backup brings the lock back.
 //!
 //! All writes that arrive during one append form the next, and up to four large appends are in
 //! flight. Each record carries its offset, so GFS may reorder and duplicate them. A write is in the
@@ -21,7 +22,6 @@ use crate::descriptor::{FileId, Folder, LogPosition, Session};
 use crate::format::entries::{self, Item};
 use crate::format::seal;
 use crate::job::{Done, Fault, Job};
-use crate::locks::server_key;
 use crate::mutant::Mutant;
 
 /// The most appends in flight. Only large groups go beside another, since each append costs GFS a
@@ -43,6 +43,8 @@ pub enum Step {
 pub struct Log {
     folder: Folder,
     session: Session,
+    /// The key and the revision of the lock that a successor waits for.
+    lock: (String, u64),
     segment_bytes: u64,
     /// The bytes after `cut`.
     buffer: Vec<u8>,
@@ -68,10 +70,11 @@ struct Group {
 }
 
 impl Log {
-    pub fn new(folder: Folder, session: Session, cx: &mut Context<'_>) -> Log {
+    pub fn new(folder: Folder, session: Session, lock: (String, u64), cx: &mut Context<'_>) -> Log {
         let mut log = Log {
             folder,
             session,
+            lock,
             segment_bytes: cx.settings.segment_bytes.max(1),
             buffer: Vec::new(),
             cut: 0,
@@ -165,7 +168,7 @@ impl Log {
                 }
             }
             (Step::Confirm(offset), Ok(Done::Keys(_, keys))) => {
-                if keys.iter().any(|key| key.revision == self.session) {
+                if keys.iter().any(|key| key.revision == self.lock.1) {
                     self.durable = self.durable.max(offset);
                 }
             }
@@ -193,7 +196,7 @@ impl Log {
         if self.durable < self.stored {
             self.confirming = self.stored;
             let purpose = Purpose::Log(self.folder, Step::Confirm(self.stored));
-            cx.run(purpose, Job::Range(server_key(cx.me)));
+            cx.run(purpose, Job::Range(self.lock.0.clone()));
         }
     }
 

@@ -7,7 +7,7 @@ named! {
     pub enum Mutant {
         /// A server acknowledges a logged write without checking that it still holds its lock.
         NoFence,
-        /// A server reads after its lease has run out.
+        /// A server keeps its session after its lease has run out.
         NoLease,
         /// A read returns a write that is not durable yet.
         DirtyReads,

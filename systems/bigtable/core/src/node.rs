@@ -95,6 +95,7 @@ impl Node {
         run: impl FnOnce(&mut Roles, &mut Context<'_>) -> T,
     ) -> T {
         let (roles, mut cx) = self.context(out);
+        roles.check_lease(&mut cx);
         let result = run(roles, &mut cx);
         self.carry_out(out);
         result
@@ -107,7 +108,6 @@ impl Node {
             now: self.now,
             ticks: self.ticks,
             micros: (out.time_of_day().0 / 1_000) as i64,
-            has_lease: self.roles.locks.has_lease(self.now),
             settings: &self.settings,
             view: &self.view,
             connected: &self.connected,
@@ -313,7 +313,6 @@ impl Served for Node {
         let is_cut_off =
             self.view.master.is_some_and(|it| self.roles.contact.is_silent(it.0, lease));
         let problem = match server {
-            Some(_) if !self.roles.locks.has_lease(self.now) => Some("it cannot renew its lock"),
             Some(_) if is_cut_off => Some("it cannot reach the master"),
             Some(_) => self.leader().is_none().then_some("no server holds the master's lock"),
             None => Some("it holds no lock"),

@@ -8,11 +8,12 @@ use model::NodeId;
 
 use crate::contact::Contact;
 use crate::context::{Context, Outcome, Purpose, RETRY_TICKS};
-use crate::descriptor::Folder;
+use crate::descriptor::{Folder, Session};
 use crate::locks::{Locks, View};
 use crate::master::Master;
 use crate::master::startup::Startup;
 use crate::message::{Message, Question};
+use crate::mutant::Mutant;
 use crate::router::Router;
 use crate::server::Server;
 use crate::work::{Task, Work};
@@ -24,7 +25,9 @@ pub struct Roles {
     pub router: Router,
     /// The tablet server, while the node holds its lock.
     pub server: Option<Server>,
-    /// The recovery of METADATA, once it also holds the master's lock.
+    /// The master's lock as a view has shown it, once the server holds that too.
+    master_lock: Option<(Session, u64)>,
+    /// The recovery of METADATA, which begins then.
     startup: Option<Startup>,
     /// The tick before which that does not begin again.
     next_startup: u64,
@@ -32,6 +35,15 @@ pub struct Roles {
 }
 
 impl Roles {
+    /// Ends the session if its lease may have ended. This precedes every event, so a role that runs
+    /// has a lease.
+    pub fn check_lease(&mut self, cx: &mut Context<'_>) {
+        if self.locks.has_lapsed(cx.now) && !cx.is(Mutant::NoLease) {
+            self.locks.abandon(cx);
+            self.follow_locks(cx);
+        }
+    }
+
     pub fn tick(&mut self, cx: &mut Context<'_>) {
         if let Some(why) = self.contact.tick(self.server.as_ref().map(|it| it.session), cx) {
             let text = format!("This server gives up its lock, because {why}. Check the network.");
@@ -52,9 +64,14 @@ impl Roles {
 
     /// Starts and ends roles, as the locks say.
     pub fn follow_locks(&mut self, cx: &mut Context<'_>) {
+        // A session is the master's at most once, because it names the log of METADATA.
+        if self.master_lock.is_some() && self.master_lock != cx.view.master {
+            self.locks.abandon(cx);
+        }
         let session = self.locks.session(cx.me, cx.view);
         if self.server.take_if(|server| Some(server.session) != session).is_some() {
             (self.startup, self.master) = (None, None);
+            self.master_lock = None;
             cx.effects.jobs.retain(|_, (_, purpose)| matches!(purpose, Purpose::Locks(_)));
             cx.effects.work.clear();
             cx.effects.counters.lost_locks += 1;
@@ -71,6 +88,7 @@ impl Roles {
             && self.startup.is_none()
             && self.next_startup <= cx.ticks
         {
+            self.master_lock = cx.view.master;
             self.startup = Some(Startup::begin(cx));
         }
         self.master.iter_mut().for_each(|master| master.place(cx));
@@ -94,7 +112,10 @@ impl Roles {
                 master.ask((from, ticket), question, cx);
             }
             (Message::Ask(ticket, ..), ..) => {
-                cx.answer((from, ticket), Error::not_executed("a server is starting"));
+                cx.answer(
+                    (from, ticket),
+                    Error::not_executed("a server has no lock, or is starting"),
+                );
             }
             (Message::Order(to, order), Some(server), _) if session == Some(to) => {
                 server.obey(order, cx);

@@ -44,6 +44,24 @@ impl Files {
         }
     }
 
+    /// Returns the names in a folder, which need not exist.
+    pub fn list(&self, folder: &str, script: &mut Script<'_>) -> Result<Vec<String>, Halt> {
+        match self.run(&Job::List(folder.into()), script)? {
+            Done::Names(names) => Ok(names),
+            _ => Err(Halt::unexpected()),
+        }
+    }
+
+    pub fn exists(&self, path: &str, script: &mut Script<'_>) -> Result<bool, Halt> {
+        match script.ask_gfs(&self.whole(path), FileRequest::Status)? {
+            Ok(_) => Ok(true),
+            Err(error) if error.kind == ErrorKind::NotFound => {
+                self.check_folder(script).map(|()| false)
+            }
+            Err(error) => Err(failed(&error)),
+        }
+    }
+
     fn request(&self, job: &Job, script: &mut Script<'_>) -> Result<Result<Response, Error>, Halt> {
         let (path, request) = match job {
             Job::Write(path, bytes) => return self.create(path, FileKind::Whole, bytes, script),
@@ -95,6 +113,12 @@ impl Files {
     fn whole(&self, path: &str) -> String {
         format!("{}/{}", self.folder, path.trim_end_matches('/'))
     }
+}
+
+/// Returns the highest session in the names of logs. A log is `SESSION-NUMBER`, and a session is
+/// the revision of a server's lock.
+pub fn last_session(names: &[String]) -> u64 {
+    names.iter().filter_map(|it| it.split('-').next()?.parse().ok()).max().unwrap_or(0)
 }
 
 fn failed(error: &Error) -> Halt {

@@ -34,7 +34,7 @@ impl Search<'_, '_> {
         }
         self.check_unoccupied(lost)?;
         // Another attempt may have renamed the folder, also between these two requests.
-        if !self.copies(&old)?.is_empty() {
+        if current == lost && !self.copies(&old)?.is_empty() {
             self.try_gfs(&old, FileRequest::Rename(new.clone()))?;
         }
         let copies = self.copies(&new)?;
@@ -65,11 +65,14 @@ impl Search<'_, '_> {
         self.list(&format!("{folder}/{}", roots::FOLDER)).map(CopyName::sorted)
     }
 
+    /// Returns the newest whole copy that is not superseded. If GFS has lost the logs of all, it
+    /// returns the newest whole one, and the node then names the missing file.
     fn newest_whole_copy(
         &mut self,
         folder: &str,
         copies: &[CopyName],
     ) -> Result<Option<Bytes>, Halt> {
+        let mut without_log = None;
         for copy in copies {
             let read = FileRequest::Read { offset: 0, length: MAX_ROOT_BYTES };
             let value = match self.try_gfs(&format!("{folder}/{}", copy.path()), read)? {
@@ -77,10 +80,15 @@ impl Search<'_, '_> {
                 Some(_) => return Err(Halt::unexpected()),
                 None => return Err(outrun()),
             };
-            if unseal(&value).is_ok() || self.setup.mutant == Some(Mutant::TrustsTornCopy) {
+            if unseal(&value).is_err() && self.setup.mutant != Some(Mutant::TrustsTornCopy) {
+                continue;
+            }
+            let Some(log) = roots::log_of(&value) else { return Ok(Some(value)) };
+            if self.try_gfs(&format!("{folder}/{log}"), FileRequest::Status)?.is_some() {
                 return Ok(Some(value));
             }
+            without_log.get_or_insert(value);
         }
-        Ok(None)
+        Ok(without_log)
     }
 }

@@ -4,6 +4,10 @@
 //! missing or an older root would therefore destroy the tables. The node learns that a swap of the
 //! root has succeeded only when GFS has the copy, and it acts on no root before that. So a key that
 //! is older than a copy is wrong, and the newest whole copy leads to every acknowledged write.
+//!
+//! A restore of the lock service can mix two histories: the swap or the copy of a former master can
+//! arrive after it, with the highest revision. Such a root is *superseded*. It has no log, because
+//! the next master has deleted that. No node copies, reads or recovers it.
 
 use alloc::format;
 use alloc::string::String;
@@ -12,14 +16,16 @@ use core::mem;
 
 use model::Random;
 
-use super::files::Files;
+use super::files::{self, Files};
 use super::identity::Identity;
 use super::keys::Keys;
 use super::refusal::Refusal;
 use super::script::{Halt, Script};
 use super::setup::Setup;
+use crate::descriptor::{FileId, Folder};
 use crate::job::{Done, Job, Key};
-use crate::master::catalog::ROOT;
+use crate::locks::MASTER;
+use crate::master::catalog::{ROOT, Root};
 use crate::mutant::Mutant;
 
 /// The folder of the copies, in that of the database.
@@ -71,6 +77,12 @@ impl CopyName {
     }
 }
 
+/// Returns the first file of a root's log, relative to the database.
+pub fn log_of(value: &[u8]) -> Option<String> {
+    let Root { log, .. } = Root::decode(value).ok()?;
+    Some(Folder::MetadataLogs.path(FileId(log.session, log.segment())))
+}
+
 impl Attachment {
     pub fn new(setup: &Setup, identity: Identity, random: Random) -> Attachment {
         Attachment {
@@ -92,9 +104,16 @@ impl Attachment {
                 let known = script.note(|| self.seen);
                 let done = self.keys.run(job, script)?;
                 if let Some(root) = self.check_root(&done, known)? {
+                    if self.missing_log(root, script)?.is_some() {
+                        return Err(Halt::failed("a later master has replaced the root"));
+                    }
                     self.copy(root, script)?;
                 }
                 Ok(done)
+            }
+            Job::Swap { key, .. } if key != MASTER => {
+                self.check_revision(script)?;
+                self.keys.run(job, script)
             }
             _ if job.is_for_locks() => self.keys.run(job, script),
             _ => self.files.run(job, script),
@@ -105,8 +124,40 @@ impl Attachment {
     pub fn read_root(&mut self, script: &mut Script<'_>) -> Result<Done, Halt> {
         let copies = self.list_copies(script)?;
         let done = self.keys.run(&Job::Range(ROOT.into()), script)?;
-        self.check_root(&done, copies.first().map_or(0, |copy| copy.revision))?;
-        Ok(done)
+        let copied = copies.first().map_or(0, |copy| copy.revision);
+        let Some(root) = self.check_root(&done, copied)? else { return Ok(done) };
+        let Some(log) = self.missing_log(root, script)? else { return Ok(done) };
+        let again = self.keys.run(&Job::Range(ROOT.into()), script)?;
+        if self.check_root(&again, copied)? != Some(root) {
+            return Err(Halt::failed("the master has just replaced the root"));
+        }
+        let why = format!(
+            "the key that locates the tables names {log}, which GFS does not have: the lock \
+             service runs from an older copy of its data, or GFS has lost that file"
+        );
+        Err(Refusal::needs_recovery(&why, self.keys.identity.database).into())
+    }
+
+    /// Returns the file of a root's log, if GFS does not have it.
+    fn missing_log(&self, root: &Key, script: &mut Script<'_>) -> Result<Option<String>, Halt> {
+        match log_of(&root.value) {
+            Some(log) if !self.files.exists(&log, script)? => Ok(Some(log)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Refuses a lock service that would repeat a session. A node without a lock may have missed
+    /// both that session and the restore.
+    fn check_revision(&mut self, script: &mut Script<'_>) -> Result<(), Halt> {
+        let mut logs = self.files.list(Folder::Logs.name(), script)?;
+        logs.extend(self.files.list(Folder::MetadataLogs.name(), script)?);
+        let seen = files::last_session(&logs);
+        match self.keys.run(&Job::Range(MASTER.into()), script)? {
+            Done::Keys(revision, _) if revision < seen => {
+                Err(Refusal::rollback(self.keys.identity.database, revision, seen).into())
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Deletes the copies before a revision. The next sweep deletes what this one leaves.
@@ -158,9 +209,6 @@ impl Attachment {
     }
 
     fn list_copies(&self, script: &mut Script<'_>) -> Result<Vec<CopyName>, Halt> {
-        match self.files.run(&Job::List(FOLDER.into()), script)? {
-            Done::Names(names) => Ok(CopyName::sorted(names)),
-            _ => Err(Halt::unexpected()),
-        }
+        self.files.list(FOLDER, script).map(CopyName::sorted)
     }
 }

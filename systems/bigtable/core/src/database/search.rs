@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use model::Random;
 
+use super::files;
 use super::identity::{self, Identity};
 use super::refusal::{Refusal, Remedy};
 use super::request::{
@@ -47,10 +48,11 @@ impl Search<'_, '_> {
         // A database that has files by now had its key before, so the read below finds it.
         let used = self.used_folders()?;
         let (found, revision) = self.read_identity()?;
-        // The number that a database has in GFS, after the recoveries that have renamed it.
+        // The number that a database has in GFS, after the recoveries that have renamed it. The late
+        // requests of a server can create an earlier folder again.
         let current = |database: u64| {
             let later = used.iter().copied().filter(|it| identity::leads_to(database, *it));
-            later.min_by_key(|it| it.wrapping_sub(database)).unwrap_or(database)
+            later.max_by_key(|it| it.wrapping_sub(database)).unwrap_or(database)
         };
         let identity = match (found, lost) {
             (_, Some(lost))
@@ -73,7 +75,7 @@ impl Search<'_, '_> {
             }
             (Some(identity), _) => self.adopt(identity, revision, remembered)?,
             (None, _) => {
-                if let Some(database) = remembered.map(current).or(used.first().copied())
+                if let Some(database) = remembered.or(used.first().copied()).map(current)
                     && self.setup.mutant != Some(Mutant::FoundsAgain)
                 {
                     return Err(self.unknown(database));
@@ -206,12 +208,11 @@ impl Search<'_, '_> {
         Ok(())
     }
 
-    /// Returns the highest revision in the name of a log. A log is `SESSION-NUMBER`, and a session
-    /// is the revision of a server's lock.
+    /// Returns the highest revision in the name of a log.
     pub fn last_session(&mut self, folder: &str) -> Result<u64, Halt> {
         let mut names = self.list(&format!("{folder}/{}", Folder::Logs.name()))?;
         names.extend(self.list(&format!("{folder}/{}", Folder::MetadataLogs.name()))?);
-        Ok(names.iter().filter_map(|it| it.split('-').next()?.parse().ok()).max().unwrap_or(0))
+        Ok(files::last_session(&names))
     }
 
     /// Returns the numbers of the databases that have files below the root.

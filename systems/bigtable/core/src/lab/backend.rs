@@ -3,10 +3,11 @@
 //! Its log stands for the replicated logs and disks of both services. Its crash is an outage, after
 //! which each lease has its whole time again.
 //!
-//! The operator does what the manual and the servers' messages say, and nothing else. Servers that
-//! the operator has stopped get no answer from the lock service, but their late requests to GFS
-//! still take effect.
+//! The operator follows the servers' messages, but may forget to stop them before a restore.
+//! Servers that the operator has stopped get no answer from the lock service, but their late
+//! requests to GFS still take effect.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use super::file_service;
 use super::interface::Damage;
 use super::lock_service::LockService;
 use super::wire::{Flags, Message, Operator, Record, Timer};
-use crate::database::{Error, FileRequest, LockRequest, Request, Response, Ticket};
+use crate::database::{Error, FileRequest, LockRequest, Request, Response, StoredKey, Ticket};
 use crate::descriptor::Session;
 use crate::format::unseal;
 use crate::job::LeaseId;
@@ -32,11 +33,16 @@ pub const ROOT: &str = "/b";
 /// missed the replacement of the lock service has stopped reading before a recovery begins.
 const REPAIR_TIME: Range<Duration> = Duration::from_millis(1_300)..Duration::from_millis(1_600);
 
+/// The time from the end of a lock to the restore that revives it. Others take over meanwhile.
+const REWIND_TIME: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(900);
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Backend {
     pub gfs: FileSystem,
     pub locks: LockService,
     pub operator: Operator,
+    /// The server that has appended to each file of a log, since n0 has started.
+    writers: BTreeMap<String, NodeId>,
 }
 
 impl Backend {
@@ -62,6 +68,10 @@ impl Backend {
         let result = match request {
             Request::File(path, request) => {
                 let mut random = Random::new(out.choose(u32::MAX).into());
+                if matches!(request, FileRequest::Append(_)) {
+                    let first = *self.writers.entry(path.clone()).or_insert(from);
+                    assert!(first == from, "{first} and {from} both write {path}.");
+                }
                 let is_sweep = request == FileRequest::Delete && path.contains("/roots/");
                 let result = file_service::execute(&mut self.gfs, &path, request, &mut random);
                 assert!(!is_sweep || self.has_copy_of_root(), "GFS has no whole copy of the root.");
@@ -79,9 +89,24 @@ impl Backend {
     }
 
     pub fn expire(&mut self, lease: LeaseId, out: &mut Out<Computer>) {
+        let has_lock = self.locks.keys.values().any(|key| key.lease == Some(lease));
+        if has_lock && self.operator.awaits_expiry {
+            self.operator.awaits_expiry = false;
+            self.damage(Damage::Backup, out);
+            out.set(Timer::Rewind, REWIND_TIME);
+        }
         if self.locks.execute(LockRequest::Revoke(lease)).is_ok() {
             out.save(Record::Locks(self.locks.clone()));
         }
+    }
+
+    /// Deletes the locks with a lease, or only the master's.
+    pub fn depose(&mut self, lease: LeaseId, is_only_master: bool, out: &mut Out<Computer>) {
+        self.locks.keys.retain(|name, key| {
+            key.lease != Some(lease) || (is_only_master && !name.ends_with(MASTER))
+        });
+        self.locks.revision += 1;
+        out.save(Record::Locks(self.locks.clone()));
     }
 
     /// Damages the lock service, once GFS has what a recovery needs.
@@ -89,6 +114,10 @@ impl Backend {
         match (damage, self.operator.backup.clone()) {
             (Damage::Backup, _) => {
                 self.operator.backup = Some(self.locks.clone());
+                return self.save_operator(out);
+            }
+            (Damage::ReviveLock, _) => {
+                self.operator.awaits_expiry = true;
                 return self.save_operator(out);
             }
             _ if !self.has_copy_of_root() => return,
@@ -102,7 +131,11 @@ impl Backend {
                 self.operator.flags.restarts += 1;
                 self.operator.is_replacing = true;
             }
-            (Damage::Wipe | Damage::Restore(_), _) => {
+            (Damage::Rewind(writes), Some(backup)) => {
+                self.rewind(backup);
+                self.locks.revision += u64::from(writes);
+            }
+            (Damage::Wipe | Damage::Restore(_) | Damage::Rewind(_), _) => {
                 self.locks.restore(LockService::default());
                 self.operator.is_replacing = true;
             }
@@ -138,7 +171,20 @@ impl Backend {
 
     /// Returns the revision of a server's lock in a database's folder, without its epoch.
     pub fn lock_of(&self, folder: &str, node: NodeId) -> Option<Session> {
-        self.locks.keys.get(&format!("{folder}/{}", server_key(node))).map(|key| key.revision)
+        let key = self.locks.keys.get(&format!("{folder}/{}", server_key(node)))?;
+        let is_revived = key.lease.is_some_and(|lease| self.operator.revived.contains(&lease));
+        (!is_revived).then_some(key.revision)
+    }
+
+    /// Restores a backup under running servers. The new service starts at once, unless it lacks a
+    /// lock: reads are current only if no lock ends before its lease.
+    fn rewind(&mut self, backup: LockService) {
+        let lacks = |all: &LockService, key: &StoredKey| all.keys.get(&key.name) != Some(key);
+        let mut locks = self.locks.keys.values().filter(|key| key.lease.is_some());
+        self.operator.is_replacing |= locks.any(|key| lacks(&backup, key));
+        let ended = backup.keys.values().filter(|key| lacks(&self.locks, key));
+        self.operator.revived.extend(ended.filter_map(|key| key.lease));
+        self.locks.restore(backup);
     }
 
     /// Returns whether a request never arrives. A connection to the old lock service does not lead

@@ -38,6 +38,10 @@ impl Protocol for Computer {
         Mark { name: "a tablet is recovered", seen: |_, it| has_counted(it, |it| it.recoveries) },
         Mark { name: "a server loses its lock", seen: |_, it| has_counted(it, |it| it.lost_locks) },
         Mark { name: "the keys are recovered", seen: |_, it| it.recoveries > 0 },
+        Mark {
+            name: "a backup revives a lock",
+            seen: |_, it| !it.backend.operator.revived.is_empty(),
+        },
         Mark { name: "a server is removed", seen: |_, it| it.removals > 0 },
         Mark {
             name: "a write waits for room",
@@ -58,7 +62,10 @@ impl Protocol for Computer {
             Message::Node(packet) => {
                 matches!(packet.0, Content::Message(_, Heartbeat(_) | Reached(_)))
             }
-            Message::Disconnect | Message::Advice(..) | Message::Restart(_) => false,
+            Message::Disconnect
+            | Message::Advice(..)
+            | Message::Restart(_)
+            | Message::Depose(..) => false,
             Message::Ask(.., request) => match request {
                 Request::File(_, it) => matches!(it, FileRequest::List | FileRequest::Status),
                 Request::Locks(LockRequest::Transact(it)) => it.is_read_only(),
@@ -94,7 +101,7 @@ fn identity_of(computer: &Computer) -> Option<Identity> {
     computer.database.as_ref()?.identity()
 }
 
-/// Returns the servers whose locks exist, and that the operator has not stopped.
+/// Returns the servers whose locks have never ended, and that the operator has not stopped.
 fn live_servers<'a>(computers: &[&'a Computer]) -> impl Iterator<Item = &'a Server> {
     let backend = &computers[0].backend;
     computers.iter().filter(|it| it.flags == backend.operator.flags).filter_map(|computer| {
@@ -209,6 +216,8 @@ fn check_files(master: &Master, nodes: &[&Node], stored: &BTreeSet<String>) -> R
     if let Some(path) = named.difference(stored).next() {
         return Err(format!("METADATA names {path}, which does not exist."));
     }
+    let logs = stored.iter().filter_map(|path| FileId::parse(path.strip_prefix("logs/")?));
+    named.extend(logs.max().map(|newest| Folder::Logs.path(newest)));
     match stored.difference(&named).next() {
         Some(path) => Err(format!("Nothing names {path}, but it is never deleted.")),
         None => Ok(()),

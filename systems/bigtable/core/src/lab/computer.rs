@@ -12,12 +12,12 @@ use served::{Connection, Input, Output, Served, Work as _};
 use super::backend::{Backend, ROOT};
 use super::gateway::Gateway;
 use super::injector::{Fate, Injector};
-use super::interface::{Action, Request, Response, Step};
+use super::interface::{Action, Damage, Operation, Request, Response, Step, TABLE};
 use super::wire::{Flags, Message, Record, Timer};
 use crate::database::{self, Database, Effect, Identity, Remedy, Setup, Standing};
 use crate::descriptor::Session;
 use crate::links::Content;
-use crate::message::{self, Errand, Ticket};
+use crate::message::{self, Errand, Question, Ticket};
 use crate::server::tablet::ChangeKind;
 use crate::{Call, Mutant, Node, Packet, Reply, Work};
 
@@ -45,6 +45,9 @@ const RESTART_TIME: Range<Duration> = Duration::from_millis(50)..Duration::from_
 
 /// The time for which a server runs as the founder of another cluster.
 const STRANGER_TIME: Range<Duration> = Duration::from_secs(1)..Duration::from_secs(3);
+
+/// The time for which a deposed server misses that. Its lease has a second.
+const DEPOSITION_TIME: Duration = Duration::from_secs(1);
 
 /// A simulated computer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -237,25 +240,50 @@ impl Computer {
         self.connect(Some(node), out);
     }
 
+    /// Has somebody delete the node's locks, or only the master's.
+    fn depose(&mut self, is_only_master: bool, out: &mut Out<Self>) {
+        let Some(node) = self.node.as_deref() else { return };
+        let own = node.roles.server.as_ref().and_then(|it| node.view.servers.get(&it.session));
+        let Some(holder) = own else { return };
+        self.injector.is_deposed = true;
+        self.gateway.end_series();
+        out.set(Timer::Deposition, DEPOSITION_TIME..DEPOSITION_TIME);
+        out.send(SERVICES, Message::Depose(holder.lease, is_only_master));
+    }
+
     /// Returns whether a real connection could deliver a packet.
     fn can_arrive(&mut self, from: NodeId, Packet(content): &Packet) -> bool {
         let me = self.node.as_ref().map(|node| node.me);
-        let (from, ticket, session) = match content {
+        let (from, ticket, session, question) = match content {
             _ if self.disconnected == Some(from) => return false,
-            Content::Message(_, message::Message::Ask(ticket, session, _)) => {
-                (from, ticket, session)
+            Content::Message(_, message::Message::Ask(ticket, session, question)) => {
+                (from, ticket, session, question)
             }
             Content::Message(_, message::Message::Relay(relay)) if Some(relay.to) == me => {
-                let Errand::Ask(session, _) = &relay.errand else { return true };
-                (relay.from, &relay.ticket, session)
+                let Errand::Ask(session, question) = &relay.errand else { return true };
+                (relay.from, &relay.ticket, session, question)
             }
             _ => return true,
         };
+        if self.injector.is_deposed && rests_on_lease(question) {
+            return false;
+        }
         self.sessions.contains(session) & self.tickets.insert((from, *ticket))
     }
 
     fn input(&mut self, input: Input<Call>, out: &mut Out<Self>) {
         self.with_node(out, |node, out| node.request(input, out));
+    }
+}
+
+/// Returns whether a server may answer without a write to its log.
+fn rests_on_lease(question: &Question) -> bool {
+    match question {
+        Question::Tablet(_, request, _) | Question::Master(Call::Request(request)) => {
+            request.is_read_only() || &**request.table() != TABLE
+        }
+        Question::Locate(table, _) => &**table != TABLE,
+        Question::Master(_) => false,
     }
 }
 
@@ -293,6 +321,16 @@ impl Process for Computer {
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match request.action {
             Action::Damage(damage) => return self.backend.damage(damage, out),
+            Action::Depose(is_only_master) => self.depose(is_only_master, out),
+            Action::Row(_, Operation::Read)
+            | Action::Scan(_)
+            | Action::Select(_)
+            | Action::Churn
+                if self.injector.is_deposed =>
+            {
+                self.gateway.refuse(&request);
+                return self.carry_out(Vec::new(), out);
+            }
             Action::Estrange => self.replace_node(true, out),
             Action::Disconnect(other) if self.node.as_ref().is_some_and(|it| it.me != other) => {
                 out.send(other, Message::Disconnect);
@@ -321,6 +359,9 @@ impl Process for Computer {
                 self.replace_node(false, out);
             }
             Message::Restart(_) => {}
+            Message::Depose(lease, is_only_master) => {
+                self.backend.depose(lease, is_only_master, out)
+            }
         }
     }
 
@@ -340,6 +381,8 @@ impl Process for Computer {
             Timer::Connection => self.connect(None, out),
             Timer::Lease(lease) => self.backend.expire(lease, out),
             Timer::Repair => self.backend.repair(out),
+            Timer::Rewind => self.backend.damage(Damage::Rewind(out.choose(4) as u8 * 10), out),
+            Timer::Deposition => self.injector.is_deposed = false,
         }
     }
 

@@ -41,7 +41,7 @@ impl Gateway {
     pub fn request(&mut self, request: Request) {
         let table = TABLE.into();
         let call = match request.action {
-            _ if !self.has_table => return self.respond(&request, |_, _| Outcome::Failed),
+            _ if !self.has_table => return self.refuse(&request),
             Action::Row(row, operation) => Call::Request(operation.request(TABLE, row)),
             Action::Batch(..) => {
                 let entries =
@@ -51,6 +51,9 @@ impl Gateway {
             Action::Scan(is_reversed) => {
                 let read = Read { is_reversed, ..Read::new(table, RowSet::all()) };
                 Call::Request(TableRequest::ReadRows(read))
+            }
+            Action::Select(selection) => {
+                Call::Request(TableRequest::ReadRows(selection.read(TABLE)))
             }
             Action::Drop(row) => {
                 Call::Request(TableRequest::DropRowRange { table, prefix: key(row).slice(..1) })
@@ -71,6 +74,7 @@ impl Gateway {
             | Action::Disconnect(_)
             | Action::Crash(_)
             | Action::Estrange
+            | Action::Depose(_)
             | Action::Damage(_) => return,
             Action::Churn => {
                 self.call(Call::Request(Series::early_read(request.id)), Pending::Ignored);
@@ -84,6 +88,15 @@ impl Gateway {
             _ => Pending::Write(request),
         };
         self.call(call, pending);
+    }
+
+    pub fn refuse(&mut self, request: &Request) {
+        self.respond(request, |_, _| Outcome::Failed);
+    }
+
+    /// Stops the clients that have tables of their own.
+    pub fn end_series(&mut self) {
+        self.pending.retain(|_, pending| !matches!(pending, Pending::Series(_)));
     }
 
     pub fn reply(&mut self, id: u64, reply: Reply) {
@@ -105,6 +118,10 @@ impl Gateway {
                 self.continue_series(series);
             }
             (Pending::Read(request, mut read, mut rows), Ok(TableResponse::Page(page))) => {
+                assert!(page.rows.len() as u64 <= read.limit, "A page exceeds its limit.");
+                let is_asked =
+                    |row: &Row| read.rows.ranges().iter().any(|it| it.contains(&row.key));
+                assert!(page.rows.iter().all(is_asked), "A page has a row outside its ranges.");
                 let has_more = read.advance(&page);
                 rows.extend(page.rows);
                 assert!(
@@ -114,8 +131,14 @@ impl Gateway {
                     let call = Call::Request(TableRequest::ReadRows(read.clone()));
                     return self.call(call, Pending::Read(request, read, rows));
                 }
-                self.respond(&request, |_, row| {
-                    Outcome::of_row(rows.iter().find(|it| it.key == key(row)))
+                // A read that has reached its limit says nothing about further rows.
+                let is_unread = |row: u8| {
+                    let follows = |last: &Row| (key(row) < last.key) == read.is_reversed;
+                    read.limit == 0 && rows.last().is_none_or(follows)
+                };
+                self.respond(&request, |_, row| match rows.iter().find(|it| it.key == key(row)) {
+                    None if is_unread(row) => Outcome::Failed,
+                    found => Outcome::of_row(found),
                 });
             }
             (Pending::Write(request), Ok(TableResponse::Mutated(results))) => {
@@ -130,6 +153,9 @@ impl Gateway {
 
     fn continue_series(&mut self, series: Series) {
         if let Some(request) = series.current().cloned() {
+            if series.is_due_for_compaction() {
+                self.call(Call::Compact { table: request.table().clone() }, Pending::Ignored);
+            }
             self.call(Call::Request(request), Pending::Series(series));
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bigtable_rows::Tables;
 use exhibit::linearizability::check_history;
 use histories::{Model, Recorder};
-use model::{NodeId, NodeSet};
+use model::{NodeId, NodeSet, Random};
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, OpenLoop, Plan, Probes, Workload,
 };
@@ -21,6 +21,17 @@ const MAX_OPEN: usize = 6;
 
 /// The requests in a row that may fail in a group after faults have healed.
 const MAX_FAILURES: u32 = 3;
+
+/// The numbers that an operation of a plan has for its requests. Only the first can be a fault.
+pub const REQUESTS_PER_OPERATION: u64 = 8;
+
+/// The operations of a plan that use all their numbers. Most plans have fewer, but compactions and
+/// splits need many writes.
+const BUSY_OPERATIONS: u64 = 40;
+
+/// The nanoseconds within which the requests of an operation begin: a little more than it takes to
+/// replace a server.
+const SPREAD: u64 = 3_000_000_000;
 
 /// Clients that send requests at random times, and check that each row is linearizable.
 #[derive(Clone, Copy, Debug, Default)]
@@ -56,7 +67,7 @@ impl Workload<Request, Response> for RowClients {
         plan: &Plan,
         draw: DrawRequest<'a, Request>,
     ) -> Box<dyn Clients<Request, Response> + 'a> {
-        let clients = OpenLoop.clients(plan, draw);
+        let clients = OpenLoop.clients(&with_followers(plan), draw);
         Box::new(Recording {
             clients,
             recorder: Recorder::new(),
@@ -142,6 +153,27 @@ impl Clients<Request, Response> for Recording<'_> {
             None => Ok(()),
         }
     }
+}
+
+/// Returns the plan with further requests to servers after each of its first operations.
+fn with_followers(plan: &Plan) -> Plan {
+    let mut busy = Plan { operations: Vec::new(), ..plan.clone() };
+    for operation in &plan.operations {
+        let count = if operation.count < BUSY_OPERATIONS { REQUESTS_PER_OPERATION } else { 1 };
+        for index in 0..count {
+            let mut request = *operation;
+            request.count = operation.count * REQUESTS_PER_OPERATION + index;
+            if index > 0 {
+                let mut random = Random::new(plan.seed.rotate_left(32) ^ request.count);
+                let delay = random.below(SPREAD) >> (random.below(3) * 4);
+                request.client = 1 + random.below(plan.nodes as u64 - 1) as u16;
+                request.at = plan.heal.min(operation.at + delay);
+            }
+            busy.operations.push(request);
+        }
+    }
+    busy.operations.sort_by_key(|request| request.at);
+    busy
 }
 
 /// The reference model of the crate `bigtable-rows`. Its rows are independent.

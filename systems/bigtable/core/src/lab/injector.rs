@@ -33,6 +33,8 @@ pub struct Injector {
     /// Whether the node loses the lock service in its next swap of the root.
     awaits_swap: bool,
     has_no_locks: bool,
+    /// Whether its lock may be deleted. It then neither renews its lease nor reads all locks.
+    pub is_deposed: bool,
     has_no_files: bool,
     /// The requests that arrive when the isolation ends.
     pub late: Vec<Message>,
@@ -82,6 +84,9 @@ impl Injector {
                 _ if self.has_no_files => Fate::Late,
                 _ => Fate::Sent,
             },
+            database::Request::Locks(request) if self.is_deposed && is_periodic(request) => {
+                Fate::Lost
+            }
             database::Request::Locks(request) if is_swap_of_root(request) => {
                 if mem::take(&mut self.awaits_swap) {
                     self.isolate(true, true, out);
@@ -126,6 +131,15 @@ fn step_of(request: &FileRequest) -> Option<Step> {
         FileRequest::Write(FileKind::Whole | FileKind::Merged, _) => Some(Step::Compaction),
         FileRequest::Append(_) => Some(Step::Append),
         _ => None,
+    }
+}
+
+fn is_periodic(request: &LockRequest) -> bool {
+    match request {
+        LockRequest::Transact(transaction) => {
+            matches!(&transaction.operations[..], [Operation::GetPrefix(it)] if it.ends_with('/'))
+        }
+        other => matches!(other, LockRequest::KeepAlive(_)),
     }
 }
 

@@ -3,8 +3,8 @@
 use std::fmt::{self, Display};
 
 use bigtable_rows::{
-    Aggregator, Error, Filter, GcRule, Mutation, Read, Request as TableRequest,
-    Response as TableResponse, Row, RowMutation, Rule, Schema, TimeRange,
+    Aggregator, ByteRange, Error, Filter, GcRule, Mutation, Read, Request as TableRequest,
+    Response as TableResponse, Row, RowMutation, RowSet, Rule, Schema, TimeRange,
 };
 use bytes::Bytes;
 use model::NodeId;
@@ -66,6 +66,22 @@ pub enum Action {
     Estrange,
     /// Happens to the lock service.
     Damage(Damage),
+    /// Somebody deletes the server's lock, or only the master's if this is true. The server misses
+    /// that until its lease ends. It gets no reads meanwhile, since those rest on the lease.
+    Depose(bool),
+    /// Reads some rows.
+    Select(Selection),
+}
+
+/// A read of several ranges.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Selection {
+    /// Bit *i* says whether it includes row *i*.
+    pub mask: u16,
+    /// The most rows that it returns.
+    pub limit: u8,
+    /// Whether keys descend.
+    pub is_reversed: bool,
 }
 
 /// Something that happens to the lock service. The operator then follows the servers' advice.
@@ -80,6 +96,10 @@ pub enum Damage {
     Wipe,
     /// Somebody deletes the key of the root while the servers run.
     LoseRoot,
+    /// The operator restores the backup while the servers run. Other users then write this often.
+    Rewind(u8),
+    /// The operator makes a backup just before the next lock ends, and soon rewinds to it.
+    ReviveLock,
 }
 
 /// A step of a tablet server.
@@ -170,12 +190,30 @@ impl Action {
                 (0..3).map(|step| ((row + 4 * step) % ROWS, Operation::Put(value))).collect()
             }
             Action::Scan(_) => (0..ROWS).map(|row| (row, Operation::Read)).collect(),
+            Action::Select(it) => it.rows().map(|row| (row, Operation::Read)).collect(),
             Action::Renew => (0..ROWS).map(|row| (row, Operation::Empty)).collect(),
             Action::Drop(row) => {
                 (0..3).map(|step| (row / 3 * 3 + step, Operation::Clear)).collect()
             }
             _ => Vec::new(),
         }
+    }
+}
+
+impl Selection {
+    /// Returns the rows that it includes.
+    pub fn rows(self) -> impl Iterator<Item = u8> {
+        (0..ROWS).filter(move |row| self.mask >> row & 1 == 1)
+    }
+
+    /// Returns its read. Half of its ranges end where a tablet can, and so join the next.
+    pub fn read(self, table: &str) -> Read {
+        let range = |row: u8| match row.wrapping_add(self.limit) % 4 {
+            0 | 1 => ByteRange::new(key(row), key(row + 1)),
+            _ => ByteRange::single(&key(row)),
+        };
+        let read = Read::new(table, RowSet::from_iter(self.rows().map(range)));
+        Read { limit: self.limit.into(), is_reversed: self.is_reversed, ..read }
     }
 }
 
@@ -302,6 +340,17 @@ impl Display for Request {
             }
             Action::Damage(Damage::Wipe) => f.write_str("wipe the lock service"),
             Action::Damage(Damage::LoseRoot) => f.write_str("delete the root"),
+            Action::Damage(Damage::Rewind(writes)) => {
+                write!(f, "restore the lock service under the servers, and write {writes} times")
+            }
+            Action::Damage(Damage::ReviveLock) => f.write_str("revive the next lock that ends"),
+            Action::Depose(false) => f.write_str("miss the deletion of its lock"),
+            Action::Depose(true) => f.write_str("miss the deletion of the master's lock"),
+            Action::Select(it) => {
+                let rows = Vec::from_iter(it.rows().map(|row| name(&row))).join(" ");
+                let end = if it.is_reversed { "last" } else { "first" };
+                write!(f, "select the {end} {} of [{rows}]", it.limit)
+            }
             Action::Isolate(false) => f.write_str("lose the lock service"),
             Action::Isolate(true) => f.write_str("lose the lock service and GFS"),
         }

@@ -28,10 +28,13 @@ use simulator::{Clocks, Probes, Scale, SystemModel};
 use crate::{Description, Node, Settings};
 pub use computer::Computer;
 use computer::SERVICES;
-use history::RowClients;
-pub use interface::{Action, Damage, Operation, Outcome, Request, Response, Step};
+use history::{REQUESTS_PER_OPERATION, RowClients};
+pub use interface::{Action, Damage, Operation, Outcome, Request, Response, Selection, Step};
 use interface::{ROWS, VERSIONS};
 pub use services::Services;
+
+/// The size of the largest row of a simulated client, with room to spare.
+const MIN_ROW_BYTES: u64 = 1_000;
 
 /// Returns the exhibits of Bigtable.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -71,18 +74,29 @@ impl Family<Computer> for TableStores {
         let row = if random.chance(1, 2) { random.below(2) * 7 } else { random.below(ROWS.into()) };
         let (row, value) = (row as u8, random.below(100) as u8);
         let server = NodeId(1 + random.below(lab.nodes as u64 - 1) as u16);
-        let action = match random.below(if id >= Probes::FIRST { 40 } else { 107 }) {
+        let kinds = match id {
+            Probes::FIRST.. => 40,
+            _ if id.is_multiple_of(REQUESTS_PER_OPERATION) => 108,
+            _ => 98,
+        };
+        let action = match random.below(kinds) {
             0..20 => Action::Row(row, Operation::Read),
             20..28 => Action::Scan(random.chance(1, 2)),
             28..48 if value.is_multiple_of(VERSIONS) => Action::Row(row, Operation::Set(value)),
             28..48 => Action::Row(row, Operation::Put(value)),
-            48..58 => Action::Row(row, Operation::Increment),
-            58..68 => Action::Batch(row, value),
+            48..54 => Action::Select(Selection {
+                mask: random.bits() as u16,
+                limit: 1 + value % ROWS,
+                is_reversed: random.chance(1, 2),
+            }),
+            54..60 => Action::Row(row, Operation::Increment),
+            60..68 => Action::Batch(row, value),
             68..74 => Action::Row(row, Operation::Delete(value)),
             74..80 => Action::Row(row, Operation::Clear),
             80..84 => Action::Row(row, Operation::Add),
             84..90 => Action::Row(row, Operation::Toggle(value)),
-            90..93 => Action::Drop(row),
+            90..92 => Action::Drop(row),
+            92 => Action::Churn,
             93..96 => Action::Move(row, server),
             96..98 => Action::Compact,
             98 if random.chance(1, 3) => Action::Split(ROWS / 2),
@@ -96,6 +110,7 @@ impl Family<Computer> for TableStores {
             104 => Action::Crash(Step::Change),
             105 if random.chance(1, 2) => Action::Crash(Step::Append),
             105 => Action::Stall,
+            106 => Action::Depose(random.chance(1, 2)),
             _ => match random.below(8) {
                 0 => Action::Estrange,
                 1..3 => Action::IsolateInSwap,
@@ -111,11 +126,13 @@ fn draw_damage(damages: u64, random: &mut Random) -> Option<Damage> {
     if !random.chance(damages, 1_000) {
         return random.chance(1, 10).then_some(Damage::Backup);
     }
-    Some(match random.below(4) {
+    Some(match random.below(8) {
         0 => Damage::Wipe,
         1 => Damage::LoseRoot,
         2 => Damage::Restore(0),
-        _ => Damage::Restore(random.below(100) as u8),
+        3 => Damage::Restore(random.below(100) as u8),
+        4 => Damage::Rewind(random.below(3) as u8 * 20),
+        _ => Damage::ReviveLock,
     })
 }
 
@@ -133,7 +150,11 @@ parameters! {
         /// The most bytes of the log in one append.
         group_bytes: u64 = 64 => [16, 1_000],
         /// How many in a thousand operations at n0 damage the lock service.
-        damages: u64 = 6 => [0, 40],
+        damages: u64 = 10 => [0, 60],
+        /// The size from which a row takes only deletions. A 32nd of it gets a file of its own.
+        row_bytes: u64 = 1_000_000 => [4_500],
+        /// The number of similar runs that a merging compaction waits for.
+        merge_width: u8 = 2 => [3],
     }
 }
 
@@ -169,12 +190,14 @@ impl Exhibit for Computer {
             cache_bytes,
             block_bytes: 30,
             file_bytes: 100,
-            segment_bytes: 4 * group_bytes.max(64),
+            // Servers may differ in every size.
+            segment_bytes: (3 + u64::from(node.0 % 3)) * group_bytes.max(64),
             group_bytes,
             page_bytes: 100,
             split_bytes,
             split_load,
-            merge_width: 2,
+            row_bytes: lab.own.row_bytes,
+            merge_width: lab.own.merge_width.into(),
             ..Settings::default()
         };
         let description = Description { name: node.to_string(), ..Description::default() };
@@ -184,6 +207,9 @@ impl Exhibit for Computer {
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         let Tuning { memtable_bytes, split_bytes, split_load, group_bytes, .. } = lab.own;
+        if lab.own.row_bytes < MIN_ROW_BYTES {
+            return Err(format!("row_bytes takes at least {MIN_ROW_BYTES}"));
+        }
         let names = ["memtable_bytes", "split_bytes", "split_load", "group_bytes"];
         let values = [memtable_bytes, split_bytes, split_load, group_bytes];
         match names.into_iter().zip(values).find(|(_, value)| !(1..1 << 40).contains(value)) {

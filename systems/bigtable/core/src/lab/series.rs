@@ -2,15 +2,19 @@
 //! each response with that of the reference model.
 
 use bigtable_rows::{
-    Code, Error, FamilyChange, GcRule, Mutation, Request, Response, RowMutation, Rule, Tables,
+    Aggregator, Cell, Code, Error, FamilyChange, Filter, GcRule, Mutation, Read, Request, Response,
+    RowMutation, Rule, Tables, TimeRange,
 };
 use bytes::Bytes;
 use model::Random;
 
-use super::interface::{Operation, Outcome, ROWS, creation, key};
+use super::interface::{Operation, ROWS, creation, key};
 
 /// The requests between the creation of the table and its deletion.
-const LENGTH: usize = 12;
+const LENGTH: usize = 32;
+
+/// The number of versions of a column in the family `w`.
+const VERSIONS: u64 = 5;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Series {
@@ -44,6 +48,11 @@ impl Series {
         self.requests.last()
     }
 
+    /// Returns whether an operator should compact the table now.
+    pub fn is_due_for_compaction(&self) -> bool {
+        self.requests.len() % 8 == 1
+    }
+
     /// Takes the result of the current request.
     ///
     /// # Panics
@@ -64,12 +73,18 @@ impl Series {
 }
 
 fn table(number: u64) -> String {
-    format!("s{number}")
+    format!("s{number}-")
 }
 
 fn create(table: &str, random: &mut Random) -> Request {
     let mut request = creation(table);
-    if let Request::CreateTable { splits, .. } = &mut request {
+    if let Request::CreateTable { schema, splits, .. } = &mut request {
+        let aggregator = if random.chance(1, 2) { Aggregator::Min } else { Aggregator::Max };
+        for (name, aggregator) in [("w", None), ("m", Some(aggregator))] {
+            schema
+                .add_family(name.into(), GcRule::Never, aggregator)
+                .expect("The family is valid.");
+        }
         splits.extend(random.chance(1, 2).then(|| key(ROWS / 2)));
     }
     request
@@ -79,7 +94,7 @@ fn create(table: &str, random: &mut Random) -> Request {
 fn draw(name: &str, random: &mut Random) -> [Request; 2] {
     let (table, row) = (name.into(), random.below(2) as u8 * (ROWS - 1));
     let family = |change| Request::ModifyFamilies { table: name.into(), changes: vec![change] };
-    let change = match random.below(16) {
+    let change = match random.below(40) {
         0 => family(FamilyChange::Drop { name: "v".into() }),
         1 => family(FamilyChange::Create { name: "v".into(), gc: GcRule::Never, aggregator: None }),
         2 => family(FamilyChange::Update { name: "v".into(), gc: GcRule::MaxVersions(1) }),
@@ -99,9 +114,60 @@ fn draw(name: &str, random: &mut Random) -> [Request; 2] {
             Request::MutateRows { table, entries }
         }
         10 => Request::GetTable { table },
-        _ => Operation::Put(random.below(100) as u8).request(name, row),
+        11 => Request::ListTables { prefix: table },
+        12..16 => Operation::Put(random.below(100) as u8).request(name, row),
+        16..20 => Request::CheckAndMutateRow {
+            table,
+            key: key(row),
+            predicate: draw_filter(random),
+            if_matched: draw_mutations(0, random),
+            otherwise: draw_mutations(1, random),
+        },
+        _ => {
+            let entries = vec![RowMutation { key: key(row), mutations: draw_mutations(1, random) }];
+            Request::MutateRows { table, entries }
+        }
     };
-    [change, Operation::Read.request(name, row)]
+    let filter = if random.chance(1, 4) { draw_filter(random) } else { Filter::PassAll };
+    [change, Request::ReadRows(Read::row(name, &key(row), filter))]
+}
+
+/// Returns at least `least` mutations, whose columns and ranges of time often overlap.
+fn draw_mutations(least: u64, random: &mut Random) -> Vec<Mutation> {
+    let count = least + random.below(3);
+    let draw = |_| {
+        let column = ["p", "q"][random.below(2) as usize];
+        let time = random.below(VERSIONS) as i64 * 1_000;
+        let value = random.below(100);
+        match random.below(20) {
+            0 => Mutation::DeleteFromRow,
+            1 => Mutation::DeleteFromFamily { family: "w".into() },
+            2 => Mutation::delete("m", "", TimeRange::default()),
+            3 => Mutation::delete("w", column, TimeRange { start: time, end: None }),
+            4..8 => {
+                let end = time + (1 + random.below(3) as i64) * 1_000;
+                Mutation::delete("w", column, TimeRange::new(time, end))
+            }
+            8..10 => Mutation::AddToCell {
+                family: "m".into(),
+                qualifier: Bytes::new(),
+                timestamp: 0,
+                input: value as i64 - 50,
+            },
+            _ => Mutation::set("w", column, time, value.to_string()),
+        }
+    };
+    (0..count).map(draw).collect()
+}
+
+fn draw_filter(random: &mut Random) -> Filter {
+    let column = Filter::column("w", b"q");
+    match random.below(4) {
+        0 => column,
+        1 => Filter::Chain(vec![column, Filter::CellsPerColumnLimit(1)]),
+        2 => Filter::condition(column, Filter::family("m"), Filter::column("w", b"p")),
+        _ => Filter::Interleave(vec![column, Filter::family("m")]),
+    }
 }
 
 /// Returns the result of the only entry of a write, or any other result as it is.
@@ -116,6 +182,17 @@ fn describe(result: Result<Response, Error>) -> String {
     match result {
         Ok(Response::Table(schema)) => format!("{schema:?}"),
         Err(error) => format!("{:?}", error.code),
-        result => format!("{:?}", Outcome::of(result)),
+        Ok(Response::Page(page)) => describe_cells(page.rows.iter().flat_map(|row| &row.cells)),
+        Ok(Response::Row(row)) => describe_cells(row.cells.iter()),
+        Ok(response) => format!("{response:?}"),
     }
+}
+
+/// Leaves out the timestamps of the family `n`, which depend on clocks.
+fn describe_cells<'a>(cells: impl Iterator<Item = &'a Cell>) -> String {
+    let describe = |Cell { family, qualifier, timestamp, value, .. }: &Cell| {
+        let time = if &**family == "n" { 0 } else { *timestamp };
+        format!("{family}:{}@{time}={}", qualifier.escape_ascii(), value.escape_ascii())
+    };
+    format!("[{}]", Vec::from_iter(cells.map(describe)).join(" "))
 }

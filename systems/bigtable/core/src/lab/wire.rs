@@ -1,5 +1,6 @@
 //! The messages, timers and records of a simulated computer.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,8 @@ pub enum Message {
     Advice(Flags, u64),
     /// The operator has stopped the server, and starts it with these flags.
     Restart(Flags),
+    /// Somebody deletes the locks with this lease, or only the master's if this is true.
+    Depose(LeaseId, bool),
 }
 
 /// The flags with which the operator starts all servers.
@@ -48,6 +51,12 @@ pub struct Operator {
     pub owes_restart: bool,
     /// Whether the lock service has ever been damaged.
     pub has_seen_damage: bool,
+    /// Whether the next backup is made just before a lock ends.
+    #[serde(default)]
+    pub awaits_expiry: bool,
+    /// The leases that had ended when a backup brought them back.
+    #[serde(default)]
+    pub revived: BTreeSet<LeaseId>,
 }
 
 /// A timer of a computer.
@@ -67,6 +76,10 @@ pub enum Timer {
     Lease(LeaseId),
     /// The operator takes the next step after a damage.
     Repair,
+    /// The operator restores the backup under the servers.
+    Rewind,
+    /// The lease of a deposed server has ended.
+    Deposition,
 }
 
 /// A durable change.
@@ -90,6 +103,8 @@ impl Display for Message {
             Message::Answer(ticket, Err(error)) => write!(f, "#{} {error}", ticket % 10_000),
             Message::Advice(_, database) => write!(f, "advise --recover {database:016x}"),
             Message::Restart(flags) => flags.fmt(f),
+            Message::Depose(lease, false) => write!(f, "delete the locks of lease {lease}"),
+            Message::Depose(lease, true) => write!(f, "delete the master's lock of lease {lease}"),
         }
     }
 }
@@ -111,6 +126,8 @@ impl Display for Timer {
             Timer::Connection => f.write_str("connection"),
             Timer::Lease(lease) => write!(f, "lease {lease}"),
             Timer::Repair => f.write_str("repair"),
+            Timer::Rewind => f.write_str("rewind"),
+            Timer::Deposition => f.write_str("deposition"),
         }
     }
 }

@@ -25,7 +25,7 @@ const MAX_SHOWN: usize = 2_000;
 
 impl Master {
     pub fn ask(&mut self, client: (NodeId, Ticket), question: Question, cx: &mut Context<'_>) {
-        if self.root.is_none() || !cx.has_lease {
+        if self.root.is_none() {
             return cx.answer(client, Error::not_executed("the master is not ready"));
         }
         let reply = match question {

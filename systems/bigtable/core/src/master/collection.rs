@@ -6,6 +6,9 @@
 //! The inputs of a compaction go once no tablet has them, and so do the segments before a server's
 //! oldest redo point. Any other file that nothing names goes once its writer's session has ended,
 //! or that writer has reported that it will never commit the file.
+//!
+//! The last file of the newest log stays. Its name shows a restored lock service to be too old
+//! before that repeats a session.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;
@@ -52,7 +55,8 @@ impl Master {
             }
         };
         let found = names.iter().filter_map(|name| FileId::parse(name));
-        let garbage = Vec::from_iter(found.filter(|id| is_garbage(*id)));
+        let kept = if folder == Folder::Logs { found.clone().max() } else { None };
+        let garbage = Vec::from_iter(found.filter(|id| is_garbage(*id) && Some(*id) != kept));
         if !garbage.is_empty() {
             self.commit(Vec::new());
             garbage.into_iter().for_each(|id| self.delete(folder, id));

@@ -76,7 +76,7 @@ impl Master {
     ) -> Master {
         let mut master = Master {
             catalog,
-            log: Log::new(Folder::MetadataLogs, session, cx),
+            log: Log::new(Folder::MetadataLogs, session, (MASTER.into(), revisions.0), cx),
             snapshot: None,
             root: None,
             session,

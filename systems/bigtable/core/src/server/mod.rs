@@ -19,6 +19,7 @@ use model::{Moment, NodeId};
 use crate::context::{Context, RETRY_TICKS};
 use crate::descriptor::{Folder, Session, Table, TableId, TabletId};
 use crate::interface::Reply;
+use crate::locks::server_key;
 use crate::log::{Log, Replay};
 use crate::message::{Heartbeat, Message, Order, Ticket};
 use cache::{BlockId, Cache};
@@ -57,7 +58,7 @@ impl Server {
     pub fn new(session: Session, cx: &mut Context<'_>) -> Server {
         Server {
             session,
-            log: Log::new(Folder::Logs, session, cx),
+            log: Log::new(Folder::Logs, session, (server_key(cx.me), session), cx),
             tablets: BTreeMap::new(),
             cache: Cache::default(),
             is_draining: false,

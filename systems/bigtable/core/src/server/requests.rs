@@ -139,10 +139,6 @@ impl Server {
     }
 
     fn attempt(&mut self, pending: Pending, cx: &mut Context<'_>) {
-        if !cx.has_lease && !cx.is(Mutant::NoLease) {
-            let error = Error::not_executed("the tablet's server cannot renew its lock");
-            return cx.answer(pending.client, error);
-        }
         if self.used_bytes >= cx.settings.memtable_bytes && !pending.request.is_read_only() {
             cx.effects.counters.stalled_writes += 1;
             return self.stalled.push_back(pending);

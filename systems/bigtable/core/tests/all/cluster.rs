@@ -116,6 +116,30 @@ impl Cluster {
         self.reconnect();
     }
 
+    /// Restores the keys of a backup, whose leases begin again. The revision does not go back.
+    pub fn restore_locks(&mut self, backup: Services) {
+        let files = std::mem::replace(&mut self.services, backup).files;
+        self.services.files = files;
+        let end = self.now + Duration::from_secs(self.settings.lease_seconds);
+        self.leases.values_mut().for_each(|it| *it = end);
+        for _ in 0..100 {
+            self.delete_key("other");
+        }
+    }
+
+    /// Deletes a key of the lock service.
+    pub fn delete_key(&mut self, key: &str) {
+        let mut run = |job| self.services.execute(job, 0, false).unwrap();
+        let Done::Lease(lease) = run(Job::Grant(1)) else { panic!() };
+        run(Job::Swap {
+            conditions: vec![],
+            key: key.into(),
+            value: "".into(),
+            lease: Some(lease),
+        });
+        run(Job::Revoke(lease));
+    }
+
     pub fn deliver(&mut self, from: NodeId, to: NodeId, packet: Packet) {
         self.events.push_back((to, Event::Packet(from, packet)));
     }

@@ -26,16 +26,35 @@ impl World {
         let mut world = World::default();
         let mut database = start(None);
         world.run(&mut database);
+        world.create_log(&database, 0);
         world.swap_root(&mut database, 0);
         (world, database.identity().unwrap().database)
     }
 
     fn swap_root(&mut self, database: &mut Database, revision: u64) -> Vec<Effect> {
-        let (mut value, conditions) = (Vec::new(), vec![("root".into(), revision)]);
-        bigtable::format::seal(0, b"a root", &mut value);
-        let value = value.into();
+        self.swap(database, revision, root_of(0))
+    }
+
+    fn swap(&mut self, database: &mut Database, revision: u64, value: Bytes) -> Vec<Effect> {
+        let conditions = vec![("root".into(), revision)];
         database.run(1, Job::Swap { conditions, key: "root".into(), value, lease: None });
         self.run(database)
+    }
+
+    fn root(&self, database: &Database) -> StoredKey {
+        self.keys[&format!("{}/root", database.identity().unwrap().folder("/b"))].clone()
+    }
+
+    /// Lets the master of a session replace the root, and delete the logs of the others.
+    fn take_over(&mut self, database: &mut Database, session: u8) {
+        self.files.retain(|path, _| !path.contains("/metadata-logs/"));
+        self.create_log(database, session);
+        self.swap(database, self.root(database).revision, root_of(session));
+    }
+
+    fn create_log(&mut self, database: &Database, session: u8) {
+        let folder = database.identity().unwrap().folder("/b");
+        self.files.insert(format!("{folder}/metadata-logs/{session}-0"), Bytes::new());
     }
 
     /// Recovers a database, and returns the effects.
@@ -128,6 +147,13 @@ impl World {
     }
 }
 
+/// Returns a root without files, whose log is that of a session.
+fn root_of(session: u8) -> Bytes {
+    let mut value = Vec::new();
+    bigtable::format::seal(0, &[0, session, 100, 0], &mut value);
+    value.into()
+}
+
 fn start(lost: Option<u64>) -> Database {
     let mut setup = Setup::new("/b", 1, Standing::Founder);
     setup.lost = lost;
@@ -202,4 +228,58 @@ fn a_node_stops_if_the_revision_goes_back_while_it_runs() {
     world.revision -= 1;
     database.run(1, Job::Range("locks/".into()));
     assert_eq!(remedy(&world.run(&mut database)), Some(Remedy::Recover(first)));
+}
+
+#[test]
+fn a_node_that_has_missed_a_restore_takes_no_session_that_another_has_had() {
+    let (mut world, first) = World::founded();
+    let mut database = start(None);
+    world.run(&mut database);
+    let log = format!("/b/{first:016x}/logs/{}-0", world.revision + 1);
+    world.files.insert(log, Bytes::new());
+    let (key, value) = ("locks/servers/00001".to_owned(), Bytes::new());
+    database.run(1, Job::Swap { conditions: vec![(key.clone(), 0)], key, value, lease: Some(1) });
+    assert_eq!(remedy(&world.run(&mut database)), Some(Remedy::Recover(first)));
+}
+
+#[test]
+fn the_late_swap_of_a_former_master_at_a_restored_lock_service_loses_nothing() {
+    let (mut world, first) = World::founded();
+    let [mut former, mut successor] = [start(None), start(None)];
+    world.run(&mut former);
+    world.run(&mut successor);
+    let backup = world.keys.clone();
+    world.take_over(&mut successor, 1);
+    world.keys = backup;
+    world.swap_root(&mut former, world.root(&successor).revision);
+
+    assert_eq!(remedy(&world.run(&mut start(None))), Some(Remedy::Recover(first)));
+    let (recovered, _) = world.recover(first);
+    assert_eq!(world.root(&recovered).value, root_of(1));
+}
+
+#[test]
+fn a_late_copy_of_a_root_from_before_a_restore_is_not_recovered() {
+    let (mut world, first) = World::founded();
+    let mut database = start(None);
+    world.run(&mut database);
+    world.take_over(&mut database, 1);
+    let late = format!("/b/{first:016x}/roots/{}-{first:016x}-{:016x}", world.revision + 9, 1);
+    world.files.insert(late, root_of(0));
+    let (recovered, _) = world.recover(first);
+    assert_eq!(world.root(&recovered).value, root_of(1));
+}
+
+#[test]
+fn a_folder_that_late_requests_create_after_its_rename_stops_no_recovery() {
+    let (mut world, first) = World::founded();
+    let copies = world.files.clone().into_iter().filter(|(path, _)| path.contains("/roots/"));
+    world.recover(first);
+    world.files.extend(copies);
+    world.wipe();
+    assert_eq!(remedy(&world.run(&mut start(None))), Some(Remedy::Recover(first + 1)));
+    let is_rename = |it: &Request| matches!(it, Request::File(_, FileRequest::Rename(_)));
+    let mut database = start(Some(first));
+    world.run_with(&mut database, |_, request| assert!(!is_rename(request)));
+    assert_eq!(database.identity().unwrap().database, first + 1);
 }

@@ -5,6 +5,7 @@ mod crashes;
 mod database;
 mod formats;
 mod limits;
+mod locks;
 mod partitions;
 mod reference;
 mod servers;
