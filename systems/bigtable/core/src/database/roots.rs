@@ -7,7 +7,7 @@
 //!
 //! A restore of the lock service can mix two histories: the swap or the copy of a former master can
 //! arrive after it, with the highest revision. Such a root is *superseded*. It has no log, because
-//! the next master has deleted that. No node copies, reads or recovers it.
+//! a master deletes all earlier logs before it acts. No node copies, reads or recovers that root.
 
 use alloc::format;
 use alloc::string::String;
@@ -100,7 +100,7 @@ impl Attachment {
     pub fn run(&mut self, job: &Job, script: &mut Script<'_>) -> Result<Done, Halt> {
         match job {
             Job::Range(prefix) if prefix == ROOT => self.read_root(script),
-            Job::Swap { key, .. } if key == ROOT => {
+            Job::Swap { conditions, key, value, .. } if key == ROOT => {
                 let known = script.note(|| self.seen);
                 let done = self.keys.run(job, script)?;
                 if let Some(root) = self.check_root(&done, known)? {
@@ -108,6 +108,9 @@ impl Attachment {
                         return Err(Halt::failed("a later master has replaced the root"));
                     }
                     self.copy(root, script)?;
+                    if root.value == value {
+                        self.delete_earlier_logs(root, conditions, script)?;
+                    }
                 }
                 Ok(done)
             }
@@ -136,6 +139,33 @@ impl Attachment {
              service runs from an older copy of its data, or GFS has lost that file"
         );
         Err(Refusal::needs_recovery(&why, self.keys.identity.database).into())
+    }
+
+    /// Deletes the logs of earlier masters, after a swap with these conditions has written a root.
+    fn delete_earlier_logs(
+        &mut self,
+        root: &Key,
+        conditions: &[(String, u64)],
+        script: &mut Script<'_>,
+    ) -> Result<(), Halt> {
+        let Ok(Root { log, .. }) = Root::decode(&root.value) else { return Ok(()) };
+        let names = self.files.list(Folder::MetadataLogs.name(), script)?;
+        let files = names.iter().filter_map(|name| FileId::parse(name));
+        let others = Vec::from_iter(files.filter(|file| file.0 != log.session));
+        if others.is_empty() {
+            return Ok(());
+        }
+        // If the master's lock is unchanged after the listing, that has no log of a later master.
+        let Done::Keys(_, locks) = self.keys.run(&Job::Range(MASTER.into()), script)? else {
+            return Err(Halt::unexpected());
+        };
+        if !locks.into_iter().any(|lock| conditions.contains(&(lock.name, lock.revision))) {
+            return Err(Halt::failed("the master has lost its lock"));
+        }
+        for file in others {
+            self.files.run(&Job::Delete(Folder::MetadataLogs.path(file)), script)?;
+        }
+        Ok(())
     }
 
     /// Returns the file of a root's log, if GFS does not have it.

@@ -32,11 +32,7 @@ impl World {
     }
 
     fn swap_root(&mut self, database: &mut Database, revision: u64) -> Vec<Effect> {
-        self.swap(database, revision, root_of(0))
-    }
-
-    fn swap(&mut self, database: &mut Database, revision: u64, value: Bytes) -> Vec<Effect> {
-        let conditions = vec![("root".into(), revision)];
+        let (conditions, value) = (vec![("root".into(), revision)], root_of(0));
         database.run(1, Job::Swap { conditions, key: "root".into(), value, lease: None });
         self.run(database)
     }
@@ -45,11 +41,16 @@ impl World {
         self.keys[&format!("{}/root", database.identity().unwrap().folder("/b"))].clone()
     }
 
-    /// Lets the master of a session replace the root, and delete the logs of the others.
+    /// Lets the master of a session take the lock, and replace the root.
     fn take_over(&mut self, database: &mut Database, session: u8) {
-        self.files.retain(|path, _| !path.contains("/metadata-logs/"));
+        let (key, value) = ("locks/master".to_owned(), Bytes::new());
+        database.run(1, Job::Swap { conditions: vec![], key: key.clone(), value, lease: None });
+        self.run(database);
         self.create_log(database, session);
-        self.swap(database, self.root(database).revision, root_of(session));
+        let conditions = vec![(key, self.revision), ("root".into(), self.root(database).revision)];
+        let value = root_of(session);
+        database.run(1, Job::Swap { conditions, key: "root".into(), value, lease: None });
+        self.run(database);
     }
 
     fn create_log(&mut self, database: &Database, session: u8) {
