@@ -267,7 +267,7 @@ pub(crate) fn lock_of(column: &[u8], start: Timestamp) -> Filter {
     versions(LOCK, column, start.only())
 }
 
-/// Returns the filter that passes, of some locks with a transaction's start, those with its primary.
+/// Narrows a filter of locks with a transaction's start to those with its primary.
 /// The lock of a restored transaction can have the same start.
 pub(crate) fn owned_by(locks: Filter, id: &TransactionId) -> Filter {
     Filter::Chain(vec![locks, Filter::ValueRange(ByteRange::prefix(&encode(&id.primary)))])

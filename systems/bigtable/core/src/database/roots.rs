@@ -227,6 +227,10 @@ impl Attachment {
         let attempt = script.note(|| self.random.bits());
         let name = CopyName { revision, database: self.keys.identity.database, attempt };
         let written = self.files.run(&Job::Write(name.path(), root.value.clone()), script);
+        if !script.is_first_pass() {
+            // An earlier pass has finished the copy, and has gone on to further requests.
+            return Ok(());
+        }
         self.is_copying = matches!(written, Err(Halt::Ask(_)));
         match written {
             Err(Halt::Fault(_)) if self.mutant == Some(Mutant::IgnoresFailedCopy) => {}

@@ -48,8 +48,8 @@ impl Search<'_, '_> {
         // A database that has files by now had its key before, so the read below finds it.
         let used = self.used_folders()?;
         let (found, revision) = self.read_identity()?;
-        // The number that a database has in GFS, after the recoveries that have renamed it. The late
-        // requests of a server can create an earlier folder again.
+        // The number that a database has in GFS, after the recoveries that have renamed it. The
+        // late requests of a server can create an earlier folder again.
         let current = |database: u64| {
             let later = used.iter().copied().filter(|it| identity::leads_to(database, *it));
             later.max_by_key(|it| it.wrapping_sub(database)).unwrap_or(database)

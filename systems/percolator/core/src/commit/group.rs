@@ -14,8 +14,8 @@ use crate::layout::{
 use crate::{Address, Context, Error, Mutant, Operation, Purpose, Timestamp, limits};
 
 /// The bytes of a group's column names, with [`COLUMN_OVERHEAD`] for each. Its filter holds each
-/// name four times. That of an abort holds each name and the primary's address twice: 2 × 3 + 2 × 6
-/// KiB are below Bigtable's 20 KiB.
+/// name four times. That of an abort holds each name and the primary's address twice:
+/// 2 × 3 + 2 × 6 KiB are below Bigtable's 20 KiB.
 const NAME_BYTES: usize = 3 << 10;
 const COLUMN_OVERHEAD: usize = 64;
 /// The bytes of the two names in [`Group::span`], which holds each twice more.
@@ -134,8 +134,8 @@ impl Group {
     /// Returns the request that undoes the prewrite of a transaction that will never commit. The
     /// primary keeps a record, which spares the reader of a remaining lock a search of all tables.
     ///
-    /// Only a lock shows that a value is its own. A restored one can have the same start. Unless the
-    /// client has held the primary, only that lock counts: others may be restored and committed.
+    /// Only a lock shows that a value is its own. A restored one can have the same start. Unless
+    /// the client has held the primary, only that lock counts: others may be restored and committed.
     pub fn abort(&self, id: &TransactionId, has_held_primary: bool, context: Context) -> Operation {
         let mut otherwise = Vec::new();
         if self.has_primary(id) && !context.has(Mutant::ForgetsRollback) {
