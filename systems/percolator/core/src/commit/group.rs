@@ -135,7 +135,7 @@ impl Group {
     /// primary keeps a record, which spares the reader of a remaining lock a search of all tables.
     ///
     /// Only a lock shows that a value is its own. A restored one can have the same start. Unless
-    /// the client has held the primary, only that lock counts: others may be restored and committed.
+    /// the client has held the primary, only that lock counts: others may be a restored commit's.
     pub fn abort(&self, id: &TransactionId, has_held_primary: bool, context: Context) -> Operation {
         let mut otherwise = Vec::new();
         if self.has_primary(id) && !context.has(Mutant::ForgetsRollback) {
