@@ -4,6 +4,10 @@
 //! missing or an older root would therefore destroy the tables. The node learns that a swap of the
 //! root has succeeded only when GFS has the copy, and it acts on no root before that. So a key that
 //! is older than a copy is wrong, and the newest whole copy leads to every acknowledged write.
+//!
+//! A restore of the lock service can mix two histories: the swap or the copy of a former master can
+//! arrive after it, with the highest revision. Such a root is *superseded*. It has no log, because
+//! a master deletes all earlier logs before it acts. No node copies, reads or recovers that root.
 
 use alloc::format;
 use alloc::string::String;
@@ -12,14 +16,16 @@ use core::mem;
 
 use model::Random;
 
-use super::files::Files;
+use super::files::{self, Files};
 use super::identity::Identity;
 use super::keys::Keys;
 use super::refusal::Refusal;
 use super::script::{Halt, Script};
 use super::setup::Setup;
+use crate::descriptor::{FileId, Folder};
 use crate::job::{Done, Job, Key};
-use crate::master::catalog::ROOT;
+use crate::locks::MASTER;
+use crate::master::catalog::{ROOT, Root};
 use crate::mutant::Mutant;
 
 /// The folder of the copies, in that of the database.
@@ -71,6 +77,12 @@ impl CopyName {
     }
 }
 
+/// Returns the first file of a root's log, relative to the database.
+pub fn log_of(value: &[u8]) -> Option<String> {
+    let Root { log, .. } = Root::decode(value).ok()?;
+    Some(Folder::MetadataLogs.path(FileId(log.session, log.segment())))
+}
+
 impl Attachment {
     pub fn new(setup: &Setup, identity: Identity, random: Random) -> Attachment {
         Attachment {
@@ -88,13 +100,23 @@ impl Attachment {
     pub fn run(&mut self, job: &Job, script: &mut Script<'_>) -> Result<Done, Halt> {
         match job {
             Job::Range(prefix) if prefix == ROOT => self.read_root(script),
-            Job::Swap { key, .. } if key == ROOT => {
+            Job::Swap { conditions, key, value, .. } if key == ROOT => {
                 let known = script.note(|| self.seen);
                 let done = self.keys.run(job, script)?;
                 if let Some(root) = self.check_root(&done, known)? {
+                    if self.missing_log(root, script)?.is_some() {
+                        return Err(Halt::failed("a later master has replaced the root"));
+                    }
                     self.copy(root, script)?;
+                    if root.value == value {
+                        self.delete_earlier_logs(root, conditions, script)?;
+                    }
                 }
                 Ok(done)
+            }
+            Job::Swap { key, .. } if key != MASTER => {
+                self.check_revision(script)?;
+                self.keys.run(job, script)
             }
             _ if job.is_for_locks() => self.keys.run(job, script),
             _ => self.files.run(job, script),
@@ -105,8 +127,67 @@ impl Attachment {
     pub fn read_root(&mut self, script: &mut Script<'_>) -> Result<Done, Halt> {
         let copies = self.list_copies(script)?;
         let done = self.keys.run(&Job::Range(ROOT.into()), script)?;
-        self.check_root(&done, copies.first().map_or(0, |copy| copy.revision))?;
-        Ok(done)
+        let copied = copies.first().map_or(0, |copy| copy.revision);
+        let Some(root) = self.check_root(&done, copied)? else { return Ok(done) };
+        let Some(log) = self.missing_log(root, script)? else { return Ok(done) };
+        let again = self.keys.run(&Job::Range(ROOT.into()), script)?;
+        if self.check_root(&again, copied)? != Some(root) {
+            return Err(Halt::failed("the master has just replaced the root"));
+        }
+        let why = format!(
+            "the key that locates the tables names {log}, which GFS does not have: the lock \
+             service runs from an older copy of its data, or GFS has lost that file"
+        );
+        Err(Refusal::needs_recovery(&why, self.keys.identity.database).into())
+    }
+
+    /// Deletes the logs of earlier masters, after a swap with these conditions has written a root.
+    fn delete_earlier_logs(
+        &mut self,
+        root: &Key,
+        conditions: &[(String, u64)],
+        script: &mut Script<'_>,
+    ) -> Result<(), Halt> {
+        let Ok(Root { log, .. }) = Root::decode(&root.value) else { return Ok(()) };
+        let names = self.files.list(Folder::MetadataLogs.name(), script)?;
+        let files = names.iter().filter_map(|name| FileId::parse(name));
+        let others = Vec::from_iter(files.filter(|file| file.0 != log.session));
+        if others.is_empty() {
+            return Ok(());
+        }
+        // If the master's lock is unchanged after the listing, that has no log of a later master.
+        let Done::Keys(_, locks) = self.keys.run(&Job::Range(MASTER.into()), script)? else {
+            return Err(Halt::unexpected());
+        };
+        if !locks.into_iter().any(|lock| conditions.contains(&(lock.name, lock.revision))) {
+            return Err(Halt::failed("the master has lost its lock"));
+        }
+        for file in others {
+            self.files.run(&Job::Delete(Folder::MetadataLogs.path(file)), script)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the file of a root's log, if GFS does not have it.
+    fn missing_log(&self, root: &Key, script: &mut Script<'_>) -> Result<Option<String>, Halt> {
+        match log_of(&root.value) {
+            Some(log) if !self.files.exists(&log, script)? => Ok(Some(log)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Refuses a lock service that would repeat a session. A node without a lock may have missed
+    /// both that session and the restore.
+    fn check_revision(&mut self, script: &mut Script<'_>) -> Result<(), Halt> {
+        let mut logs = self.files.list(Folder::Logs.name(), script)?;
+        logs.extend(self.files.list(Folder::MetadataLogs.name(), script)?);
+        let seen = files::last_session(&logs);
+        match self.keys.run(&Job::Range(MASTER.into()), script)? {
+            Done::Keys(revision, _) if revision < seen => {
+                Err(Refusal::rollback(self.keys.identity.database, revision, seen).into())
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Deletes the copies before a revision. The next sweep deletes what this one leaves.
@@ -146,6 +227,10 @@ impl Attachment {
         let attempt = script.note(|| self.random.bits());
         let name = CopyName { revision, database: self.keys.identity.database, attempt };
         let written = self.files.run(&Job::Write(name.path(), root.value.clone()), script);
+        if !script.is_first_pass() {
+            // An earlier pass has finished the copy, and has gone on to further requests.
+            return Ok(());
+        }
         self.is_copying = matches!(written, Err(Halt::Ask(_)));
         match written {
             Err(Halt::Fault(_)) if self.mutant == Some(Mutant::IgnoresFailedCopy) => {}
@@ -158,9 +243,6 @@ impl Attachment {
     }
 
     fn list_copies(&self, script: &mut Script<'_>) -> Result<Vec<CopyName>, Halt> {
-        match self.files.run(&Job::List(FOLDER.into()), script)? {
-            Done::Names(names) => Ok(CopyName::sorted(names)),
-            _ => Err(Halt::unexpected()),
-        }
+        self.files.list(FOLDER, script).map(CopyName::sorted)
     }
 }
