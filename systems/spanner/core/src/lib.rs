@@ -40,4 +40,4 @@ pub use node::{
 pub use range::{Range, Rows, Salvage};
 pub use registry::{Registry, RegistryCommand};
 pub use routes::Route;
-pub use settings::{MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE, Settings, Ticks};
+pub use settings::{Batches, MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE, Settings, Ticks};

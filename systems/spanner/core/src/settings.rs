@@ -15,9 +15,54 @@ pub const MAX_VALUE: usize = 1 << 20;
 /// They may travel in one message.
 pub const MAX_SPAN_BYTES: usize = 1 << 20;
 
-/// The pieces that a commit names one by one. Further ones share a span for each range. With the
-/// longest keys, these spans have 1 MiB.
-pub const MAX_NAMED_PIECES: usize = 32;
+/// The sizes of a node's batches and windows. Only simulations change them, to reach their ends.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub struct Batches {
+    /// The pieces that a commit names one by one. Further ones share a span for each range. A
+    /// survivor must know the number with which its logs were written.
+    pub(crate) named_pieces: usize,
+    /// The pieces of a commit that are in flight at a time.
+    pub(crate) pieces: usize,
+    /// The requests of a read that are in flight at a time.
+    pub(crate) reads: usize,
+    /// The confirmations of locks that are in flight at a time.
+    pub(crate) confirmations: usize,
+    /// The routes in one message.
+    pub(crate) routes: usize,
+    /// The idle replicas that a tick visits.
+    pub(crate) visits: usize,
+}
+
+impl Batches {
+    const SERVED: Batches = Batches {
+        // With the longest keys, their spans have 1 MiB.
+        named_pieces: 32,
+        pieces: 64,
+        // Their answers have at most 2 MiB, unless single rows are larger than a page.
+        reads: 8,
+        // Each answer has two keys, so they have at most 2 MiB too.
+        confirmations: 64,
+        // With the longest keys they have 512 KiB.
+        routes: 16,
+        // A round over a thousand takes 3 s, so idle ranges cost the same however many there are.
+        visits: 16,
+    };
+
+    /// Returns the served sizes, but none above a limit.
+    #[cfg(feature = "lab")]
+    pub(crate) fn at_most(limit: usize) -> Batches {
+        let Batches { named_pieces, pieces, reads, confirmations, routes, visits } = Self::SERVED;
+        Batches {
+            named_pieces: named_pieces.min(limit),
+            pieces: pieces.min(limit),
+            reads: reads.min(limit),
+            confirmations: confirmations.min(limit),
+            routes: routes.min(limit),
+            visits: visits.min(limit),
+        }
+    }
+}
 
 /// The settings of a node. All nodes of a cluster should have the same.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -68,6 +113,8 @@ pub struct Settings {
     pub max_transaction_bytes: u64,
     /// The size of a node's replicas in bytes above which only removals commit.
     pub max_bytes: u64,
+    /// The sizes of batches and windows.
+    pub batches: Batches,
 }
 
 impl Default for Settings {
@@ -97,6 +144,7 @@ impl Default for Settings {
             scan_versions: 8192,
             max_transaction_bytes: 512 << 20,
             max_bytes: 4 << 30,
+            batches: Batches::SERVED,
         }
     }
 }

@@ -17,11 +17,10 @@ use crate::message::{Answer, Claim, CommitId, Contender, Piece, RangeId, RangeRe
 use crate::mutant::Mutant;
 use crate::range::{Settled, Writes};
 use crate::routes::Route;
-use crate::settings::MAX_NAMED_PIECES;
+use crate::settings::Settings;
 use crate::spans::Keys;
 
-/// The pieces of a commit that are in flight at a time, and the number of full ones among them.
-const MAX_FLIGHTS: usize = 64;
+/// The full pieces of a commit that are in flight at a time.
 const MAX_FULL_PIECES: usize = 4;
 
 /// The bytes that a transaction with removals may set on a full node, such as a table's new schema.
@@ -40,6 +39,8 @@ pub(super) struct Commit {
     /// The piece with the anchor, while it waits for the others.
     last: Option<(Span, Writes, Vec<Claim>)>,
     participants: Vec<(RangeId, Span)>,
+    /// The number of participants from which the pieces of a range share a span.
+    named_pieces: usize,
     /// The earliest timestamp that all participants allow.
     least: Timestamp,
     /// Whether the coordinator was asked to commit. From then on only it knows the outcome.
@@ -91,7 +92,7 @@ impl Commit {
             },
             (Answer::Prepared(at), Some(piece)) => {
                 self.least = self.least.max(at);
-                let is_full = self.participants.len() >= MAX_NAMED_PIECES;
+                let is_full = self.participants.len() >= self.named_pieces;
                 match self.participants.iter_mut().rfind(|(range, _)| *range == flight.range) {
                     Some((_, span)) if is_full => span.widen(&piece.span),
                     _ => self.participants.push((flight.range, piece.span.clone())),
@@ -145,6 +146,7 @@ impl Gateway {
             todo: Vec::from([portion]),
             last: None,
             participants: Vec::new(),
+            named_pieces: cx.local.settings.batches.named_pieces,
             // §4.1.2, Start.
             least: now,
             has_asked: false,
@@ -171,7 +173,7 @@ impl Gateway {
             );
             return None;
         }
-        while has_room(requests, limit)
+        while has_room(requests, &local.settings)
             && let Some(portion) = commit.todo.last_mut()
         {
             let Some(start) = portion.start() else {
@@ -235,12 +237,13 @@ impl Gateway {
     }
 }
 
-fn has_room(requests: &Requests, limit: usize) -> bool {
+fn has_room(requests: &Requests, settings: &Settings) -> bool {
     let weights = requests.flights.iter().map(|flight| match &flight.request {
         RangeRequest::Piece(piece) => piece.writes.weight(),
         _ => 0,
     });
-    requests.flights.len() < MAX_FLIGHTS && weights.sum::<usize>() < MAX_FULL_PIECES * limit.max(1)
+    requests.flights.len() < settings.batches.pieces
+        && weights.sum::<usize>() < MAX_FULL_PIECES * settings.groups.part_bytes.max(1)
 }
 
 fn check_size(operation: &Operation, cx: &Context<'_>) -> Result<(), Refusal> {

@@ -15,14 +15,6 @@ use crate::range::Budget;
 use crate::routes::{Route, Routes};
 use crate::spans::{ITEM_BYTES, Keys};
 
-/// The requests of a call that are in flight at a time. Their answers have at most 2 MiB, unless
-/// single rows are larger than a page.
-const MAX_FLIGHTS: usize = 8;
-
-/// The confirmations of locks that are in flight at a time. Each answer has two keys, so they have
-/// at most 2 MiB too.
-const MAX_CONFIRMATIONS: usize = 64;
-
 /// A call that reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Reading {
@@ -115,7 +107,7 @@ impl Gateway {
         cx: &mut Context<'_>,
     ) -> Option<Ending> {
         let (local, mut budget) = (cx.local, Budget::new(&cx.local.settings));
-        while requests.flights.len() < MAX_FLIGHTS
+        while requests.flights.len() < local.settings.batches.reads
             && let Some(&first) = reading.todo.front()
         {
             let route = self.route(route_of(&reading.reads[first], &local.routes))?;
@@ -129,7 +121,7 @@ impl Gateway {
                 let (read, is_first) = (&reading.reads[**place], weight == 0);
                 weight += weight_of(read);
                 is_first
-                    || weight <= local.settings.groups.part_bytes / MAX_FLIGHTS
+                    || weight <= local.settings.groups.part_bytes / local.settings.batches.reads
                         && route_of(read, &local.routes).is_some_and(|it| it.range == route.range)
             };
             let count = reading.todo.iter().take_while(fits).count();
@@ -224,7 +216,7 @@ impl Gateway {
                 self.needs_routes = true;
                 continue;
             };
-            if requests.flights.len() == MAX_CONFIRMATIONS {
+            if requests.flights.len() == cx.local.settings.batches.confirmations {
                 break;
             }
             if requests.flights.iter().all(|flight| flight.range != route.range) {

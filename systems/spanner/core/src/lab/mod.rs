@@ -47,7 +47,7 @@ use simulator::{Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
 use spanner_keys::Lock;
 use truetime::{Drift, Source};
 
-use crate::{Advice, Settings};
+use crate::{Advice, Batches, Settings};
 use clients::{BEGINNING, FOUNDING, OperatedClients};
 use deployment::Deployment;
 use disturbance::Disturbance;
@@ -134,18 +134,20 @@ parameters! {
         split_bytes: u64 = 600 => [100_000],
         /// The size of a page, of a piece of a commit, and of a part of a snapshot, in bytes.
         part_bytes: usize = 128 => [24, 100_000],
-/// The size up to which a range may merge, in bytes.
-merge_bytes: u64 = 2_000 => [200, 2_000],
-/// The bytes of a transaction's locks above which they become spans.
-lock_bytes: usize = 256 => [16, 100_000],
-/// The bytes that may be in flight to one peer.
-window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],
-/// The ticks without an answer after which a call fails.
-patience: u64 = 100 => [12, 25],
+        /// The size up to which a range may merge, in bytes.
+        merge_bytes: u64 = 2_000 => [200, 2_000],
+        /// The bytes of a transaction's locks above which they become spans.
+        lock_bytes: usize = 256 => [16, 100_000],
+        /// The bytes that may be in flight to one peer.
+        window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],
+        /// The ticks without an answer after which a call fails.
+        patience: u64 = 100 => [12, 25],
         /// The length of a leader's lease.
         lease: Duration = Duration::from_secs(1) => [Duration::from_millis(400)],
         /// The time for which an old version stays readable.
         retention: Duration = Duration::from_secs(2) => [Duration::from_secs(1)],
+        /// The most pieces, requests, routes or replicas in any batch or window.
+        batch: usize = 64 => [1, 2],
     }
 }
 
@@ -203,6 +205,7 @@ impl Exhibit for Server {
             ("split_bytes", split_bytes),
             ("window_bytes", lab.own.window_bytes),
             ("patience", lab.own.patience),
+            ("batch", lab.own.batch as u64),
         ];
         let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
         if let Some((name, _)) = counts.find(|(_, count)| *count == 0) {
@@ -272,6 +275,7 @@ fn settings(tuning: &Tuning) -> Settings {
         lock_bytes,
         patience,
         long_poll: patience.div_ceil(2),
+        batches: Batches::at_most(tuning.batch),
         ..tiny
     }
 }

@@ -13,13 +13,6 @@ use crate::message::{Message, RangeId, Status};
 use crate::range::RangeCommand;
 use crate::routes::Route;
 
-/// The idle replicas that a tick visits. A round over a thousand takes 3 s, so idle ranges cost the
-/// same however many there are.
-const VISITS_PER_TICK: usize = 16;
-
-/// The routes in one message. With the longest keys they have 512 KiB.
-const ROUTES_PER_MESSAGE: usize = 16;
-
 /// The ticks between two requests for all routes.
 const LOCATE_TICKS: u64 = 2;
 
@@ -84,7 +77,7 @@ impl Node {
     pub(super) fn announce(&mut self, out: &mut Out<Node>) {
         let news = mem::take(&mut self.upkeep.news);
         let routes = Vec::from_iter(news.into_iter().filter_map(|id| self.route(id)));
-        for routes in routes.chunks(ROUTES_PER_MESSAGE) {
+        for routes in routes.chunks(self.local.settings.batches.routes) {
             self.broadcast(&Message::Routes(routes.to_vec()), out);
         }
         for route in routes {
@@ -98,7 +91,7 @@ impl Node {
 
     pub(super) fn send_routes(&self, to: NodeId, out: &mut Out<Node>) {
         let routes = Vec::from_iter(self.leaders.keys().filter_map(|id| self.route(*id)));
-        for routes in routes.chunks(ROUTES_PER_MESSAGE) {
+        for routes in routes.chunks(self.local.settings.batches.routes) {
             // Harmless to forget: a route is only a hint.
             out.send(to, Message::Routes(routes.to_vec()));
         }
@@ -121,8 +114,9 @@ impl Node {
         }
         let first = self.upkeep.cursor.or(now.is_multiple_of(2 * retry).then_some(RangeId(0)));
         let turn = first.into_iter().flat_map(|first| self.groups.from(first)).map(|(id, _)| id);
-        let mut turn = Vec::from_iter(turn.take(VISITS_PER_TICK + 1));
-        self.upkeep.cursor = (turn.len() > VISITS_PER_TICK).then(|| turn.pop()).flatten();
+        let visits = self.local.settings.batches.visits;
+        let mut turn = Vec::from_iter(turn.take(visits + 1));
+        self.upkeep.cursor = (turn.len() > visits).then(|| turn.pop()).flatten();
         self.upkeep.news.extend(turn.iter().filter(|id| self.leaders.contains_key(id)));
         if first == Some(RangeId(0)) {
             self.begin_closing(out);
@@ -148,7 +142,7 @@ impl Node {
 
     /// Returns the ticks from one visit of an idle replica to the next.
     pub(super) fn round_ticks(&self) -> u64 {
-        let visits = self.groups.count().div_ceil(VISITS_PER_TICK) as u64;
+        let visits = self.groups.count().div_ceil(self.local.settings.batches.visits) as u64;
         visits.next_multiple_of(2 * self.local.settings.retry.max(1))
     }
 

@@ -60,7 +60,8 @@ impl Node {
         &mut self,
         review: fn(&Salvage) -> Option<Rows>,
     ) -> Result<(Salvage, Option<String>), String> {
-        let mut salvage = Salvage::of(&mut self.groups, &self.closing.traces)?;
+        let named_pieces = self.local.settings.batches.named_pieces;
+        let mut salvage = Salvage::of(&mut self.groups, &self.closing.traces, named_pieces)?;
         let proven = salvage.proven;
         let latest = salvage.latest();
         if proven >= latest {

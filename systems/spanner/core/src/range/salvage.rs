@@ -22,7 +22,6 @@ use super::evidence::{Decision, Evidence, Trace};
 use super::versions::Version;
 use super::{Range, RangeCommand};
 use crate::message::RangeId;
-use crate::settings::MAX_NAMED_PIECES;
 use crate::spans::{Key, Keys};
 
 const END_OF_TIME: Timestamp = Timestamp(u64::MAX);
@@ -41,6 +40,8 @@ pub struct Salvage {
     /// The writes after the proven time. The first key of a clear or a fence stands for it.
     tail: Vec<Version>,
     evidence: Evidence,
+    /// The number of participants from which a commit's spans may cover several pieces.
+    named_pieces: usize,
 }
 
 impl Salvage {
@@ -64,6 +65,7 @@ impl Salvage {
     pub(crate) fn of(
         groups: &mut Groups<Range>,
         traces: &[(RangeId, Trace)],
+        named_pieces: usize,
     ) -> Result<Salvage, String> {
         let before = groups.clone();
         groups.apply_whole_logs();
@@ -80,7 +82,8 @@ impl Salvage {
             }
         }
         let proven = committed.values().copied().fold(END_OF_TIME, Ord::min);
-        let mut salvage = Salvage { ranges, proven, committed, tail: Vec::new(), evidence };
+        let mut salvage =
+            Salvage { ranges, proven, committed, tail: Vec::new(), evidence, named_pieces };
         salvage.finish_commits();
         for (_, range) in &salvage.ranges {
             salvage.tail.extend(range.writes_after(salvage.proven));
@@ -208,7 +211,7 @@ impl Salvage {
 
     fn has_all_pieces(&self, Decision { commit, at, participants, .. }: &Decision) -> bool {
         let is_final = !self.evidence.tentative.contains(commit);
-        let names_each_piece = participants.len() < MAX_NAMED_PIECES;
+        let names_each_piece = participants.len() < self.named_pieces;
         let has_pieces = |span: &Span| {
             if is_final && self.overlapping(span).all(|(id, _)| self.committed[id] >= *at) {
                 return true;
