@@ -17,6 +17,12 @@ use crate::{Limits, Map, Session};
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
 const MAX_TEMPLATES: usize = 2000;
 
+/// The most queries of system tables that a transaction keeps. Each runs twice after a change of
+/// the schema, and an ORM reflects a table in about ten.
+const MAX_CATALOG_QUERIES: usize = 256;
+
+const MAX_RESERVED_VALUES: usize = 65_536;
+
 /// The time for which a node trusts a read of the catalog. So a busy node reads it some 200 times a
 /// second, and not for each statement. Stored rows never depend on it: fences protect them.
 const CATALOG_LEASE: Duration = Duration::from_millis(5);
@@ -36,11 +42,21 @@ pub struct Sizes {
     pub packet_bytes: usize,
     /// The most templates of a node.
     pub templates: usize,
+    /// The most queries of system tables that a transaction keeps.
+    pub catalog_queries: usize,
+    /// The most values that one step of a sequence reserves.
+    pub reserved_values: usize,
 }
 
 impl Default for Sizes {
     fn default() -> Self {
-        Sizes { page_rows: PAGE_ROWS, packet_bytes: PACKET_BYTES, templates: MAX_TEMPLATES }
+        Sizes {
+            page_rows: PAGE_ROWS,
+            packet_bytes: PACKET_BYTES,
+            templates: MAX_TEMPLATES,
+            catalog_queries: MAX_CATALOG_QUERIES,
+            reserved_values: MAX_RESERVED_VALUES,
+        }
     }
 }
 

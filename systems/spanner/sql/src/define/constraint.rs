@@ -46,8 +46,8 @@ impl Context {
             Constraint::Foreign { columns, parent, keys, on_delete, on_update } => {
                 let parent = self.catalog().find_table(parent)?.clone();
                 let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
-                let name =
-                    name.map_or_else(|| self.choose_name(&table, &stem, "fkey"), String::from);
+                let name = name
+                    .map_or_else(|| self.choose_name(&table, &stem, "fkey"), |it| Ok(it.into()))?;
                 let ((parent_columns, parent_index), columns) =
                     (referenced(&parent, keys)?, table.column_list(columns)?);
                 let (on_delete, on_update) = (*on_delete, *on_update);
@@ -89,8 +89,8 @@ impl Context {
         columns.dedup();
         let name = name.map_or_else(
             || self.choose_name(table, if columns.len() == 1 { &columns } else { &[] }, "check"),
-            String::from,
-        );
+            |it| Ok(it.into()),
+        )?;
         let error = error!(
             CHECK,
             "check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name
@@ -141,13 +141,11 @@ impl Context {
                 table.name
             );
         }
-        let name = new.name.clone().unwrap_or_else(|| {
-            self.choose_name(
-                &table,
-                &stem,
-                constraint.map_or("idx", |it| if it { "pkey" } else { "key" }),
-            )
-        });
+        let suffix = constraint.map_or("idx", |it| if it { "pkey" } else { "key" });
+        let name = match &new.name {
+            Some(name) => name.clone(),
+            None => self.choose_name(&table, &stem, suffix)?,
+        };
         let index = Index {
             oid: self.new_oid(),
             name,

@@ -79,7 +79,7 @@ impl Context {
         column.default =
             new.default.as_ref().map(|it| self.default_text(&column, it)).transpose()?;
         if let Some((identity, options)) = &new.sequence {
-            let name = self.choose_name(&table, &[&new.name], "seq");
+            let name = self.choose_name(&table, &[&new.name], "seq")?;
             self.create_sequence(
                 &name,
                 &SequenceOptions { ty: Some(new.ty.0), ..options.clone() },

@@ -16,7 +16,12 @@ use spanner_values::{Deparser, Expr, Result, Type, Value, code, fail};
 use crate::bind::{Binder, Rules};
 use crate::catalog::{Catalog, FIRST_OID, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
-use crate::store::{Cursor, Entry, PAGE_ROWS, encode_filter, prefix_span, refusal_error};
+use crate::store::{
+    Cursor, Entry, PAGE_ROWS, encode_filter, listing_conflict, prefix_span, refusal_error,
+};
+
+/// The classes of the errors that another catalog may not cause.
+const DEFINITION_ERRORS: [&str; 4] = ["0A", "23", "2B", "42"];
 
 impl Context {
     /// Runs a statement that has no plan, and returns its command tag.
@@ -27,7 +32,10 @@ impl Context {
                 let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
                 self.edit().header.version = version + 1;
                 self.environment.names = self.catalog();
-                let count = self.define(definition).await?;
+                let count = match self.transaction.outdated_listing() {
+                    Some(_) => Box::pin(self.define_as_listed(definition)).await?,
+                    None => self.define(definition).await?,
+                };
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
             Statement::Split(name, query) => {
@@ -39,6 +47,22 @@ impl Context {
                 .try_for_each(|it| self.catalog().find(it).map(drop))
                 .map(|()| tag.to_string()),
             _ => fail!(INTERNAL, "the statement needs a plan"),
+        }
+    }
+
+    /// Makes a change whose outcome must also be right under outdated system tables.
+    async fn define_as_listed(&mut self, definition: &Definition) -> Result<Option<usize>> {
+        for name in subjects(definition) {
+            self.transaction.check_listed_name(&name.name)?;
+        }
+        let before = self.catalog();
+        match self.define(definition).await {
+            Ok(count) => self.transaction.check_listed_changes(&before).map(|()| count),
+            // The cause may be a relation that it does not name, such as a new view.
+            Err(error) if DEFINITION_ERRORS.iter().any(|it| error.code.starts_with(it)) => {
+                Err(listing_conflict())
+            }
+            Err(error) => Err(error),
         }
     }
 
@@ -130,6 +154,7 @@ impl Context {
 
     /// Returns whether a name is free. If it is not, that is an error or a notice.
     fn is_free(&mut self, name: &Name, is_optional: bool) -> Result<bool> {
+        self.transaction.check_listed_name(&name.name)?;
         if let Some(schema) = name.schema.as_ref().filter(|it| *it != "public") {
             fail!(UNDEFINED_SCHEMA, "schema \"{schema}\" does not exist, or cannot be changed");
         } else if self.catalog().lookup(&name.name).is_none() {
@@ -191,16 +216,21 @@ impl Context {
     }
 
     /// Returns a name like `t_a_key` that no relation and no constraint of the table has.
-    fn choose_name(&self, table: &Table, columns: &[&str], suffix: &str) -> String {
+    fn choose_name(&self, table: &Table, columns: &[&str], suffix: &str) -> Result<String> {
         let stem = [&[table.name.as_str()], columns].concat().join("_");
         let name = |number: usize| {
             let suffix = if number == 0 { suffix.into() } else { format!("{suffix}{number}") };
             format!("{}_{suffix}", &stem[..stem.floor_char_boundary(62 - suffix.len())])
         };
-        (0..)
-            .map(name)
-            .find(|it| self.catalog().lookup(it).is_none() && !table.has_constraint(it))
-            .unwrap_or_default()
+        let mut number = 0;
+        loop {
+            let name = name(number);
+            self.transaction.check_listed_name(&name)?;
+            if self.catalog().lookup(&name).is_none() && !table.has_constraint(&name) {
+                return Ok(name);
+            }
+            number += 1;
+        }
     }
 
     fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
@@ -209,6 +239,7 @@ impl Context {
         if !binder.parameters.is_empty() {
             fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", binder.parameters.len());
         }
+        binder.relations.iter().try_for_each(|it| self.transaction.check_listed(it.oid()))?;
         Ok(bound)
     }
 
@@ -342,6 +373,19 @@ impl Table {
         indexes
             .chain(self.checks.iter_mut().map(|it| &mut it.text))
             .chain(self.columns.iter_mut().flat_map(|it| &mut it.default))
+    }
+}
+
+/// Returns the names of the relations that a definition is about.
+fn subjects(definition: &Definition) -> &[Name] {
+    match definition {
+        Definition::CreateTable { name, .. }
+        | Definition::CreateTableAs { name, .. }
+        | Definition::CreateSequence { name, .. }
+        | Definition::CreateIndex { table: name, .. }
+        | Definition::CreateView { name, .. }
+        | Definition::Alter { name, .. } => std::slice::from_ref(name),
+        Definition::Drop { names, .. } | Definition::Truncate { names, .. } => names,
     }
 }
 

@@ -17,9 +17,6 @@ use super::Context;
 use crate::catalog::{self, Relation, Sequence, index_prefix};
 use crate::store::{Mark, Mode, Restart, Transaction, refusal_error};
 
-/// The most values that one step reserves.
-const MAX_RESERVED: usize = 65_536;
-
 /// A session's view of the sequences.
 #[derive(Default)]
 pub struct Sequences {
@@ -86,7 +83,7 @@ impl Context {
     }
 
     /// Takes back the writes and restarts after a savepoint, but no step of a sequence.
-    pub fn roll_back_writes(&mut self, mark: Mark, restarts: usize) -> Result<()> {
+    pub fn roll_back_writes(&mut self, mark: Mark, restarts: usize) {
         let undone = self.transaction.restarts.split_off(restarts);
         let mut states = Vec::new();
         for &Restart { oid, .. } in &self.transaction.restarts {
@@ -96,10 +93,9 @@ impl Context {
         self.transaction.buffer.roll_back(mark);
         for (oid, state) in states {
             if state.is_some() && state != self.buffered_state(oid) {
-                self.transaction.buffer.write(state_key(oid), state, false)?;
+                self.transaction.buffer.write_back(state_key(oid), state);
             }
         }
-        Ok(())
     }
 
     pub(super) async fn sequence_call(&mut self, name: &str, arguments: &[Value]) -> Result<i64> {
@@ -169,13 +165,15 @@ impl Context {
             transaction.get_all(&[guard_key(sequence.oid)], Lock::Shared).await?;
             transaction.guarded.push(sequence.oid);
         }
-        Ok(())
+        // A restart changes the table that owns the sequence.
+        transaction.check_listed(sequence.owner.map_or(sequence.oid, |it| it.0))
     }
 
     /// Sets the state, or reserves values. A sequence that this transaction has created or
     /// restarted changes with the transaction.
     async fn step(&mut self, sequence: &Sequence, state: Option<(i64, bool)>) -> Result<()> {
-        let count = self.sequences.expected.max(sequence.cache as usize).min(MAX_RESERVED);
+        let wanted = self.sequences.expected.max(sequence.cache as usize);
+        let count = wanted.min(self.transaction.database.sizes.reserved_values);
         let values = match self.buffered_state(sequence.oid) {
             None => self.step_apart(sequence, state, count).await?,
             stored => advance(&mut self.transaction, sequence, stored, state, count)?,
@@ -205,6 +203,8 @@ impl Context {
             own.id.age = caller.id.age;
             let error = match own.get_all(&keys, Lock::Exclusive).await {
                 Ok(mut stored) => {
+                    // The fences have shown `own` every change of the sequence.
+                    caller.check_catalog_lock(&own.snapshot.catalog)?;
                     // After a restart, the caller's statement begins again and wastes no value.
                     caller.catch_up()?;
                     let values = advance(&mut own, sequence, stored.pop().flatten(), state, count)?;

@@ -395,6 +395,7 @@ impl Context {
 
     /// Makes the rules of a table that a statement reaches through a foreign key or a definition.
     pub fn rules(&mut self, table: &Arc<crate::catalog::Table>) -> Result<Rules> {
+        self.transaction.check_listed(table.oid)?;
         self.transaction.note_use(&crate::catalog::Relation::Table(table.clone()));
         crate::bind::Binder::new(&self.transaction.snapshot.catalog, &self.environment).rules(table)
     }

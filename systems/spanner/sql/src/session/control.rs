@@ -249,7 +249,7 @@ impl Session {
         }
         self.savepoints.truncate(index + 1);
         let Savepoint { mark, restarts, catalog, settings, portals, .. } = &self.savepoints[index];
-        context.roll_back_writes(*mark, *restarts)?;
+        context.roll_back_writes(*mark, *restarts);
         if let Some(catalog) = catalog.clone().or(context.transaction.base.clone()) {
             context.transaction.snapshot.catalog = catalog;
             context.sequences.forget_all();

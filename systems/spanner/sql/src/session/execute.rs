@@ -291,7 +291,6 @@ impl Session {
             (portal.running, output.bytes, output.ends) = (None, Vec::new(), Vec::new());
             self.context.notices.clear();
             let transaction = &mut self.context.transaction;
-            transaction.buffer.roll_back(mark);
             transaction.used.truncate(used);
             transaction.mode = mode;
             if !had_listed {
@@ -307,6 +306,9 @@ impl Session {
             } else if !self.has_newer_catalog(&error).await? {
                 return Err(error);
             }
+            // Only a retry takes back steps of the transaction's own sequences. After an error, the
+            // writes end with the transaction or its savepoint.
+            self.context.transaction.buffer.roll_back(mark);
             self.context.restore_settings(&settings);
             self.context.sequences.returned = returned.clone();
         }
@@ -477,6 +479,12 @@ impl Session {
                 ),
                 false,
             ),
+            (_, Statement::Define(..)) if self.context.transaction.listing.is_some() => {
+                // The change may wait for another, which the system tables must then know of.
+                Box::pin(self.context.transaction.reserve_catalog()).await?;
+                Box::pin(self.renew_listing()).await?;
+                (Box::pin(self.context.utility(statement)).await?, false)
+            }
             _ => (Box::pin(self.context.utility(statement)).await?, false),
         };
         Ok(Running { rows, frame: None, types, copy, tag })

@@ -12,10 +12,6 @@ use crate::run::{Context, Frame, Operator};
 use crate::settings::Settings;
 use crate::store::{Budget, Transaction};
 
-/// The most queries that a transaction keeps. Each runs twice after a change of the schema, and an
-/// ORM reflects a table in about ten.
-const MAX_QUERIES: usize = 256;
-
 /// A query that has read only system tables.
 pub struct CatalogQuery {
     plan: Arc<Plan>,
@@ -41,7 +37,7 @@ impl Session {
         if let Some(listing) = &mut self.context.transaction.listing {
             if let Work::Query(plan) | Work::CopyOut(plan, _) = &compiled.work
                 && compiled.relations.iter().all(|it| matches!(it, Relation::View(_)))
-                && self.catalog_queries.len() < MAX_QUERIES
+                && self.catalog_queries.len() < self.database.sizes.catalog_queries
             {
                 self.catalog_queries.push(CatalogQuery {
                     plan: plan.clone(),

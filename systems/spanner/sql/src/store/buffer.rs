@@ -142,7 +142,18 @@ impl Buffer {
 
     /// Sets or deletes a key. With `must_be_new`, the commit fails if the map has the key.
     pub fn write(&mut self, key: Bytes, value: Option<Bytes>, must_be_new: bool) -> Result<()> {
-        self.budget.take(ENTRY_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len))?;
+        self.budget.take(entry_bytes(&key, value.as_ref()))?;
+        self.put(key, value, must_be_new);
+        Ok(())
+    }
+
+    /// Repeats a write that a rollback has taken back. It had room before, so no limit refuses it.
+    pub fn write_back(&mut self, key: Bytes, value: Option<Bytes>) {
+        _ = self.budget.take(entry_bytes(&key, value.as_ref()));
+        self.put(key, value, false);
+    }
+
+    fn put(&mut self, key: Bytes, value: Option<Bytes>, must_be_new: bool) {
         let must_be_new = must_be_new && !self.is_cleared(&key);
         let key = Key::from(key);
         let logged = self.keeps_undo.then(|| key.clone());
@@ -154,7 +165,6 @@ impl Buffer {
             }
         };
         self.undo.extend(logged.map(|key| (key, old)));
-        Ok(())
     }
 
     /// Removes every key of a table or an index.
@@ -206,4 +216,8 @@ impl Buffer {
             },
         ));
     }
+}
+
+fn entry_bytes(key: &[u8], value: Option<&Bytes>) -> usize {
+    ENTRY_BYTES + key.len() + value.map_or(0, Bytes::len)
 }

@@ -19,31 +19,6 @@ pub struct Listing {
     pub is_fixed: bool,
 }
 
-impl Listing {
-    /// Returns the catalog with the transaction's own changes, which lead from `base` to `own`.
-    pub fn with_changes(&self, base: &Catalog, own: &Catalog) -> Catalog {
-        let mut shown = Catalog::clone(&self.catalog);
-        for oid in base.relations.keys().filter(|oid| !own.relations.contains_key(oid)) {
-            shown.remove(*oid);
-        }
-        let changed = own.relations.iter().filter(|(oid, it)| base.relations.get(oid) != Some(it));
-        let mut pending = Vec::from_iter(changed.map(|(_, relation)| relation));
-        while let Some(relation) = pending.pop() {
-            // A listed relation may have given up one of these names since. It is then shown as it
-            // is now, or the name would appear twice.
-            for (name, _) in relation.names() {
-                let holder = shown.lookup(name).map(|(holder, _)| holder.oid());
-                if let Some(oid) = holder.filter(|oid| *oid != relation.oid()) {
-                    shown.remove(oid);
-                    pending.extend(own.relations.get(&oid));
-                }
-            }
-            shown.put(relation.clone());
-        }
-        shown
-    }
-}
-
 /// Compares pages with the same keys at another time, where pages may end elsewhere.
 pub struct PageComparison<'a> {
     pending: Vec<Pending<'a>>,

@@ -3,6 +3,7 @@
 mod buffer;
 mod cursor;
 mod filter;
+mod listed;
 mod listing;
 mod memory;
 mod transaction;
@@ -11,4 +12,6 @@ pub use buffer::{Budget, Mark};
 pub use cursor::{Cursor, Entry, PAGE_ROWS, after_prefix, prefix_span};
 pub use filter::{RowFilters, encode_filter};
 pub use memory::MemoryMap;
-pub use transaction::{Mode, Restart, Signal, Snapshot, Transaction, refusal_error};
+pub use transaction::{
+    Mode, Restart, Signal, Snapshot, Transaction, listing_conflict, refusal_error,
+};

@@ -176,26 +176,6 @@ impl Transaction {
         self.listing.as_ref().filter(|it| it.catalog.header != self.committed_catalog().header)
     }
 
-    /// Returns the catalog that the system tables show.
-    pub fn listed_catalog(&self) -> Arc<Catalog> {
-        let own = &self.snapshot.catalog;
-        match (self.outdated_listing(), &self.base) {
-            (None, _) => own.clone(),
-            (Some(listing), None) => listing.catalog.clone(),
-            (Some(listing), Some(base)) => listing.with_changes(base, own).into(),
-        }
-    }
-
-    /// Fails if the system tables show another definition of a relation.
-    pub fn check_listed(&self, oid: u32) -> Result<()> {
-        if let Some(listing) = self.outdated_listing()
-            && listing.catalog.relations.get(&oid) != self.committed_catalog().relations.get(&oid)
-        {
-            return Err(listing_conflict());
-        }
-        Ok(())
-    }
-
     /// Reads the current catalog, with every change up to a time.
     pub async fn refresh(&mut self, at_least: Timestamp) -> Result<()> {
         if self.base.is_some() {
@@ -212,6 +192,24 @@ impl Transaction {
             self.database.renew_catalog_lease(began);
         }
         self.adopt(fresh)
+    }
+
+    /// Waits for other changes of the catalog, and moves to their result. That stays current, so
+    /// [`Self::lock_catalog`] finds the same.
+    pub async fn reserve_catalog(&mut self) -> Result<()> {
+        if self.base.is_none() {
+            self.load(View::Locked(self.id, Lock::Exclusive)).await?;
+        }
+        self.refresh(Timestamp::default()).await
+    }
+
+    /// Fails if a committed catalog is later than the one that it has locked, so the lock is lost.
+    pub fn check_catalog_lock(&mut self, committed: &Catalog) -> Result<()> {
+        if self.base.as_ref().is_none_or(|base| base.header.version >= committed.header.version) {
+            return Ok(());
+        }
+        self.give_up();
+        self.check_alive()
     }
 
     /// Locks the catalog until the transaction ends. No fence can follow, so it knows them all.
@@ -385,6 +383,11 @@ impl Transaction {
         Ok(())
     }
 
+    fn give_up(&mut self) {
+        self.database.map.abort(self.id.number);
+        self.is_lost = true;
+    }
+
     fn check_alive(&self) -> Result<()> {
         if self.is_lost {
             Err(refusal_error(Refusal::Aborted("it has lost its locks".into())))
@@ -409,8 +412,7 @@ impl Transaction {
         }
         let outcome = self.race(call).await;
         if is_locking && matches!(outcome, Err(_) | Ok(Err(Refusal::Aborted(_)))) {
-            self.database.map.abort(self.id.number);
-            self.is_lost = true;
+            self.give_up();
         }
         match outcome? {
             Ok(Response::Read { at, pages }) => {
@@ -553,7 +555,7 @@ pub fn refusal_error(refusal: Refusal) -> Error {
     }
 }
 
-fn listing_conflict() -> Error {
+pub fn listing_conflict() -> Error {
     let reason = "this table has changed, and so have the system tables that it has read";
     refusal_error(Refusal::Aborted(reason.into()))
 }

@@ -50,13 +50,30 @@ fn a_change_that_no_query_has_seen_is_no_conflict() {
 }
 
 #[test]
-fn a_change_of_a_table_that_has_replaced_a_listed_one_lists_its_name_once() {
-    let (_, mut reader, mut other) = two_nodes();
-    let columns = "select column_name from information_schema.columns where table_name = 'r'";
-    run(&mut other, "create table r (old int)");
-    run(&mut reader, "begin");
-    assert_eq!(run(&mut reader, columns), "old");
-    run(&mut other, "drop table r; create table r (fresh int)");
-    assert_eq!(run(&mut reader, "alter table r alter fresh set default 1"), "ALTER TABLE");
-    assert_eq!(run(&mut reader, columns), "fresh");
+fn a_change_of_the_schema_shows_no_later_state_than_the_system_tables() {
+    for (rival, own) in [
+        ("drop table t; create table t (fresh int)", "alter table t alter fresh set default 1"),
+        ("alter table t add w int", "create index on t (v)"),
+        ("alter table t add w int", "alter table t add if not exists w int"),
+        ("alter table t add w int", "create table own as table t"),
+        ("alter table t rename to old", "create table t ()"),
+        ("drop table log", "drop table if exists log"),
+        ("create view seen as table log", "drop table log"),
+        ("create view seen as table log", "drop table log cascade"),
+        ("create sequence own_id_seq", "create table own (id serial)"),
+        ("alter table log add w int", "copy log from stdin"),
+    ] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut b, &format!("begin; {TABLES}"));
+        run(&mut a, &format!("create table new (); {rival}"));
+        assert_eq!(run(&mut b, own), "ERROR:  40001", "{rival}; {own}");
+    }
+}
+
+#[test]
+fn a_change_of_a_table_that_no_query_has_seen_is_no_conflict() {
+    let (_, mut a, mut b) = two_nodes();
+    run(&mut b, &format!("begin; select count(*) from log; {TABLES}"));
+    run(&mut a, "alter table t add w int");
+    assert_eq!(run(&mut b, "alter table t drop w; commit"), "ALTER TABLE\nCOMMIT");
 }

@@ -54,6 +54,26 @@ fn a_savepoint_takes_back_a_restart_but_no_value() {
 }
 
 #[test]
+fn a_failed_statement_takes_back_no_value_of_a_new_sequence() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "begin; create table n (id serial unique); insert into n values (1); savepoint p");
+    assert_eq!(run(&mut a, INSERT), "ERROR:  23505");
+    run(&mut a, "rollback to p");
+    assert_eq!(run(&mut a, INSERT), "2\nINSERT 0 1");
+}
+
+#[test]
+fn a_change_of_the_schema_that_has_lost_its_lock_sees_no_later_sequence() {
+    for rival in ["drop table n", "truncate n restart identity"] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut a, &format!("create table n (id serial); {INSERT}"));
+        run(&mut b, "begin; create table own ()");
+        run(&mut a, rival);
+        assert_eq!(run(&mut b, INSERT), "ERROR:  40001", "{rival}");
+    }
+}
+
+#[test]
 fn a_setval_that_may_have_committed_is_not_repeated() {
     let (map, mut a, _) = two_nodes();
     run(&mut a, "create sequence s");

@@ -1,0 +1,69 @@
+//! Keeps a transaction whose system tables are outdated to the relations that they still show.
+//!
+//! Statements run under the latest catalog. They amount to the same under the listed one if every
+//! relation and every name that they use is the same in both.
+
+use std::sync::Arc;
+
+use spanner_values::Result;
+
+use super::transaction::{Transaction, listing_conflict};
+use crate::catalog::Catalog;
+
+impl Transaction {
+    /// Returns the catalog that the system tables show, with the transaction's own changes.
+    pub fn listed_catalog(&self) -> Arc<Catalog> {
+        let own = &self.snapshot.catalog;
+        let Some(listing) = self.outdated_listing() else { return own.clone() };
+        let Some(base) = &self.base else { return listing.catalog.clone() };
+        let mut shown = Catalog::clone(&listing.catalog);
+        // A name can move between relations, so all old ones go first.
+        differences(base, own).for_each(|oid| shown.remove(oid));
+        for relation in differences(base, own).filter_map(|oid| own.relations.get(&oid)) {
+            let is_free = relation.names().all(|(name, _)| shown.lookup(name).is_none());
+            assert!(is_free, "A transaction takes no name that its system tables show.");
+            shown.put(relation.clone());
+        }
+        shown.into()
+    }
+
+    /// Fails if the system tables show another definition of a relation.
+    pub fn check_listed(&self, oid: u32) -> Result<()> {
+        self.check_alike(|listed, latest| listed.relations.get(&oid) == latest.relations.get(&oid))
+    }
+
+    /// Fails unless a name means the same in the system tables, or is free there and now.
+    pub fn check_listed_name(&self, name: &str) -> Result<()> {
+        self.check_alike(|listed, latest| listed.lookup(name) == latest.lookup(name))
+    }
+
+    /// Fails unless the system tables show what it has changed since `before`, and views of that.
+    pub fn check_listed_changes(&self, before: &Catalog) -> Result<()> {
+        let Some(listing) = self.outdated_listing() else { return Ok(()) };
+        for oid in differences(before, &self.snapshot.catalog) {
+            self.check_listed(oid)?;
+            for view in listing.catalog.views() {
+                if view.uses.iter().any(|it| it.0 == oid) {
+                    self.check_listed(view.oid)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn check_alike(&self, are_alike: impl FnOnce(&Catalog, &Catalog) -> bool) -> Result<()> {
+        match self.outdated_listing() {
+            Some(it) if !are_alike(&it.catalog, self.committed_catalog()) => {
+                Err(listing_conflict())
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Returns the OIDs of the relations that the second catalog drops, changes or adds.
+fn differences<'a>(old: &'a Catalog, new: &'a Catalog) -> impl Iterator<Item = u32> {
+    let dropped = old.relations.keys().filter(|oid| !new.relations.contains_key(oid));
+    let changed = new.relations.iter().filter(|(oid, it)| old.relations.get(oid) != Some(it));
+    dropped.chain(changed.map(|(oid, _)| oid)).copied()
+}
