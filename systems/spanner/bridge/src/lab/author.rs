@@ -7,9 +7,10 @@ use model::Random;
 use simulator::timed::MILLIS;
 use spanner_sql::code;
 
-use super::definition::{Action, Definition, IndexKind, Reference, Shape};
+use super::definition::{Action, Check, Definition, IndexKind, Reference, Shape};
 use super::mix::{Extra, Kind, Mix, Subject, pick};
 use super::reference::{Model, Rejection, State};
+use super::report::Report;
 use super::script::{Block, Ending, Interruption, Protocol, Script};
 use super::statement::{Call, Change, Conflict, Control, NewRow, Query, Scratch, Statement, Value};
 use super::terms::{
@@ -81,6 +82,12 @@ impl<'a> Author<'a> {
                 definitions.push((table, self.foreign_key(reference, parent)));
             }
         }
+        if self.mix.subjects.contains(&Subject::Name) || self.mix.subjects.contains(&Subject::Table)
+        {
+            let other = pick(self.random, &self.mix.tables);
+            let check = self.check(Column::U, other);
+            definitions.extend(self.random.chance(1, 3).then_some((table, check)));
+        }
         if self.mix.actions.contains(&Action::SetDefault) {
             definitions.push((table, Definition::SetDefault(self.column(), self.key())));
         }
@@ -144,6 +151,7 @@ impl<'a> Author<'a> {
             script.block = Block::Pipeline;
         }
         script.prepares = self.percent(5);
+        script.binds = self.percent(60);
         script.pause = pick(self.random, &[0, 0, self.mix.pause / 4, self.mix.pause]);
         script.is_careless = self.percent(self.mix.percent.careless);
         script.protocol = match script.block {
@@ -191,27 +199,42 @@ impl<'a> Author<'a> {
         draw(self)
     }
 
-    /// Returns a slow transaction that reads system tables and then rows, as an ORM does.
+    fn listing(&mut self) -> Statement {
+        let counted = self.table();
+        Statement::List(self.table(), self.random.chance(1, 6).then_some(counted))
+    }
+
+    /// Returns a slow transaction that reads system tables and then uses a table, as an ORM does.
     fn reflection(&mut self) -> Script {
-        let listing = Statement::List(self.table());
-        let query = Statement::Query(pick(self.random, &self.mix.tables), self.query());
-        let statements = vec![listing.clone(), query, listing];
+        let listing = self.listing();
+        let action = match self.random.below(4) {
+            0 => self.useful(Self::definition),
+            1 => self.useful(|it| it.statement(false)),
+            _ => Statement::Query(pick(self.random, &self.mix.tables), self.query()),
+        };
+        let statements = vec![listing.clone(), action, listing];
         let pause = (8 * self.mix.pause).min(300 * MILLIS);
         Script { pause, ..Script::plain(Block::Explicit, statements) }
     }
 
     fn scratch(&mut self) -> Script {
         let increment = pick(self.random, &[1, 2, -1, -3]);
-        let cache = pick(self.random, &[1, 3]);
-        let value = 1 + self.random.below(SCRATCH_MAX as u64) as i64;
-        let statements = [
-            Scratch::Create { increment, cache, cycles: self.random.chance(1, 2) },
-            Scratch::Next(pick(self.random, &[1, 2, 4])),
-            Scratch::Set { value, is_called: self.random.chance(1, 2) },
-            Scratch::Next(pick(self.random, &[1, 2, 4])),
-            Scratch::Drop,
-        ];
-        Script::plain(Block::Explicit, statements.map(Statement::Scratch).into())
+        let cache = pick(self.random, &[1, 1, 3]);
+        let create = Scratch::Create { increment, cache, cycles: self.random.chance(1, 2) };
+        let mut statements = vec![Statement::Scratch(create)];
+        for _ in 0..6 {
+            let value = 1 + self.random.below(SCRATCH_MAX as u64) as i64;
+            let is_called = self.random.chance(1, 2);
+            statements.push(match self.random.below(5) {
+                // A rollback drops the cached values, so the next one would be uncertain.
+                0..3 if cache == 1 => Statement::Control(self.savepoint()),
+                0 | 3 => Statement::Scratch(Scratch::Restart(value)),
+                _ => Statement::Scratch(Scratch::Set { value, is_called }),
+            });
+            statements.push(Statement::Scratch(Scratch::Next(pick(self.random, &[1, 1, 2, 4]))));
+        }
+        statements.push(Statement::Scratch(Scratch::Drop));
+        Script::plain(Block::Explicit, statements)
     }
 
     fn extra(&mut self) -> Statement {
@@ -247,7 +270,7 @@ impl<'a> Author<'a> {
     fn statement(&mut self, is_reader: bool) -> Statement {
         let table = self.table();
         let change = match pick(self.random, &self.mix.kinds) {
-            Kind::List => return Statement::List(table),
+            Kind::List => return self.listing(),
             Kind::Describe => return Statement::Describe(table),
             _ if is_reader && self.random.chance(9, 10) => {
                 return Statement::Query(table, self.query());
@@ -286,16 +309,19 @@ impl<'a> Author<'a> {
     fn query(&mut self) -> Query {
         let other = pick(self.random, &self.mix.tables);
         let column = pick(self.random, &[Column::K, Column::U]);
-        match self.random.below(10) {
+        match self.random.below(12) {
             0 => Query::Union(other),
             1 => Query::LeftJoin(other, column),
             2 | 3 => Query::Ends {
                 column,
                 is_descending: self.random.chance(2, 3),
                 limit: pick(self.random, &[1, 2, 3, 9]),
+                offset: pick(self.random, &[0, 0, 2]),
             },
             4 | 5 if self.mix.subjects.contains(&Subject::View) => Query::View,
-            6 => Query::Rows(Filter::default()),
+            6 if self.mix.subjects.contains(&Subject::View) => Query::OuterView,
+            7 => Query::Rows(Filter::default()),
+            8 | 9 => Query::Report(pick(self.random, &Report::ALL)),
             _ => Query::Rows(self.filter()),
         }
     }
@@ -321,36 +347,41 @@ impl<'a> Author<'a> {
 
     fn test(&mut self) -> Test {
         let key = self.key();
-        match self.random.below(12) {
+        match self.random.below(15) {
             0 => Test::Less(key),
             1 => Test::AtMost(key),
             2 => Test::Greater(key),
             3 | 4 => Test::AtLeast(key),
             5 => Test::Among([key, self.key(), self.key()]),
             6 if self.mix.percent.null > 0 => Test::IsNull,
+            7 => Test::Between(key, key + self.key()),
+            8 if self.random.chance(1, 2) => Test::Outside(key, key + 1),
+            8 => Test::DistinctFrom(key),
             _ => Test::Equal(key),
         }
     }
 
     fn assignment(&mut self) -> Assignment {
         let column = self.column();
-        match self.random.below(6) {
+        match self.random.below(7) {
             0 => Assignment::Rotate(Column::K),
             1 => Assignment::Set(Column::K, self.key()),
             2 => Assignment::Rotate(column),
             3 => Assignment::Set(column, self.nullable()),
+            4 => Assignment::Shift,
             _ => Assignment::Set(Column::V, self.value()),
         }
     }
 
     fn conflict(&mut self) -> Conflict {
         let only_high_keys = self.random.chance(1, 4);
+        let moves = self.random.chance(1, 4);
         match self.random.below(4) {
             0 => Conflict::Skip,
             1 if self.mix.shapes.contains(&Shape::U) => {
-                Conflict::Update { target: Column::U, only_high_keys }
+                Conflict::Update { target: Column::U, only_high_keys, moves }
             }
-            _ => Conflict::Update { target: Column::K, only_high_keys },
+            _ => Conflict::Update { target: Column::K, only_high_keys, moves },
         }
     }
 
@@ -389,6 +420,7 @@ impl<'a> Author<'a> {
         let column = self.column();
         let optional = pick(self.random, &[Column::W, Column::X]);
         let choices = match pick(self.random, &self.mix.subjects) {
+            Subject::Table if self.random.chance(1, 6) => vec![Definition::DropWith(other)],
             Subject::Table if self.mix.has_primary_keys() => {
                 vec![self.create(), Definition::Drop { cascades }]
             }
@@ -414,6 +446,7 @@ impl<'a> Author<'a> {
                 Definition::AddColumn { default: self.nullable(), is_not_null: self.percent(20) },
                 Definition::SetDefault(column, self.nullable()),
                 Definition::DropColumn(Column::W),
+                Definition::ReplaceColumn(self.nullable()),
             ],
             Subject::ColumnName => vec![
                 Definition::RenameColumn(Column::W),
@@ -423,7 +456,7 @@ impl<'a> Author<'a> {
             ],
             Subject::Type => vec![Definition::SetType { column, rotates: self.percent(70) }],
             Subject::NotNull => vec![Definition::SetNotNull(column, self.percent(60))],
-            Subject::Check => vec![Definition::AddCheck(column, self.key()), Definition::DropCheck],
+            Subject::Check => vec![self.check(column, other), Definition::DropCheck],
             Subject::ForeignKey => {
                 let reference = pick(self.random, &self.mix.references);
                 let add = self.foreign_key(reference, other);
@@ -432,10 +465,18 @@ impl<'a> Author<'a> {
             Subject::Sequence => vec![Definition::Restart(self.value() * SERIES)],
             Subject::View => {
                 let create = Definition::CreateView(self.key());
-                vec![create, create, Definition::DropView]
+                let outer = Definition::CreateOuterView(self.key());
+                vec![create, create, outer, Definition::DropView { cascades }]
             }
         };
         Statement::Define(table, pick(self.random, &choices))
+    }
+
+    fn check(&mut self, column: Column, other: usize) -> Definition {
+        // A `regclass` follows the latest catalog, even where system tables do not.
+        let may_refer = !self.mix.kinds.contains(&Kind::List);
+        let referent = (may_refer && self.random.chance(1, 2)).then_some(other);
+        Definition::AddCheck(Check { column, forbidden: self.key(), referent })
     }
 
     fn index_changes(&mut self, cascades: bool) -> Vec<Definition> {

@@ -20,6 +20,8 @@ pub enum Definition {
     Drop {
         cascades: bool,
     },
+    /// Drops it and another table, between which anything may depend.
+    DropWith(usize),
     Truncate {
         cascades: bool,
         restarts: bool,
@@ -41,6 +43,8 @@ pub enum Definition {
         is_not_null: bool,
     },
     DropColumn(Column),
+    /// Adds `w` with this default and drops it, in one statement. The drop comes first.
+    ReplaceColumn(i64),
     RenameColumn(Column),
     SetDefault(Column, i64),
     SetNotNull(Column, bool),
@@ -49,8 +53,7 @@ pub enum Definition {
         column: Column,
         rotates: bool,
     },
-    /// Forbids one value.
-    AddCheck(Column, i64),
+    AddCheck(Check),
     DropCheck,
     AddForeignKey {
         reference: Reference,
@@ -62,7 +65,20 @@ pub enum Definition {
     Restart(i64),
     /// Defines a view of the rows from this `k` on.
     CreateView(i64),
-    DropView,
+    /// Defines a view of that view, with the rows up to this `k`.
+    CreateOuterView(i64),
+    DropView {
+        cascades: bool,
+    },
+}
+
+/// A constraint that forbids one value.
+#[derive(Clone, Copy, PartialEq, Hash, Debug)]
+pub struct Check {
+    pub column: Column,
+    pub forbidden: i64,
+    /// A table that it names as a `regclass`, and so depends on.
+    pub referent: Option<usize>,
 }
 
 /// The keys of an index.
@@ -123,6 +139,7 @@ impl Definition {
                 format!("create table if not exists {table} as select k, u, v from {other}")
             }
             Definition::Drop { cascades } => format!("drop table {table} {}", behaviour(cascades)),
+            Definition::DropWith(other) => format!("drop table {table}, {}", TABLES[other]),
             Definition::Truncate { cascades, restarts } => {
                 let verb = if restarts { "restart" } else { "continue" };
                 format!("truncate {table} {verb} identity {}", behaviour(cascades))
@@ -141,6 +158,9 @@ impl Definition {
                 format!("{alter} add if not exists w int{}{rule}", default_clause(default))
             }
             Definition::DropColumn(column) => format!("{alter} drop if exists {column}"),
+            Definition::ReplaceColumn(it) => {
+                format!("{alter} add w int{}, drop if exists w", default_clause(it))
+            }
             Definition::RenameColumn(it) => format!("{alter} rename {it} to {}", it.counterpart()),
             Definition::SetDefault(column, value) => {
                 format!("{alter} alter {column} set default {}", Literal(value))
@@ -154,9 +174,7 @@ impl Definition {
                 let assignment = Assignment::Rotate(column).to_string();
                 format!("{alter} alter {}", assignment.replace('=', "type bigint using"))
             }
-            Definition::AddCheck(column, value) => {
-                format!("{alter} add constraint allowed check ({column} <> {value})")
-            }
+            Definition::AddCheck(it) => format!("{alter} add constraint allowed {}", it.text()),
             Definition::DropCheck => format!("{alter} drop constraint if exists allowed"),
             Definition::AddForeignKey { reference, parent, on_delete, on_update } => format!(
                 "{alter} add constraint link_{reference:?} foreign key ({}) references {} ({}) \
@@ -174,8 +192,21 @@ impl Definition {
             Definition::CreateView(it) => format!(
                 "create or replace view {table}_view as select k, u, v from {table} where k >= {it}"
             ),
-            Definition::DropView => format!("drop view if exists {table}_view"),
+            Definition::CreateOuterView(it) => format!(
+                "create or replace view {table}_outer as select * from {table}_view where k <= {it}"
+            ),
+            Definition::DropView { cascades } => {
+                format!("drop view if exists {table}_view {}", behaviour(cascades))
+            }
         }
+    }
+}
+
+impl Check {
+    fn text(self) -> String {
+        let names = |it: usize| format!(" and '{}'::regclass is not null", TABLES[it]);
+        let reference = self.referent.map(names).unwrap_or_default();
+        format!("check ({} <> {}{reference})", self.column, self.forbidden)
     }
 }
 

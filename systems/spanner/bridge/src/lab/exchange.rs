@@ -20,6 +20,8 @@ pub struct Exchange {
     pub tag: String,
     /// The rows of each statement that has ended, if the text has several.
     pub completed: Option<Vec<Rows>>,
+    /// The values of the statement's parameters.
+    pub parameters: Vec<i64>,
     /// The data of COPY that the session has not got.
     pub copy_data: Bytes,
     /// Whether the client has seen a part of the answer, or was asked for data.
@@ -33,6 +35,7 @@ impl Exchange {
             rows: Rows::new(),
             tag: String::new(),
             completed: None,
+            parameters: Vec::new(),
             copy_data: Bytes::new(),
             has_flushed: false,
         }

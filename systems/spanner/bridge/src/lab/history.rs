@@ -159,6 +159,11 @@ impl History {
         }
     }
 
+    /// Expects that a client's retry is as old as the transaction that has lost a conflict.
+    pub fn inherit_age(&mut self, loser: usize, retry: usize) {
+        self.transactions[retry].age = self.transactions[loser].age;
+    }
+
     pub fn end(&mut self, number: usize, told: Told) {
         self.transactions[number].ended = self.tick();
         self.transactions[number].told = told;

@@ -13,7 +13,7 @@
 //! | a transaction commits at most once, and as its client is told | `history.rs` |
 //! | no value of a sequence is returned twice, or after a later `setval` | `draws.rs` |
 //! | a block's status, savepoints, cursor and settings follow its statements | `expectation.rs` |
-//! | a cancelled statement ends, and no transaction keeps its locks | `connection.rs` |
+//! | a cancelled statement ends, and no transaction keeps its locks | `connection/` |
 //! | after the faults, clients read the tables and indexes, and leave no memory | `sessions.rs` |
 
 mod author;
@@ -29,8 +29,10 @@ mod host;
 mod link;
 mod map;
 mod mix;
+mod parameters;
 mod reference;
 mod replay;
+mod report;
 mod script;
 mod sessions;
 mod short;

@@ -102,15 +102,11 @@ impl<'a> Replay<'a> {
         }
         let steps = &transaction.steps;
         let unlocked = (0..steps.len()).filter(|it| !self.is_compared(steps, *it, Scope::Reads));
-        let unmixed = unlocked.filter(|it| !self.may_mix_catalogs(transaction, *it));
-        let mut scopes = Vec::from_iter(unmixed.map(Scope::Step));
+        let mut scopes = Vec::from_iter(unlocked.map(Scope::Step));
         if !self.known.iter().any(|it| it.transaction == transaction.number) {
             scopes.push(Scope::Reads);
         }
-        // A transaction's own changes apply to the latest catalog, whatever it has listed.
-        if steps.iter().any(|it| matches!(it.statement, Statement::List(_)))
-            && !has_definition(transaction)
-        {
+        if steps.iter().any(|it| matches!(it.statement, Statement::List(..))) {
             scopes.push(Scope::Listings);
         }
         let later = self.known.iter().position(|it| it.sent > transaction.ended);
@@ -119,32 +115,6 @@ impl<'a> Replay<'a> {
             let last = later.unwrap_or(self.known.len());
             self.claims.push(Claim { transaction, scope, first, last });
         }
-    }
-
-    /// Returns whether a step may show another catalog than its transaction has changed. A listing
-    /// can be older. A sequence can be newer, once the transaction has lost the catalog's lock.
-    fn may_mix_catalogs(&self, transaction: &Transaction, index: usize) -> bool {
-        let is_listing = |it: &Step| matches!(it.statement, Statement::List(_));
-        let mut since_listing = transaction.steps[..index].iter().skip_while(|it| !is_listing(it));
-        let is_rival = |commit: &Commit| {
-            let other = &self.history.transactions[commit.transaction];
-            let overlaps = commit.sent < transaction.ended && other.ended > transaction.began;
-            let may_be_later = overlaps || other.told != Told::Committed;
-            other.number != transaction.number
-                && commit.fate != Fate::Refused
-                && may_be_later
-                && has_definition(other)
-        };
-        let is_definition = |it: &Step| matches!(it.statement, Statement::Define(..));
-        let is_exposed = match transaction.steps[index].statement {
-            Statement::List(_) => since_listing.any(is_definition),
-            Statement::Change(..) | Statement::NextValue(_) => {
-                transaction.told != Told::Committed
-                    && transaction.steps[..index].iter().any(is_definition)
-            }
-            _ => false,
-        };
-        is_exposed && self.history.commits.iter().any(is_rival)
     }
 
     /// Returns the number of known commits that answers after a tick must show.
@@ -293,8 +263,8 @@ impl<'a> Replay<'a> {
             _ if scope == Scope::All => true,
             _ if matches!(scope, Scope::Step(_)) => scope == Scope::Step(index),
             (_, Answer::Failure(_)) | (Statement::Define(..), _) => true,
-            (Statement::List(_), _) => scope == Scope::Listings,
             (_, Answer::Error(code)) if Rejection::Definition.allows(code) => false,
+            (Statement::List(..), _) => scope == Scope::Listings,
             (
                 Statement::Change(_, Change::Update(..) | Change::Delete(_) | Change::DeleteJoined),
                 _,

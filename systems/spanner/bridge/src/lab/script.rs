@@ -12,6 +12,8 @@ pub struct Script {
     pub interruption: Option<Interruption>,
     /// Whether it runs queries and changes with PREPARE and EXECUTE.
     pub prepares: bool,
+    /// Whether its queries and changes have parameters, if its protocol allows that.
+    pub binds: bool,
     /// Whether it reads the time of an earlier commit.
     pub reads_past: bool,
     /// Whether the client may ignore an error, and go on in the failed transaction.
@@ -63,6 +65,7 @@ impl Script {
             ending: Ending::Commit,
             interruption: None,
             prepares: false,
+            binds: false,
             reads_past: false,
             is_careless: false,
             pause: 0,

@@ -67,6 +67,10 @@ impl Sessions {
         sizes.page_rows = pick(&mut random, &[1, 2, 3, sizes.page_rows, sizes.page_rows]);
         sizes.packet_bytes = pick(&mut random, &[1, 50, sizes.packet_bytes, sizes.packet_bytes]);
         sizes.templates = pick(&mut random, &[4, sizes.templates, sizes.templates]);
+        sizes.catalog_queries =
+            pick(&mut random, &[1, sizes.catalog_queries, sizes.catalog_queries]);
+        sizes.reserved_values =
+            pick(&mut random, &[2, sizes.reserved_values, sizes.reserved_values]);
         let database = Database::with_sizes(Arc::new(link.clone()), self.limits, sizes);
         let is_narrow = node.index() > 0 && random.chance(2, 5);
         let mix = if is_narrow { self.mix.narrow(&mut random) } else { self.mix.clone() };

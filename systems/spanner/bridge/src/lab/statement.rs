@@ -3,7 +3,10 @@
 use std::fmt::{self, Display};
 
 use super::definition::Definition;
-use super::terms::{Assignment, Column, Filter, HIGH_KEY, Literal, SCRATCH_MAX, SERIES, TABLES};
+use super::report::Report;
+use super::terms::{
+    Assignment, Column, Filter, HIGH_KEY, KEYS, Literal, SCRATCH_MAX, SERIES, TABLES,
+};
 
 /// The rows of an answer, in ascending order unless the statement orders them.
 pub type Rows = Vec<Vec<i64>>;
@@ -13,8 +16,9 @@ pub enum Statement {
     Query(usize, Query),
     Change(usize, Change),
     Define(usize, Definition),
-    /// Counts the columns and the indexes of a table in the system tables.
-    List(usize),
+    /// Counts the columns and the indexes of a table in the system tables, and may count the rows
+    /// of another.
+    List(usize, Option<usize>),
     /// Prepares a query of a table, and counts its columns. It does not run it.
     Describe(usize),
     /// Advances the sequence that was named after a table.
@@ -58,6 +62,7 @@ pub enum Scratch {
     Create { increment: i64, cache: u64, cycles: bool },
     Next(usize),
     Set { value: i64, is_called: bool },
+    Restart(i64),
     Drop,
 }
 
@@ -70,12 +75,16 @@ pub enum Query {
         column: Column,
         is_descending: bool,
         limit: usize,
+        offset: usize,
     },
     /// Its rows and those of another table.
     Union(usize),
     /// Each row, with the rows of another table that have its `k` in this column.
     LeftJoin(usize, Column),
     View,
+    /// The view of its view.
+    OuterView,
+    Report(Report),
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -97,6 +106,8 @@ pub enum Conflict {
     Update {
         target: Column,
         only_high_keys: bool,
+        /// Whether the row also leaves the value on which it has collided.
+        moves: bool,
     },
 }
 
@@ -123,7 +134,7 @@ impl Statement {
         match self {
             Statement::Query(_, query) => matches!(query, Query::ForUpdate(_)),
             Statement::Call(_, call) => *call != Call::IncrementSetting,
-            Statement::List(_) | Statement::Declare(..) | Statement::Fetch => false,
+            Statement::List(..) | Statement::Declare(..) | Statement::Fetch => false,
             Statement::Describe(_) | Statement::Control(_) => false,
             _ => true,
         }
@@ -150,12 +161,16 @@ impl Display for Statement {
             Statement::Query(table, query) => f.write_str(&query.text(TABLES[*table])),
             Statement::Change(table, change) => f.write_str(&change.text(TABLES[*table])),
             Statement::Define(table, definition) => f.write_str(&definition.text(TABLES[*table])),
-            Statement::List(table) => write!(
-                f,
-                "select count(*), (select count(*) from pg_indexes where tablename = '{0}') \
-                 from information_schema.columns where table_name = '{0}'",
-                TABLES[*table]
-            ),
+            Statement::List(table, counted) => {
+                let count = |it: usize| format!(", (select count(*) from {})", TABLES[it]);
+                write!(
+                    f,
+                    "select count(*), (select count(*) from pg_indexes where tablename = '{0}'){1} \
+                     from information_schema.columns where table_name = '{0}'",
+                    TABLES[*table],
+                    counted.map(count).unwrap_or_default(),
+                )
+            }
             Statement::Describe(table) => write!(f, "describe table {}", TABLES[*table]),
             Statement::NextValue(table) => write!(f, "select {}", Value::Next(*table)),
             Statement::CreateCounter(cache) => {
@@ -166,7 +181,7 @@ impl Display for Statement {
             }
             Statement::Scratch(scratch) => scratch.fmt(f),
             Statement::Declare(table, _) => {
-                write!(f, "declare c cursor for table {}", TABLES[*table])
+                write!(f, "declare c cursor for {}", cursor_query(*table))
             }
             Statement::Fetch => f.write_str("fetch all from c"),
             Statement::Control(control) => control.fmt(f),
@@ -174,14 +189,22 @@ impl Display for Statement {
     }
 }
 
+/// Returns a query of all rows. Each row needs the state of the statement, which a cursor keeps.
+pub fn cursor_query(table: usize) -> String {
+    format!("select * from {} where k + 1 > (select 0 + 0)", TABLES[table])
+}
+
 impl Query {
     fn text(&self, table: &str) -> String {
         match self {
             Query::Rows(filter) => format!("select * from {table}{filter}"),
             Query::ForUpdate(filter) => format!("select * from {table}{filter} for update"),
-            Query::Ends { column, is_descending, limit } => {
+            Query::Ends { column, is_descending, limit, offset } => {
                 let order = if *is_descending { "desc" } else { "asc" };
-                format!("select {column} from {table} order by {column} {order} limit {limit}")
+                let skip = if *offset > 0 { format!(" offset {offset}") } else { String::new() };
+                format!(
+                    "select {column} from {table} order by {column} {order} limit {limit}{skip}"
+                )
             }
             Query::Union(other) => {
                 let other = TABLES[*other];
@@ -192,6 +215,8 @@ impl Query {
                 TABLES[*other]
             ),
             Query::View => format!("select * from {table}_view"),
+            Query::OuterView => format!("select * from {table}_outer"),
+            Query::Report(report) => report.text(table),
         }
     }
 }
@@ -235,11 +260,14 @@ impl Change {
 
 impl Conflict {
     fn text(self, table: &str) -> String {
-        let Conflict::Update { target, only_high_keys } = self else {
+        let Conflict::Update { target, only_high_keys, moves } = self else {
             return " on conflict do nothing".into();
         };
         let other = target.counterpart();
-        let text = format!(" on conflict ({target}) do update set {other} = excluded.{other}");
+        let mut text = format!(" on conflict ({target}) do update set {other} = excluded.{other}");
+        if moves {
+            text += &format!(", {target} = ({table}.{target} + 1) % {KEYS}");
+        }
         if only_high_keys { format!("{text} where {table}.k >= {HIGH_KEY}") } else { text }
     }
 }
@@ -296,6 +324,7 @@ impl Display for Scratch {
             Scratch::Set { value, is_called } => {
                 write!(f, "select setval('scratch', {value}, {is_called})")
             }
+            Scratch::Restart(value) => write!(f, "alter sequence scratch restart with {value}"),
             Scratch::Drop => f.write_str("drop sequence scratch"),
         }
     }

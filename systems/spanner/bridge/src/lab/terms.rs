@@ -50,6 +50,10 @@ pub enum Test {
     Greater(i64),
     AtLeast(i64),
     Among([i64; 3]),
+    Between(i64, i64),
+    /// Below the first number, or above the second.
+    Outside(i64, i64),
+    DistinctFrom(i64),
     IsNull,
 }
 
@@ -58,6 +62,8 @@ pub enum Assignment {
     /// Adds one, modulo `KEYS`.
     Rotate(Column),
     Set(Column, i64),
+    /// Rotates `k`, and gives `u` its old value.
+    Shift,
 }
 
 /// Shows a number as SQL.
@@ -94,6 +100,9 @@ impl Display for Filter {
                 Test::Greater(it) => write!(f, "> {it}"),
                 Test::AtLeast(it) => write!(f, ">= {it}"),
                 Test::Among([a, b, c]) => write!(f, "in ({a}, {b}, {c})"),
+                Test::Between(low, high) => write!(f, "between {low} and {high}"),
+                Test::Outside(low, high) => write!(f, "not between {low} and {high}"),
+                Test::DistinctFrom(it) => write!(f, "is distinct from {it}"),
                 Test::IsNull => f.write_str("is null"),
             }?;
         }
@@ -115,6 +124,7 @@ impl Display for Assignment {
         match self {
             Assignment::Rotate(column) => write!(f, "{column} = ({column} + 1) % {KEYS}"),
             Assignment::Set(column, value) => write!(f, "{column} = {}", Literal(*value)),
+            Assignment::Shift => write!(f, "{}, u = k", Assignment::Rotate(Column::K)),
         }
     }
 }

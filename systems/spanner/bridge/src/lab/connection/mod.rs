@@ -27,6 +27,8 @@ pub struct Connection {
     client: usize,
     /// The number of its transaction in the history.
     number: usize,
+    /// Whether the last error of its transaction is a conflict.
+    has_lost_conflict: bool,
 }
 
 impl Connection {
@@ -43,12 +45,18 @@ impl Connection {
             prepared: BTreeSet::new(),
             client,
             number: 0,
+            has_lost_conflict: false,
         }
     }
 
     /// Runs a transaction, and returns its number in the history.
     pub async fn run(&mut self, script: &Script) -> usize {
         let number = self.link.world.lock().history.begin(self.client, self.link.node);
+        // A command before or after the statements would be the next transaction.
+        let is_bare = script.interruption.is_none() && !script.reads_past && !script.prepares;
+        if std::mem::take(&mut self.has_lost_conflict) && is_bare {
+            self.link.world.lock().history.inherit_age(self.number, number);
+        }
         self.number = number;
         if let Some(Interruption::Timeout(millis)) = script.interruption {
             self.command(&format!("set statement_timeout = {millis}")).await;
@@ -58,6 +66,7 @@ impl Connection {
             Block::Batch => self.run_batch(script).await,
             _ => self.run_block(script).await,
         };
+        self.has_lost_conflict &= is_bare;
         self.expected.end(told == Told::Committed);
         if let Some(Interruption::Timeout(_)) = script.interruption {
             self.command("reset statement_timeout").await;
@@ -179,6 +188,10 @@ impl Connection {
                 script.is_careless && script.block != Block::Pipeline && self.link.draw(2) == 0;
             if self.expected.is_failed && !is_ignored {
                 let Some(name) = self.expected.last_savepoint() else { return };
+                if matches!((statement, &answer), (Statement::Scratch(_), Answer::Failure(_))) {
+                    // Nobody knows how many values it has taken.
+                    return;
+                }
                 if answer == Answer::Failure(code::SERIALIZATION) {
                     self.link.world.lock().reach(self.link.node, Situation::RollbackAfterConflict);
                 }

@@ -9,8 +9,9 @@ use spanner_sql::{CHANGED_RESULT, Canceller, Error, Result, code};
 use super::Connection;
 use crate::lab::exchange::Exchange;
 use crate::lab::history::Answer;
+use crate::lab::parameters;
 use crate::lab::script::{Block, Interruption, Protocol, Script};
-use crate::lab::statement::{Change, Rows, Statement};
+use crate::lab::statement::{Change, Rows, Statement, cursor_query};
 use crate::lab::terms::TABLES;
 
 /// The time within which an interrupted statement ends.
@@ -30,7 +31,7 @@ impl Connection {
         exchange: &mut Exchange,
         script: &Script,
     ) -> Result<Rows> {
-        let text = statement.to_string();
+        let mut text = statement.to_string();
         match (statement, script.protocol) {
             (Statement::Describe(table), _) => {
                 self.trace(|| text);
@@ -47,8 +48,9 @@ impl Connection {
             }
             (Statement::Declare(table, count), Protocol::Unnamed | Protocol::Prepared) => {
                 self.trace(|| format!("{text}, as a portal for {count} rows"));
-                self.session.parse("", &format!("table {}", TABLES[*table]), &[]).await?;
-                self.session.bind("c", "", &[], &[], &[]).await?;
+                let query = cursor_query(*table).replace("k + 1", "k + $1");
+                self.session.parse("", &query, &[]).await?;
+                self.bind("c", "", &[1]).await?;
                 if *count > 0 {
                     self.session.execute("c", *count, false, exchange).await?;
                 }
@@ -66,6 +68,13 @@ impl Connection {
                 self.session.close_statement("p");
                 self.ask(&format!("prepare p as {text}"), exchange, script).await?;
                 return self.ask("execute p", exchange, script).await;
+            }
+            (
+                Statement::Query(..) | Statement::Change(..),
+                Protocol::Unnamed | Protocol::Prepared,
+            ) if script.binds => {
+                self.trace(|| format!("{text}, with parameters"));
+                (text, exchange.parameters) = parameters::extract(&text);
             }
             _ => {}
         }
@@ -128,7 +137,7 @@ impl Connection {
             self.session.close_statement(name);
             self.session.parse(name, text, &[]).await?;
         }
-        self.session.bind("", name, &[], &[], &[]).await?;
+        self.bind("", name, &exchange.parameters).await?;
         let syncs = script.block != Block::Pipeline;
         let columns = self.session.describe_portal("")?.unwrap_or_default();
         self.session.execute("", 0, syncs, exchange).await?;
@@ -137,6 +146,15 @@ impl Connection {
         }
         self.prepared.insert(name.into());
         if syncs { self.session.sync().await } else { Ok(()) }
+    }
+
+    /// Makes a portal. Each value travels as text or in binary.
+    async fn bind(&mut self, portal: &str, statement: &str, values: &[i64]) -> Result<()> {
+        let types = self.session.describe_statement(statement)?.0;
+        let encode =
+            |(value, oid): (&i64, u32)| parameters::encode(*value, oid, self.link.draw(2) == 0);
+        let (formats, values): (Vec<_>, Vec<_>) = values.iter().zip(types).map(encode).unzip();
+        self.session.bind(portal, statement, &formats, &values, &[]).await
     }
 
     /// Runs a statement that cannot fail, and returns its command tag.
@@ -149,7 +167,7 @@ impl Connection {
         exchange.tag
     }
 
-    pub(super) fn classify(&self, result: Result<Rows>, script: &Script) -> Answer {
+    pub(super) fn classify(&mut self, result: Result<Rows>, script: &Script) -> Answer {
         let error: Error = match result {
             Ok(rows) => {
                 self.trace(|| format!("→ {rows:?}"));
@@ -158,6 +176,7 @@ impl Connection {
             Err(error) => error,
         };
         self.trace(|| format!("→ error {}: {}", error.code, error.message));
+        self.has_lost_conflict = error.code == code::SERIALIZATION;
         let is_failure = match error.code {
             code::COMPLETION_UNKNOWN => return Answer::Unknown,
             code::SERIALIZATION | code::CANNOT_CONNECT | code::SNAPSHOT_TOO_OLD => true,

@@ -62,13 +62,18 @@ impl State {
                 self.complete(table, &rows)?.into_iter().map(inserted).collect()
             }
             Change::Update(filter, assignment) => {
-                let (Assignment::Rotate(column) | Assignment::Set(column, _)) = *assignment;
-                require(table.has(column))?;
+                if let Assignment::Rotate(column) | Assignment::Set(column, _) = *assignment {
+                    require(table.has(column))?;
+                }
                 let update = |old: Row| {
                     let mut new = old;
                     match *assignment {
-                        Assignment::Rotate(_) => new.rotate(column),
-                        Assignment::Set(_, value) => new[column] = value,
+                        Assignment::Rotate(column) => new.rotate(column),
+                        Assignment::Set(column, value) => new[column] = value,
+                        Assignment::Shift => {
+                            new.rotate(Column::K);
+                            new[Column::U] = old[Column::K];
+                        }
                     }
                     RowChange { old: Some(old), new: Some(new) }
                 };
@@ -128,12 +133,16 @@ fn resolve(table: &Table, rows: Vec<Row>, conflict: Conflict) -> Expected<Vec<Ro
             Conflict::Update { target, .. } => row[target] != NULL && row[target] == other[target],
         };
         let is_taken = changes.iter().flat_map(|it| &it.new).any(collides);
-        match (table.rows.iter().find(|it| collides(it)), conflict) {
+        let is_unchanged = |row: &Row| changes.iter().all(|it| it.old != Some(*row));
+        match (table.rows.iter().find(|it| collides(it) && is_unchanged(it)), conflict) {
             (None, _) if !is_taken => changes.push(RowChange { old: None, new: Some(row) }),
             (_, Conflict::Skip) => {}
-            (Some(old), Conflict::Update { target, only_high_keys }) if !is_taken => {
+            (Some(old), Conflict::Update { target, only_high_keys, moves }) if !is_taken => {
                 let mut new = *old;
                 new[target.counterpart()] = row[target.counterpart()];
+                if moves {
+                    new.rotate(target);
+                }
                 if !only_high_keys || old[Column::K] >= HIGH_KEY {
                     changes.push(RowChange { old: Some(*old), new: Some(new) });
                 }

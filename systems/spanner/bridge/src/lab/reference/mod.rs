@@ -18,7 +18,8 @@ use super::terms::{Filter, SCRATCH_MAX};
 /// A transaction in progress.
 pub struct Model {
     pub state: State,
-    savepoints: Vec<(char, State)>,
+    /// Each has a name, a state, and the number of earlier restarts of the scratch sequence.
+    savepoints: Vec<(char, State, usize)>,
     cursor: Rows,
     scratch: ScratchSequence,
 }
@@ -29,6 +30,8 @@ struct ScratchSequence {
     next: i64,
     increment: i64,
     cycles: bool,
+    /// The value of `next` before each restart. A rollback takes back restarts, but no step.
+    restarted_at: Vec<i64>,
 }
 
 impl Model {
@@ -53,7 +56,13 @@ impl Model {
                 next.define(table, definition)?;
                 self.state = next;
             }
-            Statement::List(table) => rows.push(state.list(table)),
+            Statement::List(table, counted) => {
+                let mut row = state.list(table);
+                if let Some(other) = counted {
+                    row.push(state.table(other)?.rows.len() as i64);
+                }
+                rows.push(row);
+            }
             Statement::NextValue(table) => rows.push(vec![state.sequence(table)?.0.series]),
             Statement::Describe(table) => rows.push(vec![state.table(table)?.columns.len() as i64]),
             Statement::CreateCounter(_) => {}
@@ -78,10 +87,14 @@ impl Model {
     fn control(&mut self, control: Control) {
         let find = |name| self.savepoints.iter().rposition(|it| it.0 == name).expect("It has one.");
         match control {
-            Control::Savepoint(name) => self.savepoints.push((name, self.state.clone())),
+            Control::Savepoint(name) => {
+                self.savepoints.push((name, self.state.clone(), self.scratch.restarted_at.len()));
+            }
             Control::RollbackTo(name) => {
                 let place = find(name);
                 self.state = self.savepoints[place].1.clone();
+                let undone = self.scratch.restarted_at.split_off(self.savepoints[place].2);
+                self.scratch.next = undone.first().copied().unwrap_or(self.scratch.next);
                 self.savepoints.truncate(place + 1);
             }
             Control::Release(name) => self.savepoints.truncate(find(name)),
@@ -94,7 +107,7 @@ impl ScratchSequence {
     fn run(&mut self, statement: Scratch) -> Expected<Rows> {
         match statement {
             Scratch::Create { increment, cycles, .. } => {
-                *self = ScratchSequence { next: 0, increment, cycles };
+                *self = ScratchSequence { increment, cycles, ..Default::default() };
                 self.next = self.first();
                 Ok(Rows::new())
             }
@@ -102,6 +115,10 @@ impl ScratchSequence {
             Scratch::Set { value, is_called } => {
                 self.next = if is_called { value + self.increment } else { value };
                 Ok(vec![vec![value]])
+            }
+            Scratch::Restart(value) => {
+                self.restarted_at.push(std::mem::replace(&mut self.next, value));
+                Ok(Rows::new())
             }
             Scratch::Drop => Ok(Rows::new()),
         }

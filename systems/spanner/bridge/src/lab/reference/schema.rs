@@ -32,7 +32,7 @@ impl State {
                 let (sequence, owner) = self.sequence(name)?;
                 self.edit(owner)?.sequence = Some(Sequence { series, ..sequence });
             }
-            Definition::DropView if !exists => {}
+            Definition::DropView { .. } if !exists => {}
             _ => self.alter(&self.table(name)?.clone(), definition)?,
         }
         if let Ok(table) = self.edit(name) {
@@ -46,10 +46,12 @@ impl State {
     fn alter(&mut self, table: &Table, definition: Definition) -> Expected<()> {
         let name = table.name;
         match definition {
-            Definition::Drop { cascades } => {
-                require(cascades || table.view.is_none())?;
-                self.0.retain(|it| it.name != name);
-                self.drop_foreign_keys(|key| key.parent == name, cascades)?;
+            Definition::Drop { cascades } => self.drop_tables(&[name], cascades)?,
+            Definition::DropWith(other) => self.drop_tables(&[name, other], false)?,
+            Definition::AddCheck(check) => {
+                require(table.has(check.column) && table.check.is_none())?;
+                require(check.referent.is_none_or(|it| self.has_table(it)))?;
+                self.edit(name)?.check = Some(check);
             }
             Definition::Truncate { cascades, restarts } => {
                 self.truncate(name, cascades, restarts)?
@@ -59,6 +61,10 @@ impl State {
                 self.edit(name)?.name = new;
                 let keys = self.0.iter_mut().flat_map(|it| &mut Arc::make_mut(it).foreign_keys);
                 keys.filter(|key| key.parent == name).for_each(|key| key.parent = new);
+                let checks = self.0.iter_mut().flat_map(|it| &mut Arc::make_mut(it).check);
+                checks
+                    .filter(|it| it.referent == Some(name))
+                    .for_each(|it| it.referent = Some(new));
             }
             Definition::AddIndex(shape, kind) => self.add_index(table, shape, kind)?,
             Definition::DropKey { shape, cascades } => {
@@ -105,6 +111,20 @@ impl State {
             table.columns.push(Column::W);
         }
         self.0.push(table.into());
+    }
+
+    fn drop_tables(&mut self, names: &[usize], cascades: bool) -> Expected<()> {
+        for name in names {
+            require(self.table(*name)?.view.is_none() || cascades)?;
+        }
+        self.0.retain(|it| !names.contains(&it.name));
+        for table in &mut self.0 {
+            if table.check.and_then(|it| it.referent).is_some_and(|it| names.contains(&it)) {
+                require(cascades)?;
+                Arc::make_mut(table).check = None;
+            }
+        }
+        self.drop_foreign_keys(|key| names.contains(&key.parent), cascades)
     }
 
     fn truncate(&mut self, name: usize, cascades: bool, restarts: bool) -> Expected<()> {
@@ -185,8 +205,12 @@ impl Table {
                 self.fill(column, NULL);
                 self.not_null.retain(|it| *it != column);
                 self.indexes.retain(|it| !it.uses(column));
-                self.forbidden.take_if(|it| it.0 == column);
+                self.check.take_if(|it| it.column == column);
                 self.foreign_keys.retain(|it| !it.columns.contains(&column));
+            }
+            Definition::ReplaceColumn(default) => {
+                self.alter(Definition::DropColumn(Column::W))?;
+                self.alter(Definition::AddColumn { default, is_not_null: false })?;
             }
             Definition::RenameColumn(column) => self.rename_column(column)?,
             Definition::SetDefault(column, value) => {
@@ -199,14 +223,18 @@ impl Table {
                 self.not_null.retain(|it| *it != column);
                 self.not_null.extend(is_not_null.then_some(column));
             }
-            Definition::AddCheck(column, value) => {
-                require(self.has(column) && self.forbidden.is_none())?;
-                self.forbidden = Some((column, value));
-            }
-            Definition::DropCheck => self.forbidden = None,
+            Definition::DropCheck => self.check = None,
             Definition::DropForeignKey(name) => self.foreign_keys.retain(|it| it.reference != name),
             Definition::CreateView(least) => self.view = Some(least),
-            Definition::DropView => self.view = None,
+            Definition::CreateOuterView(greatest) => {
+                require(self.view.is_some())?;
+                self.outer_view = Some(greatest);
+            }
+            Definition::DropView { cascades } => {
+                require(cascades || self.outer_view.is_none())?;
+                self.view = None;
+                self.outer_view = None;
+            }
             _ => unreachable!("{definition:?} concerns more than one table."),
         }
         Ok(())
@@ -227,7 +255,7 @@ impl Table {
         keys.map(|(Operand::Plain(column) | Operand::Sum(column))| column)
             .chain(&mut self.columns)
             .chain(&mut self.not_null)
-            .chain(self.forbidden.iter_mut().map(|it| &mut it.0))
+            .chain(self.check.iter_mut().map(|it| &mut it.column))
             .chain(self.foreign_keys.iter_mut().flat_map(|it| &mut it.columns))
             .filter(|column| **column == old)
             .for_each(|column| *column = new);

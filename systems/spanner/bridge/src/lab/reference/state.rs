@@ -77,13 +77,13 @@ impl State {
             Query::Rows(ref filter) | Query::ForUpdate(ref filter) => {
                 table.show(table.select(filter)?)
             }
-            Query::Ends { column, is_descending, limit } => {
+            Query::Ends { column, is_descending, limit, offset } => {
                 let mut values = Vec::from_iter(rows.map(|row| row[column]));
                 values.sort_by_key(|value| (*value == NULL, *value));
                 if is_descending {
                     values.reverse();
                 }
-                values.into_iter().take(limit).map(|value| vec![value]).collect()
+                values.into_iter().skip(offset).take(limit).map(|value| vec![value]).collect()
             }
             Query::Union(other) => {
                 rows.chain(&self.table(other)?.rows).map(|row| row.pick(&[K, U, V])).collect()
@@ -101,10 +101,14 @@ impl State {
                 }
                 joined
             }
-            Query::View => {
-                let least = table.view.ok_or(Rejection::Definition)?;
-                rows.filter(|row| row[K] >= least).map(|row| row.pick(&[K, U, V])).collect()
+            Query::View | Query::OuterView => {
+                let greatest =
+                    if *query == Query::View { Some(i64::MAX) } else { table.outer_view };
+                let (least, greatest) = table.view.zip(greatest).ok_or(Rejection::Definition)?;
+                let shown = rows.filter(|row| (least..=greatest).contains(&row[K]));
+                shown.map(|row| row.pick(&[K, U, V])).collect()
             }
+            Query::Report(report) => report.run(&Vec::from_iter(rows.map(|it| (it[K], it[U])))),
         })
     }
 }

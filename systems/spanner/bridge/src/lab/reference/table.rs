@@ -2,7 +2,7 @@
 
 use spanner_sql::code;
 
-use crate::lab::definition::{Action, IndexKind, Reference, Shape};
+use crate::lab::definition::{Action, Check, IndexKind, Reference, Shape};
 use crate::lab::terms::{Column, Filter, HIGH_KEY, KEYS, NULL, Operand, Test};
 
 /// The result of a statement, or the reason why it must fail.
@@ -30,10 +30,12 @@ pub struct Table {
     pub not_null: Vec<Column>,
     pub sequence: Option<Sequence>,
     pub indexes: Vec<Index>,
-    pub forbidden: Option<(Column, i64)>,
+    pub check: Option<Check>,
     pub foreign_keys: Vec<ForeignKey>,
     /// The least `k` that its view shows.
     pub view: Option<i64>,
+    /// The greatest `k` that the view of its view shows.
+    pub outer_view: Option<i64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Hash, Debug)]
@@ -78,9 +80,10 @@ impl Table {
             not_null: Vec::new(),
             sequence: None,
             indexes: Vec::new(),
-            forbidden: None,
+            check: None,
             foreign_keys: Vec::new(),
             view: None,
+            outer_view: None,
         }
     }
 
@@ -135,7 +138,7 @@ impl Table {
         if self.not_null.iter().any(|column| has(*column, NULL)) {
             codes.push(code::NOT_NULL);
         }
-        if self.forbidden.is_some_and(|(column, value)| has(column, value)) {
+        if self.check.is_some_and(|it| has(it.column, it.forbidden)) {
             codes.push(code::CHECK);
         }
         codes
@@ -193,7 +196,10 @@ impl Row {
     fn passes(&self, filter: &Filter) -> bool {
         filter.0.iter().all(|(operand, test)| match (self.get(*operand), *test) {
             (value, Test::IsNull) => value == NULL,
+            (value, Test::DistinctFrom(it)) => value != it,
             (NULL, _) => false,
+            (value, Test::Between(low, high)) => (low..=high).contains(&value),
+            (value, Test::Outside(low, high)) => !(low..=high).contains(&value),
             (value, Test::Equal(it)) => value == it,
             (value, Test::Less(it)) => value < it,
             (value, Test::AtMost(it)) => value <= it,
