@@ -153,27 +153,6 @@ impl Definition {
                 let name = shape.map_or("pkey".into(), |it| format!("{it:?}"));
                 format!("{alter} drop constraint if exists {table}_{name} {}", behaviour(cascades))
             }
-            Definition::AddColumn { default, is_not_null } => {
-                let rule = if is_not_null { " not null" } else { "" };
-                format!("{alter} add if not exists w int{}{rule}", default_clause(default))
-            }
-            Definition::DropColumn(column) => format!("{alter} drop if exists {column}"),
-            Definition::ReplaceColumn(it) => {
-                format!("{alter} add w int{}, drop if exists w", default_clause(it))
-            }
-            Definition::RenameColumn(it) => format!("{alter} rename {it} to {}", it.counterpart()),
-            Definition::SetDefault(column, value) => {
-                format!("{alter} alter {column} set default {}", Literal(value))
-            }
-            Definition::SetNotNull(column, true) => format!("{alter} alter {column} set not null"),
-            Definition::SetNotNull(it, false) => format!("{alter} alter {it} drop not null"),
-            Definition::SetType { column, rotates: false } => {
-                format!("{alter} alter {column} type bigint")
-            }
-            Definition::SetType { column, rotates: true } => {
-                let assignment = Assignment::Rotate(column).to_string();
-                format!("{alter} alter {}", assignment.replace('=', "type bigint using"))
-            }
             Definition::AddCheck(it) => format!("{alter} add constraint allowed {}", it.text()),
             Definition::DropCheck => format!("{alter} drop constraint if exists allowed"),
             Definition::AddForeignKey { reference, parent, on_delete, on_update } => format!(
@@ -198,6 +177,35 @@ impl Definition {
             Definition::DropView { cascades } => {
                 format!("drop view if exists {table}_view {}", behaviour(cascades))
             }
+            _ => self.column_text(&alter),
+        }
+    }
+
+    /// Returns the text of a change of a column, after the beginning of its statement.
+    fn column_text(self, alter: &str) -> String {
+        match self {
+            Definition::AddColumn { default, is_not_null } => {
+                let rule = if is_not_null { " not null" } else { "" };
+                format!("{alter} add if not exists w int{}{rule}", default_clause(default))
+            }
+            Definition::DropColumn(column) => format!("{alter} drop if exists {column}"),
+            Definition::ReplaceColumn(it) => {
+                format!("{alter} add w int{}, drop if exists w", default_clause(it))
+            }
+            Definition::RenameColumn(it) => format!("{alter} rename {it} to {}", it.counterpart()),
+            Definition::SetDefault(column, value) => {
+                format!("{alter} alter {column} set default {}", Literal(value))
+            }
+            Definition::SetNotNull(column, true) => format!("{alter} alter {column} set not null"),
+            Definition::SetNotNull(it, false) => format!("{alter} alter {it} drop not null"),
+            Definition::SetType { column, rotates: false } => {
+                format!("{alter} alter {column} type bigint")
+            }
+            Definition::SetType { column, rotates: true } => {
+                let assignment = Assignment::Rotate(column).to_string();
+                format!("{alter} alter {}", assignment.replace('=', "type bigint using"))
+            }
+            _ => unreachable!("{self:?} changes no column."),
         }
     }
 }

@@ -79,6 +79,7 @@ impl Expectation {
                 self.savepoints.truncate(place);
             }
             Control::ReadOnly => self.current.is_read_only = true,
+            Control::ReadWrite => self.current.is_read_only = false,
             Control::Set { value, is_local } => {
                 self.current.setting = value;
                 if !is_local {

@@ -24,7 +24,7 @@ use crate::calls::call_node;
 pub const BEGINNING: u64 = 100 * SECONDS;
 
 /// The difference between the times of day of two neighbouring nodes.
-const SKEW: u64 = 7 * MILLIS;
+pub const SKEW: u64 = 7 * MILLIS;
 
 /// The longest time for which a busy thread keeps a reply from its session.
 const MAX_STALL: u64 = 200 * MILLIS;

@@ -212,7 +212,7 @@ impl ModelMap {
         let rivals =
             self.lockers.iter().filter(|it| *it.0 != owner && it.1.locks.iter().any(conflicts));
         let rivals = Vec::from_iter(rivals.map(|(rival, locker)| (*rival, locker.age)));
-        if rivals.iter().any(|(_, age)| *age < transaction.age) {
+        if rivals.iter().any(|&(rival, age)| (age, rival) < (transaction.age, owner)) {
             return Err(Stop::Blocked(None));
         } else if !rivals.is_empty() && now < call.arrival + PATIENCE {
             return Err(Stop::Blocked(Some(call.arrival + PATIENCE)));

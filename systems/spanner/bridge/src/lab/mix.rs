@@ -214,7 +214,7 @@ fn draw_kinds(random: &mut Random) -> Vec<Kind> {
     for kind in [Copy, InsertFrom, List, Describe, NextValue, Call] {
         kinds.extend(std::iter::repeat_n(kind, pick(random, &[0, 0, 0, 0, 1, 4])));
     }
-    if random.chance(1, 12) {
+    if random.chance(1, 8) {
         kinds.push(Scratch);
     }
     kinds

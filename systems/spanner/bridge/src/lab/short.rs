@@ -10,6 +10,7 @@ use simulator::HistoryVerdict;
 use simulator::timed::{MILLIS, SECONDS};
 use spanner::Reply;
 
+use super::link::SKEW;
 use super::map::ModelMap;
 use super::mix::{Mix, pick};
 use super::replay;
@@ -33,6 +34,13 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
     }
     let nodes = clients.min(pick(&mut random, &[1, 2, 2, 3]));
     let mut crash_after = random.below(4 * STEPS as u64) as usize;
+    let mut time_step = 1;
+    if !mix.has_primary_keys() && random.chance(1, 2) {
+        // Clocks then often show the same time, from which nodes make the keys of rows. Such steps
+        // are too coarse to check how soon an interrupted statement ends.
+        time_step = SKEW;
+        mix.percent.interrupted = 0;
+    }
     let mut map = ModelMap::new(Random::new(random.bits()));
     let mut sessions = Sessions::start(Random::new(random.bits()), mix, nodes, clients);
     let shared = sessions.world.clone();
@@ -62,7 +70,7 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
         world.has_healed = count >= STEPS || world.is_starved;
         let timer = if sessions.have_ended() { None } else { world.clock.next() };
         let Some(next) = timer.into_iter().chain(map.next()).min() else { break };
-        now = now.max(next);
+        now = now.max(next.next_multiple_of(time_step));
         world.clock.advance(now);
         map.serve(now, world.has_healed);
         while let Some((node, id, result)) = map.take_reply(now) {

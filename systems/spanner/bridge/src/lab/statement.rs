@@ -41,6 +41,7 @@ pub enum Control {
     RollbackTo(char),
     Release(char),
     ReadOnly,
+    ReadWrite,
     Set { value: i64, is_local: bool },
     Show,
 }
@@ -85,6 +86,8 @@ pub enum Query {
     /// The view of its view.
     OuterView,
     Report(Report),
+    /// The small values of `k`, by a condition that fails where `k` is 0.
+    Divisors,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -216,6 +219,7 @@ impl Query {
             ),
             Query::View => format!("select * from {table}_view"),
             Query::OuterView => format!("select * from {table}_outer"),
+            Query::Divisors => format!("select k from {table} where {KEYS} / k > 1"),
             Query::Report(report) => report.text(table),
         }
     }
@@ -289,6 +293,7 @@ impl Display for Control {
             Control::RollbackTo(name) => write!(f, "rollback to {name}"),
             Control::Release(name) => write!(f, "release {name}"),
             Control::ReadOnly => f.write_str("set transaction read only"),
+            Control::ReadWrite => f.write_str("set transaction read write"),
             Control::Set { value, is_local: true } => write!(f, "set local app.n = {value}"),
             Control::Set { value, is_local: false } => write!(f, "set app.n = {value}"),
             Control::Show => f.write_str("show app.n"),

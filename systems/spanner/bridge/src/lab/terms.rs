@@ -54,6 +54,7 @@ pub enum Test {
     /// Below the first number, or above the second.
     Outside(i64, i64),
     DistinctFrom(i64),
+    EqualOrNull(i64),
     IsNull,
 }
 
@@ -92,7 +93,7 @@ impl Operand {
 impl Display for Filter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (place, (operand, test)) in self.0.iter().enumerate() {
-            write!(f, " {} {operand} ", if place == 0 { "where" } else { "and" })?;
+            write!(f, " {} ({operand} ", if place == 0 { "where" } else { "and" })?;
             match test {
                 Test::Equal(it) => write!(f, "= {it}"),
                 Test::Less(it) => write!(f, "< {it}"),
@@ -103,8 +104,10 @@ impl Display for Filter {
                 Test::Between(low, high) => write!(f, "between {low} and {high}"),
                 Test::Outside(low, high) => write!(f, "not between {low} and {high}"),
                 Test::DistinctFrom(it) => write!(f, "is distinct from {it}"),
+                Test::EqualOrNull(it) => write!(f, "= {it} or {operand} is null"),
                 Test::IsNull => f.write_str("is null"),
             }?;
+            f.write_str(")")?;
         }
         Ok(())
     }

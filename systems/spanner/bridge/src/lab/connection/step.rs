@@ -144,6 +144,11 @@ impl Connection {
                 Answer::Failure(code::COMPLETION_UNKNOWN)
             }
             (_, Answer::Error(code @ code::PREREQUISITE)) if has_no_value => Answer::Failure(code),
+            // If the session allows it too late, the history shows the harm.
+            (
+                Statement::Control(Control::ReadWrite),
+                Answer::Error(code @ code::ACTIVE_TRANSACTION),
+            ) => Answer::Failure(code),
             (Statement::Fetch, Answer::Error(code @ code::UNDEFINED_CURSOR))
                 if cursor.is_some_and(|it| it.may_be_closed) =>
             {

@@ -98,7 +98,7 @@ impl Model {
                 self.savepoints.truncate(place + 1);
             }
             Control::Release(name) => self.savepoints.truncate(find(name)),
-            Control::ReadOnly | Control::Set { .. } | Control::Show => {}
+            Control::ReadOnly | Control::ReadWrite | Control::Set { .. } | Control::Show => {}
         }
     }
 }

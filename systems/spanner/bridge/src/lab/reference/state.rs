@@ -6,7 +6,7 @@ use spanner_sql::code;
 
 use super::table::{Expected, ForeignKey, Rejection, Sequence, Table};
 use crate::lab::statement::{Query, Rows};
-use crate::lab::terms::{Column, NULL};
+use crate::lab::terms::{Column, KEYS, NULL};
 
 /// The tables that exist, in the order of their creation.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]
@@ -108,6 +108,10 @@ impl State {
                 let shown = rows.filter(|row| (least..=greatest).contains(&row[K]));
                 shown.map(|row| row.pick(&[K, U, V])).collect()
             }
+            Query::Divisors if table.rows.iter().any(|row| row[K] == 0) => {
+                return Err(Rejection::Values(vec![code::DIVISION_BY_ZERO]));
+            }
+            Query::Divisors => rows.filter(|it| KEYS / it[K] > 1).map(|it| vec![it[K]]).collect(),
             Query::Report(report) => report.run(&Vec::from_iter(rows.map(|it| (it[K], it[U])))),
         })
     }

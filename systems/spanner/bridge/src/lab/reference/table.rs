@@ -197,6 +197,7 @@ impl Row {
         filter.0.iter().all(|(operand, test)| match (self.get(*operand), *test) {
             (value, Test::IsNull) => value == NULL,
             (value, Test::DistinctFrom(it)) => value != it,
+            (value, Test::EqualOrNull(it)) => value == it || value == NULL,
             (NULL, _) => false,
             (value, Test::Between(low, high)) => (low..=high).contains(&value),
             (value, Test::Outside(low, high)) => !(low..=high).contains(&value),

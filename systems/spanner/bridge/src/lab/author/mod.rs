@@ -3,18 +3,20 @@
 //! Most random statements fail or find no row. So the author tries each on a recent state of the
 //! reference model, and keeps only some of those that do nothing there.
 
+mod schema;
+
 use model::Random;
 use simulator::timed::MILLIS;
 use spanner_sql::code;
 
-use super::definition::{Action, Check, Definition, IndexKind, Reference, Shape};
+use super::definition::Shape;
 use super::mix::{Extra, Kind, Mix, Subject, pick};
 use super::reference::{Model, Rejection, State};
 use super::report::Report;
 use super::script::{Block, Ending, Interruption, Protocol, Script};
 use super::statement::{Call, Change, Conflict, Control, NewRow, Query, Scratch, Statement, Value};
 use super::terms::{
-    Assignment, Column, Filter, HIGH_KEY, NULL, Operand, SCRATCH_MAX, SERIES, SPARE, Test,
+    Assignment, Column, Filter, HIGH_KEY, NULL, Operand, SCRATCH_MAX, SERIES, Test,
 };
 
 /// A script draws fewer unique values: 12 statements of 6 rows, each `MAX_DRAWS` times, are 864.
@@ -61,50 +63,6 @@ impl<'a> Author<'a> {
         Script::plain(Block::Explicit, statements)
     }
 
-    fn layout(&mut self, table: usize) -> Vec<(usize, Definition)> {
-        let mut definitions = vec![(table, self.create())];
-        for _ in 0..self.random.below(3) {
-            definitions.push((table, self.add_index()));
-        }
-        for _ in 0..pick(self.random, &[1, 1, 2]) {
-            if self.percent(self.mix.percent.linked) {
-                let reference = pick(self.random, &self.mix.references);
-                // Each table often refers to the one before it, so that chains form.
-                let any = pick(self.random, &self.mix.tables);
-                let parent = pick(self.random, &[any, table.saturating_sub(1)]);
-                if self.random.chance(1, 4) {
-                    definitions.push((parent, self.create()));
-                }
-                if reference.parent_shape() != Shape::K {
-                    let index = Definition::AddIndex(reference.parent_shape(), IndexKind::Unique);
-                    definitions.push((parent, index));
-                }
-                definitions.push((table, self.foreign_key(reference, parent)));
-            }
-        }
-        if self.mix.subjects.contains(&Subject::Name) || self.mix.subjects.contains(&Subject::Table)
-        {
-            let other = pick(self.random, &self.mix.tables);
-            let check = self.check(Column::U, other);
-            definitions.extend(self.random.chance(1, 3).then_some((table, check)));
-        }
-        if self.mix.actions.contains(&Action::SetDefault) {
-            definitions.push((table, Definition::SetDefault(self.column(), self.key())));
-        }
-        let is_wide = |it: &(usize, Definition)| match it.1 {
-            Definition::AddIndex(shape, _) => {
-                shape.keys().iter().any(|it| it.column() == Column::W)
-            }
-            Definition::AddForeignKey { reference, .. } => reference != Reference::UToK,
-            _ => false,
-        };
-        if definitions.iter().any(is_wide) {
-            let default = self.nullable();
-            definitions.insert(1, (table, Definition::AddColumn { default, is_not_null: false }));
-        }
-        definitions
-    }
-
     pub fn script(&mut self) -> Script {
         let missing = self.mix.tables.iter().find(|it| !self.model.state.has_table(**it));
         if let Some(&table) = missing
@@ -144,6 +102,9 @@ impl<'a> Author<'a> {
                 _ = self.model.run(script.statements.push_mut(undo));
             }
         }
+        if is_block && is_reader && self.random.chance(1, 4) {
+            self.add_write(&mut script.statements);
+        }
         if self.has_cursor {
             script.statements.push(Statement::Fetch);
         }
@@ -171,13 +132,31 @@ impl<'a> Author<'a> {
         script
     }
 
-    /// Returns a transaction that empties a table, changes its definition, and writes again.
+    /// Makes a reader ask for the right to write, at its beginning or too late, and then use it.
+    fn add_write(&mut self, statements: &mut Vec<Statement>) {
+        let place = pick(self.random, &[0, statements.len()]);
+        statements.insert(place, Statement::Control(Control::ReadWrite));
+        statements.push(self.useful(|it| it.statement(false)));
+    }
+
+    /// Returns a transaction that empties a table, changes its definition, and writes again. A slow
+    /// one may lose its lock of the catalog meanwhile.
     fn migration(&mut self) -> Script {
         let deletion = Statement::Change(self.favourite, Change::Delete(Filter::default()));
         _ = self.model.run(&deletion);
         let definition = self.useful(Self::definition);
-        let last = self.useful(|it| it.statement(false));
-        Script::plain(Block::Explicit, vec![deletion, definition, last])
+        let last = if self.percent(self.mix.percent.serial / 2) {
+            Statement::NextValue(self.table())
+        } else {
+            self.useful(|it| it.statement(false))
+        };
+        let pause = if self.random.chance(1, 2) { self.long_pause() } else { 0 };
+        Script { pause, ..Script::plain(Block::Explicit, vec![deletion, definition, last]) }
+    }
+
+    /// Returns a pause in which other clients run several transactions.
+    fn long_pause(&self) -> u64 {
+        (8 * self.mix.pause).min(300 * MILLIS)
     }
 
     /// Draws a statement that is likely to return or change something, or to meet a constraint.
@@ -213,8 +192,7 @@ impl<'a> Author<'a> {
             _ => Statement::Query(pick(self.random, &self.mix.tables), self.query()),
         };
         let statements = vec![listing.clone(), action, listing];
-        let pause = (8 * self.mix.pause).min(300 * MILLIS);
-        Script { pause, ..Script::plain(Block::Explicit, statements) }
+        Script { pause: self.long_pause(), ..Script::plain(Block::Explicit, statements) }
     }
 
     fn scratch(&mut self) -> Script {
@@ -321,6 +299,7 @@ impl<'a> Author<'a> {
             4 | 5 if self.mix.subjects.contains(&Subject::View) => Query::View,
             6 if self.mix.subjects.contains(&Subject::View) => Query::OuterView,
             7 => Query::Rows(Filter::default()),
+            8 if self.random.chance(1, 4) => Query::Divisors,
             8 | 9 => Query::Report(pick(self.random, &Report::ALL)),
             _ => Query::Rows(self.filter()),
         }
@@ -347,7 +326,7 @@ impl<'a> Author<'a> {
 
     fn test(&mut self) -> Test {
         let key = self.key();
-        match self.random.below(15) {
+        match self.random.below(16) {
             0 => Test::Less(key),
             1 => Test::AtMost(key),
             2 => Test::Greater(key),
@@ -355,8 +334,10 @@ impl<'a> Author<'a> {
             5 => Test::Among([key, self.key(), self.key()]),
             6 if self.mix.percent.null > 0 => Test::IsNull,
             7 => Test::Between(key, key + self.key()),
-            8 if self.random.chance(1, 2) => Test::Outside(key, key + 1),
-            8 => Test::DistinctFrom(key),
+            8 | 9 => pick(
+                self.random,
+                &[Test::Outside(key, key + 1), Test::DistinctFrom(key), Test::EqualOrNull(key)],
+            ),
             _ => Test::Equal(key),
         }
     }
@@ -411,104 +392,6 @@ impl<'a> Author<'a> {
             Value::Default
         };
         NewRow { k: self.key(), u: self.nullable(), v, w: is_wide.then_some(self.nullable()) }
-    }
-
-    fn definition(&mut self) -> Statement {
-        let mut table = self.table();
-        let other = pick(self.random, &self.mix.tables);
-        let cascades = self.random.chance(2, 3);
-        let column = self.column();
-        let optional = pick(self.random, &[Column::W, Column::X]);
-        let choices = match pick(self.random, &self.mix.subjects) {
-            Subject::Table if self.random.chance(1, 6) => vec![Definition::DropWith(other)],
-            Subject::Table if self.mix.has_primary_keys() => {
-                vec![self.create(), Definition::Drop { cascades }]
-            }
-            Subject::Table => {
-                vec![self.create(), Definition::CreateAs(other), Definition::Drop { cascades }]
-            }
-            Subject::Truncation => vec![Definition::Truncate { cascades, restarts: false }],
-            Subject::Reset => vec![Definition::Truncate { cascades, restarts: true }],
-            Subject::Name if self.random.chance(1, 2) => vec![Definition::Rename(SPARE)],
-            Subject::Name => {
-                table = SPARE;
-                vec![Definition::Rename(other), Definition::Drop { cascades }]
-            }
-            Subject::Index => self.index_changes(cascades),
-            Subject::PrimaryKey => vec![
-                Definition::AddIndex(
-                    pick(self.random, &[Shape::K, Shape::UAndK]),
-                    IndexKind::Primary,
-                ),
-                Definition::DropKey { shape: None, cascades },
-            ],
-            Subject::Column => vec![
-                Definition::AddColumn { default: self.nullable(), is_not_null: self.percent(20) },
-                Definition::SetDefault(column, self.nullable()),
-                Definition::DropColumn(Column::W),
-                Definition::ReplaceColumn(self.nullable()),
-            ],
-            Subject::ColumnName => vec![
-                Definition::RenameColumn(Column::W),
-                Definition::RenameColumn(Column::X),
-                Definition::AddColumn { default: self.nullable(), is_not_null: false },
-                Definition::DropColumn(optional),
-            ],
-            Subject::Type => vec![Definition::SetType { column, rotates: self.percent(70) }],
-            Subject::NotNull => vec![Definition::SetNotNull(column, self.percent(60))],
-            Subject::Check => vec![self.check(column, other), Definition::DropCheck],
-            Subject::ForeignKey => {
-                let reference = pick(self.random, &self.mix.references);
-                let add = self.foreign_key(reference, other);
-                vec![add, add, Definition::DropForeignKey(reference)]
-            }
-            Subject::Sequence => vec![Definition::Restart(self.value() * SERIES)],
-            Subject::View => {
-                let create = Definition::CreateView(self.key());
-                let outer = Definition::CreateOuterView(self.key());
-                vec![create, create, outer, Definition::DropView { cascades }]
-            }
-        };
-        Statement::Define(table, pick(self.random, &choices))
-    }
-
-    fn check(&mut self, column: Column, other: usize) -> Definition {
-        // A `regclass` follows the latest catalog, even where system tables do not.
-        let may_refer = !self.mix.kinds.contains(&Kind::List);
-        let referent = (may_refer && self.random.chance(1, 2)).then_some(other);
-        Definition::AddCheck(Check { column, forbidden: self.key(), referent })
-    }
-
-    fn index_changes(&mut self, cascades: bool) -> Vec<Definition> {
-        let add = self.add_index();
-        let shape = pick(self.random, &self.mix.shapes);
-        let drop = Definition::DropIndex { shape, cascades };
-        vec![add, add, add, drop, drop, Definition::DropKey { shape: Some(shape), cascades }]
-    }
-
-    fn add_index(&mut self) -> Definition {
-        use IndexKind::{Constraint, Plain, Unique};
-        let shape = pick(self.random, &self.mix.shapes);
-        let kinds: &[IndexKind] = match shape {
-            Shape::Partial | Shape::Sum => &[Plain, Unique],
-            _ => &[Plain, Plain, Unique, Unique, Constraint],
-        };
-        Definition::AddIndex(shape, pick(self.random, kinds))
-    }
-
-    fn foreign_key(&mut self, reference: Reference, parent: usize) -> Definition {
-        let on_delete = pick(self.random, &self.mix.actions);
-        let on_update = pick(self.random, &self.mix.actions);
-        Definition::AddForeignKey { reference, parent, on_delete, on_update }
-    }
-
-    fn create(&mut self) -> Definition {
-        Definition::Create {
-            start: self.value() * SERIES,
-            cache: pick(self.random, &[1, 4]),
-            has_key: !self.percent(self.mix.percent.keyless),
-            has_w: self.mix.percent.wide > 0,
-        }
     }
 
     fn table(&mut self) -> usize {
