@@ -101,7 +101,7 @@ impl Context {
     }
 
     pub(super) fn drop_sequence(&mut self, sequence: &Sequence) {
-        self.transaction.buffer.clear(&sequence.oid.to_be_bytes());
+        self.end_sequence(sequence.oid);
         self.edit().remove(sequence.oid);
     }
 

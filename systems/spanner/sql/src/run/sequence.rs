@@ -77,9 +77,14 @@ impl Context {
     pub fn start_sequence(&mut self, oid: u32, value: i64) -> Result<()> {
         assert!(self.transaction.base.is_some(), "A restart changes the catalog's version.");
         self.sequences.reserved.remove(&oid);
-        let previous = self.buffered_state(oid);
-        self.transaction.restarts.push(Restart { oid, previous });
+        self.note_restart(oid);
         self.transaction.buffer.write(state_key(oid), Some(encode_state(value, false)), false)
+    }
+
+    /// Removes the state of a sequence, as a part of the transaction.
+    pub fn end_sequence(&mut self, oid: u32) {
+        self.note_restart(oid);
+        self.transaction.buffer.clear(&oid.to_be_bytes());
     }
 
     /// Takes back the writes and restarts after a savepoint, but no step of a sequence.
@@ -143,6 +148,11 @@ impl Context {
         returned.current.insert(oid, value);
         returned.last = Some(oid);
         Ok(value)
+    }
+
+    fn note_restart(&mut self, oid: u32) {
+        let previous = self.buffered_state(oid);
+        self.transaction.restarts.push(Restart { oid, previous });
     }
 
     fn buffered_state(&self, oid: u32) -> Option<Bytes> {

@@ -60,7 +60,7 @@ pub struct Signal {
     pub waker: Mutex<Option<Waker>>,
 }
 
-/// The creation or restart of a sequence.
+/// The creation, restart or drop of a sequence.
 pub struct Restart {
     pub oid: u32,
     /// The state that the transaction had buffered for the sequence until then.

@@ -54,6 +54,14 @@ fn a_savepoint_takes_back_a_restart_but_no_value() {
 }
 
 #[test]
+fn a_savepoint_takes_back_a_drop_but_no_value() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "begin; create sequence s; savepoint p; select nextval('s'); drop sequence s");
+    run(&mut a, "rollback to p; commit");
+    assert_eq!(run(&mut a, "select nextval('s')"), "2");
+}
+
+#[test]
 fn a_failed_statement_takes_back_no_value_of_a_new_sequence() {
     let (_, mut a, _) = two_nodes();
     run(&mut a, "begin; create table n (id serial unique); insert into n values (1); savepoint p");
