@@ -171,7 +171,12 @@ impl<'a> Binder<'a> {
 
     /// Binds the stored text of such an expression.
     pub fn stored(&mut self, table: &Table, text: &str) -> Result<Typed> {
-        self.in_stored_text(|it| it.over_table(table, &spanner_syntax::parse_expression(text)?))
+        let expr = spanner_syntax::parse_expression(text)?;
+        // An index may use a column that is newer than the view which reads its table.
+        let widths = std::mem::take(&mut self.widths);
+        let typed = self.in_stored_text(|it| it.over_table(table, &expr));
+        self.widths = widths;
+        typed
     }
 
     /// Binds a text of the catalog, whose strings are not those of the statement.

@@ -128,6 +128,16 @@ fn a_regclass_literal_depends_on_its_relation() {
 }
 
 #[test]
+fn a_view_outlasts_an_index_that_computes_with_a_newer_column() {
+    for index in ["((k + w))", "(v) where w > 0"] {
+        let (_, mut a, _) = two_nodes();
+        run(&mut a, "create view old as table t; alter table t add w int");
+        assert_eq!(run(&mut a, &format!("create index on t {index}")), "CREATE INDEX");
+        assert_eq!(run(&mut a, "select * from old where k = 2"), "2|2", "{index}");
+    }
+}
+
+#[test]
 fn the_shown_definition_of_a_view_keeps_its_meaning_when_tables_gain_columns() {
     let (_, mut a, _) = two_nodes();
     run(
