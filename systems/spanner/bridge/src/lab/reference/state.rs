@@ -6,7 +6,7 @@ use spanner_sql::code;
 
 use super::table::{Expected, ForeignKey, Rejection, Sequence, Table};
 use crate::lab::statement::{Query, Rows};
-use crate::lab::terms::{Column, NULL};
+use crate::lab::terms::{Column, KEYS, NULL};
 
 /// The tables that exist, in the order of their creation.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]
@@ -77,13 +77,13 @@ impl State {
             Query::Rows(ref filter) | Query::ForUpdate(ref filter) => {
                 table.show(table.select(filter)?)
             }
-            Query::Ends { column, is_descending, limit } => {
+            Query::Ends { column, is_descending, limit, offset } => {
                 let mut values = Vec::from_iter(rows.map(|row| row[column]));
                 values.sort_by_key(|value| (*value == NULL, *value));
                 if is_descending {
                     values.reverse();
                 }
-                values.into_iter().take(limit).map(|value| vec![value]).collect()
+                values.into_iter().skip(offset).take(limit).map(|value| vec![value]).collect()
             }
             Query::Union(other) => {
                 rows.chain(&self.table(other)?.rows).map(|row| row.pick(&[K, U, V])).collect()
@@ -101,10 +101,18 @@ impl State {
                 }
                 joined
             }
-            Query::View => {
-                let least = table.view.ok_or(Rejection::Definition)?;
-                rows.filter(|row| row[K] >= least).map(|row| row.pick(&[K, U, V])).collect()
+            Query::View | Query::OuterView => {
+                let greatest =
+                    if *query == Query::View { Some(i64::MAX) } else { table.outer_view };
+                let (least, greatest) = table.view.zip(greatest).ok_or(Rejection::Definition)?;
+                let shown = rows.filter(|row| (least..=greatest).contains(&row[K]));
+                shown.map(|row| row.pick(&[K, U, V])).collect()
             }
+            Query::Divisors if table.rows.iter().any(|row| row[K] == 0) => {
+                return Err(Rejection::Values(vec![code::DIVISION_BY_ZERO]));
+            }
+            Query::Divisors => rows.filter(|it| KEYS / it[K] > 1).map(|it| vec![it[K]]).collect(),
+            Query::Report(report) => report.run(&Vec::from_iter(rows.map(|it| (it[K], it[U])))),
         })
     }
 }
