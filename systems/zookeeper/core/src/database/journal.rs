@@ -35,11 +35,15 @@ impl Database {
         entries.map_while(|entry| postcard::from_bytes(entry.value).ok()).collect()
     }
 
+    pub(super) fn journal_length(&self) -> u64 {
+        let length = self.entry(keys::JOURNAL).and_then(|it| it.value.try_into().ok());
+        length.map_or(0, u64::from_be_bytes)
+    }
+
     pub(super) fn extend_journal(&mut self, command: Command, time: u64, reply: Applied) {
         let deadline = self.next_ending().map(|(time, _)| time);
         let entry = JournalEntry { command, time, reply, zxid: self.totals.zxid, deadline };
-        let length = self.entry(keys::JOURNAL).and_then(|it| it.value.try_into().ok());
-        let length = length.map_or(0, u64::from_be_bytes);
+        let length = self.journal_length();
         let bytes = postcard::to_allocvec(&entry).expect("A vector can grow.");
         self.insert(&keys::journal_entry(length), &[], &bytes);
         self.insert(keys::JOURNAL, &[], &(length + 1).to_be_bytes());

@@ -4,6 +4,7 @@
 //! the change. Here the log has the requests, and every node computes the same change. A zxid
 //! therefore counts transactions, and has no epoch in its upper half.
 
+mod checks;
 mod command;
 mod import;
 mod intent;

@@ -3,20 +3,21 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use bytes::Bytes;
 use model::NodeId;
+use replica::Machine;
 use served::{Input, Output};
 use simulator::InterfaceEvent;
 use simulator::timed::MILLIS;
 
 use super::connection_model::ConnectionModel;
-use super::operator::{Roles, apply_request, roles};
+use super::reconfig_model::ReconfigModel;
 use super::timeline::Timeline;
-use super::{Event, WRONG_PASSWORD};
+use super::{Event, FOREIGN_ZXID, backup, is_wrong};
+use crate::Database;
 use crate::database::{GRACE, JournalEntry};
-use crate::reconfiguration::Plan;
-use crate::request::Request;
-use crate::response::{Response, Zxid};
-use crate::server::{Call, ConnectionId, Reply};
+use crate::response::Zxid;
+use crate::server::{Call, ConnectionId, Export, Reply};
 
 /// The age of the oldest state that a node may show: the grace, on a clock that is a tenth slow.
 const MAX_STALENESS: u64 = GRACE * MILLIS * 10 / 9;
@@ -26,18 +27,19 @@ struct Audit<'a> {
     connections: BTreeMap<(NodeId, ConnectionId), ConnectionModel>,
     /// The time at which a client first saw each zxid that was then the highest.
     first_seen: BTreeMap<Zxid, u64>,
-    /// The servers that the `reconfig` behind each plan has asked for.
-    goals: Vec<(&'a Plan, Roles)>,
+    reconfigs: ReconfigModel,
+    /// The parts of each backup so far, with the place of the next one.
+    backups: BTreeMap<(NodeId, Zxid), (Database, Option<Bytes>)>,
 }
 
 /// Checks a run as far as its clients have fetched the journal. `refused` has the calls that have
 /// taken a plan to a leader, for a client that has then got an error.
 pub fn check(events: &[(u64, Event)], refused: &[u64]) -> Result<(), String> {
     let journal = journal(events)?;
-    let (connections, first_seen, goals) = Default::default();
-    let mut audit = Audit { timeline: Timeline::of(&journal)?, connections, first_seen, goals };
+    let (connections, first_seen, reconfigs, backups) = Default::default();
+    let timeline = Timeline::of(&journal)?;
+    let mut audit = Audit { timeline, connections, first_seen, reconfigs, backups };
     let mut calls = BTreeMap::new();
-    let mut begun = BTreeMap::new();
     for (now, event) in events {
         match event {
             InterfaceEvent::Request(node, Input::Call { id, call }) => {
@@ -45,13 +47,13 @@ pub fn check(events: &[(u64, Event)], refused: &[u64]) -> Result<(), String> {
                 if let Call::BeginPlan(plan, _) = call
                     && !refused.contains(id)
                 {
-                    begun.insert(id, &**plan);
+                    audit.reconfigs.begun.insert(*id, (**plan).clone());
                 }
             }
             InterfaceEvent::Indication(node, Output::Reply { id, reply }) => {
                 let Some((sent, call)) = calls.remove(&(node, id)) else { continue };
                 if matches!(reply, Reply::Response(_, Err(_))) {
-                    begun.remove(id);
+                    audit.reconfigs.begun.remove(id);
                 }
                 let checked = audit.check_reply(*node, sent..*now, call, reply);
                 checked
@@ -64,11 +66,14 @@ pub fn check(events: &[(u64, Event)], refused: &[u64]) -> Result<(), String> {
                     }
                 }
             }
+            InterfaceEvent::Indication(node, Output::Leader { leader, .. }) => {
+                audit.reconfigs.note_leader(*node, *leader, *now);
+            }
+            InterfaceEvent::Crash(node) => audit.reconfigs.note_leader(*node, None, *now),
             _ => {}
         }
     }
-    audit.goals.retain(|(plan, _)| begun.values().any(|it| it == plan));
-    audit.check_configurations()
+    audit.reconfigs.check_changes(&audit.timeline)
 }
 
 fn journal(events: &[(u64, Event)]) -> Result<Vec<JournalEntry>, String> {
@@ -87,21 +92,28 @@ fn journal(events: &[(u64, Event)]) -> Result<Vec<JournalEntry>, String> {
     Ok(journal)
 }
 
-impl<'a> Audit<'a> {
+impl Audit<'_> {
     fn check_reply(
         &mut self,
         node: NodeId,
         time: Range<u64>,
         call: &Call,
-        reply: &'a Reply,
+        reply: &Reply,
     ) -> Result<(), String> {
+        if let Reply::Response(zxid, outcome) = reply {
+            let sent = (node, time.clone(), call);
+            self.reconfigs.check_response(&self.timeline, sent, *zxid, outcome)?;
+        }
         match (call, reply) {
             (Call::Connect(id, greeting), Reply::Connected(welcome)) => {
-                if greeting.handshake.password == WRONG_PASSWORD {
+                if is_wrong(&greeting.handshake.password) {
                     return Err("the password is wrong".into());
                 }
-                let logins = greeting.identity.logins.clone();
-                let connection = ConnectionModel::new(*welcome, greeting.handshake.seen, logins);
+                if greeting.handshake.seen == FOREIGN_ZXID {
+                    return Err("the client has seen a later state".into());
+                }
+                let client = greeting.identity.clone();
+                let connection = ConnectionModel::new(*welcome, greeting.handshake.seen, client);
                 self.connections.insert((node, *id), connection);
             }
             (Call::Request(id, _, request), Reply::Response(zxid, outcome)) => {
@@ -117,36 +129,31 @@ impl<'a> Audit<'a> {
                     }
                     Some(_) => {}
                 }
-                if let (Request::Reconfigure(wanted), Ok(Response::Plan(plan))) = (request, outcome)
-                {
-                    if ![-1, plan.base].contains(&wanted.version) {
-                        return Err("the configuration has another version".into());
-                    }
-                    let base = self.timeline.configurations.iter().find(|it| it.0 == plan.base);
-                    self.goals.extend(base.map(|it| (plan, apply_request(roles(it.1), wanted))));
+            }
+            (Call::Export(place), Reply::Export(Some(export))) => {
+                if place.as_ref().is_some_and(|(zxid, _)| *zxid != export.zxid) {
+                    return Err("that is a part of another state".into());
                 }
+                let place = place.clone().unwrap_or_default().1;
+                self.add_to_backup(node, place, export)?;
             }
-            (Call::PlanResult(plan), Reply::Response(_, Ok(Response::Data(_, stat))))
-                if stat.mzxid <= plan.base && !plan.changes.is_empty() =>
-            {
-                return Err("the configuration has not changed".into());
-            }
+            (Call::Export(None), Reply::Export(None)) => return Err("no import runs".into()),
             _ => {}
         }
         Ok(())
     }
 
-    /// Checks that the servers change only as a `reconfig` has asked that was not refused.
-    fn check_configurations(&self) -> Result<(), String> {
-        for pair in self.timeline.configurations.windows(2) {
-            let [(base, _), (zxid, servers)] = pair else { continue };
-            let after = roles(servers);
-            if !self.goals.iter().any(|(plan, goal)| plan.base == *base && *goal == after) {
-                return Err(format!(
-                    "No reconfig has asked for the servers {servers:?} at {zxid:#x}."
-                ));
-            }
+    /// Takes the part that begins at a place, and checks the backup after its last one.
+    fn add_to_backup(&mut self, node: NodeId, place: Bytes, export: &Export) -> Result<(), String> {
+        let (database, expected) = self.backups.entry((node, export.zxid)).or_default();
+        if !place.is_empty() && *expected != Some(place) {
+            return Ok(());
         }
-        Ok(())
+        database.add_part(export.part.clone());
+        expected.clone_from(&export.next);
+        match self.timeline.at(export.zxid) {
+            Some(tree) if export.next.is_none() => backup::check(database, tree),
+            _ => Ok(()),
+        }
     }
 }

@@ -5,12 +5,14 @@ use std::collections::{BTreeSet, VecDeque};
 use model::{NodeId, Random};
 use simulator::timed::MILLIS;
 
-use super::REGISTERS;
 use super::port::{Port, Reconfig};
+use super::{FOREIGN_ZXID, REGISTERS};
+use crate::acl::Identity;
+use crate::database::Handshake;
 use crate::path::CONFIG;
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Write};
 use crate::response::{Outcome, SessionId, Zxid};
-use crate::server::ConnectionId;
+use crate::server::{ConnectionId, Greeting};
 
 /// The pause before a client connects again.
 const BACKOFF: u64 = 20 * MILLIS;
@@ -40,7 +42,33 @@ pub struct Link {
     pub port: Port,
 }
 
+/// Changes a greeting so that it must not get the client's session: one bit of its password is
+/// wrong, or it asks for a new session after a transaction that may not exist.
+pub fn stranger(mut greeting: Greeting, random: &mut Random) -> Greeting {
+    let handshake = &mut greeting.handshake;
+    if handshake.session != 0 && random.chance(2, 3) {
+        handshake.password[random.below(16) as usize] ^= 1 << random.below(8);
+    } else {
+        handshake.session = 0;
+        handshake.seen = if random.chance(1, 2) { FOREIGN_ZXID } else { handshake.seen + 2 };
+    }
+    greeting
+}
+
 impl Client {
+    /// Draws the first message of the client with this number.
+    pub fn greeting(&self, number: u8, timeout: u32, random: &mut Random) -> Greeting {
+        let Client { session, seen, .. } = *self;
+        Greeting {
+            handshake: Handshake { session, password: [number; 16], timeout, seen },
+            identity: Identity {
+                address: Some([10, 0, number % 2, number].into()),
+                logins: vec![],
+            },
+            can_be_read_only: random.chance(3, 4),
+        }
+    }
+
     /// Draws a request. No other one has this name.
     pub fn draw(&self, name: String, random: &mut Random) -> Request {
         let path = REGISTERS[random.below(REGISTERS.len() as u64) as usize].to_string();
@@ -91,7 +119,9 @@ impl Client {
         let reconfig = link.port.reconfig.take().expect("A response has a request.");
         link.port.respond();
         link.heard = now;
-        self.seen = zxid;
+        if zxid < std::mem::replace(&mut self.seen, zxid) {
+            return Err(format!("The response to the reconfig of c{} has an old zxid.", link.id));
+        }
         if outcome.is_err() {
             refused.extend(reconfig.begun);
         }

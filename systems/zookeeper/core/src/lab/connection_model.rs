@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::timeline::Timeline;
 use super::tree_model::{Tree, allows, is_within};
 use crate::acl::{Id, Identity, READ};
-use crate::request::{Read, Request, Transaction, WatchKind};
+use crate::request::{Read, Request, Transaction, WatchKind, Write};
 use crate::response::{Error, Event, EventKind, Outcome, Response, Zxid};
 use crate::server::Welcome;
 
@@ -16,16 +16,16 @@ pub struct ConnectionModel {
     /// The last transaction that the client has seen.
     seen: Zxid,
     is_closed: bool,
-    logins: Vec<Id>,
+    client: Identity,
     watches: Vec<(String, WatchKind)>,
     /// The events that must have arrived before the current response.
     due: Vec<Event>,
 }
 
 impl ConnectionModel {
-    pub fn new(welcome: Welcome, seen: Zxid, logins: Vec<Id>) -> ConnectionModel {
+    pub fn new(welcome: Welcome, seen: Zxid, client: Identity) -> ConnectionModel {
         let (received, watches, due) = Default::default();
-        ConnectionModel { welcome, received, seen, is_closed: false, logins, watches, due }
+        ConnectionModel { welcome, received, seen, is_closed: false, client, watches, due }
     }
 
     /// Checks the next response, and the events before it, if the timeline reaches its zxid.
@@ -72,12 +72,12 @@ impl ConnectionModel {
     ) -> Result<Outcome, String> {
         if let Some((batch, executed, outcome)) = timeline.transactions.get(&zxid)
             && batch.owner.session == self.welcome.session
-            && batch.identity.logins == self.logins
+            && batch.identity == self.client
         {
             if self.is_closed {
                 return Ok(Err(Error::SessionExpired));
             }
-            if *executed == sent {
+            if is_executed_as(sent, executed) {
                 self.is_closed = *sent == Transaction::Close;
                 return Ok(outcome.clone());
             }
@@ -96,14 +96,11 @@ impl ConnectionModel {
                 });
                 return Some(Ok(Response::Multi(results.collect())));
             }
-            Request::WhoAmI => {
-                let identity = Identity { address: None, logins: self.logins.clone() };
-                return Some(Ok(Response::Identity(identity)));
-            }
+            Request::WhoAmI => return Some(Ok(Response::Identity(self.client.clone()))),
             Request::Login(logins) => {
                 for login in logins {
-                    if !self.logins.contains(login) {
-                        self.logins.push(login.clone());
+                    if !self.client.logins.contains(login) {
+                        self.client.logins.push(login.clone());
                     }
                 }
             }
@@ -123,7 +120,7 @@ impl ConnectionModel {
                     self.watches.retain(|it| !is_meant(it));
                 }
             }
-            Request::Reconfigure(_) if self.logins.contains(&Id::Super) => return None,
+            Request::Reconfigure(_) if self.client.logins.contains(&Id::Super) => return None,
             Request::Reconfigure(_) => return Some(Err(Error::NoAuth)),
             Request::Refuse(error) => return Some(Err(*error)),
             Request::Transaction(Transaction::Close) if self.welcome.session < 0 => {}
@@ -134,7 +131,7 @@ impl ConnectionModel {
     }
 
     fn read(&mut self, tree: &Tree, read: &Read) -> Outcome {
-        let outcome = tree.read(read, self.welcome.session, &self.logins);
+        let outcome = tree.read(read, self.welcome.session, &self.client);
         let watch = match read {
             Read::Exists(path, true) if outcome != Err(Error::NoAuth) => (path, WatchKind::Data),
             Read::GetData(path, true) if outcome.is_ok() => (path, WatchKind::Data),
@@ -167,11 +164,29 @@ impl ConnectionModel {
                 WatchKind::Children => is_about_children || event.kind == EventKind::Deleted,
                 WatchKind::Data | WatchKind::Absent => !is_about_children,
             };
-            if self.watches.iter().any(fires) && allows(list, &self.logins, READ) {
+            if self.watches.iter().any(fires) && allows(list, &self.client, READ) {
                 self.due.push(event.clone());
             }
             let lasts = |kind| matches!(kind, WatchKind::Persistent | WatchKind::Recursive);
             self.watches.retain(|it| lasts(it.1) || !fires(it));
         }
+    }
+}
+
+/// Returns whether the log has a transaction as it was sent. A full node refuses its growth.
+fn is_executed_as(sent: &Transaction, executed: &Transaction) -> bool {
+    let stands_for = |(sent, executed): (&Write, &Write)| {
+        let may_grow = match sent {
+            Write::SetData(_, Some(data), _) => !data.is_empty(),
+            other => matches!(other, Write::Create(_)),
+        };
+        sent == executed || (may_grow && *executed == Write::Refuse(Error::QuotaExceeded))
+    };
+    match (sent, executed) {
+        (Transaction::One(sent), Transaction::One(executed)) => stands_for((sent, executed)),
+        (Transaction::Multi(sent), Transaction::Multi(executed)) => {
+            sent.len() == executed.len() && sent.iter().zip(executed).all(stands_for)
+        }
+        _ => sent == executed,
     }
 }

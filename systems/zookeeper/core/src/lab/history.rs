@@ -14,7 +14,7 @@ use simulator::InterfaceEvent;
 use simulator::timed::MILLIS;
 
 use super::requests::is_contended;
-use super::{Indication, WRONG_PASSWORD};
+use super::{Indication, is_wrong};
 use crate::database::GRACE;
 use crate::request::{ANY_VERSION, Lifetime, Read, Request, Transaction, Write};
 use crate::response::{Error, Outcome, Response, SessionId, Stat, Zxid};
@@ -92,11 +92,7 @@ impl History {
             InterfaceEvent::Indication(node, Output::Notice(Reply::Event(owners, event))) => {
                 for owner in owners {
                     let connection = self.connections.entry((*node, *owner)).or_default();
-                    if connection.watches.remove(&event.path).is_none()
-                        && !is_contended(&event.path)
-                    {
-                        self.violation.get_or_insert(format!("c{owner} has no watch for {event}."));
-                    }
+                    connection.watches.remove(&event.path);
                 }
             }
             InterfaceEvent::Indication(
@@ -113,7 +109,7 @@ impl History {
     fn send(&mut self, now: u64, node: NodeId, id: u64, call: &Call) {
         let mut step = 0;
         if let Call::Connect(number, greeting) = call
-            && greeting.handshake.password != WRONG_PASSWORD
+            && !is_wrong(&greeting.handshake.password)
         {
             let connection =
                 Connection { session: greeting.handshake.session, ..Default::default() };

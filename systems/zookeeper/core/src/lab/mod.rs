@@ -2,15 +2,18 @@
 //! operator.
 
 mod audit;
+mod backup;
 mod client;
 mod clients;
 mod connection_model;
 mod history;
 mod members;
 mod members_model;
+mod node_model;
 mod operator;
 mod order;
 mod port;
+mod reconfig_model;
 mod requests;
 mod timeline;
 mod tree_model;
@@ -28,9 +31,10 @@ use simulator::{AnySubject, Clocks, InterfaceEvent, Scale, SystemModel};
 use crate::acl::Identity;
 use crate::database::{Handshake, Password};
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, Write};
+use crate::response::Zxid;
 use crate::server::{Call, Greeting, Ordered, Reply, Settings};
 use crate::{Database, Server};
-use clients::MutatedPorts;
+use clients::ConfiguredClients;
 pub use clients::SessionClients;
 pub use order::ResponseOrder;
 
@@ -41,8 +45,8 @@ type Indication = Output<Reply>;
 
 type Event = InterfaceEvent<Input<Call>, Indication>;
 
-/// The password that no session has.
-const WRONG_PASSWORD: Password = [u8::MAX; 16];
+/// A transaction that no run reaches, as a client of another cluster may have seen it.
+const FOREIGN_ZXID: Zxid = 1 << 40;
 
 /// The znodes whose data clients set, read and watch. Every write has data of its own.
 const REGISTERS: [&str; 2] = ["/a", "/b"];
@@ -58,6 +62,11 @@ fn setup(seat: NodeId, founders: NodeSet) -> zab::Setup<Ordered> {
     let weight = |command: &Ordered| Replicated::<Database>::weight(&command.body);
     let timeout = Duration::from_millis(150)..Duration::from_millis(300);
     zab::Setup::served(seat, founders, weight, timeout)
+}
+
+/// Returns whether no session has this password. The right ones repeat one byte.
+fn is_wrong(password: &Password) -> bool {
+    password.iter().any(|byte| *byte != password[0])
 }
 
 fn founder(node: NodeId, is_learner: bool) -> Member {
@@ -146,6 +155,27 @@ parameters! {
         message_weight: usize = setup(NodeId(0), NodeSet::EMPTY).message_weight => [1],
         /// Whether the last of an even number of nodes begins as an observer.
         observer: bool = false => [true],
+        /// The shortest timeout of a session, in milliseconds.
+        min_timeout: u32 = 1 => [1, 1_200],
+        /// The longest one.
+        max_timeout: u32 = Settings::default().max_timeout => [2_000],
+        /// The bytes from which the database, with its journal, takes no further znodes and data.
+        max_size: u64 = Settings::default().max_size => [u64::MAX, u64::MAX, u64::MAX, 8_000],
+    }
+}
+
+impl Tuning {
+    fn settings(&self) -> Settings {
+        Settings {
+            min_timeout: self.min_timeout,
+            max_timeout: self.max_timeout,
+            max_size: self.max_size,
+            has_linearizable_reads: self.linearizable_reads,
+            has_read_only_mode: self.read_only_mode,
+            patience: self.patience,
+            batch_weight: self.batch_weight,
+            ..Settings::default()
+        }
     }
 }
 
@@ -187,14 +217,7 @@ impl Exhibit for Server<Engine> {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning {
-            linearizable_reads,
-            read_only_mode,
-            patience,
-            kept_weight,
-            commands_at_once,
-            ..
-        } = lab.own;
+        let Tuning { kept_weight, commands_at_once, .. } = lab.own;
         let has_observer = lab.own.observer && lab.nodes.is_multiple_of(2);
         let founder = |node: NodeId| founder(node, has_observer && node.index() + 1 == lab.nodes);
         let (founders, limits) = (
@@ -208,23 +231,18 @@ impl Exhibit for Server<Engine> {
         *machine.inner_mut() = Database::with_journal();
         let replica = Replica::with_limits(node, founders, order, machine, limits);
         let setup = Setup::founder(node, founders.iter().map(founder).collect());
-        let settings = Settings {
-            min_timeout: 1,
-            has_linearizable_reads: linearizable_reads,
-            has_read_only_mode: read_only_mode,
-            patience,
-            batch_weight: lab.own.batch_weight,
-            ..Settings::default()
-        };
-        Server::new(Membership::new(setup, replica), settings).with_mutant(lab.mutant)
+        Server::new(Membership::new(setup, replica), lab.own.settings()).with_mutant(lab.mutant)
     }
 
     fn with_clients(lab: Lab<Self>) -> AnySubject {
-        let clients = MutatedPorts(lab.mutant);
+        let clients = ConfiguredClients { mutant: lab.mutant, tuning: Some(lab.own.clone()) };
         AnySubject::new(lab, clients)
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.min_timeout > lab.own.max_timeout {
+            return Err("min_timeout takes a number up to max_timeout".into());
+        }
         let limits = [
             ("kept_weight", lab.own.kept_weight),
             ("commands_at_once", lab.own.commands_at_once),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use model::{NodeId, NodeSet, Random};
 
 use super::founder;
+use crate::database::Command;
 use crate::reconfiguration::{Plan, Reconfiguration, line};
 use crate::response::{Outcome, Response, Zxid};
 use crate::server::Call;
@@ -19,7 +20,9 @@ pub struct Operator {
     /// The last configuration that a client has read, with its version.
     known: (Zxid, Roles),
     /// The last plan.
-    plan: Option<Plan>,
+    pub plan: Option<Plan>,
+    /// Whether the journal ends with an intent that the core can complete.
+    pub awaits_change: bool,
 }
 
 /// Parses the lines of servers.
@@ -43,6 +46,19 @@ pub fn apply_request(mut servers: Roles, request: &Reconfiguration) -> Roles {
     servers
 }
 
+/// Returns the servers after a request, or `None` if it must fail.
+pub fn goal(servers: &Roles, request: &Reconfiguration) -> Option<Roles> {
+    for text in request.members.lines().chain(request.joining.lines()) {
+        let (node, votes) = roles(text).pop_first()?;
+        if !spellings(node, votes).contains(&text.into()) || (*servers.get(&node)? && !votes) {
+            return None;
+        }
+    }
+    let after = apply_request(servers.clone(), request);
+    let is_well_formed = request.leaving.split_terminator(',').all(|id| node(id).is_some());
+    (is_well_formed && after.values().any(|votes| *votes)).then_some(after)
+}
+
 impl Operator {
     pub fn new(core: NodeSet) -> Operator {
         Operator { core, ..Operator::default() }
@@ -58,12 +74,13 @@ impl Operator {
         let mut request = Reconfiguration { version: self.known.0, ..Reconfiguration::default() };
         let mut voters = NodeSet::EMPTY;
         for (&node, &has_voted) in &self.known.1 {
-            if random.chance(1, 2) {
+            if random.chance(1, 3) {
                 request.leaving += &format!("{},", node.0 + 1);
                 continue;
             }
             let votes = has_voted || random.chance(2, 3);
-            request.joining += &line(node, &founder(node, !votes))?;
+            request.joining += &spellings(node, votes)[random.below(2) as usize];
+            request.joining.push('\n');
             if votes {
                 voters.insert(node);
             }
@@ -76,6 +93,9 @@ impl Operator {
                 request.version = -1;
             }
         }
+        if random.chance(1, 8) {
+            return Some(spoil(request, random)).filter(|it| goal(&self.known.1, it).is_none());
+        }
         let lasting = voters.iter().filter(|it| self.core.contains(*it)).count();
         (2 * lasting > voters.len()).then_some(request)
     }
@@ -83,6 +103,14 @@ impl Operator {
     /// Returns the call that asks for the result of the last plan.
     pub fn poll(&self) -> Option<Call> {
         self.plan.clone().map(|plan| Call::PlanResult(plan.into()))
+    }
+
+    /// Learns from the next command of the journal.
+    pub fn follow(&mut self, command: &Command) {
+        let Command::Configure(version, text) = command else { return };
+        // The configuration waits for a new voter until that has caught up.
+        let mut promoted = text.split(' ').filter_map(|it| it.strip_prefix('+')?.parse().ok());
+        self.awaits_change = *version == 0 && promoted.all(|it| self.core.contains(NodeId(it)));
     }
 
     /// Learns from any response.
@@ -98,6 +126,30 @@ impl Operator {
             _ => {}
         }
     }
+}
+
+/// Returns the line of a server with its client address, and without.
+fn spellings(node: NodeId, votes: bool) -> [String; 2] {
+    let whole = line(node, &founder(node, !votes)).expect("A founder has addresses.");
+    let (server, _) = whole.split_once(';').expect("A line has a client address.");
+    [whole.trim_end().into(), server.into()]
+}
+
+/// Adds a mistake to a request. It cannot become right later, since no voter becomes an observer.
+fn spoil(mut request: Reconfiguration, random: &mut Random) -> Reconfiguration {
+    let mistakes = [
+        (":participant", ":observer"),
+        (":2182", ":2192"),
+        (":2181", ":2191"),
+        ("server.", "server"),
+    ];
+    if let Some((right, wrong)) = mistakes.get(random.below(6) as usize) {
+        request.joining = request.joining.replacen(right, wrong, 1);
+        request.members = request.members.replacen(right, wrong, 1);
+    } else if random.chance(1, 2) {
+        request.leaving += "first,";
+    }
+    request
 }
 
 fn node(id: &str) -> Option<NodeId> {

@@ -7,7 +7,7 @@ use monitors::Monitor;
 use served::{Input, Output};
 
 use super::requests::is_contended;
-use super::{Indication, WRONG_PASSWORD};
+use super::{Indication, is_wrong};
 use crate::request::{Read, Request, Transaction, Write};
 use crate::response::{Error, Outcome, Response, SessionId, Zxid};
 use crate::server::{Call, ConnectionId, Reply};
@@ -72,14 +72,16 @@ impl Monitor<Input<Call>, Indication> for ResponseOrder {
     fn requested(&mut self, node: NodeId, input: &Input<Call>) {
         let Input::Call { id, call } = input else { return };
         if let Call::Connect(connection, greeting) = call
-            && greeting.handshake.password != WRONG_PASSWORD
+            && !is_wrong(&greeting.handshake.password)
         {
             self.current.insert(greeting.handshake.session, (node, *connection));
         }
         let (connection, is_sync) = match call {
             Call::Connect(connection, _) => (*connection, false),
-            Call::Request(connection, _, Request::Sync) => (*connection, true),
-            Call::Request(connection, _, Request::Read(_)) => {
+            Call::Request(connection, _, Request::Sync | Request::Reconfigure(_)) => {
+                (*connection, true)
+            }
+            Call::Request(connection, _, Request::Read(_) | Request::MultiRead(_)) => {
                 (*connection, self.has_linearizable_reads)
             }
             Call::Request(connection, ..) => (*connection, false),

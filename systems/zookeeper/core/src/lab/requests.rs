@@ -2,8 +2,9 @@
 
 use model::Random;
 
-use super::tree_model::{LIMITED, MAX_BYTES, MAX_ZNODES, USAGE, split};
+use super::tree_model::{INVALID_PATHS, LIMITED, MAX_BYTES, MAX_ZNODES, USAGE, invalid_ids, split};
 use crate::acl::{ALL, Acl, Id};
+use crate::path::{CONFIG, QUOTA};
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, WatchKind, Write};
 use crate::response::{Content, Zxid};
 
@@ -12,6 +13,9 @@ const PATHS: [&str; 8] = [LIMITED, LIMITED, "/t/x", "/t/x", "/t/x/y", "/t/xy", "
 
 /// Data of this size has an entry of its own.
 static LARGE: [u8; 1_100] = [b'x'; 1_100];
+
+/// Data of this size fills a part of a snapshot.
+pub static HUGE: [u8; 270_000] = [0; 270_000];
 
 /// Returns whether only the reference model can judge a path.
 pub fn is_contended(path: &str) -> bool {
@@ -39,13 +43,33 @@ pub fn draw(seen: Zxid, random: &mut Random) -> Request {
         33 | 34 => Request::Login(vec![user(random)]),
         35 => pick(&[Request::WhoAmI, Request::Reconfigure(Box::default())], random),
         36 | 37 => Request::Sync,
+        38 => draw_unusual(random),
         _ => Request::Read(read(random)),
+    }
+}
+
+/// Returns a write after which a snapshot has several parts.
+pub fn huge_write() -> Request {
+    Write::Create(Create::new("/tu", Some(HUGE[..].into()))).into()
+}
+
+/// Draws a request about the root, or about another znode that always exists.
+fn draw_unusual(random: &mut Random) -> Request {
+    let root = String::from("/");
+    match random.below(6) {
+        0 => Request::AddWatch(root, WatchKind::Recursive),
+        1 => Request::Read(Read::GetChildren(root, true)),
+        2 => Request::Read(Read::CountDescendants(root)),
+        3 => Request::Read(Read::GetEphemerals(root)),
+        4 => Write::Delete(pick(&[QUOTA, CONFIG], random).into(), ANY_VERSION).into(),
+        _ => Write::Check(root, 0).into(),
     }
 }
 
 fn write(random: &mut Random) -> Write {
     use Lifetime::{Container, Ephemeral, Persistent, Ttl};
-    let path = pick(&PATHS, random).to_string();
+    let paths: &[&str] = if random.chance(1, 30) { &INVALID_PATHS } else { &PATHS };
+    let path = pick(paths, random).to_string();
     let version = pick(&[ANY_VERSION, ANY_VERSION, ANY_VERSION, 0, 1], random);
     match random.below(16) {
         0..7 => {
@@ -107,8 +131,11 @@ fn data(random: &mut Random) -> Content {
 
 fn list(random: &mut Random) -> Vec<Acl> {
     let others = Acl { permissions: random.below(ALL as u64) as i32, id: Id::Anyone };
-    match random.below(20) {
+    let address = Id::Ip(pick(&["10.0.0.2", "10.0.1.0/24"], random).into());
+    match random.below(28) {
         0 => Vec::new(),
+        7 => vec![others, Acl { permissions: ALL, id: pick(&invalid_ids(), random) }],
+        8 | 9 => vec![others.clone(), Acl { permissions: ALL, id: address }, others],
         1..3 => vec![others, Acl { permissions: ALL, id: Id::Creator }],
         3..7 => vec![others, Acl { permissions: ALL, id: user(random) }],
         _ => vec![Acl::OPEN],

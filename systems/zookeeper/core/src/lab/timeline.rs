@@ -17,6 +17,8 @@ pub struct Timeline<'a> {
     pub transactions: BTreeMap<Zxid, (&'a Batch, &'a Transaction, Outcome)>,
     /// The servers in each version of `/zookeeper/config`.
     pub configurations: Vec<(Zxid, &'a str)>,
+    /// The last transaction before the intent of a `reconfig`, by the version that it changes.
+    pub intents: BTreeMap<Zxid, Zxid>,
     configuration_version: u64,
     sessions: BTreeMap<SessionId, Session>,
 }
@@ -36,10 +38,12 @@ impl<'a> Timeline<'a> {
             trees: vec![Tree::default()],
             transactions: BTreeMap::new(),
             configurations: Vec::new(),
+            intents: BTreeMap::new(),
             configuration_version: 0,
             sessions: BTreeMap::new(),
         };
         for JournalEntry { command, time, reply, zxid, deadline } in journal {
+            timeline.follow_intent(command)?;
             let own = timeline.apply(command, *time);
             let expected = (&own, timeline.last().zxid, timeline.next_ending().map(|it| it.0));
             let actual = (reply, *zxid, *deadline);
@@ -56,6 +60,20 @@ impl<'a> Timeline<'a> {
     /// Returns the state at a zxid, if the journal reaches it.
     pub fn at(&self, zxid: Zxid) -> Option<&Tree> {
         self.trees.get(usize::try_from(zxid - self.trees[0].zxid).ok()?)
+    }
+
+    /// Checks that a configuration has at most one intent, and that no other command drops it.
+    fn follow_intent(&mut self, command: &Command) -> Result<(), String> {
+        let Command::Configure(version, text) = command else { return Ok(()) };
+        let Some(&(base, servers)) = self.configurations.last() else { return Ok(()) };
+        let replaces = *version == 0 || (*version > self.configuration_version && text == servers);
+        if replaces && self.intents.contains_key(&base) {
+            return Err(format!("`{command}` replaces a reconfig that was decided."));
+        }
+        if *version == 0 {
+            self.intents.insert(base, self.last().zxid);
+        }
+        Ok(())
     }
 
     fn apply(&mut self, command: &'a Command, time: u64) -> Applied {
@@ -105,8 +123,8 @@ impl<'a> Timeline<'a> {
         if batch.renews {
             renew(state, time);
         }
-        let logins = &batch.identity.logins;
-        let author = Author { session, logins, time, time_of_day: batch.time_of_day };
+        let client = &batch.identity;
+        let author = Author { session, client, time, time_of_day: batch.time_of_day };
         let mut results = Vec::new();
         for transaction in &batch.transactions {
             let outcome = match transaction {

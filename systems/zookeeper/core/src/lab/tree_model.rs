@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::acl::{ADMIN, Acl, CREATE, DELETE, Id, READ, WRITE};
+use crate::acl::{ADMIN, Acl, CREATE, DELETE, Id, Identity, READ, WRITE};
 use crate::database::CONTAINER_DELAY;
 use crate::path::{CONFIG, QUOTA};
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Write};
@@ -15,6 +15,14 @@ pub const LIMITED: &str = "/t";
 pub const USAGE: &str = "/zookeeper/quota/t/zookeeper_stats";
 pub const MAX_ZNODES: i32 = 5;
 pub const MAX_BYTES: i32 = 2_500;
+
+/// The paths that clients try, although no znode may have them.
+pub const INVALID_PATHS: [&str; 4] = ["/t/", "/t/.", "/t/..", "/t/\u{1}"];
+
+/// The ids that they try, although no list may have them.
+pub fn invalid_ids() -> [Id; 4] {
+    [Id::Unknown, Id::Super, Id::Digest("one".into()), Id::Ip("10.0.0.0/33".into())]
+}
 
 /// The state after one transaction.
 #[derive(Clone)]
@@ -40,15 +48,24 @@ pub struct Znode {
 /// The circumstances of a write.
 pub struct Author<'a> {
     pub session: SessionId,
-    pub logins: &'a [Id],
+    pub client: &'a Identity,
     pub time: u64,
     pub time_of_day: i64,
 }
 
 /// Returns whether a list gives one of these permissions.
-pub fn allows(list: &[Acl], logins: &[Id], permissions: i32) -> bool {
-    let own = list.iter().filter(|it| it.id == Id::Anyone || logins.contains(&it.id));
-    logins.contains(&Id::Super) || own.fold(0, |all, it| all | it.permissions) & permissions != 0
+pub fn allows(list: &[Acl], client: &Identity, permissions: i32) -> bool {
+    let address = || client.address.map(|it| it.to_string()).unwrap_or_default();
+    let own = list.iter().filter(|entry| match &entry.id {
+        Id::Anyone => true,
+        Id::Ip(name) => match name.strip_suffix("0/24") {
+            Some(network) => address().starts_with(network),
+            None => address() == *name,
+        },
+        login => client.logins.contains(login),
+    });
+    client.logins.contains(&Id::Super)
+        || own.fold(0, |all, it| all | it.permissions) & permissions != 0
 }
 
 /// Returns the path of the parent, and the name.
@@ -95,8 +112,8 @@ impl Default for Tree {
 }
 
 impl Tree {
-    pub fn read(&self, read: &Read, session: SessionId, logins: &[Id]) -> Outcome {
-        let find = |path| self.find(path, logins, READ);
+    pub fn read(&self, read: &Read, session: SessionId, client: &Identity) -> Outcome {
+        let find = |path| self.find(path, client, READ);
         Ok(match read {
             Read::Exists(path, _) => Response::Stat(find(path)?.stat),
             Read::GetData(path, _) => Response::Data(find(path)?.data.clone(), find(path)?.stat),
@@ -106,11 +123,11 @@ impl Tree {
                 Response::Children(children.map(|it| it.1.into()).collect(), find(path)?.stat)
             }
             Read::GetAcl(path) => {
-                let znode = self.find(path, logins, READ | ADMIN)?;
+                let znode = self.find(path, client, READ | ADMIN)?;
                 let mut list = znode.acl.clone();
                 for entry in &mut list {
                     if let Id::Digest(name) = &mut entry.id
-                        && !allows(&znode.acl, logins, ADMIN)
+                        && !allows(&znode.acl, client, ADMIN)
                     {
                         name.replace_range(name.find(':').unwrap_or(0).., ":x");
                     }
@@ -148,10 +165,16 @@ impl Tree {
 
     pub fn write(&mut self, write: &Write, author: &Author<'_>) -> Outcome {
         let zxid = self.zxid;
-        let find = |path, permission| self.find(path, author.logins, permission).map(|it| it.stat);
+        let find = |path, permission| self.find(path, author.client, permission).map(|it| it.stat);
         match write {
             Write::Create(create) => self.create(create, author),
+            Write::SetData(path, ..) | Write::SetAcl(path, ..) | Write::Check(path, _)
+                if INVALID_PATHS.contains(&path.as_str()) =>
+            {
+                Err(Error::BadArguments)
+            }
             Write::Delete(path, version) => {
+                require(![QUOTA, CONFIG].contains(&path.as_str()), Error::BadArguments)?;
                 find(split(path).0, DELETE)?;
                 let stat = self.znodes.get(&**path).ok_or(Error::NoNode)?.stat;
                 expect_version(stat.version, *version)?;
@@ -171,7 +194,7 @@ impl Tree {
                 Ok(Response::Stat(self.report(EventKind::DataChanged, path)))
             }
             Write::SetAcl(path, list, version) => {
-                let list = resolve(list, author.logins)?;
+                let list = resolve(list, &author.client.logins)?;
                 expect_version(find(path, ADMIN)?.aversion, *version)?;
                 let znode = self.edit(path);
                 znode.acl = list;
@@ -202,12 +225,14 @@ impl Tree {
     fn create(&mut self, create: &Create, author: &Author<'_>) -> Outcome {
         let parent_path = split(&create.path).0;
         require(!matches!(create.lifetime, Lifetime::Ttl(..=0)), Error::BadArguments)?;
-        let acl = resolve(&create.acl, author.logins)?;
-        let parent = self.find(parent_path, author.logins, CREATE)?;
+        let acl = resolve(&create.acl, &author.client.logins)?;
+        let parent = self.find(parent_path, author.client, CREATE)?;
         let mut path = create.path.clone();
         if create.is_sequential {
             path += &format!("{:010}", parent.sequence);
         }
+        let is_invalid = INVALID_PATHS.contains(&path.as_str()) || path.contains(char::is_control);
+        require(!is_invalid, Error::BadArguments)?;
         require(!self.znodes.contains_key(&*path), Error::NodeExists)?;
         require(parent.lifetime != Lifetime::Ephemeral, Error::NoChildrenForEphemerals)?;
         self.check_quota(&path, 1, length(&create.data))?;
@@ -267,9 +292,9 @@ impl Tree {
         within.fold((0, 0), |(count, bytes), (_, it)| (count + 1, bytes + it.stat.data_length))
     }
 
-    fn find(&self, path: &str, logins: &[Id], permissions: i32) -> Result<&Znode, Error> {
+    fn find(&self, path: &str, client: &Identity, permissions: i32) -> Result<&Znode, Error> {
         let znode = self.znodes.get(path).ok_or(Error::NoNode)?;
-        require(allows(&znode.acl, logins, permissions), Error::NoAuth).map(|()| &**znode)
+        require(allows(&znode.acl, client, permissions), Error::NoAuth).map(|()| &**znode)
     }
 
     fn edit(&mut self, path: &str) -> &mut Znode {
@@ -279,7 +304,11 @@ impl Tree {
 
 fn resolve(list: &[Acl], logins: &[Id]) -> Result<Vec<Acl>, Error> {
     let mut resolved = Vec::new();
-    for entry in list {
+    for (index, entry) in list.iter().enumerate() {
+        require(!invalid_ids().contains(&entry.id), Error::InvalidAcl)?;
+        if list[..index].contains(entry) {
+            continue;
+        }
         if entry.id == Id::Creator {
             let users = Vec::from_iter(logins.iter().filter(|id| **id != Id::Super).cloned());
             require(!users.is_empty(), Error::InvalidAcl)?;

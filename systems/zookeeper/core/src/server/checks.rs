@@ -9,7 +9,7 @@ use model::{Epoch, Event, Invariant, Mark, Protocol, named};
 use replica::Message;
 
 use super::connection::State;
-use super::{Contact, Member, Ordered, Server};
+use super::{Contact, Member, Ordered, Purpose, Server};
 
 named! {
     /// The deliberate bugs of a server.
@@ -68,6 +68,12 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
             name: "a leader changes several members",
             seen: |_, server| server.configuring.len() > 1,
         },
+        Mark {
+            name: "a leader has proposed a step of a plan",
+            seen: |_, server| {
+                !server.configuring.is_empty() && server.database().totals().configuration > 0
+            },
+        },
         Mark { name: "a client removes its own node", seen: |_, server| server.owes_response() },
         Mark { name: "a node is isolated", seen: |_, server| server.contact == Contact::Isolated },
         Mark {
@@ -78,6 +84,9 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
 
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
         after.check_connections()?;
+        after.check_progress()?;
+        after.check_contact()?;
+        after.check_retries(before)?;
         Member::check_step(&before.member, &after.member)
     }
 
@@ -98,6 +107,10 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
             ];
             if let Some((what, count)) = left.into_iter().find(|(_, count)| *count > 0) {
                 return Err(format!("{node} still has {count} {what}."));
+            }
+            server.database().check()?;
+            if server.published_members().is_none() {
+                return Err(format!("The configuration at {node} does not list the members."));
             }
         }
         Member::check_at_rest(&Vec::from_iter(servers.iter().map(|server| &server.member)))
@@ -144,6 +157,59 @@ impl<O: Order<Command = Ordered>> Server<O> {
         }
         if open != self.by_session.len() || self.watches.counts().0 > self.connections.len() {
             return Err("A closed connection still has a session or a watch.".into());
+        }
+        if !self.watches.is_consistent() {
+            return Err("The indexes of the watches contradict each other.".into());
+        }
+        Ok(())
+    }
+
+    /// Checks that no connection waits for a reply that cannot come. Its client would give up and
+    /// connect again, which hides the fault.
+    fn check_progress(&self) -> Result<(), String> {
+        for (id, connection) in &self.connections {
+            let (mut commands, mut renewals, mut barriers) = (0, 0, 0);
+            for purpose in self.pending.values().filter(|it| it.connection() == Some(*id)) {
+                match purpose {
+                    Purpose::Renewal(..) => renewals += 1,
+                    Purpose::Barrier(..) => barriers += 1,
+                    _ => commands += 1,
+                }
+            }
+            let awaited =
+                [!connection.sent.is_empty(), connection.is_renewing, connection.is_syncing];
+            if awaited.map(usize::from) != [commands, renewals, barriers] {
+                return Err(format!("c{id} waits for other calls than the replica has."));
+            }
+            if !connection.queue.is_empty() && !awaited.contains(&true) && !self.active.contains(id)
+            {
+                return Err(format!("c{id} has requests, and nothing will continue them."));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the connections fit what the replica knows of a leader.
+    fn check_contact(&self) -> Result<(), String> {
+        let has_leader = self.member.replica().leader().1.is_some();
+        let fits = |state| match self.contact {
+            Contact::Isolated => matches!(state, State::ReadOnly(_)),
+            Contact::Led | Contact::Waiting => !matches!(state, State::ReadOnly(_)),
+        };
+        if has_leader != (self.contact == Contact::Led)
+            || !self.connections.values().all(|it| fits(it.state))
+        {
+            return Err(format!("The leader or a connection does not fit {:?}.", self.contact));
+        }
+        Ok(())
+    }
+
+    /// Checks that a step does not make the replica give up a command for which a client waits.
+    fn check_retries(&self, before: &Self) -> Result<(), String> {
+        let retried = |server: &Self| server.member.replica().requests_in_flight();
+        let is_awaited = self.connections.values().any(|it| !it.sent.is_empty() || it.is_renewing);
+        if is_awaited && retried(before) > 0 && retried(self) == 0 {
+            return Err("The replica has dropped a command for which a client waits.".into());
         }
         Ok(())
     }

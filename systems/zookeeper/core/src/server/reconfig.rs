@@ -156,7 +156,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
     }
 
     /// Returns the members, unless `/zookeeper/config` lacks a change of them.
-    fn published_members(&self) -> Option<&Directory> {
+    pub(super) fn published_members(&self) -> Option<&Directory> {
         let data = self.database().znode_with_data(CONFIG)?.1?;
         self.member.directory().filter(|members| lists(&String::from_utf8_lossy(&data), members))
     }

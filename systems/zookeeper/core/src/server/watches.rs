@@ -105,6 +105,20 @@ impl Watches {
         (self.by_connection.len(), self.by_path.len(), pairs)
     }
 
+    /// Returns whether the invariants hold, and the counters are exact.
+    pub fn is_consistent(&self) -> bool {
+        let all = || self.by_path.values().flat_map(BTreeMap::values);
+        let is_listed = |(owner, watched): (&ConnectionId, &Watched)| {
+            watched.bytes > 0
+                && watched.bytes == watched.paths.iter().map(|path| cost(path)).sum::<usize>()
+                && watched.paths.iter().all(|path| self.kinds(*owner, path) != 0)
+        };
+        self.by_connection.iter().all(is_listed)
+            && !self.by_path.values().any(BTreeMap::is_empty)
+            && all().count() == self.counts().2
+            && all().filter(|kinds| *kinds & RECURSIVE != 0).count() == self.recursive
+    }
+
     fn owners(&self, path: &str, kinds: Kinds) -> impl Iterator<Item = ConnectionId> {
         let all = self.by_path.get(path).into_iter().flatten();
         all.filter(move |(_, own)| *own & kinds != 0).map(|(owner, _)| *owner)

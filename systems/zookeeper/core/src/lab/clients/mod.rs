@@ -1,28 +1,31 @@
 //! Simulated clients. They behave like ZooKeeper's libraries: they ping, give up on a silent node,
 //! resume their sessions elsewhere, and restore their watches there.
 
+mod reconfigs;
+
 use std::collections::{BTreeMap, VecDeque};
 
+use bytes::Bytes;
+use exhibit::Parameters;
 use model::{NodeId, NodeSet, Random};
-use served::{Input, Output};
+use replica::Machine;
+use served::{Connection, Input, Output};
 use simulator::timed::MILLIS;
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Operation, Plan, Probes, Workload,
     operation_random,
 };
 
-use super::client::{Client, Link};
+use super::client::{Client, Link, stranger};
 use super::history::History;
 use super::operator::Operator;
 use super::port::{Port, watched_znode};
-use super::{Event, Indication, WRONG_PASSWORD, audit, connect, requests};
-use crate::acl::Id;
-use crate::carrier::Step;
-use crate::database::Handshake;
+use super::{Event, Indication, Tuning, audit, node_model, requests};
+use crate::Database;
 use crate::path::CONFIG;
-use crate::request::{Read, Request, Transaction, WatchKind};
-use crate::response::{Outcome, Response, Zxid};
-use crate::server::{Call, ConnectionId, Mutant, Reason, Reply};
+use crate::request::{Request, Transaction, WatchKind};
+use crate::response::{Error, Response, Zxid};
+use crate::server::{Call, ConnectionId, Mutant, Reason, Reply, Settings};
 use crate::window;
 
 /// The timeout of each client's sessions, in milliseconds.
@@ -48,9 +51,12 @@ const WINDOWS: [u32; 4] = [window::SHARES, window::SHARES, 64, 4];
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionClients;
 
-/// The same clients, at ports that may have a bug.
-#[derive(Clone, Copy, Debug)]
-pub struct MutatedPorts(pub Option<Mutant>);
+/// The same clients, at ports that may have a bug, and at nodes whose settings may be known.
+#[derive(Clone, Debug, Default)]
+pub struct ConfiguredClients {
+    pub mutant: Option<Mutant>,
+    pub tuning: Option<Tuning>,
+}
 
 impl Workload<Input<Call>, Indication> for SessionClients {
     fn clients<'a>(
@@ -58,15 +64,15 @@ impl Workload<Input<Call>, Indication> for SessionClients {
         plan: &Plan,
         draw: DrawRequest<'a, Input<Call>>,
     ) -> Box<dyn Clients<Input<Call>, Indication> + 'a> {
-        MutatedPorts(None).clients(plan, draw)
+        ConfiguredClients::default().clients(plan, draw)
     }
 
     fn check_history(&self, events: &[(u64, Event)]) -> HistoryVerdict {
-        MutatedPorts(None).check_history(events)
+        ConfiguredClients::default().check_history(events)
     }
 }
 
-impl Workload<Input<Call>, Indication> for MutatedPorts {
+impl Workload<Input<Call>, Indication> for ConfiguredClients {
     fn clients<'a>(
         &self,
         plan: &Plan,
@@ -75,13 +81,15 @@ impl Workload<Input<Call>, Indication> for MutatedPorts {
         Box::new(Run {
             seed: plan.seed,
             settle: plan.settle,
-            mutant: self.0,
+            mutant: self.mutant,
+            settings: self.tuning.clone().map(|it| drawn(it, plan).settings()),
+            writes_huge_data: Random::child(plan.seed, "huge").chance(1, 24),
             window: WINDOWS
                 [Random::child(plan.seed, "window").below(WINDOWS.len() as u64) as usize],
             is_quiet: plan.quiet,
             operations: steps(plan).into(),
             // A removed node that is never told so would not come to rest.
-            reconfigures: !plan.quiet && Random::child(plan.seed, "reconfig").chance(1, 2),
+            reconfigures: !plan.quiet && Random::child(plan.seed, "reconfig").chance(3, 4),
             operator: Operator::new(plan.core),
             clients: TIMEOUTS.map(|timeout| Client { timeout, ..Client::default() }),
             ..Run::default()
@@ -89,14 +97,28 @@ impl Workload<Input<Call>, Indication> for MutatedPorts {
     }
 
     fn check_history(&self, events: &[(u64, Event)]) -> HistoryVerdict {
-        verdict(check(events, &[]))
+        verdict(check(events, &[], None))
     }
 }
 
-fn check(events: &[(u64, Event)], refused: &[u64]) -> Result<(), String> {
+/// Returns the parameters of the nodes in one run.
+fn drawn(mut tuning: Tuning, plan: &Plan) -> Tuning {
+    for (name, value) in &plan.parameters {
+        tuning.set(name, value).transpose().expect("A run draws only valid parameters.");
+    }
+    tuning
+}
+
+fn check(
+    events: &[(u64, Event)],
+    refused: &[u64],
+    settings: Option<&Settings>,
+) -> Result<(), String> {
     let mut history = History::default();
     events.iter().for_each(|(time, event)| history.record(*time, event));
-    history.check().and_then(|()| audit::check(events, refused))
+    history.check()?;
+    audit::check(events, refused)?;
+    settings.map_or(Ok(()), |settings| node_model::check(events, settings))
 }
 
 fn verdict(checked: Result<(), String>) -> HistoryVerdict {
@@ -125,7 +147,12 @@ struct Run {
     seed: u64,
     settle: u64,
     mutant: Option<Mutant>,
+    settings: Option<Settings>,
     window: u32,
+    /// Whether a client has yet to fill a part of a snapshot with one write.
+    writes_huge_data: bool,
+    /// The state whose backup has begun last.
+    backup: Option<(NodeId, Zxid)>,
     is_quiet: bool,
     operations: VecDeque<Operation>,
     probes: Option<Probes>,
@@ -150,6 +177,8 @@ struct Run {
     up: NodeSet,
     /// The removed nodes that were told to stop since their last crash.
     stopped: NodeSet,
+    /// Those that have learned of their removal from a peer.
+    warned: NodeSet,
     is_healed: bool,
     has_written_since_healing: bool,
 }
@@ -188,19 +217,20 @@ impl Run {
     /// Connects a client to a node. Its old node may learn of that, or not.
     fn reconnect(&mut self, now: u64, client: usize, up: NodeSet, random: &mut Random) {
         if let Some(old) = self.clients[client].link.take().filter(|_| random.chance(1, 2)) {
+            self.call(old.node, |_| Call::Inspect(false));
             self.call(old.node, |_| Call::Disconnect(old.id));
         }
-        let Client { session, timeout, seen, .. } = self.clients[client];
+        let timeout = self.clients[client].timeout;
         self.clients[client].wakes_at = Some(now + u64::from(timeout) * MILLIS / 3);
         let Some(node) = up.iter().nth(random.below(up.len().max(1) as u64) as usize) else {
             return;
         };
         let timeout = if random.chance(1, 4) { TIMEOUTS[0] } else { timeout };
-        let handshake = Handshake { session, password: [client as u8; 16], timeout, seen };
-        if session != 0 && random.chance(1, 10) {
-            self.call(node, |id| connect(id, Handshake { password: WRONG_PASSWORD, ..handshake }));
+        let greeting = self.clients[client].greeting(client as u8, timeout, random);
+        if random.chance(1, 8) {
+            self.call(node, |id| Call::Connect(id, stranger(greeting.clone(), random).into()));
         }
-        let id = self.call(node, |id| connect(id, handshake));
+        let id = self.call(node, |id| Call::Connect(id, greeting.into()));
         let calls = VecDeque::from([(id, None)]);
         let port = Port::new(node, id, self.window, self.mutant);
         self.clients[client].link =
@@ -241,10 +271,17 @@ impl Run {
                 // The node gives up the calls that have waited for too long.
                 let before = self.last_id.saturating_sub(random.below(20));
                 let node = self.clients[client].link.as_ref().map(|link| link.node);
-                self.queue.extend(node.map(|node| (node, Input::Forget { before })));
+                if let Some(node) = node {
+                    self.queue.push_back((node, Input::Forget { before }));
+                    self.call(node, |_| Call::Inspect(false));
+                }
+            }
+            11 => self.inspect(up, random),
+            12 if std::mem::take(&mut self.writes_huge_data) => {
+                self.send(client, requests::huge_write());
             }
             7..11 if self.reconfigures => self.reconfigure(client, random),
-            11..46 => {
+            12..46 => {
                 for _ in 0..=random.below(6) {
                     self.send(client, requests::draw(self.clients[client].seen, random));
                 }
@@ -258,68 +295,18 @@ impl Run {
         }
     }
 
-    fn reconfigure(&mut self, client: usize, random: &mut Random) {
-        if let Some(request) = self.operator.draw(random) {
-            self.send(client, Request::Login(vec![Id::Super]));
-            self.send(client, Request::Read(Read::GetData(CONFIG.into(), true)));
-            self.send(client, Request::Reconfigure(request.into()));
-        }
-        self.send(client, Request::Read(Read::GetData(CONFIG.into(), true)));
-    }
-
-    /// Passes a reply to the `reconfig` that waits for it, if there is one.
-    fn carry(&mut self, now: u64, id: u64, reply: &Reply) {
-        let awaits = |it: &Client| it.reconfig().is_some_and(|it| it.awaited.contains(&id));
-        let Some(client) = self.clients.iter().position(awaits) else { return };
-        let Some(reconfig) = self.clients[client].reconfig() else { return };
-        let is_lost = reconfig.begun == Some(id) && operation_random(self.seed, id).chance(1, 4);
-        let result = match reply {
-            Reply::Response(zxid, outcome) if !is_lost => Some((*zxid, outcome.clone())),
-            _ => None,
+    /// Asks any node for its state, or for a backup. A slow backup retries its first part.
+    fn inspect(&mut self, up: NodeSet, random: &mut Random) {
+        let Some(node) = up.iter().nth(random.below(up.len().max(1) as u64) as usize) else {
+            return;
         };
-        // A witness that has not seen the end is asked again.
-        if reconfig.polls_at.is_none() || matches!(result, Some((_, Ok(_)))) {
-            self.advance(now, client, result);
-        }
-    }
-
-    /// Takes the next step of a client's `reconfig`.
-    fn advance(&mut self, now: u64, client: usize, result: Option<(Zxid, Outcome)>) {
-        let Some(link) = &mut self.clients[client].link else { return };
-        let Some(reconfig) = &mut link.port.reconfig else { return };
-        let (to, call) = match reconfig.advance(result, now) {
-            Step::Call(call) => (link.node, call),
-            Step::Begin(plan) => match self.leaders.get(&link.node) {
-                Some(leader) if self.up.contains(*leader) => {
-                    reconfig.begun = Some(self.last_id + 1);
-                    (*leader, Call::BeginPlan(plan.into(), self.up.iter().collect()))
-                }
-                _ => return self.advance(now, client, None),
-            },
-            Step::Await(_) => return,
-            Step::Respond(zxid, outcome, is_last) => {
-                let checked =
-                    self.clients[client].end_reconfig(now, zxid, &outcome, &mut self.refused);
-                self.violation = self.violation.take().or(checked.err());
-                return if is_last {
-                    self.disconnect(now, client)
-                } else {
-                    self.read_requests(client)
-                };
+        self.call(node, |_| Call::Inspect(false));
+        match (random.below(4), self.backup) {
+            (0, _) => _ = self.call(node, |_| Call::Export(None)),
+            (1, Some((node, zxid))) => {
+                self.call(node, |_| Call::Export(Some((zxid, Bytes::new()))));
             }
-            Step::Disconnect => return self.disconnect(now, client),
-        };
-        reconfig.awaited.insert(self.last_id + 1);
-        self.call(to, |_| call);
-    }
-
-    fn ask_witnesses(&mut self, now: u64, client: usize) {
-        let link = self.clients[client].link.as_mut();
-        let Some(reconfig) = link.and_then(|it| it.port.reconfig.as_mut()) else { return };
-        for (witness, call) in reconfig.poll(now, self.up) {
-            self.last_id += 1;
-            reconfig.awaited.insert(self.last_id);
-            self.queue.push_back((witness, Input::Call { id: self.last_id, call }));
+            _ => {}
         }
     }
 
@@ -335,7 +322,22 @@ impl Run {
     fn follow(&mut self, now: u64, node: NodeId, reply: &Reply) {
         match reply {
             Reply::Journal(first, entries) => {
-                self.journal_length = self.journal_length.max(first + entries.len() as u64);
+                for entry in entries.iter().skip((self.journal_length - first) as usize) {
+                    self.operator.follow(&entry.command);
+                    self.journal_length += 1;
+                    if Database::weight(&entry.command) > requests::HUGE.len() {
+                        self.call(node, |_| Call::Export(None));
+                    }
+                }
+            }
+            Reply::Export(Some(export)) => {
+                // A retry may thus meet the state of a later backup.
+                if self.backup.is_none() || export.zxid % 2 == 0 {
+                    self.backup = Some((node, export.zxid));
+                }
+                if let Some(next) = export.next.clone() {
+                    self.call(node, |_| Call::Export(Some((export.zxid, next))));
+                }
             }
             Reply::Response(_, outcome) => {
                 self.operator.observe(outcome);
@@ -351,7 +353,7 @@ impl Run {
     fn poll(&mut self, node: NodeId) {
         // The overlap compares this node with the previous one.
         let journal = Call::Journal(self.journal_length.saturating_sub(1));
-        for call in [journal].into_iter().chain(self.operator.poll()) {
+        for call in [journal, Call::Inspect(false)].into_iter().chain(self.operator.poll()) {
             self.call(node, |_| call);
         }
     }
@@ -391,6 +393,9 @@ impl Run {
                 if let Ok(Response::Stat(stat) | Response::Created(_, stat)) = outcome {
                     self.has_written_since_healing |= stat.mzxid == *zxid && self.is_healed;
                 }
+                // A full node refuses a write through the log.
+                self.has_written_since_healing |=
+                    *outcome == Err(Error::QuotaExceeded) && self.is_healed;
                 self.read_requests(index);
             }
             _ => {}
@@ -425,6 +430,13 @@ impl Clients<Input<Call>, Indication> for Run {
         {
             self.stopped.insert(node);
             return Some((node, Input::Stop));
+        }
+        let is_unaware = |it: &NodeId| self.operator.is_removed(*it) && !self.warned.contains(*it);
+        if let Some(node) = self.up.iter().find(is_unaware)
+            && let Some(peer) = up.iter().find(|it| !self.operator.is_removed(*it))
+        {
+            self.warned.insert(node);
+            return Some((node, Input::Connection(Connection::RemovedBy(peer))));
         }
         let up = self.up;
         loop {
@@ -463,6 +475,9 @@ impl Clients<Input<Call>, Indication> for Run {
             InterfaceEvent::Indication(node, Output::Leader { leader, .. }) => {
                 self.leaders.remove(&node);
                 self.leaders.extend(leader.map(|leader| (node, leader)));
+                if leader == Some(node) {
+                    self.begin_last_plan(node);
+                }
             }
             InterfaceEvent::Indication(node, Output::Notice(Reply::Event(ids, event))) => {
                 if event.path == CONFIG {
@@ -498,13 +513,17 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn settled(&self) -> Result<(), String> {
-        match self.has_written_since_healing || self.is_quiet {
-            true => Ok(()),
-            false => Err("No write has succeeded since faults healed.".into()),
+        if !self.has_written_since_healing && !self.is_quiet {
+            return Err("No write has succeeded since faults healed.".into());
         }
+        if self.operator.awaits_change {
+            return Err("A reconfig was decided, and does not end.".into());
+        }
+        Ok(())
     }
 
     fn check_history(&self) -> HistoryVerdict {
-        verdict(self.violation.clone().map_or_else(|| check(&self.events, &self.refused), Err))
+        let check = || check(&self.events, &self.refused, self.settings.as_ref());
+        verdict(self.violation.clone().map_or_else(check, Err))
     }
 }
