@@ -26,18 +26,21 @@ pub fn comparison_key(client: ClientId, pair: BlobPair) -> Vec<u8> {
 
 /// Restates a change whose author has not heard yet that its directories have joined others.
 pub fn follow_joins(names: &Namespace, mut change: Change) -> Change {
-    // A directory joins only one that exists, and that has no such row. So there is no cycle.
-    let follow = |mut id: Id| {
-        while let Some(next) = names.rows.get(&key(Table::Joined, id.0)) {
-            id = next;
-        }
-        id
-    };
+    let follow = |id| follow_join(names, id);
     for object in change.before.iter_mut().chain(&mut change.after) {
         object.id = follow(object.id);
         replace_parents(object, follow);
     }
     change
+}
+
+/// Returns the directory that stands for this one now.
+pub fn follow_join(names: &Namespace, mut id: Id) -> Id {
+    // A directory joins only one that exists, and that has no such row. So there is no cycle.
+    while let Some(next) = names.rows.get(&key(Table::Joined, id.0)) {
+        id = next;
+    }
+    id
 }
 
 impl Merge<'_> {

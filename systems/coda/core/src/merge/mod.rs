@@ -24,10 +24,10 @@ use crate::rows::{Table, key};
 use crate::transaction::Change;
 use crate::version::{ClientId, Id};
 
-pub use equal::{comparison_key, follow_joins};
+pub use equal::{comparison_key, follow_join, follow_joins};
 
 /// The number of conflicts that one object keeps. Beyond it, the object is flagged already.
-const MAX_CONFLICTS: usize = 16;
+pub const MAX_CONFLICTS: usize = 16;
 
 /// The remains of a removed object. A client that has renamed it meanwhile gets the contents back.
 #[derive(Default, Serialize, Deserialize)]
@@ -234,6 +234,12 @@ impl Merge<'_> {
         merged.modified = choose(before.modified, after.modified, current.modified);
         merged.changed = choose(before.changed, after.changed, current.changed);
         merged.conflicts = combine_sets(&before.conflicts, &after.conflicts, &current.conflicts);
+        if self.rules == Rules::Current {
+            // The change was restated, but a flag may mention a directory that has joined another.
+            let repaired = &before.conflicts - &after.conflicts;
+            let restate = |it: &Conflict| it.clone().with_parent(|id| follow_join(self.names, id));
+            merged.conflicts.retain(|it| !repaired.contains(&restate(it)));
+        }
         let is_concurrent = self.combine_contents(before, after, &current, &mut merged);
         let link = if is_concurrent { merged.links.first().cloned() } else { None };
         self.merged.insert(id, merged);

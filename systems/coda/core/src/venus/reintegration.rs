@@ -352,7 +352,7 @@ impl<F: Files> Venus<F> {
                 (Some(old), None) => self.note_removal(old, false),
                 (Some(old), Some(new)) if old.contents == new.contents => {}
                 // The kernel may still have pages of a file that was removed and has returned.
-                (None, Some(new)) if new.conflicts.is_empty() => {}
+                (None, Some(new)) if new.conflicts.is_empty() && !self.open.contains_key(&id) => {}
                 _ => _ = self.rewritten.insert(id),
             }
         }

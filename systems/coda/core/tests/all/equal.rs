@@ -81,3 +81,17 @@ fn work_in_a_directory_goes_on_at_every_step_of_its_join() {
         }
     }
 }
+
+#[test]
+fn a_repair_lasts_if_its_flag_mentions_a_directory_that_has_joined_another() {
+    let (mut servers, mut one, mut other) = two_clients();
+    run(&mut one, "mv d e/d").and(servers.sync(&mut one)).unwrap();
+    run(&mut other, "mv e d/e").and(servers.sync(&mut other)).unwrap();
+    run(&mut one, "rm e/d/g; rmdir e/d; mkdir e/d").and(servers.sync(&mut one)).unwrap();
+    run(&mut other, "write e/d/x x").and(servers.sync(&mut other)).unwrap();
+    assert_eq!(servers.describe(), "e/! e/d/ e/d/x=x f=f");
+
+    let (id, conflict) = other.conflicts_at(b"e").remove(0);
+    other.repair(id, &conflict, coda::venus::Keep::Both, 0).and(servers.sync(&mut other)).unwrap();
+    assert_eq!(servers.describe(), "e/ e/d/ e/d/x=x f=f");
+}

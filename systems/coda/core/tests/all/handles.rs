@@ -1,6 +1,6 @@
 //! Files that another client writes after a program has opened them.
 
-use coda::venus::OpenMode;
+use coda::venus::{Keep, OpenMode};
 use coda::version::Id;
 
 use crate::support::{Client, READER, Servers, id, read, run, two_clients};
@@ -153,4 +153,21 @@ fn a_write_in_place_is_a_conflict_unless_its_own_program_has_read_the_version() 
         servers.sync(&mut client).unwrap();
         assert_eq!(servers.describe(), format!("d/ d/g=g e/ {expected}"));
     }
+}
+
+#[test]
+fn the_kernel_drops_the_pages_of_an_open_file_that_was_removed_and_has_returned_repaired() {
+    let (mut servers, mut writer, mut client) = two_clients();
+    let mut remover = servers.client();
+    let file = id(&client, "f");
+    servers.download(&mut client, "f").and(client.open(file, OpenMode::Write, 0)).unwrap();
+    run(&mut remover, "rm f").and(servers.sync(&mut remover)).unwrap();
+    servers.sync(&mut client).unwrap();
+    run(&mut writer, "write f new").and(servers.sync(&mut writer)).unwrap();
+    let (_, conflict) = writer.conflicts_at(b"f").remove(0);
+    writer.repair(file, &conflict, Keep::Both, 0).and(servers.sync(&mut writer)).unwrap();
+    servers.sync(&mut client).and(servers.download(&mut client, "f")).unwrap();
+
+    assert_eq!(client.close(file, OpenMode::Write), Ok(true));
+    assert_eq!(client.open(file, OpenMode::Read, 0), Ok(true));
 }
