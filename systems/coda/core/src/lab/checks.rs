@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use model::{Event, Invariant, Mark, Protocol};
 use replica::Machine;
 
+use super::VOLUME;
 use super::client::{Client, find_missing_blob};
 use super::interface::Message;
 use super::node::Node;
@@ -13,8 +14,8 @@ use super::storage::list_files;
 use crate::Mutant;
 use crate::conflict::{Conflict, ConflictKind};
 use crate::interface::Reply;
-use crate::object::Blob;
-use crate::server::{FileCall, Step};
+use crate::object::{Blob, Object};
+use crate::server::{FileCall, Paths, Step};
 
 impl Protocol for Node {
     type Mutant = Mutant;
@@ -24,6 +25,8 @@ impl Protocol for Node {
         Invariant { name: "NoClosedFileIsLost", holds: no_closed_file_is_lost },
         Invariant { name: "ContentsAreWhole", holds: contents_are_whole },
         Invariant { name: "NamesFormATree", holds: |nodes| server(nodes).volume.names().check() },
+        Invariant { name: "PullsAreExact", holds: pulls_are_exact },
+        Invariant { name: "ContentsArePrivate", holds: contents_are_private },
         Invariant { name: "CallbacksAreSent", holds: callbacks_are_sent },
         Invariant {
             name: "ConflictsAreFlagged",
@@ -150,7 +153,42 @@ fn callbacks_are_sent(nodes: &[&Node]) -> Result<(), String> {
     }
 }
 
+/// A client with the version of the volume has its objects, apart from the changes in its log.
+fn pulls_are_exact(nodes: &[&Node]) -> Result<(), String> {
+    let server = server(nodes);
+    for (node, client) in clients(nodes) {
+        let Some(venus) = client.venus.as_ref().filter(|it| it.version() == server.version())
+        else {
+            continue;
+        };
+        let Some(base) = venus.base() else { continue };
+        // A change may be based on an older version, if its program has not seen the newest.
+        let logged = BTreeSet::from_iter(venus.changes().filter_map(|it| it.id()));
+        let comparable = |mut object: Object| {
+            if logged.contains(&object.id) {
+                object.contents = Default::default();
+            }
+            object
+        };
+        if !base.objects().map(comparable).eq(server.volume.names().objects().map(comparable)) {
+            return Err(format!("n{node} has the version of the volume, but other objects."));
+        }
+    }
+    Ok(())
+}
+
+/// GFS does not know the permissions of files, so only the servers may enter their directory.
+fn contents_are_private(nodes: &[&Node]) -> Result<(), String> {
+    match server(nodes).files.status(&Paths::new(FOLDER).volume(VOLUME)) {
+        Some(status) if status.mode & 0o077 != 0 => Err("Other users can read contents.".into()),
+        _ => Ok(()),
+    }
+}
+
 fn no_failure(nodes: &[&Node]) -> Result<(), String> {
+    for (node, venus) in clients(nodes).filter_map(|(node, it)| Some((node, it.venus.as_ref()?))) {
+        venus.check_cache().map_err(|why| format!("n{node} fails: {why}."))?;
+    }
     let failed = clients(nodes).find_map(|(node, client)| Some((node, client.failure.as_ref()?)));
     failed.map_or(Ok(()), |(node, why)| Err(format!("n{node} fails: {why}.")))
 }
@@ -179,6 +217,9 @@ fn contents_are_whole(nodes: &[&Node]) -> Result<(), String> {
     let mut used = server.volume.names().objects().filter_map(|it| it.contents.blob());
     if let Some(blob) = used.find(|blob| checksum(blob) != Some(blob.checksum)) {
         return Err(format!("A file of the volume has the blob {}, which GFS lacks.", blob.id));
+    }
+    if let Some(blob) = server.former_blobs().find(|blob| server.read(*blob).is_none()) {
+        return Err(format!("GFS has deleted the blob {} before its time.", blob.id));
     }
     for (node, client) in clients(nodes) {
         if let Some(blob) = client.venus.as_ref().and_then(find_missing_blob) {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::conflict::Side;
 use crate::interface::{BlobPair, Command, Query, Reply};
-use crate::object::{Blob, Kind, Piece, Time};
+use crate::object::{Access, Blob, Kind, Piece, Time};
 use crate::transaction::TransactionId;
 use crate::version::Id;
 use crate::volume::Part;
@@ -18,9 +18,13 @@ use crate::volume::Part;
 /// The number that any client may write, so that contents are equal.
 pub const COMMON: u64 = 0;
 
-/// Something that a program or a user does at a client. Only [`COMMON`] is written twice.
+/// Two further numbers that any client may write. Their texts have one size and one checksum.
+pub const COLLIDING: [u64; 2] = [6_837_208_255, 6_532_269_985];
+
+/// Something that a program or a user does at a client. Only those numbers are written twice.
 ///
-/// A path may begin with `%N` for some directory, or with `@N` for some other object.
+/// A path may begin with `%N` for some directory, or with `@N` for some other object. The path
+/// `~N` is a name of N bytes, and `!` is a file whose version the editor has not seen, or else f.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
     /// Creates or replaces a file, and closes it.
@@ -88,6 +92,27 @@ pub enum Request {
     },
     /// At the servers: some of their next calls of GFS and of the volume are slow, or fail.
     Disturb(u64),
+    /// At the servers: a file of several pieces passes through a volume of its own.
+    LargeFile(u64),
+    /// The editor reads a file and saves it at once. The number also chooses the way.
+    Edit(String, u64),
+    /// A program that has read nothing writes a new file, and renames it to this path.
+    Install(String, u64),
+    /// The editor opens a file without reading, and keeps it open. The number chooses whether and
+    /// how it empties the file.
+    Modify(String, u64),
+    /// Stores all open files, and mounts again.
+    Unmount,
+    MkdirAs(String, Access),
+    /// Makes a request while the disk has no room.
+    OnFullDisk(Box<Request>),
+    /// Kills the mount, and cuts the power of a copy after this many syncs of the recovery.
+    Kill {
+        syncs: u32,
+        seed: u64,
+    },
+    /// Damages a copy of the disk.
+    Rot(u64),
 }
 
 impl Request {
@@ -95,8 +120,8 @@ impl Request {
     pub fn path(&self) -> Option<&str> {
         use Request::*;
         match self {
-            Append(path, _) | Patch(path, ..) | Resize(path, _) => Some(path),
-            Read(path) | Open(path) | View(path) => Some(path),
+            Append(path, _) | Patch(path, ..) | Resize(path, _) | Edit(path, _) => Some(path),
+            Read(path) | Open(path) | View(path) | Modify(path, _) => Some(path),
             _ => None,
         }
     }
@@ -192,6 +217,17 @@ impl Display for Request {
             }
             Request::DuringSync { request, .. } => write!(f, "{request} late in a sync"),
             Request::Disturb(seed) => write!(f, "disturb seed={seed}"),
+            Request::LargeFile(seed) => write!(f, "large-file seed={seed}"),
+            Request::Edit(path, number) => write!(f, "edit {path} {number}"),
+            Request::Install(path, number) => write!(f, "install {path} {number}"),
+            Request::Modify(path, way) => write!(f, "modify {path} way={way}"),
+            Request::Unmount => f.write_str("unmount"),
+            Request::MkdirAs(path, Access { mode, owner, group }) => {
+                write!(f, "mkdir {path} {mode:o} {owner}:{group}")
+            }
+            Request::OnFullDisk(request) => write!(f, "{request} on a full disk"),
+            Request::Kill { syncs, seed } => write!(f, "kill syncs={syncs} seed={seed}"),
+            Request::Rot(seed) => write!(f, "rot seed={seed}"),
             Request::List => f.write_str("list"),
             Request::Fsync => f.write_str("fsync"),
             Request::Disconnect => f.write_str("disconnect"),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::client::check_indexes;
 use crate::merge::follow_joins;
 use crate::object::{Kind, Object};
 use crate::transaction::{Change, Transaction, TransactionId};
@@ -11,6 +12,7 @@ use crate::{Namespace, Volume};
 /// Checks the merge of a transaction into a volume.
 pub fn check(volume: &Volume, id: TransactionId, merged: &Namespace) -> Result<(), String> {
     merged.check()?;
+    check_indexes(merged)?;
     let client = id.identity.client;
     let staged = Transaction::new(id.identity, id.number, volume.staged(client), usize::MAX);
     if staged.id.checksum != id.checksum {
@@ -104,7 +106,7 @@ fn check_flags(volume: &Volume, client: ClientId, merged: &Namespace) -> Result<
 }
 
 /// Returns whether another file has had the name and the contents of this one, and stands for it.
-fn has_twin(id: Id, states: &[Object]) -> bool {
+pub fn has_twin(id: Id, states: &[Object]) -> bool {
     let names =
         |id| BTreeSet::from_iter(states.iter().filter(|it| it.id == id).flat_map(|it| &it.links));
     let files = || states.iter().filter(|it| !it.is_folder());

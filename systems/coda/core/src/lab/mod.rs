@@ -4,8 +4,12 @@
 mod checks;
 mod client;
 mod interface;
+mod large_files;
+mod merge_effects;
 mod merges;
 mod node;
+mod past;
+mod refusals;
 mod requests;
 mod server;
 #[doc(hidden)] // The tests of the server use it too.
@@ -29,6 +33,9 @@ use server::{Server, TICK};
 
 /// The number of the volume.
 const VOLUME: u64 = 1;
+
+/// One turn of the servers in this many tries a large file, which costs as much as several runs.
+const LARGE_FILES: u64 = 4_000;
 
 /// Returns the exhibits of Coda.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -65,6 +72,8 @@ parameters! {
         part: usize = 1000 => [1, 100, PART_BYTES],
         /// The milliseconds for which the volume remembers a removal.
         retention: u64 = 2000 => [0, 0, Policy::default().retention],
+        /// The milliseconds for which garbage stays.
+        grace: u64 = TICK => [4 * TICK],
         /// The bytes by which a journal may exceed twice its snapshot.
         slack: u64 = 0 => [Settings::new(0).journal_slack],
         /// The nanoseconds by which each request moves the clock of its client.
@@ -109,11 +118,10 @@ impl Exhibit for Node {
 
     /// Returns a node of a volume with the folders d and e, and the file f in every cache.
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let (Tuning { cache, part, retention, slack, tick, .. }, mutant) =
+        let (Tuning { cache, part, retention, grace, slack, tick, .. }, mutant) =
             (lab.own.clone(), lab.mutant);
-        let mut server = Server::new(Policy { grace: TICK, retention, page_bytes: part, mutant });
+        let mut server = Server::new(Policy { grace, retention, page_bytes: part, mutant });
         let settings = Settings { limit: cache, part_bytes: part, journal_slack: slack, mutant };
-        let mut own = None;
         for index in 1..lab.nodes {
             let mut client = Client::new(settings, tick.into());
             client.start();
@@ -127,12 +135,13 @@ impl Exhibit for Node {
                     next = server.outbox.pop().and_then(|(_, response)| client.handle(response));
                 }
             }
-            own = own.or((index == node.index()).then(|| client.record()));
+            if index == node.index() {
+                let record = client.record();
+                client.recover(record);
+                return Node::Client(client.into());
+            }
         }
-        let Some(record) = own else { return Node::Server(server.into()) };
-        let mut client = Client::new(settings, tick.into());
-        client.recover(record);
-        Node::Client(client.into())
+        Node::Server(server.into())
     }
 
     /// Every node must return in the end, because only its disk has its log.
@@ -156,6 +165,9 @@ impl Exhibit for Node {
     fn request(lab: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
         if node != SERVER {
             return Some(requests::draw(lab.own.focus, count + 1, random));
+        }
+        if random.chance(1, LARGE_FILES) {
+            return Some(Request::LargeFile(random.below(1 << 20)));
         }
         let disturbs = count < Probes::FIRST && random.chance(1, 4);
         disturbs.then(|| Request::Disturb(random.below(1 << 20)))

@@ -10,6 +10,7 @@ use model::{NodeId, Out, Process};
 
 use super::client::Client;
 use super::interface::{Message, Record, Request, Timer};
+use super::large_files;
 use super::server::{Server, TICK};
 
 pub const SERVER: NodeId = NodeId(0);
@@ -62,7 +63,14 @@ impl Process for Node {
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
         match (self, &request) {
-            (Node::Server(server), Request::Disturb(seed)) => server.disturb(*seed),
+            (Node::Server(server), Request::Disturb(seed)) => {
+                step_server(server, out, |it| it.disturb(*seed));
+            }
+            (Node::Server(server), Request::LargeFile(seed)) => {
+                if let Err(why) = large_files::check(*seed) {
+                    server.violation.get_or_insert(format!("A large file fails: {why}."));
+                }
+            }
             (Node::Server(_), _) => {}
             (Node::Client(client), _) => {
                 let mut seen = None;

@@ -2,14 +2,16 @@
 
 use model::{Random, named};
 
-use super::interface::{COMMON, Request};
+use super::interface::{COLLIDING, COMMON, Request};
 use crate::conflict::Side;
-use crate::object::Kind;
+use crate::object::{Access, Kind};
 
 /// The paths. They are few, so that clients meet. `@N` and `%N` stand for objects that exist.
 const FILES: &[&str] = &["f", "f", "g", "d/f", "d/g", "e/f", "%0/f", "%2/f", "@0", "@1", "@2"];
 const FOLDERS: &[&str] = &["d", "e", "g", "d/e", "e/d", "%0/d", "%1/e", "%2/d", "%3/e"];
 const EXISTING_FOLDERS: &[&str] = &["%0", "%1", "%2", "%3", "%4"];
+
+const MODES: &[u16] = &[0o700, 0o700, 0o702, 0o750, 0o750, 0o755, 0o2755];
 
 named! {
     /// The kind of requests that a run makes most. Rare conflicts need several of one kind.
@@ -51,7 +53,7 @@ pub fn draw(focus: Focus, number: u64, random: &mut Random) -> Request {
 
 /// Draws a step of a user, or of the machine.
 fn draw_event(number: u64, random: &mut Random) -> Request {
-    match random.below(16) {
+    match random.below(21) {
         0..3 => Request::Repair(pick(&[None, Some(Side::Earlier), Some(Side::Later)], random)),
         3 => Request::MergeFolders,
         4..8 => Request::Disconnect,
@@ -60,6 +62,9 @@ fn draw_event(number: u64, random: &mut Random) -> Request {
             let request = Box::new(draw_for_file(number, random));
             Request::DuringSync { request, is_early: random.chance(1, 2) }
         }
+        11 | 12 => Request::OnFullDisk(Box::new(draw_for_file(number, random))),
+        13 | 14 => Request::Kill { syncs: random.below(6) as u32, seed: random.below(1000) },
+        15 => Request::Rot(random.below(1000)),
         _ => Request::PowerCut {
             syncs: random.below(8).saturating_sub(2) as u32,
             seed: random.below(1000),
@@ -70,8 +75,12 @@ fn draw_event(number: u64, random: &mut Random) -> Request {
 fn draw_for_file(number: u64, random: &mut Random) -> Request {
     let (file, other) = (path(FILES, random), path(FILES, random));
     let any = if random.chance(1, 3) { path(EXISTING_FOLDERS, random) } else { file.clone() };
-    match random.below(32) {
+    match random.below(37) {
         0..7 => Request::Write(file, number),
+        32 | 33 => Request::Edit(file, number),
+        34 => Request::Install(file, number),
+        35 => Request::Chmod(file, pick(MODES, random)),
+        36 => Request::Write("~255".into(), number),
         7 | 8 => Request::Save(file, number),
         9..12 => Request::Append(file, number),
         12 => Request::Patch(file, random.below(8), number),
@@ -83,7 +92,7 @@ fn draw_for_file(number: u64, random: &mut Random) -> Request {
         25 => Request::MoveToNew(any, other),
         26 => Request::Exchange(any, other),
         27 => Request::Link(any, other),
-        28 => Request::Chmod(any, 0o700 | random.below(4) as u16),
+        28 => Request::Chmod(any, pick(MODES, random)),
         29 => Request::Chown(any, random.below(2) as u32, random.below(2) as u32),
         30 => Request::Touch(any, number as i64),
         _ => {
@@ -98,8 +107,13 @@ fn draw_for_file(number: u64, random: &mut Random) -> Request {
 fn draw_for_directory(random: &mut Random) -> Request {
     let (old, new) = (path(EXISTING_FOLDERS, random), path(FOLDERS, random));
     let below = format!("{}/{}", path(EXISTING_FOLDERS, random), path(&["d", "e"], random));
-    match random.below(16) {
+    let (owner, group) = (random.below(2) as u32, random.below(2) as u32);
+    let access = Access { mode: pick(MODES, random), owner, group };
+    match random.below(21) {
         0 | 1 => Request::Mkdir(new),
+        16..19 => Request::MkdirAs(path(&["g", "h", "d/e"], random), access),
+        19 => Request::Chmod(old, access.mode),
+        20 => Request::Mkdir(path(&["g", "g", "g/d", "g/d", "~256"], random)),
         2..4 => Request::Mkdir(below),
         4 | 5 => Request::Remove(old),
         6 => Request::Move("d".into(), "e/d".into()),
@@ -112,8 +126,16 @@ fn draw_for_directory(random: &mut Random) -> Request {
 
 fn draw_for_handle(number: u64, random: &mut Random) -> Request {
     let file = if random.chance(3, 4) { "f".into() } else { path(FILES, random) };
-    match random.below(32) {
+    match random.below(44) {
         0..4 => Request::Open(file),
+        32 | 33 => Request::Modify(file, random.below(3)),
+        34 | 35 => Request::Install(file, number),
+        36 => Request::Touch(file, number as i64),
+        37 => Request::Unmount,
+        38 | 39 => Request::Modify("!".into(), random.below(3)),
+        40 | 41 => Request::Install("!".into(), number),
+        42 => Request::Remove("!".into()),
+        43 => Request::Read("f".into()),
         4..6 => Request::Redirect(file),
         6..9 => Request::Finish(number),
         9 => Request::Put(random.below(8), number),
@@ -146,8 +168,10 @@ fn draw_for_hoard(number: u64, random: &mut Random) -> Request {
 fn draw_twin(random: &mut Random) -> Request {
     let names = ["f", "g", "h", "d/f"];
     let (file, other) = (path(&names, random), path(&names, random));
-    match random.below(10) {
+    match random.below(14) {
         0..4 => Request::Write(file, COMMON),
+        10..13 => Request::Write("f".into(), pick(&COLLIDING, random)),
+        13 => Request::Chmod(file, pick(MODES, random)),
         4..7 => Request::Link(file, other),
         _ => Request::Remove(file),
     }

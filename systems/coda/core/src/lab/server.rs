@@ -9,11 +9,14 @@ use model::{NodeId, Random};
 use replica::{Machine, Operation};
 
 use super::interface::{Message, Record};
-use super::{VOLUME, merges, storage};
+use super::merge_effects::Merged;
+use super::past::Past;
+use super::{VOLUME, merges, refusals, storage};
 use crate::interface::{Command, Query, Reply};
 use crate::object::{Blob, Piece};
 use crate::server::{self, Callbacks, Failure, FailureKind, Job, Outcome, Paths};
 use crate::server::{Request, Response, Step};
+use crate::transaction::TransactionId;
 use crate::volume::{Policy, Volume};
 
 /// The milliseconds of the log that pass with each collection.
@@ -25,6 +28,12 @@ const PATIENCE: u64 = 10_000;
 /// The number of steps of jobs that one disturbance can delay or fail.
 const DISTURBED_STEPS: u8 = 24;
 
+/// The number of earlier messages of which one can arrive again, however late.
+const LATE_MESSAGES: usize = 24;
+
+/// One transaction in this many is followed by requests that the servers must refuse.
+const REFUSALS: u32 = 8;
+
 /// The folder in GFS.
 pub const FOLDER: &str = "/coda";
 
@@ -32,7 +41,7 @@ pub const FOLDER: &str = "/coda";
 pub struct Server {
     pub volume: Volume,
     pub files: FileSystem,
-    /// The first merge that has differed from the reference.
+    /// The first step that has differed from the reference.
     pub violation: Option<String>,
     /// The messages that the last input has caused.
     pub outbox: Vec<(NodeId, Message)>,
@@ -44,6 +53,9 @@ pub struct Server {
     callbacks: Callbacks,
     /// The seed of a disturbance, and the steps that it still affects.
     disturbance: Option<(u64, u8)>,
+    /// The last messages that have changed something, from the first disturbance on.
+    late: Option<VecDeque<(NodeId, Message)>>,
+    past: Past,
     policy: Policy,
     time: u64,
 }
@@ -77,6 +89,8 @@ impl Server {
             server: server::Server::new(Paths::new(FOLDER)),
             callbacks: Callbacks::default(),
             disturbance: None,
+            late: None,
+            past: Past::default(),
             policy,
             time: 0,
         }
@@ -94,6 +108,12 @@ impl Server {
             Message::Compare(_, pair) => Request::Compare(VOLUME, pair.map(only_piece)),
             _ => return,
         };
+        if let Some(late) = &mut self.late
+            && matches!(request, Request::Upload(.., Some(_)) | Request::Call(Operation::Update(_)))
+        {
+            late.push_front((from, message.clone()));
+            late.truncate(LATE_MESSAGES);
+        }
         let nonce = self.disturbance.map_or(0, |(seed, _)| seed);
         let (job, step) = self.server.begin(request, nonce);
         self.run(Task { origin: Some((from, message)), job, step });
@@ -119,8 +139,12 @@ impl Server {
             || matches!(self.volume.query(&Query::Garbage), Reply::Garbage(_, it) if !it.is_empty())
     }
 
-    /// Makes some of the next steps slow, and lets others fail.
+    /// Handles an old message again. Then makes some of the next steps slow, and lets others fail.
     pub fn disturb(&mut self, seed: u64) {
+        let late = self.late.get_or_insert_default();
+        if let Some((from, message)) = late.remove(seed as usize % late.len().max(1)) {
+            self.handle(from, message);
+        }
         self.disturbance = Some((seed, DISTURBED_STEPS));
     }
 
@@ -139,7 +163,12 @@ impl Server {
 
     /// Returns the bytes that GFS has of a blob.
     pub fn read(&self, blob: Blob) -> Option<Bytes> {
-        Some(self.files.open(&path(blob))?.read(0..u64::MAX, Replicas::FEWEST))
+        read(&self.files, blob)
+    }
+
+    /// Returns the blobs that no file has, and that GFS must still keep.
+    pub fn former_blobs(&self) -> impl Iterator<Item = Blob> {
+        self.past.needed(self.policy, self.time)
     }
 
     /// Runs a handler, and returns whether it has changed what [`Server::record`] returns.
@@ -265,21 +294,37 @@ impl Server {
     }
 
     fn apply(&mut self, command: Command) -> Reply {
-        let Command::Merge { id, .. } = command else {
+        let (Command::Stage { id, .. } | Command::Merge { id, .. }) = command else {
             return self.volume.apply(command, self.time);
         };
         let (before, version) = (self.volume.clone(), self.version());
         let reply = self.volume.apply(command, self.time);
         if self.version() != version && self.violation.is_none() {
-            self.violation = merges::check(&before, id, self.volume.names()).err();
+            self.violation = self.check_merge(&before, id).err();
+        }
+        let is_sampled = self.late.is_some() && id.checksum.is_multiple_of(REFUSALS);
+        if is_sampled && self.violation.is_none() && self.volume != before {
+            self.violation = refusals::check(&self.volume, &self.server, id).err();
         }
         reply
+    }
+
+    fn check_merge(&mut self, before: &Volume, id: TransactionId) -> Result<(), String> {
+        merges::check(before, id, self.volume.names())?;
+        let read = |blob| read(&self.files, blob);
+        let merged = Merged::new(before, id.identity.client, self.volume.names(), &read);
+        merged.check()?;
+        self.past.add(&merged, self.policy, self.time)
     }
 }
 
 /// Returns the path of a blob in GFS.
 pub fn path(blob: Blob) -> String {
     Paths::new(FOLDER).piece(VOLUME, only_piece(blob))
+}
+
+fn read(files: &FileSystem, blob: Blob) -> Option<Bytes> {
+    Some(files.open(&path(blob))?.read(0..u64::MAX, Replicas::FEWEST))
 }
 
 /// Returns the piece of a simulated file, which has only one.

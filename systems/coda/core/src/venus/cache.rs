@@ -161,6 +161,21 @@ impl Cache {
         self.files.contains_key(&file)
     }
 
+    /// Returns whether its counts are exact, if only these files have writers.
+    #[cfg(feature = "lab")]
+    pub fn is_consistent(&self, written: &[u64]) -> bool {
+        let is_counted = |(number, file): (&u64, &CacheFile)| {
+            let blobs = || self.entries.values().filter(|it| it.cached.file == *number);
+            let writers = written.iter().filter(|it| *it == number).count();
+            writers == usize::from(file.has_writer)
+                && file.users as usize == blobs().count() + writers
+                && blobs().all(|it| it.cached.blob.size <= file.size)
+        };
+        self.files.iter().all(is_counted)
+            && self.bytes == self.files.values().map(|it| it.size).sum::<u64>()
+            && self.by_use.len() == self.entries.len()
+    }
+
     fn release(&mut self, number: u64) {
         let file = self.files.get_mut(&number).expect("A file stays while it has users.");
         file.users -= 1;

@@ -8,6 +8,8 @@
 //! a power cut leaves the state after some earlier call, and every file in it is whole.
 
 mod cache;
+#[cfg(feature = "lab")]
+mod checks;
 mod downloads;
 mod durability;
 mod error;

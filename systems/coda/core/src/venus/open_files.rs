@@ -41,7 +41,7 @@ pub struct OpenFile {
     /// A thread that has opened it for writing, and whose program has only read an older version.
     pub blind_writer: Option<u32>,
     /// The blob that stays in the cache for the handles.
-    pinned: Option<Id>,
+    pub pinned: Option<Id>,
     /// Whether this client has removed it, so that nobody wants its writes.
     is_unlinked: bool,
     /// Whether the kernel may still have pages of another version. Only a close proves that an
@@ -52,7 +52,7 @@ pub struct OpenFile {
 /// Contents that are being written.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Draft {
-    file: u64,
+    pub file: u64,
     pub size: u64,
     /// The bytes at its beginning that belong to a blob.
     shared: Prefix,

@@ -4,10 +4,10 @@
 //! It may not replace one that has arrived unseen, so the invariants notice if that is lost.
 
 use super::reference::NameCall;
-use super::{ACCESS, Client, EDITOR, OTHER, violation};
-use crate::lab::interface::{COMMON, Request};
-use crate::object::{Kind, Link, Object};
-use crate::venus::{Error, OpenFlags, OpenMode};
+use super::{ACCESS, Client, EDITOR, OTHER, grow, violation};
+use crate::lab::interface::{COLLIDING, COMMON, Request};
+use crate::object::{Kind, Link, Object, Time};
+use crate::venus::{Error, OpenFlags, OpenMode, Replacement};
 use crate::version::Id;
 
 const READ: OpenFlags = OpenFlags { mode: OpenMode::Read, reads: true, appends: false };
@@ -15,15 +15,19 @@ const APPEND: OpenFlags = OpenFlags { mode: OpenMode::Write, reads: false, appen
 const IN_PLACE: OpenFlags = OpenFlags { appends: false, ..APPEND };
 const REPLACE: OpenFlags = OpenFlags { mode: OpenMode::Truncate, ..IN_PLACE };
 
+/// The name under which programs write a file before they rename it.
+const TEMPORARY: &str = "t";
+
 /// What all handles of one file must see.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct View {
     bytes: Vec<u8>,
     handles: u8,
+    pub modified: Time,
     /// The checksum of the version from which the bytes descend.
     pub version: u32,
     /// Whether the next store must keep that version, because its program has not seen it.
-    is_blind: bool,
+    pub is_blind: bool,
     writes: Writes,
     /// Whether this client has removed the file.
     pub is_unlinked: bool,
@@ -47,6 +51,16 @@ impl Client {
         match request {
             Request::Write(path, number) => self.replace(path, *number, OTHER)?,
             Request::Save(path, number) => self.replace(path, *number, EDITOR)?,
+            Request::Edit(path, number) => self.edit(path, *number)?,
+            Request::Install(path, number) => self.install(path, *number, OTHER)?,
+            Request::Modify(path, way) if self.writer.is_none() => {
+                let id = self.open(path, if *way == 0 { REPLACE } else { IN_PLACE }, EDITOR)?;
+                self.writer = Some(id);
+                if *way == 1 {
+                    self.truncate(id, 0)?;
+                }
+                self.flush(id)?;
+            }
             Request::Append(path, number) => {
                 let id = self.open(path, APPEND, OTHER)?;
                 self.write_and_close(id, None, *number)?;
@@ -97,9 +111,14 @@ impl Client {
     /// Returns whether another client's version has arrived while its file was open, or since a
     /// thread has read it.
     pub(super) fn is_unseen(&self, file: &Object, thread: u32) -> bool {
+        self.is_foreign(file)
+            && (self.missed.contains(&file.id) || thread == EDITOR && self.is_unread(file))
+    }
+
+    /// Returns whether another client has written the bytes of a file.
+    pub(super) fn is_foreign(&self, file: &Object) -> bool {
         let own = self.venus.as_ref().and_then(|venus| venus.identity()).map(|it| it.client);
-        let is_foreign = file.contents.blob().is_some_and(|blob| Some(blob.id.client()) != own);
-        is_foreign && (self.missed.contains(&file.id) || thread == EDITOR && self.is_unread(file))
+        file.contents.blob().is_some_and(|blob| Some(blob.id.client()) != own)
     }
 
     /// Returns a name of the file that is open for writing, if it has a newer version.
@@ -110,12 +129,23 @@ impl Client {
     }
 
     /// Checks that every open file has its own bytes, whatever has happened to its name.
-    pub(super) fn check_views(&self) -> Result<(), Error> {
-        let Some(venus) = &self.venus else { return Ok(()) };
-        for (id, View { bytes, .. }) in &self.views {
-            let size = venus.attributes(*id).map(|it| it.contents.size);
-            if venus.read(*id, 0, usize::MAX).as_ref() != Ok(bytes)
-                || size != Some(bytes.len() as u64)
+    pub(super) fn check_views(&mut self) -> Result<(), Error> {
+        for id in Vec::from_iter(self.views.keys().copied()) {
+            // Another client may set the time of the newest version.
+            let exists = self.names()?.get(id).is_some();
+            let is_newest = exists && !self.is_outdated(id);
+            let venus = self.venus()?;
+            let shown = venus.attributes(id).ok_or_else(|| violation("an open file is gone"))?;
+            let bytes = venus.read(id, 0, usize::MAX);
+            let tail = venus.read(id, 1, 2);
+            let view = self.view(id);
+            view.is_unlinked &= !exists;
+            if is_newest && view.writes == Writes::None {
+                view.modified = shown.modified;
+            }
+            if bytes.as_ref() != Ok(&view.bytes)
+                || tail != Ok(view.bytes.iter().copied().skip(1).take(2).collect())
+                || (shown.contents.size, shown.modified) != (view.bytes.len() as u64, view.modified)
             {
                 return Err(violation(format!("the open file {id} has changed by itself")));
             }
@@ -123,12 +153,20 @@ impl Client {
         Ok(())
     }
 
+    /// Stores the open files, as an unmount does.
+    pub(super) fn store_all(&mut self) -> Result<(), Error> {
+        self.venus()?.store_all()?;
+        Vec::from_iter(self.views.keys().copied())
+            .into_iter()
+            .try_for_each(|id| self.note_store(id))
+    }
+
     fn is_unread(&self, file: &Object) -> bool {
         let mut readings = file.links.iter().filter_map(|link| self.last_read.get(link));
         readings.any(|read| *read != file.contents.checksum)
     }
 
-    fn is_outdated(&self, id: Id) -> bool {
+    pub(super) fn is_outdated(&self, id: Id) -> bool {
         let newest = self.names().ok().and_then(|names| names.get(id));
         newest
             .zip(self.views.get(&id))
@@ -145,6 +183,39 @@ impl Client {
         }
         let id = self.open(path, REPLACE, thread)?;
         self.write_and_close(id, None, number)
+    }
+
+    /// Saves a file by a rename.
+    fn install(&mut self, path: &str, number: u64, thread: u32) -> Result<(), Error> {
+        self.replace(TEMPORARY, number, thread)?;
+        let (from, to) = (self.link(TEMPORARY)?, self.link(path)?);
+        self.call_as(NameCall::Rename(from, to, Replacement::Replace), thread)
+    }
+
+    /// Reads a file and saves it. Checks that the save is based on what was read, so that it
+    /// causes no conflict of its own.
+    fn edit(&mut self, path: &str, number: u64) -> Result<(), Error> {
+        let id = self.open(path, READ, EDITOR)?;
+        self.close(id, OpenMode::Read)?;
+        let is_alone = !self.views.contains_key(&id);
+        let is_plain = is_alone && self.venus()?.changes().all(|it| it.id() != Some(id));
+        let read = self.names()?.get(id).map(|it| it.contents);
+        match number % 3 {
+            0 => {
+                self.replace(path, COMMON, EDITOR)?;
+                self.replace(path, number, EDITOR)?;
+            }
+            1 => self.install(path, number, EDITOR)?,
+            _ => {
+                self.open(path, IN_PLACE, EDITOR)?;
+                self.write_and_close(id, Some(0), number)?;
+            }
+        }
+        let change = self.venus()?.changes().find(|it| it.id() == Some(id));
+        if is_plain && change.is_some_and(|it| it.before.map(|it| it.contents) != read) {
+            return Err(violation(format!("the save of {path} conflicts with what it has read")));
+        }
+        Ok(())
     }
 
     /// Leaves an old version to its reader, as the mount does when the kernel looks a name up.
@@ -174,7 +245,8 @@ impl Client {
             IN_PLACE => thread == EDITOR && self.is_unseen(&file, thread) && self.is_unread(&file),
             _ => false,
         };
-        self.venus()?.open_for(id, flags, &thread, now)?;
+        let drops_pages = self.venus()?.open_for(id, flags, &thread, now)?;
+        let pages = self.pages.remove(&id);
         self.missed.remove(&id);
         if !self.views.contains_key(&id) {
             let bytes = self.venus()?.read(id, 0, usize::MAX)?;
@@ -182,13 +254,21 @@ impl Client {
             if flags != REPLACE && crc32c::crc32c(&bytes) != version {
                 return Err(violation(format!("{path} has bytes that nobody has written")));
             }
-            self.views.insert(id, View { bytes, version, is_blind, ..View::default() });
+            if flags != REPLACE && !drops_pages && pages.is_some_and(|it| it != version) {
+                return Err(violation(format!("the kernel keeps the old pages of {path}")));
+            }
+            let modified = file.modified;
+            self.views.insert(id, View { bytes, version, is_blind, modified, ..View::default() });
         }
         let view = self.view(id);
         view.handles += 1;
         if flags == REPLACE {
             view.bytes.clear();
             view.writes = Writes::Common;
+            view.modified = now;
+        }
+        if flags.reads && thread == EDITOR && view.writes == Writes::None {
+            view.is_blind = false;
         }
         let version = view.version;
         for link in file.links {
@@ -205,12 +285,23 @@ impl Client {
     /// Writes a number: at an offset, or else at the end.
     fn write(&mut self, id: Id, offset: Option<u64>, number: u64) -> Result<(), Error> {
         let (text, now) = (format!("{number};"), self.now);
-        self.venus()?.write(id, offset, text.as_bytes(), now)?;
+        let length = self.view(id).bytes.len();
+        let start = offset.map_or(length, |offset| offset as usize);
+        let size = length.max(start + text.len()) as u64;
+        let written = self
+            .attempt(|it| grow(it, size, |venus| venus.write(id, offset, text.as_bytes(), now)));
+        let shown = self.venus()?.attributes(id).map_or(now, |it| it.modified);
         let view = self.view(id);
-        let start = offset.map_or(view.bytes.len(), |offset| offset as usize);
+        // A write that the disk refuses may count as a change.
+        view.modified = if written.is_ok() { now } else { shown };
+        written?;
         view.bytes.resize(view.bytes.len().max(start + text.len()), 0);
         view.bytes[start..][..text.len()].copy_from_slice(text.as_bytes());
-        view.writes = if number == COMMON { Writes::Common } else { Writes::Unique };
+        view.writes = if number == COMMON || COLLIDING.contains(&number) {
+            Writes::Common
+        } else {
+            Writes::Unique
+        };
         self.check_views()
     }
 
@@ -219,6 +310,7 @@ impl Client {
         self.venus()?.truncate(id, size, now)?;
         let view = self.view(id);
         view.bytes.resize(size as usize, 0);
+        view.modified = now;
         view.writes = Writes::Common;
         self.check_views()
     }
@@ -232,7 +324,11 @@ impl Client {
     /// Closes a descriptor, which need not be the last one of its handle.
     fn flush(&mut self, id: Id) -> Result<(), Error> {
         let exists = self.names()?.get(id).is_some();
-        self.venus()?.flush(id)?;
+        match self.attempt(|venus| venus.flush(id)) {
+            // The writes stay, and the last close stores them.
+            Err(Error::NoSpace) if self.is_disk_full => return Ok(()),
+            result => result?,
+        }
         let view = self.view(id);
         if !(exists && view.bytes.is_empty() && view.writes != Writes::None) {
             return self.note_store(id);
@@ -245,13 +341,20 @@ impl Client {
     }
 
     fn close(&mut self, id: Id, mode: OpenMode) -> Result<(), Error> {
-        self.venus()?.close(id, mode)?;
+        let drops_attributes = self.venus()?.close(id, mode)?;
         if mode != OpenMode::Read {
             self.note_store(id)?;
+            self.view(id).is_blind = false;
         }
         self.view(id).handles -= 1;
         if self.views[&id].handles == 0 {
+            if self.is_outdated(id) && !drops_attributes {
+                return Err(violation(format!("the kernel keeps the old size of {id}")));
+            }
             self.missed.extend(self.is_outdated(id).then_some(id));
+            if self.names()?.get(id).is_some() {
+                self.pages.insert(id, crc32c::crc32c(&self.views[&id].bytes));
+            }
             self.views.remove(&id);
         }
         Ok(())
@@ -259,14 +362,19 @@ impl Client {
 
     /// Notes that the writes of a file must be its next version now.
     fn note_store(&mut self, id: Id) -> Result<(), Error> {
+        let existed = self.history.last().is_some_and(|names| names.get(id).is_some());
+        let returned = if existed { None } else { self.names()?.get(id) };
+        if returned.is_some_and(|it| self.views[&id].is_unlinked || it.conflicts.is_empty()) {
+            return Err(violation(format!("{id} returns unasked, or without a flag")));
+        }
         self.note_state();
-        let stored = self.names()?.get(id).map(|it| it.contents.checksum);
+        let stored = self.names()?.get(id).map(|it| (it.contents.checksum, it.modified));
         let view = self.views.get_mut(&id).expect("An open file has a view.");
         let new = crc32c::crc32c(&view.bytes);
         if view.writes == Writes::None || (view.is_unlinked && stored.is_none()) {
             return Ok(());
         }
-        if stored != Some(new) {
+        if stored != Some((new, view.modified)) {
             return Err(violation(format!("{id} lacks the writes that were closed")));
         }
         self.ledger.replaced.extend((!view.is_blind).then_some(view.version));
@@ -275,7 +383,7 @@ impl Client {
             self.ledger.unsynced.insert(new);
         }
         let (bytes, handles) = (std::mem::take(&mut view.bytes), view.handles);
-        *view = View { bytes, handles, version: new, ..View::default() };
+        *view = View { bytes, handles, version: new, modified: view.modified, ..View::default() };
         Ok(())
     }
 

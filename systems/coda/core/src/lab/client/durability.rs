@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use files::MemoryFiles;
 use model::Random;
 
-use super::{Client, SECTOR, violation};
+use super::{Client, SECTOR, check_eviction, hoard, violation};
 use crate::Namespace;
 use crate::lab::interface::Request;
 use crate::object::Object;
-use crate::venus::{Error, Venus};
+use crate::venus::{Error, OpenMode, Step, Venus};
 
 impl Client {
     /// Notes a state that a power cut may leave.
@@ -20,6 +20,7 @@ impl Client {
         if self.history.last() != Some(venus.names()) {
             self.history.push(venus.names().clone());
             self.missed.retain(|id| venus.names().get(*id).is_some());
+            self.pages.retain(|id, _| venus.names().get(*id).is_some());
         }
     }
 
@@ -35,21 +36,73 @@ impl Client {
     pub(super) fn sync_and_check(&mut self) -> Result<(), Error> {
         self.sync()?;
         let recovered = self.recover_durable()?;
+        self.check_complete(&recovered)
+    }
+
+    /// Kills the mount. Its next process finds everything, and makes it durable.
+    pub(super) fn kill(&mut self, syncs: u32, seed: u64) -> Result<(), Error> {
+        let files = self.venus()?.files().clone();
+        let mut doomed = files.clone();
+        doomed.plan_power_cut(syncs, seed);
+        let mut first = Venus::recover(doomed, self.settings)?;
+        if let Some(image) = first.files_mut().take_power_cut() {
+            self.check_recovery(&Venus::recover(MemoryFiles::new(SECTOR, &image), self.settings)?)?;
+        }
+        self.history.clear();
+        self.note_state();
+        self.check_recovery(&first)?;
+        self.check_complete(&first)?;
+        self.start_on(files);
+        let recovered = self.recover_durable()?;
+        self.check_complete(&recovered)
+    }
+
+    /// Checks that a recovery has lost nothing beside the names.
+    fn check_complete(&mut self, recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
         let emptied = self.views.iter().filter(|(_, view)| view.is_emptied);
         if emptied.filter_map(|(id, _)| recovered.names().get(*id)).any(|it| it.contents.size > 0) {
             return Err(violation("a power cut would undo a truncation that was synced"));
         }
+        let changes = Vec::from_iter(recovered.changes());
+        for (id, _) in self.views.iter().filter(|(_, view)| view.is_emptied && view.is_blind) {
+            let unseen = self.names()?.get(*id).map(|it| it.contents).filter(|it| it.size > 0);
+            let base = changes.iter().filter_map(|it| it.before.as_ref()).rfind(|it| it.id == *id);
+            if base.is_some_and(|it| Some(&it.contents) == unseen.as_ref()) {
+                return Err(violation(format!("a crash loses the unseen version of {id}")));
+            }
+        }
         let summary = |it: &Venus<MemoryFiles>| {
             (it.version(), it.transactions().0, it.hoard().clone(), it.is_disconnected())
         };
-        if summary(&recovered) != summary(self.venus()?) {
+        if summary(recovered) != summary(self.venus()?) {
             return Err(violation("a power cut would undo a record that was synced"));
+        }
+        if self.emptied.is_empty() && !self.venus()?.changes().eq(recovered.changes()) {
+            return Err(violation("a recovery changes the log"));
+        }
+        check_eviction(recovered, &hoard(self.venus()?)[0])
+    }
+
+    /// Checks that a transaction which is sealed during a sync leaves only once it is durable.
+    fn seal_during_sync(&mut self) -> Result<(), Error> {
+        let mut copy = self.venus()?.clone();
+        let plan = copy.begin_sync();
+        let result = plan.run(copy.files_mut());
+        if copy.step(true)? != Step::Sync {
+            return Ok(());
+        }
+        copy.end_sync(plan, result)?;
+        let step = copy.step(true)?;
+        let files = MemoryFiles::new(SECTOR, &copy.files().durable());
+        if step != Step::Sync && Venus::recover(files, self.settings)?.step(true)? != step {
+            return Err(violation("a transaction leaves before its own disk has it"));
         }
         Ok(())
     }
 
     /// Serves a request while a sync runs on another thread: before its work on the disk, or after.
     pub(super) fn sync_during(&mut self, request: &Request, is_early: bool) -> Result<(), Error> {
+        self.seal_during_sync()?;
         let plan = self.venus()?.begin_sync();
         self.history.clear();
         self.note_state();
@@ -97,6 +150,16 @@ impl Client {
     }
 
     fn check_recovery(&self, recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
+        self.check_state(recovered)?;
+        recovered.check_cache().map_err(violation)?;
+        match super::find_missing_blob(recovered) {
+            Some(blob) => Err(violation(format!("a power cut loses the blob {}", blob.id))),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that a recovery has the names of some moment since the last sync.
+    pub(super) fn check_state(&self, recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
         let is_emptied = |it: &Object| self.emptied.contains(&it.id) && it.contents.size == 0;
         let matches = |earlier: &Namespace| {
             earlier.totals().objects == recovered.names().totals().objects
@@ -106,9 +169,22 @@ impl Client {
         if !self.history.iter().any(matches) {
             return Err(violation("a power cut leaves no state since the last sync"));
         }
-        match super::find_missing_blob(recovered) {
-            Some(blob) => Err(violation(format!("a power cut loses the blob {}", blob.id))),
-            None => Ok(()),
+        Ok(())
+    }
+}
+
+/// Appends to each conflict copy in a copy of a cache, and checks that no other version suffers.
+/// A recovery may find it in one file with a later version that has continued it.
+pub fn check_appends(recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
+    for object in recovered.names().in_conflict() {
+        if object.contents.blob().is_some_and(|blob| recovered.is_cached(&blob)) {
+            let mut copy = recovered.clone();
+            // A power cut may have torn a version that had left the cache, or there may be no room.
+            if copy.open(object.id, OpenMode::Write, 0).is_ok() {
+                _ = copy.write(object.id, None, b"+", 0);
+            }
+            copy.check_cache().map_err(violation)?;
         }
     }
+    Ok(())
 }

@@ -1,8 +1,10 @@
 //! A client: the served cache manager on a simulated disk, and the programs that use it.
 
 mod contents;
+mod damage;
 mod durability;
 mod names;
+mod pulls;
 mod reference;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +20,8 @@ use crate::object::{Access, Blob, Link, Time};
 use crate::venus::{Error, Settings, Step, Venus};
 use crate::version::Id;
 use contents::View;
+use pulls::hoard;
+pub use reference::check_indexes;
 
 /// The thread that reads files and saves them later, and that of all other programs.
 const EDITOR: u32 = 0;
@@ -25,6 +29,9 @@ const OTHER: u32 = 1;
 
 /// The size from which a client asks whether GFS has a piece before it sends it.
 const LARGE_PIECE: usize = 8;
+
+/// One blob in this many also arrives damaged.
+const DAMAGED_DOWNLOADS: u32 = 8;
 
 /// The size of a sector. The header of the journal fits into one.
 const SECTOR: usize = 256;
@@ -63,6 +70,12 @@ pub struct Client {
     history: Vec<Namespace>,
     /// The files that a recovery may empty.
     emptied: BTreeSet<Id>,
+    /// The checksum of the pages that the kernel has of each closed file.
+    pages: BTreeMap<Id, u32>,
+    /// The number of transactions after which the servers have the blobs of the last `fsync`.
+    sync_goal: Option<(u64, BTreeSet<Blob>)>,
+    /// Whether the calls that a program can repeat find no room on the disk.
+    is_disk_full: bool,
 }
 
 impl Client {
@@ -86,6 +99,9 @@ impl Client {
             missed: BTreeSet::new(),
             history: Vec::new(),
             emptied: BTreeSet::new(),
+            pages: BTreeMap::new(),
+            sync_goal: None,
+            is_disk_full: false,
         }
     }
 
@@ -114,10 +130,11 @@ impl Client {
     pub fn retry(&mut self) -> Option<Message> {
         let venus = self.venus.as_mut()?;
         venus.repeat_pull();
-        if venus.is_disconnected()
-            && let Err(error) = venus.set_disconnected(false)
-        {
-            return self.fail(&error);
+        if venus.is_disconnected() {
+            venus.doubt();
+            if let Err(error) = venus.set_disconnected(false) {
+                return self.fail(&error);
+            }
         }
         self.next_message().or_else(|| Some(Message::Watch(self.venus.as_ref()?.version())))
     }
@@ -130,7 +147,6 @@ impl Client {
         self.calls += 1;
         let call = self.starts << 32 | self.calls;
         let next = |client: &mut Client| loop {
-            let has_forgone = client.has_forgone;
             let venus = client.venus()?;
             return Ok(match venus.step(true)? {
                 Step::Sync => {
@@ -151,8 +167,7 @@ impl Client {
                 Step::Compare(_, pairs) => Some(Message::Compare(call, pairs[0])),
                 Step::Wait if venus.holds_pull() => {
                     let Some((id, blob)) = venus.awaited().next() else {
-                        resume_pull(venus, has_forgone)?;
-                        client.note_pull()?;
+                        client.pull(Venus::resume_pull)?;
                         continue;
                     };
                     Some(Message::Download(id, blob))
@@ -169,10 +184,7 @@ impl Client {
         let result = match message {
             // The client tries again until GFS has room.
             Message::Reply(_, Reply::Refused(Refusal::Full)) => return None,
-            Message::Reply(call, reply) if call == latest => {
-                keep_hoard(venus, self.has_forgone, |venus| venus.receive(reply).map(drop))
-                    .and_then(|()| self.note_pull())
-            }
+            Message::Reply(call, reply) if call == latest => self.receive(reply),
             Message::Missing(call, id, piece) if call == latest => match venus.read_piece(piece) {
                 Ok(bytes) => return Some(Message::Upload(call, id, piece, Some(bytes))),
                 Err(error) => Err(error),
@@ -201,6 +213,9 @@ impl Client {
                         return None;
                     }
                     Ok(()) => Ok(()),
+                    Err(_) if blocks_pull(venus, id, blob) => {
+                        Err(violation("a hoard that fits before and after a pull blocks it"))
+                    }
                     Err(_) if venus.forgo(blob) => {
                         self.has_forgone = true;
                         Ok(())
@@ -223,7 +238,13 @@ impl Client {
     /// Does what a program asks. Returns what it sees, and the downloads that it needs.
     pub fn serve(&mut self, request: &Request) -> (Option<String>, Vec<Message>) {
         self.now += self.tick;
-        let result = self.try_serve(request);
+        let cached = self.venus.as_ref().map(|venus| hoard(venus)[0].clone()).unwrap_or_default();
+        let mut result = self.try_serve(request);
+        if let Some(venus) = &self.venus
+            && !matches!(request, Request::PowerCut { .. })
+        {
+            result = check_eviction(venus, &cached).and(result);
+        }
         match (self.check_views().and(result), request.path()) {
             (Ok(seen), _) if matches!(request, Request::Hoard(_)) => (seen, self.fill_hoard()),
             (Ok(seen), _) => (seen, Vec::new()),
@@ -246,7 +267,24 @@ impl Client {
             }
             Request::Unhoard => self.venus()?.set_hoard(BTreeSet::new())?,
             Request::Disconnect => self.venus()?.set_disconnected(true)?,
-            Request::Fsync => self.sync_and_check()?,
+            Request::Fsync => {
+                self.sync_and_check()?;
+                let venus = self.venus()?;
+                let blobs = venus.changes().filter_map(|it| it.new_blob()).collect();
+                self.sync_goal = Some((venus.transactions().1, blobs));
+            }
+            Request::OnFullDisk(request) => {
+                self.is_disk_full = true;
+                let result = self.use_contents(request);
+                self.is_disk_full = false;
+                return result;
+            }
+            Request::Kill { syncs, seed } => self.kill(*syncs, *seed)?,
+            Request::Unmount => {
+                self.store_all()?;
+                self.kill(0, 0)?;
+            }
+            Request::Rot(seed) => self.fail_sync().and_then(|()| self.rot(*seed))?,
             Request::DuringSync { request, is_early } => self.sync_during(request, *is_early)?,
             Request::PowerCut { syncs, seed } => self.cut_power(*syncs, *seed)?,
             _ => return self.use_contents(request),
@@ -262,9 +300,17 @@ impl Client {
         missing.map(|(id, blob)| Message::Download(id, blob)).collect()
     }
 
-    fn note_pull(&mut self) -> Result<(), Error> {
-        self.note_state();
-        self.check_views()
+    /// Makes a call on a disk that may be full.
+    fn attempt<T>(
+        &mut self,
+        call: impl FnOnce(&mut Venus<MemoryFiles>) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let is_full = self.is_disk_full;
+        let venus = self.venus()?;
+        venus.files_mut().is_full = is_full;
+        let result = call(venus);
+        venus.files_mut().is_full = false;
+        result
     }
 
     fn start_on(&mut self, files: MemoryFiles) {
@@ -277,6 +323,9 @@ impl Client {
             ..Client::new(self.settings, self.tick)
         };
         self.venus = Venus::recover(files, self.settings).inspect_err(|it| _ = self.fail(it)).ok();
+        if let Some(Err(error)) = self.venus.as_ref().map(durability::check_appends) {
+            self.fail(&error);
+        }
         self.note_state();
     }
 
@@ -307,38 +356,54 @@ fn violation(why: impl Into<String>) -> Error {
 }
 
 fn download(venus: &mut Venus<MemoryFiles>, id: Id, blob: Blob, bytes: &[u8]) -> Result<(), Error> {
-    let mut download = venus.begin_download(id, blob)?;
-    let added = download.add(venus.files_mut(), bytes);
-    venus.end_download(download).and(added)
-}
-
-/// Resumes a pull, and checks that the cached files of the hoard stay cached.
-fn resume_pull(venus: &mut Venus<MemoryFiles>, lacks_room: bool) -> Result<(), Error> {
-    let hoarded = |venus: &Venus<MemoryFiles>, is_cached| {
-        let all = venus.names().blobs_below(venus.hoard()).into_iter();
-        BTreeSet::from_iter(all.filter(|it| venus.is_cached(&it.1) == is_cached).map(|it| it.0))
-    };
-    let cached = hoarded(venus, true);
-    keep_hoard(venus, lacks_room, |venus| venus.resume_pull().map(drop))?;
-    if !cached.is_disjoint(&hoarded(venus, false)) {
-        return Err(violation("a hoarded file has left the cache"));
+    if blob.checksum.is_multiple_of(DAMAGED_DOWNLOADS) {
+        damage::check_download(venus, id, blob)?;
     }
-    Ok(())
+    let [cached, _] = hoard(venus);
+    let result = grow(venus, blob.size, |venus| {
+        let mut download = venus.begin_download(id, blob)?;
+        let added = download.add(venus.files_mut(), bytes);
+        venus.end_download(download).and(added)
+    });
+    check_eviction(venus, &cached).and(result)
 }
 
-/// Makes a call, and checks that a complete hoard stays so if the cache has room.
-fn keep_hoard(
+/// Returns whether the cache refuses an awaited download, although the new hoard would fit.
+fn blocks_pull(venus: &Venus<MemoryFiles>, id: Id, blob: Blob) -> bool {
+    // The hoard may have changed since the pull began to wait.
+    let mut copy = venus.clone();
+    _ = copy.resume_pull();
+    copy.holds_pull()
+        && copy.awaited().any(|it| it.1 == blob)
+        && copy.has_room_for_pull()
+        && copy.begin_download(id, blob).is_err()
+}
+
+/// Makes a call that needs at most so many bytes. Checks that the cache keeps its limit, and
+/// refuses only what does not fit.
+fn grow<T>(
     venus: &mut Venus<MemoryFiles>,
-    lacks_room: bool,
-    call: impl FnOnce(&mut Venus<MemoryFiles>) -> Result<(), Error>,
-) -> Result<(), Error> {
-    let has_hoard = |venus: &Venus<MemoryFiles>| {
-        venus.names().blobs_below(venus.hoard()).iter().all(|(_, blob)| venus.is_cached(blob))
-    };
-    let had_hoard = has_hoard(venus);
-    call(venus)?;
-    if had_hoard && !lacks_room && !has_hoard(venus) {
-        return Err(violation("a hoarded file is not cached"));
+    bytes: u64,
+    call: impl FnOnce(&mut Venus<MemoryFiles>) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let ceiling = venus.ceiling().max(venus.usage().bytes);
+    let result = call(venus);
+    let used = venus.usage().bytes;
+    let has_room = || venus.has_spare_blob() || used + bytes <= venus.ceiling();
+    match result {
+        _ if used > ceiling => Err(violation("the cache exceeds its limit")),
+        Err(Error::NoSpace) if !venus.files().is_full && has_room() => {
+            Err(violation("the cache refuses bytes for which it has room"))
+        }
+        Err(Error::TooLarge) if bytes <= venus.limit() => Err(violation("a small file is refused")),
+        result => result,
     }
-    Ok(())
+}
+
+/// Checks that the hoarded files which were cached still are.
+fn check_eviction(venus: &Venus<MemoryFiles>, cached: &BTreeSet<(Id, Blob)>) -> Result<(), Error> {
+    if cached.is_empty() || hoard(venus)[1].is_disjoint(cached) {
+        return Ok(());
+    }
+    Err(violation("a hoarded file has left the cache"))
 }

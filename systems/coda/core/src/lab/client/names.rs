@@ -7,7 +7,7 @@ use super::{ACCESS, Client, EDITOR, violation};
 use crate::Namespace;
 use crate::lab::interface::Request;
 use crate::object::{Kind, Link};
-use crate::venus::{AttributeChange, Error, Keep, Replacement};
+use crate::venus::{AttributeChange, Error, Invalidations, Keep, Replacement};
 use crate::version::Id;
 
 impl Client {
@@ -20,6 +20,9 @@ impl Client {
         let unchanged = AttributeChange::default();
         let call = match request {
             Request::Mkdir(path) => create(path, Kind::Folder)?,
+            Request::MkdirAs(path, access) => {
+                NameCall::Create(self.link(path)?, Kind::Folder, *access)
+            }
             Request::Mknod(path, kind) => create(path, kind.clone())?,
             Request::Remove(path) => {
                 let object = self.names()?.get(self.find(path)?);
@@ -56,34 +59,43 @@ impl Client {
         self.call(call)
     }
 
-    /// Makes a call as the mount does, and compares it with the reference.
+    /// Makes a call of the editor.
     pub(super) fn call(&mut self, call: NameCall) -> Result<(), Error> {
+        self.call_as(call, EDITOR)
+    }
+
+    /// Makes a call as the mount does, and compares it with the reference.
+    pub(super) fn call_as(&mut self, call: NameCall, thread: u32) -> Result<(), Error> {
         let (before, now) = (self.names()?.clone(), self.now);
         let unseen = BTreeSet::from_iter(
             before.objects().filter(|it| self.is_unseen(it, EDITOR)).map(|it| it.id),
         );
-        let venus = self.venus()?;
-        let result = match &call {
+        let mut changed = Invalidations::default();
+        let result = self.attempt(|venus| match &call {
             NameCall::Create(link, kind, access) => {
                 venus.create(link.clone(), kind.clone(), *access, now).map(drop)
             }
             NameCall::Remove(link, is_folder) => {
-                venus.note_unlink(link, &EDITOR);
+                venus.note_unlink(link, &thread);
                 venus.remove(link, *is_folder, now)
             }
             NameCall::Rename(from, to, how) => {
-                venus.note_rename(from, to, *how, &EDITOR);
+                venus.note_rename(from, to, *how, &thread);
                 venus.rename(from, to, *how, now)
             }
             NameCall::Link(id, link) => venus.link(*id, link.clone(), now),
             NameCall::SetAttributes(id, change) => venus.set_attributes(*id, *change, now),
             NameCall::Repair(id, conflict, keep) => {
-                venus.repair(*id, conflict, *keep, now).map(drop)
+                venus.repair(*id, conflict, *keep, now).map(|it| changed = it)
             }
-        };
+        });
         let after = self.names()?.clone();
-        reference::check(&call, &result, [&before, &after]).map_err(violation)?;
+        if self.is_disk_full && result == Err(Error::NoSpace) && after == before {
+            return result;
+        }
+        reference::check(&call, &result, [&before, &after], now).map_err(violation)?;
         match &call {
+            NameCall::Repair(..) => self.check_invalidations([&before, &after], &changed)?,
             NameCall::Rename(_, to, _) => _ = self.last_read.remove(to),
             NameCall::SetAttributes(
                 id,
@@ -94,10 +106,16 @@ impl Client {
                 if times != Some((*accessed, *modified)) {
                     return Err(violation("a file has other times than were set"));
                 }
+                if let (Some(view), Some(time)) = (self.views.get_mut(id), modified) {
+                    view.modified = *time;
+                }
             }
             _ => {}
         }
         let is_repair = matches!(call, NameCall::Repair(..));
+        if !is_repair {
+            self.check_unseen_removals([&before, &after], &unseen)?;
+        }
         self.note_lost_names([&before, &after], if is_repair { None } else { Some(&unseen) });
         self.note_state();
         result
@@ -126,8 +144,17 @@ impl Client {
     }
 
     /// Replaces `%N` at the beginning of a path by the path of directory N, and `@N` by that of
-    /// another object. Both count round and round.
+    /// another object. Both count round and round. Also replaces `~N` and `!`.
     pub(super) fn expand(&self, path: &str) -> Result<String, Error> {
+        if path == "!" {
+            let names = self.names()?;
+            let unseen = names.objects().find(|it| self.is_unseen(it, EDITOR));
+            let path = unseen.and_then(|it| Some(names.path(it.links.first()?)));
+            return Ok(String::from_utf8_lossy(path.as_deref().unwrap_or(b"f")).into());
+        }
+        if let Some(Ok(bytes)) = path.strip_prefix('~').map(str::parse::<usize>) {
+            return Ok("é".repeat(bytes / 2) + &"x".repeat(bytes % 2));
+        }
         let (first, rest) = path.split_at(path.find('/').unwrap_or(path.len()));
         let Some(Ok(number)) = first.strip_prefix(['%', '@']).map(str::parse::<usize>) else {
             return Ok(path.into());
@@ -146,6 +173,24 @@ impl Client {
             all.find(|it| keep != Keep::Merged || it.is_folder()).ok_or(Error::NotFound)?;
         let conflict = object.conflicts.first().ok_or(Error::NotFound)?;
         Ok(NameCall::Repair(object.id, conflict.clone(), keep))
+    }
+
+    /// Checks that the log does not claim that programs have seen the files which they remove.
+    fn check_unseen_removals(
+        &mut self,
+        [before, after]: [&Namespace; 2],
+        unseen: &BTreeSet<Id>,
+    ) -> Result<(), Error> {
+        for old in unseen.iter().filter_map(|id| before.get(*id)) {
+            if after.get(old.id).is_some() || self.views.contains_key(&old.id) {
+                continue;
+            }
+            let removal = self.venus()?.changes().filter(|it| it.id() == Some(old.id)).last();
+            if removal.and_then(|it| it.before).is_some_and(|it| it.contents == old.contents) {
+                return Err(violation(format!("the unseen version of {} will be lost", old.id)));
+            }
+        }
+        Ok(())
     }
 
     /// Notes the contents that a call has given up. A program sees the version that is open, and

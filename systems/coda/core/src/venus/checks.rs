@@ -1,0 +1,76 @@
+//! The invariants of a cache manager, for the simulator.
+
+use std::collections::BTreeSet;
+
+use files::Files;
+
+use super::{Venus, cache};
+use crate::mutant::Mutant;
+use crate::namespace::Namespace;
+
+impl<F: Files + Clone> Venus<F> {
+    /// Checks that the cache counts every use of a file, and forgets none on its disk. No download
+    /// and no sync must be running.
+    pub(crate) fn check_cache(&self) -> Result<(), String> {
+        let drafts =
+            Vec::from_iter(self.open.values().filter_map(|it| Some(it.draft.as_ref()?.file)));
+        if !self.cache.is_consistent(&drafts) {
+            return Err("the cache miscounts its bytes, or the users of a file".into());
+        }
+        for (blob, entry) in &self.cache.entries {
+            let pins = self.open.values().filter(|it| it.pinned == Some(*blob)).count();
+            if pins != entry.pins as usize {
+                return Err(format!("{pins} open files read {blob}, and not {}", entry.pins));
+            }
+        }
+        let names = self.files.list().unwrap_or_default();
+        let present = BTreeSet::from_iter(names.iter().filter_map(|name| cache::number(name)));
+        match present.iter().find(|it| self.cache.uses(**it) == self.cache.unused.contains_key(it))
+        {
+            Some(file) => Err(format!("file {file} of the cache is deleted too early, or never")),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the bytes up to which the cache may grow now.
+    pub(crate) fn ceiling(&self) -> u64 {
+        self.settings.limit + self.arrivals.replaced_bytes + self.emptied_bytes()
+    }
+
+    /// Returns whether the cache has a blob that only saves a later download.
+    pub(crate) fn has_spare_blob(&self) -> bool {
+        let hoarded = self.names().blobs_below(self.hoard());
+        self.cache.entries.values().any(|entry| {
+            let blob = entry.cached.blob;
+            entry.pins == 0
+                && !self.state.is_dirty(blob.id)
+                && !self.arrivals.wanted.contains_key(&blob)
+                && !hoarded.iter().any(|(id, _)| *id == entry.cached.object)
+                && !hoarded.iter().any(|(_, it)| *it == blob)
+        })
+    }
+
+    /// Returns whether the hoard after the held pull would fit, with nothing else to keep.
+    pub(crate) fn has_room_for_pull(&self) -> bool {
+        let mut future = self.clone();
+        future.settings.mutant = Some(Mutant::ShowsBeforeDownload);
+        _ = future.resume_pull();
+        let hoarded = future.names().blobs_below(self.hoard());
+        // A file of the cache may be longer than the blobs that are left in it.
+        let cached = self.cache.entries.values().map(|it| it.cached.blob.size);
+        self.is_clean()
+            && self.open.is_empty()
+            && self.cache.bytes <= cached.sum()
+            && hoarded.iter().map(|(_, blob)| blob.size).sum::<u64>() <= self.limit()
+    }
+
+    /// Returns the objects without the changes of the log, unless a transaction is open.
+    pub(crate) fn base(&self) -> Option<Namespace> {
+        if self.state.sealed.is_some() {
+            return None;
+        }
+        let mut names = self.names().clone();
+        names.update(self.state.log.iter().map(|(id, former)| (*id, former.as_ref())));
+        Some(names)
+    }
+}
