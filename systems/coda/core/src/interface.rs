@@ -37,6 +37,14 @@ pub enum Command {
         /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
         comparisons: Vec<(BlobPair, bool)>,
     },
+    /// Does what [`Command::Merge`] does, by the rules of format 3: a repaired flag stays if it
+    /// mentions a directory that has joined another.
+    MergeFormat3 {
+        /// The transaction.
+        id: TransactionId,
+        /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
+        comparisons: Vec<(BlobPair, bool)>,
+    },
     /// Merges a transaction whose parts are staged and whose blobs are in GFS.
     Merge {
         /// The transaction.
@@ -167,7 +175,10 @@ impl Display for Command {
                     (before, None) => before.iter().try_for_each(|it| describe(f, "-", it)),
                 })
             }
-            Command::Commit(id) | Command::Reintegrate { id, .. } | Command::Merge { id, .. } => {
+            Command::Commit(id)
+            | Command::Reintegrate { id, .. }
+            | Command::MergeFormat3 { id, .. }
+            | Command::Merge { id, .. } => {
                 write!(f, "Commit #{}", id.number)
             }
             Command::Expire => f.write_str("Expire"),

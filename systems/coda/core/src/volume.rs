@@ -21,7 +21,7 @@ use crate::transaction::{Change, Identity, PART_BYTES, TransactionId};
 use crate::version::{ClientId, Id};
 
 /// The version of the commands and the checkpoints.
-pub const FORMAT: u64 = 3;
+pub const FORMAT: u64 = 4;
 
 /// The number of objects beyond which a client creates none. Every client keeps all names, in
 /// about 200 bytes of memory each.
@@ -396,6 +396,9 @@ impl Machine for Volume {
             Command::Reintegrate { id, comparisons } => {
                 self.commit(id, Rules::Format2, &comparisons, time)
             }
+            Command::MergeFormat3 { id, comparisons } => {
+                self.commit(id, Rules::Format3, &comparisons, time)
+            }
             Command::Merge { id, comparisons } => {
                 self.commit(id, Rules::Current, &comparisons, time)
             }
@@ -467,9 +470,10 @@ impl Machine for Volume {
 
     fn is_long(&self, command: &Command) -> bool {
         match command {
-            Command::Commit(id) | Command::Reintegrate { id, .. } | Command::Merge { id, .. } => {
-                id.parts > 1
-            }
+            Command::Commit(id)
+            | Command::Reintegrate { id, .. }
+            | Command::MergeFormat3 { id, .. }
+            | Command::Merge { id, .. } => id.parts > 1,
             _ => false,
         }
     }
@@ -483,9 +487,9 @@ impl Machine for Volume {
     fn weight(command: &Command) -> usize {
         match command {
             Command::Stage { changes, .. } => encode(changes).len(),
-            Command::Reintegrate { comparisons, .. } | Command::Merge { comparisons, .. } => {
-                32 + encode(comparisons).len()
-            }
+            Command::Reintegrate { comparisons, .. }
+            | Command::MergeFormat3 { comparisons, .. }
+            | Command::Merge { comparisons, .. } => 32 + encode(comparisons).len(),
             _ => 32,
         }
     }

@@ -59,6 +59,8 @@ pub enum Rules {
     Format1,
     /// A save by rename does not conflict with a removal.
     Format2,
+    /// A repaired flag stays if it mentions a directory that has joined another.
+    Format3,
     Current,
 }
 
@@ -104,7 +106,7 @@ pub fn merge(
 ) -> Outcome {
     let changes = changes.map(|change| match rules {
         Rules::Format1 => change,
-        Rules::Format2 | Rules::Current => follow_joins(names, change),
+        Rules::Format2 | Rules::Format3 | Rules::Current => follow_joins(names, change),
     });
     let changes = BTreeMap::from_iter(changes.filter_map(|change| Some((change.id()?, change))));
     let mut merge = Merge {

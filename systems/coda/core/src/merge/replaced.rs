@@ -30,7 +30,7 @@ impl Merge<'_> {
             removed.filter(|it| it.kind == Kind::File && self.names.get(it.id).is_none()),
         );
         let mut successors = Vec::new();
-        if self.rules != Rules::Current || removed_twice.is_empty() {
+        if matches!(self.rules, Rules::Format1 | Rules::Format2) || removed_twice.is_empty() {
             return successors;
         }
         let mut own = BTreeMap::new();

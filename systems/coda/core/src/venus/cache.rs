@@ -52,6 +52,7 @@ struct CacheFile {
     /// The number of blobs and writers that use it.
     users: u32,
     has_writer: bool,
+    is_download: bool,
 }
 
 /// The first bytes of a file.
@@ -101,7 +102,10 @@ impl Cache {
     pub fn create(&mut self, files: &mut impl Files) -> Result<u64, files::Error> {
         self.last_file += 1;
         files.create(&name(self.last_file))?;
-        self.files.insert(self.last_file, CacheFile { size: 0, users: 1, has_writer: true });
+        self.files.insert(
+            self.last_file,
+            CacheFile { users: 1, has_writer: true, ..CacheFile::default() },
+        );
         Ok(self.last_file)
     }
 
@@ -117,6 +121,12 @@ impl Cache {
         let file = self.files.entry(file).or_default();
         self.bytes = self.bytes - file.size + size;
         file.size = size;
+    }
+
+    /// Notes that a file has a download. The journal records no eviction, so recovery trusts such
+    /// a file if it finds it. It is therefore synced even if it is no longer in use.
+    pub fn note_download(&mut self, file: u64) {
+        self.files.entry(file).or_default().is_download = true;
     }
 
     /// Notes that the writer of a file has finished.
@@ -182,7 +192,9 @@ impl Cache {
         if file.users == 0 {
             self.bytes -= file.size;
             self.unused.insert(number, file.size);
-            self.unsynced.remove(&number);
+            if !file.is_download {
+                self.unsynced.remove(&number);
+            }
             self.files.remove(&number);
         }
     }

@@ -79,6 +79,7 @@ impl<F: Files> Venus<F> {
                 Err(Error::Disk("GFS has other bytes than were written".into()))
             }
             true if !self.is_cached(&cached.blob) && self.needs(&cached) => {
+                self.cache.note_download(cached.file);
                 self.record(Record::Downloaded(cached))
             }
             _ => Ok(()),

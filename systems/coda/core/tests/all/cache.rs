@@ -72,6 +72,23 @@ fn a_power_cut_leaves_the_state_after_some_call_since_the_sync() {
 }
 
 #[test]
+fn a_download_that_was_evicted_before_its_sync_is_whole_or_gone_after_a_power_cut() {
+    let mut servers = Servers::default();
+    let mut writer = servers.client();
+    run(&mut writer, "write a 12345678; write b 87654321").and(servers.sync(&mut writer)).unwrap();
+    let mut client = servers.client_with(Settings::new(12));
+    servers.download(&mut client, "a").and(servers.download(&mut client, "b")).unwrap();
+    client.sync().unwrap();
+    for seed in 0..100 {
+        let mut client = recover(&client.files().after_power_cut(&mut Random::new(seed))).unwrap();
+        let blob = client.names().get(id(&client, "a")).unwrap().contents.blob().unwrap();
+        if client.is_cached(&blob) {
+            assert_eq!(read(&mut client, "a"), Ok("12345678".into()), "seed {seed}");
+        }
+    }
+}
+
+#[test]
 fn damage_is_noticed_in_every_byte_of_the_journal_and_in_contents() {
     let mut servers = Servers::default();
     let mut client = servers.client();

@@ -1,6 +1,10 @@
 //! Changes that two clients both make: new directories of one name, and equal contents.
 
-use crate::support::{run, two_clients};
+use coda::interface::{Command, Reply};
+use coda::venus::{Keep, Step};
+use replica::{Machine, Operation};
+
+use crate::support::{Client, Servers, run, two_clients};
 
 /// Returns the volume after two concurrent scripts, without the paths that are as they began.
 fn merged(first: &str, second: &str) -> String {
@@ -82,8 +86,9 @@ fn work_in_a_directory_goes_on_at_every_step_of_its_join() {
     }
 }
 
-#[test]
-fn a_repair_lasts_if_its_flag_mentions_a_directory_that_has_joined_another() {
+/// Returns servers and a client that has just repaired a flag, which mentions a directory that has
+/// joined another.
+fn repair_after_a_join() -> (Servers, Client) {
     let (mut servers, mut one, mut other) = two_clients();
     run(&mut one, "mv d e/d").and(servers.sync(&mut one)).unwrap();
     run(&mut other, "mv e d/e").and(servers.sync(&mut other)).unwrap();
@@ -92,6 +97,29 @@ fn a_repair_lasts_if_its_flag_mentions_a_directory_that_has_joined_another() {
     assert_eq!(servers.describe(), "e/! e/d/ e/d/x=x f=f");
 
     let (id, conflict) = other.conflicts_at(b"e").remove(0);
-    other.repair(id, &conflict, coda::venus::Keep::Both, 0).and(servers.sync(&mut other)).unwrap();
+    other.repair(id, &conflict, Keep::Both, 0).unwrap();
+    (servers, other)
+}
+
+#[test]
+fn a_repair_lasts_if_its_flag_mentions_a_directory_that_has_joined_another() {
+    let (mut servers, mut client) = repair_after_a_join();
+    servers.sync(&mut client).unwrap();
     assert_eq!(servers.describe(), "e/ e/d/ e/d/x=x f=f");
+}
+
+#[test]
+fn a_commit_of_format_3_replays_by_its_own_rules() {
+    let (mut servers, mut client) = repair_after_a_join();
+    let (id, comparisons) = loop {
+        match client.clone().step(true).unwrap() {
+            Step::Call(Operation::Update(Command::Merge { id, comparisons })) => {
+                break (id, comparisons);
+            }
+            _ => assert!(servers.step(&mut client).unwrap()),
+        }
+    };
+    let commit = Command::MergeFormat3 { id, comparisons };
+    assert_eq!(servers.volume.apply(commit, 0), Reply::Committed);
+    assert_eq!(servers.describe(), "e/! e/d/ e/d/x=x f=f");
 }

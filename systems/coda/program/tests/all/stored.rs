@@ -58,6 +58,20 @@ fn the_kept_log_of_format_3_has_a_save_by_rename_that_met_a_removal() {
 }
 
 #[test]
+fn the_kept_log_of_format_4_has_a_repair_after_a_join() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::prepared(1, &[], |data| {
+        let copied = Command::new("cp").arg("-r").arg(sample("../v4/servers/.")).arg(data).status();
+        assert!(copied.unwrap().success());
+    });
+    let _mount = site.mount("a", &[]);
+    assert_eq!(site.shell("cd a; echo * */* */*/*"), "e e/d e/d/x");
+    assert_eq!(site.status("a")["conflicts"], serde_json::json!([]));
+}
+
+#[test]
 fn the_kept_backup_is_restored_whole_or_not_at_all() {
     let mut site = Site::new(1);
     let mut bytes = fs::read(sample("backup")).unwrap();
