@@ -102,9 +102,7 @@ impl Context {
                 let new = it.new.as_ref().map(|it| pick(it, &key.parent_columns));
                 let is_due =
                     if phase == 0 { action(&new) != 'a' } else { "ad".contains(action(&new)) };
-                // A cascade also copies a key that is only spelled otherwise, as 1.00 for 1.0.
-                let is_kept = |new: &Row| old.iter().zip(new).all(|(a, b)| a.is_identical(b));
-                (is_due && !old.contains(&Value::Null) && !new.as_ref().is_some_and(is_kept))
+                (is_due && !old.contains(&Value::Null) && is_changed(&old, new.as_ref()))
                     .then_some((old, new))
             });
             let moved: BTreeMap<Row, Option<Row>> = moved.collect();
@@ -244,6 +242,11 @@ impl Context {
         let (names, values): (Vec<_>, Vec<_>) = columns.iter().zip(values).map(pair).unzip();
         format!("Key ({})=({})", names.join(", "), values.join(", "))
     }
+}
+
+/// Returns whether a key is gone or replaced, if only by another spelling, as 1.0 by 1.00.
+fn is_changed(old: &Row, new: Option<&Row>) -> bool {
+    new.is_none_or(|new| old.iter().zip(new).any(|(a, b)| !a.is_identical(b)))
 }
 
 fn pick(row: &[Value], columns: &[usize]) -> Row {

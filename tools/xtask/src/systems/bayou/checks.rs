@@ -13,7 +13,7 @@ use crate::workspace::root;
 pub const CHECKS: &[Check] = &[
     Check {
         name: "sqlite3",
-        about: "replicas dump alike, and as sqlite3 does after the same SQL in the order of commits",
+        about: "replicas dump alike, and as sqlite3 does after their SQL in the order of commits",
         run: compare,
     },
     Check {
