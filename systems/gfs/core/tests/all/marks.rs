@@ -4,6 +4,9 @@ use exhibit::{Exhibit, Settings};
 use gfs::lab::Server;
 use simulator::Options;
 
+/// These runs reach all marks together. If they no longer do, the test searches and takes longer.
+const KNOWN_SEEDS: [u64; 4] = [16, 25, 36, 93];
+
 #[test]
 fn random_runs_reach_every_mark() {
     let entry = gfs::lab::entries()[0];
@@ -13,7 +16,7 @@ fn random_runs_reach_every_mark() {
         entry.runs.unwrap().subject(&Settings { parameters, ..Settings::default() }).unwrap();
     let options = Options { scale: Server::scale(), ..Options::default() };
     let mut missed = Vec::from_iter(entry.marks().into_iter().enumerate());
-    for seed in 1..=200 {
+    for seed in KNOWN_SEEDS.into_iter().chain(1..=200) {
         let outcome = simulator::run(&subject, seed, &options);
         assert_eq!(outcome.violation, None, "seed {seed}");
         missed.retain(|(index, _)| !outcome.marks[*index]);
