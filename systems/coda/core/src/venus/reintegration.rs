@@ -246,7 +246,11 @@ impl<F: Files> Venus<F> {
 
     fn acknowledge(&mut self) -> Result<(), Error> {
         let Some(transaction) = &self.state.sealed else { return Ok(()) };
-        let blobs = Vec::from_iter(transaction.changes().filter_map(Change::new_blob));
+        // Recovery keeps all blobs from before the seal, also those that later ones had replaced.
+        let client = transaction.id.identity.client;
+        let committed = Id::new(client, self.state.committed_counter);
+        let sealed = Id::new(client, self.state.sealed_counter);
+        let blobs = Vec::from_iter(self.cache.entries.range(committed..=sealed).map(|it| *it.0));
         self.record(Record::Acknowledged)?;
         assert!(
             self.state
@@ -255,7 +259,7 @@ impl<F: Files> Venus<F> {
                 .all(|it| self.state.is_dirty(it.id)),
             "The cache must keep the blobs of the log until the servers have them."
         );
-        blobs.iter().for_each(|blob| self.release(blob.id));
+        blobs.into_iter().for_each(|blob| self.release(blob));
         self.progress = Progress::default();
         Ok(())
     }

@@ -89,6 +89,22 @@ fn a_download_that_was_evicted_before_its_sync_is_whole_or_gone_after_a_power_cu
 }
 
 #[test]
+fn a_version_that_was_replaced_before_a_restart_leaves_the_cache_with_its_transaction() {
+    let mut servers = Servers::default();
+    let mut client = servers.client();
+    run(&mut client, "write f 1").unwrap();
+    let replaced = client.names().get(id(&client, "f")).unwrap().contents.blob().unwrap();
+    run(&mut client, "append f 2").unwrap();
+    while servers.gfs.is_empty() {
+        assert!(servers.step(&mut client).unwrap());
+    }
+    let mut client = recover(&client.files().durable()).unwrap();
+    servers.sync(&mut client).unwrap();
+    assert_eq!(servers.describe(), "f=12");
+    assert!(!client.is_cached(&replaced));
+}
+
+#[test]
 fn damage_is_noticed_in_every_byte_of_the_journal_and_in_contents() {
     let mut servers = Servers::default();
     let mut client = servers.client();
