@@ -88,11 +88,15 @@ impl Machine {
             return;
         }
         let bytes = self.node.store().bytes();
+        let replicas = self.node.ring().replicas();
         let mut outputs = out.run_child((identity, identity, Write::Record), |out| {
             run(&mut self.node, out);
             self.audit.check_step(&self.node, out);
         });
         self.witness.note_step(&self.node, &mut outputs);
+        if self.node.ring().replicas() < replicas {
+            self.node.unexecuted().for_each(|request| self.report_lone_write(request, out));
+        }
         self.node.assert_that_only_homes_vote();
         if let Some((clock, reported)) = &mut self.clock {
             *clock = out.time_of_day().0 / 1_000_000 / CLOCK_UNIT_MS;

@@ -16,6 +16,12 @@ impl Node {
         writing.map(|(id, operation)| (*id, &*operation.request))
     }
 
+    /// Iterates over the requests that still wait for their execution.
+    pub(crate) fn unexecuted(&self) -> impl Iterator<Item = &Request> {
+        let reading = self.operations.values().filter(|it| it.phase == Phase::Reading);
+        reading.map(|operation| &*operation.request)
+    }
+
     pub(crate) fn me(&self) -> NodeId {
         self.me
     }
