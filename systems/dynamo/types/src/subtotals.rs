@@ -26,7 +26,7 @@ const USUAL_COUNT: usize = 16;
 /// The most subtotals of one actor. Each has about 150 bytes.
 const MAX_COUNT: usize = 128;
 
-/// What a coordinator knows of the faults and resets during an outage.
+/// A coordinator's knowledge of the faults and resets during an outage.
 #[derive(Clone, Copy)]
 pub(crate) struct Horizon {
     /// The time of the last fault that it has noticed.
@@ -35,7 +35,7 @@ pub(crate) struct Horizon {
     pub seen_time: u64,
 }
 
-/// What an increment does to the subtotals of its actor.
+/// The effect of an increment on the subtotals of its actor.
 #[derive(PartialEq, Eq)]
 pub(crate) enum Renewal {
     /// The actor has left one since the last fault, or the counter is new.

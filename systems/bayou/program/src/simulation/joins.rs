@@ -28,7 +28,10 @@ impl<'a> Join<'a> {
     pub fn draw(random: &mut Random, table: &'a Shape, key: &Key, row: &Row) -> Join<'a> {
         let is_hidden = random.chance(1, 2);
         let kind = random.below(4);
-        let (mut values, mut names, mut aliases, mut pairs) = (vec![], vec![], vec![], vec![]);
+        let mut values = Vec::new();
+        let mut names = Vec::new();
+        let mut aliases = Vec::new();
+        let mut pairs = Vec::new();
         for (at, (form, column)) in key.parts.iter().enumerate() {
             let value = if is_hidden { hide(&row[column]) } else { row[column].clone() };
             let name = format!("k{at}");

@@ -73,9 +73,10 @@ impl Node {
         let partition = self.partition(request.place());
         let is_current =
             self.is_current(partition, request.consistency) || self.is(Mutant::ListsEarly);
-        let Some(replica) = self.store.replicas().get(&partition).filter(|_| is_current) else {
+        if !is_current {
             return Err(Failure::Incomplete);
-        };
+        }
+        let replica = self.store.replicas().get(&partition).ok_or(Failure::Incomplete)?;
         let now = micros(out) / 1_000;
         let kind = |slot: &Slot| {
             if slot.key.database != request.key.database {
@@ -89,7 +90,9 @@ impl Node {
         };
         let count = (count as usize).clamp(1, MAX_LISTED);
         let mut slots = replica.slots(from).peekable();
-        let (mut keys, mut examined, mut last) = (Vec::new(), 0, from);
+        let mut keys = Vec::new();
+        let mut examined = 0;
+        let mut last = from;
         // Keys with one place stay together, because the cursor cannot point between them.
         while let Some(slot) = slots.next_if(|slot| examined < count || slot.key.place() == last) {
             keys.extend(kind(slot).map(|kind| (slot.key.name.clone(), kind)));

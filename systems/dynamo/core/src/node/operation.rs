@@ -65,7 +65,7 @@ pub(super) enum Phase {
     },
 }
 
-/// What has delayed a write that has read its key.
+/// Whether a write that has read its key was delayed, and may still run.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Turn {
     Free,

@@ -19,7 +19,7 @@ pub struct Hardware<'a> {
     pub can_rot: bool,
 }
 
-/// What must follow the beginning of a fault.
+/// The step that must follow the start of a fault.
 pub enum Sequel {
     Nothing,
     /// The durable files have changed.

@@ -23,7 +23,7 @@ type Checked = Result<(), String>;
 /// The number of steps that a violation shows.
 const SHOWN: usize = 12;
 
-/// What a gateway does with a call while it has no other.
+/// The reaction of an idle gateway to a call.
 #[derive(Debug)]
 #[allow(clippy::large_enum_variant)] // It lives only until it is checked.
 enum Reaction {

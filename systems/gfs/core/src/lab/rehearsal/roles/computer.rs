@@ -40,7 +40,7 @@ pub struct Computer {
     replication: u8,
 }
 
-/// What a crash loses.
+/// The volatile state, which a crash loses.
 #[derive(Default)]
 pub struct Process {
     pub roles: Roles,
