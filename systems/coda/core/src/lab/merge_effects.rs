@@ -171,7 +171,10 @@ impl<'a> Merged<'a> {
             let known = flag.clone().with_parent(|id| follow_join(self.new, id));
             let is_repaired =
                 before.conflicts.contains(&known) && !after.conflicts.contains(&known);
+            // A concurrent repair may have moved the flag into the directory that this one joins.
+            let may_have_moved = flag.link().is_some_and(|link| self.is_host(link.parent));
             let may_return = flag.later == self.client
+                || may_have_moved
                 || self.is_host(result.id)
                 || has_twin(result.id, &self.states);
             match (is_repaired, result.conflicts.contains(flag)) {

@@ -50,6 +50,7 @@ impl Node {
             earlier,
             phase,
             began,
+            asked_at: out.now(),
             arrival: self.next_number(),
             turn: Turn::Free,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
@@ -57,6 +58,7 @@ impl Node {
             written_at: None,
             set_digest: None,
             reset_at: None,
+            expects_rival: false,
             is_in_doubt: false,
             is_majority: false,
             has_met_complete: false,
@@ -216,6 +218,7 @@ impl Node {
     /// Gives each phase a number of its own, so that a late answer does not count for the next one.
     fn begin_phase(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
         operation.asked.clear();
+        operation.asked_at = out.now();
         let id = self.next_number();
         match operation.phase {
             Phase::Reading => self.enqueue(id, &operation),
@@ -259,6 +262,7 @@ impl Node {
                 }
             }
             Step::Rewrite if age < OPERATION_TICKS => return self.rewrite(operation, out),
+            Step::Reread if age < OPERATION_TICKS => return self.begin_phase(operation, out),
             Step::Ask(nodes) if age < OPERATION_TICKS => {
                 for node in nodes {
                     self.ask(id, &operation, node, out);
@@ -407,7 +411,9 @@ impl Node {
             let (_, write) = self.quorums(operation.request.consistency);
             assert!(copies >= write, "An acknowledged write is on W disks.");
             // The replicas of a blind write have shown that they had no other increments.
-            if after.is_none() && self.may_be_superseded(&operation, out) {
+            if self.may_be_missed(&operation, out)
+                || (after.is_none() && self.may_be_superseded(&operation, out))
+            {
                 return self.finish(&operation, Err(Failure::Unknown), out);
             }
             return self.finish(&operation, Ok(answer), out);

@@ -9,7 +9,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use model::{NodeId, Out, Process};
+use model::{Moment, NodeId, Out, Process};
 use protocols_detector::accrual::{self, AccrualDetector};
 use protocols_detector::swim::membership::{self, Membership};
 use protocols_detector::{Status, swim};
@@ -43,6 +43,10 @@ pub(super) struct Peer {
     pub boot: Option<u64>,
     pub is_reachable: bool,
     pub clock: Option<ClockReading>,
+    /// The time of its last heartbeat while requests could go to it.
+    pub reached_at: Option<Moment>,
+    /// The last tick at which it was overdue or out of reach.
+    pub missed_at: Option<u64>,
     /// Whether it has answered a survey since the last pause or partition.
     pub is_fresh: bool,
     /// Whether its last heartbeat came from a program of format 1 or 2.
@@ -144,6 +148,11 @@ impl Node {
             true => accrual.watch(from, out),
             false => accrual.message(from, beat, out),
         });
+        if let Some(peer) = self.peers.get_mut(&from)
+            && peer.is_reachable
+        {
+            peer.reached_at = Some(out.now());
+        }
         if view != self.ring.view() {
             self.send_roster(from, out);
         }

@@ -18,6 +18,8 @@ pub(super) struct Operation {
     pub earlier: Vec<u64>,
     pub phase: Phase,
     pub began: u64,
+    /// The time at which its phase has begun.
+    pub asked_at: Moment,
     /// Its place among the operations of this node.
     pub arrival: u64,
     pub turn: Turn,
@@ -31,6 +33,8 @@ pub(super) struct Operation {
     pub set_digest: Option<u64>,
     /// The time at which it has deleted or replaced a counter.
     pub reset_at: Option<Moment>,
+    /// Whether its change says that another coordinator may miss it.
+    pub expects_rival: bool,
     /// Whether this node has paused, or has lost its origin, since it began.
     pub is_in_doubt: bool,
     /// Whether its change needs a majority of the homes, and says so in its flags.
@@ -87,6 +91,8 @@ pub(super) enum Step {
     Stall,
     /// A plain `SET` begins again with the nodes that are left.
     Rewrite,
+    /// The answers are too old.
+    Reread,
     Proceed,
 }
 

@@ -43,6 +43,7 @@ impl Node {
         (digest, context): (u64, &VersionVector),
         out: &mut Out<Self>,
     ) {
+        self.note_coordinator(&key);
         let ((object, mut news), view) = (self.store.get(&key), self.standing(key.place()));
         let own = object.map_or(0, |it| it.digest());
         let is_home = self.ring.is_home(self.me, self.partition(key.place()));
