@@ -177,7 +177,8 @@ impl<'a> Merged<'a> {
                 || may_have_moved
                 || self.is_host(result.id)
                 || has_twin(result.id, &self.states);
-            match (is_repaired, result.conflicts.contains(flag)) {
+            let stays = result.conflicts.contains(flag) || result.conflicts.contains(&known);
+            match (is_repaired, stays) {
                 (true, true) if !may_return => return Err("undoes a repair"),
                 (false, false) if flag.kind != ConflictKind::Expired => return Err("drops a flag"),
                 _ => {}
