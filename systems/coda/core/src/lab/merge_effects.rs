@@ -220,7 +220,9 @@ impl<'a> Merged<'a> {
                     && before.is_some_and(|it| it.access != *access)
             }
             ConflictKind::Moved(link) => {
-                has(current.as_ref(), link) && !has(before, link) && !result.links.contains(link)
+                // Its former directory may have joined the one to which the earlier side moved it.
+                let is_new_name = !has(before, link) || self.is_host(link.parent);
+                has(current.as_ref(), link) && is_new_name && !result.links.contains(link)
             }
             ConflictKind::Cycle(link) => has(after, link) && !result.links.contains(link),
             ConflictKind::Expired => current.is_none() && result.contents.size == 0,

@@ -257,6 +257,10 @@ impl Protocol for Machine {
             },
         },
         Mark {
+            name: "a replica warns of a second coordinator",
+            seen: |event, _| matches!(event, Event::Message(_, Message::BesideRival(_))),
+        },
+        Mark {
             name: "a SET is repeated elsewhere",
             seen: |event, _| match event {
                 Event::Message(_, Message::Forward(it)) => !it.earlier.is_empty(),

@@ -9,6 +9,7 @@
 //! coordinator reads after all, and writes again.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -50,7 +51,6 @@ impl Node {
             earlier,
             phase,
             began,
-            asked_at: out.now(),
             arrival: self.next_number(),
             turn: Turn::Free,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
@@ -58,7 +58,8 @@ impl Node {
             written_at: None,
             set_digest: None,
             reset_at: None,
-            expects_rival: false,
+            may_be_undone: false,
+            warned_by: BTreeSet::new(),
             is_in_doubt: false,
             is_majority: false,
             has_met_complete: false,
@@ -218,7 +219,6 @@ impl Node {
     /// Gives each phase a number of its own, so that a late answer does not count for the next one.
     fn begin_phase(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
         operation.asked.clear();
-        operation.asked_at = out.now();
         let id = self.next_number();
         match operation.phase {
             Phase::Reading => self.enqueue(id, &operation),
@@ -230,12 +230,13 @@ impl Node {
 
     /// Begins a plain `SET` again, unless it is slow and its key has changed since. Its client may
     /// have given up, and have made that change.
-    fn rewrite(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
+    pub(super) fn rewrite(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
         let is_slow = self.ticks - operation.began >= SLOW_TICKS;
         if is_slow && operation.set_digest != Some(self.digest(&operation.request.key)) {
             return self.finish(&operation, Err(Failure::Unknown), out);
         }
         operation.phase = Phase::Reading;
+        operation.may_be_undone = false;
         self.begin_phase(operation, out);
     }
 
@@ -262,7 +263,6 @@ impl Node {
                 }
             }
             Step::Rewrite if age < OPERATION_TICKS => return self.rewrite(operation, out),
-            Step::Reread if age < OPERATION_TICKS => return self.begin_phase(operation, out),
             Step::Ask(nodes) if age < OPERATION_TICKS => {
                 for node in nodes {
                     self.ask(id, &operation, node, out);
@@ -411,9 +411,7 @@ impl Node {
             let (_, write) = self.quorums(operation.request.consistency);
             assert!(copies >= write, "An acknowledged write is on W disks.");
             // The replicas of a blind write have shown that they had no other increments.
-            if self.may_be_missed(&operation, out)
-                || (after.is_none() && self.may_be_superseded(&operation, out))
-            {
+            if after.is_none() && self.may_be_superseded(&operation, out) {
                 return self.finish(&operation, Err(Failure::Unknown), out);
             }
             return self.finish(&operation, Ok(answer), out);
@@ -434,6 +432,9 @@ impl Node {
         {
             // This node may have paused since the answers, and missed the fence of this write.
             operation.phase = Phase::Reading;
+            if self.is_rival_increment(&operation) {
+                operation.stale_after = Some(out.now() + FRESH_TICKS * self.settings.tick);
+            }
             return self.begin_phase(operation, out);
         }
         operation.is_majority = self.is_majority_write(&operation, is_blind);
@@ -447,6 +448,7 @@ impl Node {
             return self.finish(&operation, outcome, out);
         }
         self.advance_queue(&operation, out);
+        self.note_reader(self.me, &operation.request.key);
         match self.write(&mut operation, out) {
             Err(failure) => self.finish(&operation, Err(failure), out),
             Ok((answer, before, update)) => {

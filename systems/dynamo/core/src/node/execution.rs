@@ -165,7 +165,7 @@ impl Node {
         });
         let (answer, before, has_reset) = result;
         operation.reset_at = has_reset.then(|| out.now());
-        operation.expects_rival = outage.expects_rival();
+        operation.may_be_undone = has_reset && !outage.expects_rival();
         let is_reflected = update.dot.is_none_or(|dot| update.context.contains(dot));
         assert!(is_reflected, "The context of a write includes it, or a merge would drop it.");
         let update = Arc::new(update);

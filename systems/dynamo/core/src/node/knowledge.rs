@@ -29,9 +29,6 @@ impl Node {
         if self.is_held(request, out) {
             return Step::Hold;
         }
-        if let Some(step) = self.step_to_be_known(operation, out) {
-            return step;
-        }
         let is_known = self.has_evidence(operation, Evidence::EveryMajority)
             || self.has_evidence(operation, self.evidence(request, out))
             || self.is_founding(operation);

@@ -9,7 +9,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use model::{Moment, NodeId, Out, Process};
+use model::{NodeId, Out, Process};
 use protocols_detector::accrual::{self, AccrualDetector};
 use protocols_detector::swim::membership::{self, Membership};
 use protocols_detector::{Status, swim};
@@ -36,6 +36,9 @@ pub(super) const FORMAT_4_BOOT: u64 = 1 << 63;
 /// With both of those, this bit announces the messages `Probe`, `Probed` and `Copies`.
 pub(super) const PROBES_BOOT: u64 = 1 << 61;
 
+/// With all of those, this bit announces the message `BesideRival`.
+pub(super) const RIVALS_BOOT: u64 = 1 << 60;
+
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Peer {
@@ -43,10 +46,6 @@ pub(super) struct Peer {
     pub boot: Option<u64>,
     pub is_reachable: bool,
     pub clock: Option<ClockReading>,
-    /// The time of its last heartbeat while requests could go to it.
-    pub reached_at: Option<Moment>,
-    /// The last tick at which it was overdue or out of reach.
-    pub missed_at: Option<u64>,
     /// Whether it has answered a survey since the last pause or partition.
     pub is_fresh: bool,
     /// Whether its last heartbeat came from a program of format 1 or 2.
@@ -55,6 +54,8 @@ pub(super) struct Peer {
     pub lacks_format_4: bool,
     /// Whether it came from a program that announces [`PROBES_BOOT`].
     pub knows_probes: bool,
+    /// Whether it came from a program that announces [`RIVALS_BOOT`].
+    pub knows_rivals: bool,
     /// The partitions of which it has reported a whole copy during this outage.
     pub copies: Vec<Partition>,
 }
@@ -141,6 +142,7 @@ impl Node {
         peer.is_outdated = boot & FORMAT_3_BOOT == 0;
         peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
         peer.knows_probes = !peer.lacks_format_4 && boot & PROBES_BOOT != 0;
+        peer.knows_rivals = peer.knows_probes && boot & RIVALS_BOOT != 0;
         if has_returned {
             peer.copies.clear();
         }
@@ -148,11 +150,6 @@ impl Node {
             true => accrual.watch(from, out),
             false => accrual.message(from, beat, out),
         });
-        if let Some(peer) = self.peers.get_mut(&from)
-            && peer.is_reachable
-        {
-            peer.reached_at = Some(out.now());
-        }
         if view != self.ring.view() {
             self.send_roster(from, out);
         }
@@ -368,6 +365,9 @@ impl Node {
         self.restart_exchanges(out);
         self.assert_that_replicas_follow_ring();
         self.restart_operations();
+        if self.ring.view() != old.view() {
+            self.doubt_first_homes();
+        }
         self.with_accrual(out, |accrual, out| {
             accrual.retain(|node| others.contains(&node));
             new.into_iter().for_each(|node| accrual.watch(node, out));

@@ -73,6 +73,8 @@ pub enum Message {
     Probed { operation: u64, view: Option<u64>, offer: Option<Box<Offer>> },
     /// The sender has a whole copy of these partitions. It says so while it misses a member.
     Copies(Vec<Partition>),
+    /// An answer `Checked` or `Stored` from a replica that another coordinator may just have read.
+    BesideRival(Box<Message>),
 }
 
 /// One attempt to have a request executed.
@@ -132,6 +134,16 @@ pub enum Timer {
     Swim(swim::Timer),
 }
 
+impl Message {
+    /// Returns the same message without its warning of a rival.
+    pub(crate) fn without_warning(&self) -> &Message {
+        match self {
+            Message::BesideRival(answer) => answer,
+            other => other,
+        }
+    }
+}
+
 impl Offer {
     /// Returns a hash that changes whenever the replica does.
     pub fn fingerprint(&self) -> u64 {
@@ -165,6 +177,7 @@ impl Display for Message {
             Message::Probe { partition, .. } => write!(f, "Probe p{partition}"),
             Message::Probed { .. } => f.write_str("Probed"),
             Message::Copies(partitions) => write!(f, "Copies of {}", partitions.len()),
+            Message::BesideRival(answer) => write!(f, "{answer} beside a rival"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

@@ -139,8 +139,7 @@ pub struct Node {
     drained_time: u64,
     /// The number of members that were overdue at the last tick.
     overdue_members: usize,
-    /// The last tick at which another node has coordinated a key whose first home this one is.
-    rival_tick: Option<u64>,
+    rivals: rivals::Rivals,
     /// The keys whose writes lacked acknowledgements at the last tick, although these were due.
     late_keys: BTreeSet<Key>,
     is_ready: bool,
@@ -207,7 +206,7 @@ impl Node {
             fault_time: 0,
             drained_time: 0,
             overdue_members: 0,
-            rival_tick: None,
+            rivals: rivals::Rivals::default(),
             late_keys: BTreeSet::new(),
             is_ready: false,
             has_caught_up: false,

@@ -1,5 +1,6 @@
 //! The state of a request at its coordinator.
 
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -18,8 +19,6 @@ pub(super) struct Operation {
     pub earlier: Vec<u64>,
     pub phase: Phase,
     pub began: u64,
-    /// The time at which its phase has begun.
-    pub asked_at: Moment,
     /// Its place among the operations of this node.
     pub arrival: u64,
     pub turn: Turn,
@@ -33,8 +32,10 @@ pub(super) struct Operation {
     pub set_digest: Option<u64>,
     /// The time at which it has deleted or replaced a counter.
     pub reset_at: Option<Moment>,
-    /// Whether its change says that another coordinator may miss it.
-    pub expects_rival: bool,
+    /// Whether that reset expects no rival, whose increment would then undo it.
+    pub may_be_undone: bool,
+    /// The replicas that have stored such a reset after a rival has read them.
+    pub warned_by: BTreeSet<NodeId>,
     /// Whether this node has paused, or has lost its origin, since it began.
     pub is_in_doubt: bool,
     /// Whether its change needs a majority of the homes, and says so in its flags.
@@ -91,8 +92,6 @@ pub(super) enum Step {
     Stall,
     /// A plain `SET` begins again with the nodes that are left.
     Rewrite,
-    /// The answers are too old.
-    Reread,
     Proceed,
 }
 

@@ -4,13 +4,16 @@
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
 
 use dynamo_types::{Edit, Field, Kind, Version, commands};
-use model::Out;
+use model::{NodeId, Out};
 
 use super::coordinator::OPERATION_TICKS;
 use super::operation::Operation;
 use super::{Mutant, Node};
 use crate::key::Key;
 use crate::request::{Consistency, Quorum, Request};
+
+/// The ticks of silence after which a member may soon suspect this node, which takes about ten.
+const OVERDUE_TICKS: u32 = 3;
 
 /// The ticks after which a write without acknowledgements may be stranded. One is a whole tick.
 const LATE_TICKS: u64 = 2;
@@ -57,7 +60,11 @@ impl Node {
     /// Returns what an operation assumes once it has read.
     pub(super) fn outage(&self, operation: &Operation, out: &Out<Self>) -> Outage {
         let homes = self.ring.homes(self.partition(operation.request.place()));
-        let is_contested = self.is_contested(operation, out);
+        let is_contested = homes.first() != Some(&self.me)
+            || !homes.iter().all(|home| self.can_reach(*home))
+            || self.has_overdue_home(&operation.request.key, out)
+            || self.has_rival(&operation.request.key)
+            || operation.asked.iter().any(|(_, vote)| vote.is_none());
         let mut outage =
             Outage { is_possible: is_contested || !self.is_drained(), ..Outage::default() };
         if !self.writes_flags()
@@ -109,7 +116,6 @@ impl Node {
         let overdue = self.peers.keys().filter(|node| self.is_overdue(**node, out)).count();
         let mut is_new_fault = overdue > self.overdue_members;
         self.overdue_members = overdue;
-        self.tick_rivals(out);
         self.late_keys.clear();
         for operation in self.operations.values() {
             let age = operation.written_at.map_or(0, |tick| self.ticks - tick);
@@ -151,7 +157,20 @@ impl Node {
 
     /// Returns whether a `SET` must read first, to find out if another home increments its key.
     pub(super) fn may_share_counter(&self, key: &Key, out: &Out<Self>) -> bool {
-        self.has_doubtful_home(key, out)
+        (self.has_overdue_home(key, out) || self.has_rival(key))
             && self.store.get(key).0.is_some_and(|it| it.is_counter(&Field::first(Kind::String)))
+    }
+
+    /// Returns whether another home may suspect this node already, and so coordinate the key.
+    fn has_overdue_home(&self, key: &Key, out: &Out<Self>) -> bool {
+        self.ring.homes(self.partition(key.place())).iter().any(|home| self.is_overdue(*home, out))
+    }
+
+    /// Returns whether a member is silent, but not yet suspected.
+    fn is_overdue(&self, node: NodeId, out: &Out<Self>) -> bool {
+        let clock = self.peers.get(&node).and_then(|peer| peer.clock);
+        let is_silent =
+            clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
+        self.can_reach(node) && (is_silent || self.unanswered_ticks(node) > OVERDUE_TICKS.into())
     }
 }

@@ -10,7 +10,7 @@ use served::{Connection, Exit, Input, Output};
 
 use super::clock::ClockReading;
 use super::interface::{Call, Reply};
-use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT};
+use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT, RIVALS_BOOT};
 use super::message::{Message, Timer};
 use super::{Node, random};
 use crate::store::Record;
@@ -33,7 +33,7 @@ impl Process for Node {
     fn start(&mut self, out: &mut Out<Self>) {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
-        self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT;
+        self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
         self.save(Record::Format6, out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
@@ -97,6 +97,11 @@ impl Process for Node {
             Message::Copies(partitions) => {
                 self.peers.entry(from).and_modify(|peer| peer.copies = partitions);
             }
+            Message::BesideRival(answer) => {
+                if self.take_warning(from, &answer, out) {
+                    self.message(from, *answer, out);
+                }
+            }
             Message::Met(nodes) => nodes.into_iter().for_each(|node| self.meet(node, out)),
             Message::Repair(state) => self.repair(from, *state, out),
             Message::Repaired(key) => self.end_repair(from, key, out),
@@ -125,6 +130,7 @@ impl Process for Node {
                 self.tick_copies(out);
                 self.tick_clock(out);
                 self.tick_faults(out);
+                self.tick_rivals();
                 self.tick_replicas();
                 self.tick_unsendable();
                 self.tick_attempts(out);

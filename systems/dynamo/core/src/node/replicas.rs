@@ -43,7 +43,7 @@ impl Node {
         (digest, context): (u64, &VersionVector),
         out: &mut Out<Self>,
     ) {
-        self.note_coordinator(&key);
+        self.note_reader(from, &key);
         let ((object, mut news), view) = (self.store.get(&key), self.standing(key.place()));
         let own = object.map_or(0, |it| it.digest());
         let is_home = self.ring.is_home(self.me, self.partition(key.place()));
@@ -53,17 +53,13 @@ impl Node {
         }
         news.strip(context);
         if news.is_empty() {
-            return out.send(from, Message::Checked { operation, view, news: None, is_stale });
+            let answer = Message::Checked { operation, view, news: None, is_stale };
+            return out.send(from, self.warn_of_rival(from, &key, answer));
         } else if own != digest {
             self.send_repair(from, &key, &news, out);
         }
-        let news = Some((own, news));
-        self.send_after_repair(
-            from,
-            &key,
-            Message::Checked { operation, view, news, is_stale },
-            out,
-        );
+        let answer = Message::Checked { operation, view, news: Some((own, news)), is_stale };
+        self.send_after_repair(from, &key, self.warn_of_rival(from, &key, answer), out);
     }
 
     /// Stores the change of a coordinator, if it fits.
@@ -91,6 +87,7 @@ impl Node {
             return out.send(from, Message::Differs { operation, key: key.clone(), dot: *dot });
         }
         let view = self.standing(key.place());
+        let answer = self.warn_of_rival(from, key, Message::Stored { operation, view });
         if !is_covered {
             self.absorb(update, None, out);
         } else if let Some(replica) = self.store.replica(key.place())
@@ -99,9 +96,12 @@ impl Node {
             let (key, change, context) = (key.clone(), Change::default(), VersionVector::default());
             self.absorb(Update { key, dot: *dot, change, context }.into(), None, out);
         }
+        if self.cannot_warn_yet(from) {
+            return;
+        }
         match self.is(Mutant::AcknowledgesEarly) {
-            true => out.send(from, Message::Stored { operation, view }),
-            false => out.send_durable(from, Message::Stored { operation, view }),
+            true => out.send(from, answer),
+            false => out.send_durable(from, answer),
         }
     }
 

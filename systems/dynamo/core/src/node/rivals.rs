@@ -1,104 +1,115 @@
-//! Makes sure that the first home of a key knows of a second coordinator.
+//! Tells the first home of a key that another node, a *rival*, coordinates the key too.
 //!
-//! An increment undoes the resets that it has missed, unless they say that a second coordinator
-//! may exist. So a second coordinator increments only after the first home has answered it, or has
-//! been out of its reach for longer than that home takes to notice a silence.
+//! A rival's increment undoes the resets that it has missed, unless they expect a rival. So a
+//! replica remembers the keys that a rival has read, and says so in its answers to the first home.
+//! A reset that expects no rival needs a majority of answers without that warning. The rival has
+//! read one of those replicas after it had the reset, and so has not missed it.
 
-use alloc::vec::Vec;
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
 
 use dynamo_types::commands;
 use model::{NodeId, Out};
 
 use super::Node;
-use super::operation::{Operation, Step};
+use super::message::Message;
+use super::operation::Operation;
 use crate::key::Key;
+use crate::request::Failure;
 
-/// The ticks of silence after which a member may soon suspect this node, which takes about ten.
-const OVERDUE_TICKS: u32 = 3;
+/// The ticks for which a rival may write after its read. After half of them it reads again.
+const RIVAL_TICKS: u64 = 10;
 
-/// The ticks after which a lost member has noticed that. It may have heard one more heartbeat, and
-/// a reset that has begun before takes up to a tick.
-const NOTICED_TICKS: u32 = OVERDUE_TICKS + 2;
-
-/// The ticks for which a rival may still write after its last sign. Its answers then are too old.
-const RIVAL_TICKS: u64 = 6;
+/// The recent reads of rivals.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Rivals {
+    /// The tick of the last read of each key, by its place.
+    reads: BTreeMap<u64, u64>,
+    /// The tick of the last change of the members, or 0 for the start. It knows no earlier rivals.
+    since: u64,
+}
 
 impl Node {
-    /// Returns whether another node may coordinate the key of an operation.
-    pub(super) fn is_contested(&self, operation: &Operation, out: &Out<Self>) -> bool {
-        self.may_have_rival(&operation.request.key, out)
-            || operation.asked.iter().any(|(_, vote)| vote.is_none())
+    /// Returns whether a rival may still write a key that it has read here.
+    pub(super) fn has_rival(&self, key: &Key) -> bool {
+        self.may_have_missed_rivals() || self.rivals.reads.contains_key(&key.place())
     }
 
-    /// Returns whether another node may coordinate a key, as far as the members show.
-    pub(super) fn may_have_rival(&self, key: &Key, out: &Out<Self>) -> bool {
-        let homes = self.ring.homes(self.partition(key.place()));
-        homes.first() != Some(&self.me)
-            || !homes.iter().all(|home| self.can_reach(*home))
-            || self.has_doubtful_home(key, out)
-    }
-
-    /// Returns whether another home may suspect this node although that reaches it.
-    pub(super) fn has_doubtful_home(&self, key: &Key, out: &Out<Self>) -> bool {
-        let is_recent = |tick: Option<u64>| tick.is_some_and(|it| self.ticks <= it + RIVAL_TICKS);
-        let has_just_returned = |node: NodeId| {
-            self.can_reach(node) && is_recent(self.peers.get(&node).and_then(|it| it.missed_at))
-        };
-        let homes = self.ring.homes(self.partition(key.place()));
-        is_recent(self.rival_tick)
-            || homes.iter().any(|home| self.is_overdue(*home, out) || has_just_returned(*home))
-    }
-
-    /// Returns whether a member is silent, but not yet suspected.
-    pub(super) fn is_overdue(&self, node: NodeId, out: &Out<Self>) -> bool {
-        let clock = self.peers.get(&node).and_then(|peer| peer.clock);
-        let is_silent =
-            clock.is_some_and(|it| it.age(out.now()) > OVERDUE_TICKS * self.settings.tick);
-        self.can_reach(node) && (is_silent || self.unanswered_ticks(node) > OVERDUE_TICKS.into())
-    }
-
-    /// Notes the members that may not hear this node.
-    pub(super) fn tick_rivals(&mut self, out: &Out<Self>) {
-        let is_missed = |node: &NodeId| !self.can_reach(*node) || self.is_overdue(*node, out);
-        for node in Vec::from_iter(self.peers.keys().copied().filter(is_missed)) {
-            self.peers.entry(node).and_modify(|peer| peer.missed_at = Some(self.ticks));
+    /// Notes that a coordinator reads a key at this node.
+    pub(super) fn note_reader(&mut self, coordinator: NodeId, key: &Key) {
+        if !self.is_first_home(coordinator, key) {
+            self.rivals.reads.insert(key.place(), self.ticks);
         }
     }
 
-    /// Notes that another node reads a key as its coordinator.
-    pub(super) fn note_coordinator(&mut self, key: &Key) {
-        if self.ring.homes(self.partition(key.place())).first() == Some(&self.me) {
-            self.rival_tick = Some(self.ticks);
-        }
+    /// Notes that keys may have other first homes than before.
+    pub(super) fn doubt_first_homes(&mut self) {
+        self.rivals.since = self.ticks;
     }
 
-    /// Returns the step that an increment must take before the first home can know of it.
-    pub(super) fn step_to_be_known(&self, operation: &Operation, out: &Out<Self>) -> Option<Step> {
-        let request = &operation.request;
-        let first = *self.ring.homes(self.partition(request.place())).first()?;
-        let reached_at = self.peers.get(&first)?.reached_at?;
-        if operation.has_answer(first)
-            || !request.action.commands().iter().any(|words| commands::is_increment(words))
-            || !self.is_majority_write(operation, false)
-        {
-            return None;
-        }
-        let noticed_at = reached_at + NOTICED_TICKS * self.settings.tick;
-        if noticed_at < operation.asked_at {
-            None
-        } else if noticed_at < out.now() {
-            Some(Step::Reread)
-        } else if self.can_reach(first) && !operation.has_asked(first) {
-            Some(Step::Ask([first].into()))
+    pub(super) fn tick_rivals(&mut self) {
+        self.rivals.reads.retain(|_, tick| self.ticks < *tick + RIVAL_TICKS);
+    }
+
+    /// Adds a warning to the answer for a coordinator that may take itself for the only one.
+    pub(super) fn warn_of_rival(&self, to: NodeId, key: &Key, answer: Message) -> Message {
+        let needs_warning =
+            self.may_have_missed_rivals() || (self.has_rival(key) && self.is_first_home(to, key));
+        if needs_warning && self.peers.get(&to).is_some_and(|peer| peer.knows_rivals) {
+            Message::BesideRival(Box::new(answer))
         } else {
-            Some(Step::Ask([].into()))
+            answer
         }
     }
 
-    /// Returns whether a rival may have appeared while a reset that knew of none was on its way.
-    pub(super) fn may_be_missed(&self, operation: &Operation, out: &Out<Self>) -> bool {
-        operation.reset_at.is_some_and(|time| time + self.settings.tick < out.now())
-            && !operation.expects_rival
-            && self.may_have_rival(&operation.request.key, out)
+    /// Returns whether an acknowledgement must wait for a heartbeat, which shows whether the
+    /// coordinator's program can read a warning.
+    pub(super) fn cannot_warn_yet(&self, coordinator: NodeId) -> bool {
+        self.may_have_missed_rivals()
+            && self.peers.get(&coordinator).is_some_and(|peer| peer.clock.is_none())
+    }
+
+    /// Takes the warning of an answer. Returns whether the answer still counts.
+    pub(super) fn take_warning(
+        &mut self,
+        from: NodeId,
+        answer: &Message,
+        out: &mut Out<Self>,
+    ) -> bool {
+        let (Message::Checked { operation: id, .. } | Message::Stored { operation: id, .. }) =
+            answer
+        else {
+            return false;
+        };
+        let Some(mut operation) = self.operations.remove(id) else { return true };
+        self.rivals.reads.insert(operation.request.key.place(), self.ticks);
+        let counts = !operation.may_be_undone;
+        if !counts {
+            if operation.request.action.is_plain_set() {
+                self.rewrite(operation, out);
+                return false;
+            }
+            operation.warned_by.insert(from);
+            if operation.warned_by.len() + self.majority() > self.ring.replicas() {
+                self.finish(&operation, Err(Failure::Unknown), out);
+                return false;
+            }
+        }
+        self.operations.insert(*id, operation);
+        counts
+    }
+
+    /// Returns whether an operation is the increment of a rival, which never uses old answers.
+    pub(super) fn is_rival_increment(&self, Operation { request, .. }: &Operation) -> bool {
+        !self.is_first_home(self.me, &request.key)
+            && request.action.commands().iter().any(|words| commands::is_increment(words))
+    }
+
+    fn may_have_missed_rivals(&self) -> bool {
+        self.ticks < self.rivals.since + RIVAL_TICKS
+    }
+
+    fn is_first_home(&self, node: NodeId, key: &Key) -> bool {
+        self.ring.homes(self.partition(key.place())).first() == Some(&node)
     }
 }

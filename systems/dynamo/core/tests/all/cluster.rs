@@ -36,6 +36,8 @@ pub struct Cluster {
     pub isolated: Option<NodeId>,
     /// Two nodes that do not reach each other.
     pub broken_link: Option<[NodeId; 2]>,
+    /// A sender and a receiver whose messages are lost. The opposite ones arrive.
+    pub lost_direction: Option<[NodeId; 2]>,
     /// The node whose time of day is a minute ahead.
     pub ahead: Option<NodeId>,
     /// The node whose heartbeats are those of a program with format 1.
@@ -80,6 +82,7 @@ impl Cluster {
             held: BTreeMap::new(),
             isolated: None,
             broken_link: None,
+            lost_direction: None,
             ahead: None,
             outdated: None,
             delay: |_| Some(1),
@@ -256,6 +259,7 @@ impl Cluster {
                 }
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
+                    && self.lost_direction != Some([from, to])
                     && (self.side.contains(&from) == self.side.contains(&to)
                         || self.is_side_heard && self.side.contains(&from));
                 if paused == Some(to) {
@@ -293,7 +297,11 @@ impl Cluster {
             match effect {
                 Effect::Save(_) | Effect::SendDurable(..) if self.unsynced == Some(node) => {}
                 Effect::Send(to, message) | Effect::SendDurable(to, message) => {
-                    if let Some(delay) = (self.delay)(&message).or((to == node).then_some(1)) {
+                    let plain = match &message {
+                        Message::BesideRival(answer) => answer,
+                        other => other,
+                    };
+                    if let Some(delay) = (self.delay)(plain).or((to == node).then_some(1)) {
                         let due = (self.now + delay, self.sent.len());
                         self.in_flight.insert(due, (node, to, message.clone()));
                     }

@@ -419,35 +419,3 @@ fn faults_refuse_no_increment_while_only_one_member_is_down() {
     let object = cluster.node(nodes[0]).store().get(&Key::new(0, "k".into())).0.unwrap();
     assert!(object.iter().count() < 24);
 }
-
-#[test]
-fn an_acknowledged_reset_outlasts_the_increment_of_a_coordinator_that_it_has_not_noticed() {
-    let (mut start, nodes) = with_counter(3);
-    let rival = nodes[1];
-    start.run(CALM);
-    let mut wrong = Vec::new();
-    for (reset, orders) in [("del k", ["nil", "1"]), ("getset k 50", ["50", "51"])] {
-        for silence in [0, 150, 600] {
-            let mut cluster = start.clone();
-            // Only the rival hears that its connection to the first home has ended.
-            cluster.side = vec![nodes[0]];
-            cluster.announce_connections_to(&[rival]);
-            cluster.side.clear();
-            cluster.broken_link = Some([nodes[0], rival]);
-            cluster.run(silence);
-            cluster.delay = |it| Some(if matches!(it, Message::Update { .. }) { 50 } else { 1 });
-            cluster.broken_link = None;
-            let reset_call = cluster.send(nodes[0], USUAL, reset);
-            cluster.run(5);
-            let increment = cluster.send(rival, USUAL, "incr k");
-            let replies = [cluster.reply(reset_call), cluster.reply(increment)];
-            cluster.announce_connections();
-            let value = healed_value(cluster);
-            assert!(!replies[0].starts_with("Err"), "{replies:?}");
-            if !orders.contains(&&value[..]) {
-                wrong.push(format!("{value} after {reset} and {replies:?}; {silence} ms"));
-            }
-        }
-    }
-    assert!(wrong.is_empty(), "{wrong:#?}");
-}

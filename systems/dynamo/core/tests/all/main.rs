@@ -16,5 +16,6 @@ mod partitions;
 mod pulls;
 mod reference;
 mod ring;
+mod rivals;
 
 pinned::tests!(dynamo::lab::entries());

@@ -59,7 +59,7 @@ impl Durability {
 
 /// Returns whether the receiver of a message relies on its sender to keep some writes.
 fn describes_replica(message: &Message) -> bool {
-    match message {
+    match message.without_warning() {
         Message::Update { .. } | Message::Stored { .. } | Message::Repair(_) => true,
         Message::Check { context, .. } => !context.is_empty(),
         Message::Checked { news, .. } => news.is_some(),

@@ -46,10 +46,11 @@ impl Audit {
 
     /// Notes a message before the node handles it.
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message, now: Moment) {
+        self.quorums.receive(node, from, message);
+        let message = message.without_warning();
         self.catch_up.receive(node, from, message);
         self.durability.receive(message);
         self.freshness.receive(node, from, message, now);
-        self.quorums.receive(node, from, message);
         self.stamps.receive(node, from, message, now);
     }
 

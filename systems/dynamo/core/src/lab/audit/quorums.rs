@@ -30,6 +30,8 @@ struct Phase {
 
 impl Quorums {
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message) {
+        let is_warned = matches!(message, Message::BesideRival(_));
+        let message = message.without_warning();
         let (Message::Checked { operation: id, view, .. }
         | Message::Probed { operation: id, view, .. }
         | Message::Stored { operation: id, view }) = message
@@ -40,6 +42,10 @@ impl Quorums {
         let Some((request, true)) = node.operation(*id) else { return };
         self.answers.entry(*id).or_default().insert((from, *view));
         let is_reading = !matches!(message, Message::Stored { .. });
+        if is_warned && !is_reading && request.action.is_plain_set() {
+            // It may begin again.
+            return;
+        }
         let finds_nothing = matches!(message, Message::Checked { .. })
             && node.store().get(&request.key).0.is_none_or(|it| it.kind(0).is_none());
         self.answered =
