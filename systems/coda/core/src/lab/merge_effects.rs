@@ -23,6 +23,8 @@ pub struct Merged<'a> {
     client: ClientId,
     /// The changes, with the directories that their names have in the end.
     pub changes: BTreeMap<Id, Change>,
+    /// The objects as the client has found them, without the joins of this merge.
+    found: BTreeMap<Id, Object>,
     /// The new directories that have joined others, each with that one.
     pub joins: Vec<(Object, Id)>,
     /// Every state of every object.
@@ -39,7 +41,9 @@ impl<'a> Merged<'a> {
     ) -> Merged<'a> {
         let old = volume.names();
         let (mut changes, mut joins) = (BTreeMap::new(), Vec::new());
+        let mut found = BTreeMap::new();
         for sent in volume.staged(client).map(|it| follow_joins(old, it)) {
+            found.extend(sent.before.clone().map(|it| (it.id, it)));
             let restated = follow_joins(new, sent.clone());
             let Some(id) = restated.id() else { continue };
             if sent.id() == Some(id) {
@@ -50,7 +54,7 @@ impl<'a> Merged<'a> {
         }
         let own = changes.values().filter_map(|it| it.after.clone());
         let states = old.objects().chain(new.objects()).chain(own).collect();
-        Merged { old, new, client, changes, joins, states, read }
+        Merged { old, new, client, changes, found, joins, states, read }
     }
 
     pub fn check(&self) -> Result<(), String> {
@@ -147,7 +151,7 @@ impl<'a> Merged<'a> {
             return Err("leaves other names than the two sides have chosen, without a flag");
         }
         let is_unchanged = current.is_some_and(|it| {
-            self.changes.get(&it.id).and_then(|it| it.before.as_ref()).is_some_and(|before| {
+            self.found.get(&it.id).is_some_and(|before| {
                 (&it.contents, it.access, &it.links)
                     == (&before.contents, before.access, &before.links)
             })
@@ -220,8 +224,7 @@ impl<'a> Merged<'a> {
                     && before.is_some_and(|it| it.access != *access)
             }
             ConflictKind::Moved(link) => {
-                // Its former directory may have joined the one to which the earlier side moved it.
-                let is_new_name = !has(before, link) || self.is_host(link.parent);
+                let is_new_name = !has(self.found.get(&result.id), link);
                 has(current.as_ref(), link) && is_new_name && !result.links.contains(link)
             }
             ConflictKind::Cycle(link) => has(after, link) && !result.links.contains(link),
