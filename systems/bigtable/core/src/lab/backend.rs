@@ -95,6 +95,7 @@ impl Backend {
             self.damage(Damage::Backup, out);
             out.set(Timer::Rewind, REWIND_TIME);
         }
+        self.announce_end(lease, out);
         if self.locks.execute(LockRequest::Revoke(lease)).is_ok() {
             out.save(Record::Locks(self.locks.clone()));
         }
@@ -205,6 +206,9 @@ impl Backend {
     ) -> Result<Response, Error> {
         let revision = self.locks.revision;
         let renewed = if let LockRequest::KeepAlive(lease) = request { Some(lease) } else { None };
+        if let LockRequest::Revoke(lease) = request {
+            self.announce_end(lease, out);
+        }
         let result = self.locks.execute(request);
         let granted = if let Ok(Response::Lease(lease)) = result { Some(lease) } else { None };
         renewed.or(granted).into_iter().for_each(|lease| self.renew(lease, out));
@@ -213,6 +217,15 @@ impl Backend {
             out.save(Record::Locks(self.locks.clone()));
         }
         result
+    }
+
+    /// Tells the computer that has a lock with a lease that the lease ends in this step.
+    fn announce_end(&self, lease: LeaseId, out: &mut Out<Computer>) {
+        let locks = self.locks.keys.values().filter(|key| key.lease == Some(lease));
+        for key in locks.filter(|key| !key.name.ends_with(MASTER)) {
+            let holder: Holder = postcard::from_bytes(&key.value).expect("A server wrote it.");
+            out.send_durable(holder.node, Message::LeaseEnded(lease));
+        }
     }
 
     /// Asserts that only the holder of the master's lock has replaced a root after a revision.

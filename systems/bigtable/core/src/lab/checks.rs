@@ -29,6 +29,7 @@ impl Protocol for Computer {
         Invariant { name: "OneServerPerRow", holds: has_one_server_per_row },
         Invariant { name: "CurrentSchemas", holds: has_current_schemas },
         Invariant { name: "WholeTables", holds: has_whole_tables },
+        Invariant { name: "OneTablePerName", holds: has_one_table_per_name },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[
@@ -65,7 +66,8 @@ impl Protocol for Computer {
             Message::Disconnect
             | Message::Advice(..)
             | Message::Restart(_)
-            | Message::Depose(..) => false,
+            | Message::Depose(..)
+            | Message::LeaseEnded(_) => false,
             Message::Ask(.., request) => match request {
                 Request::File(_, it) => matches!(it, FileRequest::List | FileRequest::Status),
                 Request::Locks(LockRequest::Transact(it)) => it.is_read_only(),
@@ -175,6 +177,23 @@ fn has_whole_tables(computers: &[&Computer]) -> Result<(), String> {
     Ok(())
 }
 
+/// Checks that each master finds each table by its name, and keeps nothing of a deleted one.
+fn has_one_table_per_name(computers: &[&Computer]) -> Result<(), String> {
+    let nodes = computers.iter().filter_map(|it| it.node.as_deref());
+    for Master { catalog, .. } in nodes.filter_map(|node| node.roles.master.as_ref()) {
+        for (id, table) in &catalog.tables {
+            if catalog.names.get(&table.name) != Some(id) {
+                return Err(format!("The name {} does not lead to its table.", table.name));
+            }
+        }
+        let mut ids = catalog.names.values().chain(catalog.tablets.keys().map(|id| &id.0));
+        if let Some(id) = ids.find(|id| !catalog.tables.contains_key(id)) {
+            return Err(format!("The deleted table {id} still has a name or a tablet."));
+        }
+    }
+    Ok(())
+}
+
 fn check_tablets(master: &Master, nodes: &[&Node]) -> Result<(), String> {
     let servers = nodes.iter().filter_map(|node| node.roles.server.as_ref());
     let mut served = Vec::new();
@@ -183,6 +202,9 @@ fn check_tablets(master: &Master, nodes: &[&Node]) -> Result<(), String> {
     for server in servers {
         if server.is_draining && may_leave {
             return Err("A server that was removed never leaves.".into());
+        }
+        if server.tables != master.catalog.tables {
+            return Err("A server has other schemas than METADATA says.".into());
         }
         for tablet in server.tablets.values() {
             if !tablet.is_serving() || tablet.descriptor.server() != Some(server.session) {

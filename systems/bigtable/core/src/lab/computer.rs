@@ -1,6 +1,6 @@
 //! A simulated computer: n0 runs GFS and the lock service, and every other one a served node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::ops::Range;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::descriptor::Session;
 use crate::links::Content;
 use crate::message::{self, Errand, Question, Ticket};
 use crate::server::tablet::ChangeKind;
-use crate::{Call, Mutant, Node, Packet, Reply, Work};
+use crate::{Call, LeaseId, Mutant, Node, Packet, Reply, Work};
 
 /// The computer of GFS and the lock service.
 pub const SERVICES: NodeId = NodeId(0);
@@ -36,6 +36,9 @@ const WORK_TIME: Range<Duration> = Duration::from_micros(100)..Duration::from_mi
 /// The time after which a request to the services has failed.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// The time that a slow answer takes. The node still waits for it.
+const ANSWER_TIME: Range<Duration> = Duration::from_millis(100)..REQUEST_TIMEOUT;
+
 /// The time without a connection between two servers. Most last until messages are relayed, and
 /// some until a server gives up its lock.
 const DISCONNECTION_TIME: Range<Duration> = Duration::from_secs(2)..Duration::from_millis(6_500);
@@ -48,6 +51,8 @@ const STRANGER_TIME: Range<Duration> = Duration::from_secs(1)..Duration::from_se
 
 /// The time for which a deposed server misses that. Its lease has a second.
 const DEPOSITION_TIME: Duration = Duration::from_secs(1);
+
+type Answer = Result<database::Response, database::Error>;
 
 /// A simulated computer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -73,6 +78,12 @@ pub struct Computer {
     /// messages, but a connection delivers each at most once, and never to a later life.
     sessions: BTreeSet<Session>,
     tickets: BTreeSet<(NodeId, Ticket)>,
+    /// The requests whose answers are slow, each with the answer once that is held back.
+    slow: BTreeMap<database::Ticket, Option<Answer>>,
+    /// The lease of the node's last server.
+    lease: Option<LeaseId>,
+    /// The leases that the lock service has ended.
+    ended_leases: BTreeSet<LeaseId>,
 }
 
 impl Computer {
@@ -94,6 +105,9 @@ impl Computer {
             work: None,
             sessions: BTreeSet::new(),
             tickets: BTreeSet::new(),
+            slow: BTreeMap::new(),
+            lease: None,
+            ended_leases: BTreeSet::new(),
         }
     }
 
@@ -126,7 +140,11 @@ impl Computer {
             self.injector.begin_crash(Step::Change, out);
         }
         if let Some(node) = &mut self.node {
-            self.sessions.extend(node.roles.server.as_ref().map(|server| server.session));
+            if let Some(server) = &node.roles.server {
+                self.sessions.insert(server.session);
+                self.lease =
+                    node.view.servers.get(&server.session).map(|it| it.lease).or(self.lease);
+            }
             if let Some(work) = node.take_work(self.work.is_none()) {
                 self.work = Some(work);
                 out.set(Timer::Work, WORK_TIME);
@@ -166,16 +184,18 @@ impl Computer {
             }
             // The services assume nothing about the sender, so a crash cannot undo a request.
             (Fate::Sent, request) => out.send(SERVICES, Message::Ask(self.flags, ticket, request)),
+            (Fate::Slow, request) => {
+                self.slow.insert(ticket, None);
+                out.set(Timer::Answer(ticket), ANSWER_TIME);
+                out.send(SERVICES, Message::Ask(self.flags, ticket, request));
+            }
         }
     }
 
-    fn answer(
-        &mut self,
-        ticket: database::Ticket,
-        result: Result<database::Response, database::Error>,
-        out: &mut Out<Self>,
-    ) {
-        if let Some(database) = &mut self.database {
+    fn answer(&mut self, ticket: database::Ticket, result: Answer, out: &mut Out<Self>) {
+        if let Some(held) = self.slow.get_mut(&ticket) {
+            *held = Some(result);
+        } else if let Some(database) = &mut self.database {
             database.answer(ticket, result);
             self.serve_database(out);
         }
@@ -271,6 +291,14 @@ impl Computer {
         self.sessions.contains(session) & self.tickets.insert((from, *ticket))
     }
 
+    /// Asserts that no server has outlived its lease. The news of the end takes time to arrive, so
+    /// this needs no common clock.
+    fn check_lease(&self) {
+        let has_server = self.node.as_ref().is_some_and(|node| node.roles.server.is_some());
+        let has_ended = self.lease.is_some_and(|lease| self.ended_leases.contains(&lease));
+        assert!(!(has_server && has_ended), "A server runs after its lease has ended.");
+    }
+
     fn input(&mut self, input: Input<Call>, out: &mut Out<Self>) {
         self.with_node(out, |node, out| node.request(input, out));
     }
@@ -326,6 +354,7 @@ impl Process for Computer {
             | Action::Scan(_)
             | Action::Select(_)
             | Action::Churn
+            | Action::Table(..)
                 if self.injector.is_deposed =>
             {
                 self.gateway.refuse(&request);
@@ -359,6 +388,7 @@ impl Process for Computer {
                 self.replace_node(false, out);
             }
             Message::Restart(_) => {}
+            Message::LeaseEnded(lease) => _ = self.ended_leases.insert(lease),
             Message::Depose(lease, is_only_master) => {
                 self.backend.depose(lease, is_only_master, out)
             }
@@ -383,10 +413,17 @@ impl Process for Computer {
             Timer::Repair => self.backend.repair(out),
             Timer::Rewind => self.backend.damage(Damage::Rewind(out.choose(4) as u8 * 10), out),
             Timer::Deposition => self.injector.is_deposed = false,
+            Timer::Delay => self.injector.end_delay(),
+            Timer::Answer(ticket) => {
+                if let Some(result) = self.slow.remove(&ticket).flatten() {
+                    self.answer(ticket, result, out);
+                }
+            }
         }
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
         self.with_node(out, Node::flush);
+        self.check_lease();
     }
 }

@@ -7,7 +7,7 @@ use bigtable_rows::{
     Response as TableResponse, Row, RowSet,
 };
 
-use super::interface::{Action, Outcome, Request, Response, TABLE, creation, key};
+use super::interface::{Action, Outcome, ROWS, Request, Response, TABLE, creation, key, table_of};
 use super::series::Series;
 use crate::interface::{Call, Reply};
 
@@ -43,6 +43,9 @@ impl Gateway {
         let call = match request.action {
             _ if !self.has_table => return self.refuse(&request),
             Action::Row(row, operation) => Call::Request(operation.request(TABLE, row)),
+            Action::Table(name, operation) => {
+                Call::Request(operation.request(table_of(ROWS + name), ROWS + name))
+            }
             Action::Batch(..) => {
                 let entries =
                     request.action.operations().into_iter().map(|(row, it)| it.entry(row));
@@ -70,6 +73,7 @@ impl Gateway {
             Action::Remove(node) => Call::Remove(node),
             Action::Isolate(_)
             | Action::Stall
+            | Action::Delay
             | Action::IsolateInSwap
             | Action::Disconnect(_)
             | Action::Crash(_)
@@ -103,7 +107,9 @@ impl Gateway {
         let Some(pending) = self.pending.remove(&id) else { return };
         let result =
             if let Reply::Response(result) = reply { result } else { Ok(TableResponse::Done) };
-        if let (Pending::Write(_), Ok(TableResponse::Table(schema))) = (&pending, &result) {
+        if let Pending::Write(Request { action: Action::Renew, .. }) = &pending
+            && let Ok(TableResponse::Table(schema)) = &result
+        {
             let family = schema.family("v").expect("The table keeps its families.");
             self.acknowledged_family = self.acknowledged_family.max(family.id);
         }

@@ -1,4 +1,5 @@
-//! Records what clients see, and checks each row against the reference model.
+//! Records what clients see, and checks each row against the reference model. The row of a table
+//! with a reused name shares its history with the creations and deletions of that table.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,9 @@ use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, OpenLoop, Plan, Probes, Workload,
 };
 
-use super::interface::{Action, Operation, Outcome, ROWS, Request, Response, TABLE, creation, key};
+use super::interface::{
+    Action, Operation, Outcome, ROWS, Request, Response, TABLE, creation, key, table_of,
+};
 
 /// The limit of the search for one history. Its states are whole tables, so they are costly.
 const MAX_WORK: u64 = 200_000;
@@ -43,10 +46,10 @@ struct Recording<'a> {
     clients: Box<dyn Clients<Request, Response> + 'a>,
     recorder: Recorder<(u8, Operation), String>,
     position: u64,
-    /// The row of each write that has no definite outcome.
-    open: BTreeMap<u64, u8>,
+    /// The writes that have no definite outcome, with their rows.
+    open: BTreeMap<u64, (u8, Operation)>,
     /// The groups of each request since faults have healed.
-    probes: BTreeMap<u64, [Group; 2]>,
+    probes: BTreeMap<u64, Vec<Group>>,
     /// The number of each group's last requests that have failed.
     failures: BTreeMap<Group, u32>,
 }
@@ -59,6 +62,8 @@ enum Group {
     Writes,
     Scans,
     ReversedScans,
+    /// The requests at one server for the table of this row.
+    Table(NodeId, u8),
 }
 
 impl Workload<Request, Response> for RowClients {
@@ -79,6 +84,24 @@ impl Workload<Request, Response> for RowClients {
     }
 }
 
+impl Recording<'_> {
+    /// Returns the action, or another one in its place if the history could not be checked with it.
+    fn admit(&self, action: Action) -> Action {
+        let open = |row: u8| self.open.values().filter(move |it| it.0 == row).map(|it| it.1);
+        let writes = action.operations().into_iter().filter(|it| !it.1.is_read_only());
+        let crowded = writes.map(|(row, _)| row).find(|row| open(*row).count() >= MAX_OPEN);
+        let Action::Table(name, operation) = action else {
+            return crowded.map_or(action, |row| Action::Row(row, Operation::Read));
+        };
+        // Servers learn of a deletion one by one, so only its reply says that the row is gone.
+        let is_deleting = open(ROWS + name).any(|it| it == Operation::DeleteTable);
+        if crowded.is_some() || (is_deleting && !operation.is_for_master()) {
+            return Action::Table(name, Operation::GetTable);
+        }
+        action
+    }
+}
+
 impl Clients<Request, Response> for Recording<'_> {
     fn next(&self) -> Option<u64> {
         self.clients.next()
@@ -86,25 +109,26 @@ impl Clients<Request, Response> for Recording<'_> {
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
         let (node, mut request) = self.clients.act(now, up)?;
-        let is_crowded = |row: &u8| self.open.values().filter(|it| *it == row).count() >= MAX_OPEN;
-        let writes = request.action.operations().into_iter().filter(|it| it.1 != Operation::Read);
-        if let Some(row) = writes.map(|(row, _)| row).find(is_crowded) {
-            request.action = Action::Row(row, Operation::Read);
-        }
+        request.action = self.admit(request.action);
         for (index, operation) in (0..).zip(request.action.operations()) {
             self.position += 1;
             let process = request.id * u64::from(ROWS) + index;
-            self.open.extend((operation.1 != Operation::Read).then_some((process, operation.0)));
+            if !operation.1.is_read_only() {
+                self.open.insert(process, operation);
+            }
             self.recorder.invoke(self.position, process, operation).expect("Each id is new.");
         }
         if request.id >= Probes::FIRST {
-            let kind = match request.action {
-                Action::Row(_, Operation::Read) => Group::Reads,
-                Action::Scan(false) => Group::Scans,
-                Action::Scan(true) => Group::ReversedScans,
-                _ => Group::Writes,
+            let server = Group::Server(node);
+            let groups = match request.action {
+                Action::Row(_, Operation::Read) => vec![server, Group::Reads],
+                Action::Scan(false) => vec![server, Group::Scans],
+                Action::Scan(true) => vec![server, Group::ReversedScans],
+                // The master alone may answer it, so it says nothing about the server's others.
+                Action::Table(name, _) => vec![Group::Table(node, ROWS + name)],
+                _ => vec![server, Group::Writes],
             };
-            self.probes.insert(request.id, [Group::Server(node), kind]);
+            self.probes.insert(request.id, groups);
         }
         Some((node, request))
     }
@@ -147,6 +171,10 @@ impl Clients<Request, Response> for Recording<'_> {
             Some((Group::Server(node), count)) => {
                 Err(format!("The last {count} requests at {node} have failed."))
             }
+            Some((Group::Table(node, row), count)) => {
+                let table = table_of(*row);
+                Err(format!("The last {count} requests for {table} at {node} have failed."))
+            }
             Some((kind, count)) => {
                 Err(format!("The last {count} requests ({kind:?}) have failed."))
             }
@@ -182,7 +210,7 @@ struct Reference;
 impl Reference {
     fn run(state: &Tables, (row, operation): (u8, Operation)) -> (Tables, Option<String>) {
         let mut next = state.clone();
-        match Outcome::of(next.execute(&operation.request(TABLE, row), 0)) {
+        match Outcome::of(next.execute(&operation.request(table_of(row), row), 0)) {
             Outcome::Returned(output) => (next, Some(output)),
             Outcome::Failed | Outcome::Unknown => (next, None),
         }
@@ -212,10 +240,13 @@ impl Model for Reference {
     }
 
     fn is_read_only(&self, input: &Self::Input, _: Option<&String>) -> bool {
-        input.1 == Operation::Read
+        input.1.is_read_only()
     }
 
     fn describe_input(&self, (row, operation): &Self::Input) -> String {
+        if *row >= ROWS {
+            return format!("{}: {operation}", table_of(*row));
+        }
         format!("{}: {operation}", key(*row).escape_ascii())
     }
 

@@ -21,6 +21,12 @@ const ISOLATION_TIME: Range<Duration> = Duration::from_millis(900)..Duration::fr
 const SLOW_CRASH: Range<Duration> = Duration::from_millis(100)..Duration::from_millis(500);
 const QUICK_CRASH: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(20);
 
+/// The time for which the services answer a server slowly. It loses two or three leases meanwhile.
+const DELAY_TIME: Range<Duration> = Duration::from_secs(2)..Duration::from_millis(3_500);
+
+/// The most renewals of a lease that still arrive in that time.
+const SLOW_RENEWALS: u32 = 4;
+
 /// The most requests of a search that creates or recovers a database.
 const SEARCH_REQUESTS: u32 = 16;
 
@@ -36,6 +42,8 @@ pub struct Injector {
     /// Whether its lock may be deleted. It then neither renews its lease nor reads all locks.
     pub is_deposed: bool,
     has_no_files: bool,
+    /// The renewals that still arrive, while the services answer slowly.
+    renewals_left: Option<u32>,
     /// The requests that arrive when the isolation ends.
     pub late: Vec<Message>,
 }
@@ -44,6 +52,8 @@ pub struct Injector {
 pub enum Fate {
     Sent,
     Late,
+    /// It takes effect at once, but its answer is slow.
+    Slow,
     Lost,
 }
 
@@ -53,6 +63,10 @@ impl Injector {
         match request.action {
             Action::Isolate(has_no_files) => self.isolate(true, has_no_files, out),
             Action::Stall => self.isolate(false, true, out),
+            Action::Delay if self.renewals_left.is_none() => {
+                self.renewals_left = Some(1 + out.choose(SLOW_RENEWALS));
+                out.set(Timer::Delay, DELAY_TIME);
+            }
             Action::IsolateInSwap => self.awaits_swap = true,
             Action::Crash(step) => _ = self.crash.get_or_insert((step, false)),
             _ if request.id >= Probes::FIRST => {
@@ -72,6 +86,23 @@ impl Injector {
     }
 
     pub fn judge(&mut self, request: &database::Request, out: &mut Out<Computer>) -> Fate {
+        let is_renewal = matches!(request, database::Request::Locks(LockRequest::KeepAlive(_)));
+        match (self.judge_arrival(request, out), &mut self.renewals_left) {
+            (Fate::Sent, Some(0)) if is_renewal => Fate::Lost,
+            (Fate::Sent, Some(left)) if is_renewal => {
+                *left -= 1;
+                Fate::Slow
+            }
+            (Fate::Sent, Some(_)) if out.choose(3) == 0 => Fate::Slow,
+            (fate, _) => fate,
+        }
+    }
+
+    pub fn end_delay(&mut self) {
+        self.renewals_left = None;
+    }
+
+    fn judge_arrival(&mut self, request: &database::Request, out: &mut Out<Computer>) -> Fate {
         match self.requests_left {
             Some(0) => return Fate::Lost,
             Some(1) => out.set(Timer::Crash, QUICK_CRASH),

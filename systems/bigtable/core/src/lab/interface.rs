@@ -10,8 +10,12 @@ use bytes::Bytes;
 use model::NodeId;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// The table of all operations.
+/// The table that is never deleted.
 pub const TABLE: &str = "t";
+
+/// The names of the tables that all clients create and delete. Each has one row, whose number
+/// follows those of [`TABLE`].
+pub const NAMES: [&str; 2] = ["u", "v"];
 
 /// The number of rows. Every three have a common prefix.
 pub const ROWS: u8 = 12;
@@ -71,6 +75,11 @@ pub enum Action {
     Depose(bool),
     /// Reads some rows.
     Select(Selection),
+    /// Operates on the table with the first or the second reused name, or on its row.
+    Table(#[serde(deserialize_with = "known_name")] u8, Operation),
+    /// Lets the services answer the server slowly for some leases. After a few renewals of its
+    /// lease, further ones are lost.
+    Delay,
 }
 
 /// A read of several ranges.
@@ -134,6 +143,12 @@ pub enum Operation {
     Toggle(u8),
     /// Writes a value as version 0 of the column of `Put`.
     Set(u8),
+    /// Creates the row's table.
+    CreateTable,
+    /// Deletes the row's table.
+    DeleteTable,
+    /// Asks whether the row's table exists.
+    GetTable,
 }
 
 /// The outcome of each operation of a request.
@@ -162,6 +177,17 @@ fn known_row<'de, D: Deserializer<'de>>(input: D) -> Result<u8, D::Error> {
     if row < ROWS { Ok(row) } else { Err(serde::de::Error::custom("the rows are a0 to d2")) }
 }
 
+fn known_name<'de, D: Deserializer<'de>>(input: D) -> Result<u8, D::Error> {
+    let name = u8::deserialize(input)?;
+    let is_known = usize::from(name) < NAMES.len();
+    if is_known { Ok(name) } else { Err(serde::de::Error::custom("the tables are u and v")) }
+}
+
+/// Returns the table of a row.
+pub fn table_of(row: u8) -> &'static str {
+    row.checked_sub(ROWS).map_or(TABLE, |name| NAMES[usize::from(name)])
+}
+
 /// Returns the key of a row.
 pub fn key(row: u8) -> Bytes {
     vec![b'a' + row / 3, b'0' + row % 3].into()
@@ -186,6 +212,7 @@ impl Action {
     pub fn operations(&self) -> Vec<(u8, Operation)> {
         match *self {
             Action::Row(row, operation) => vec![(row, operation)],
+            Action::Table(name, operation) => vec![(ROWS + name, operation)],
             Action::Batch(row, value) => {
                 (0..3).map(|step| ((row + 4 * step) % ROWS, Operation::Put(value))).collect()
             }
@@ -218,10 +245,22 @@ impl Selection {
 }
 
 impl Operation {
+    pub(super) fn is_read_only(self) -> bool {
+        matches!(self, Operation::Read | Operation::GetTable)
+    }
+
+    /// Returns whether the master executes it, and not a tablet server.
+    pub(super) fn is_for_master(self) -> bool {
+        matches!(self, Operation::CreateTable | Operation::DeleteTable | Operation::GetTable)
+    }
+
     /// Returns the request for this operation on a row.
     pub fn request(self, table: &str, row: u8) -> TableRequest {
-        let (table, key) = (table.into(), key(row));
+        let (name, table, key) = (table, table.into(), key(row));
         match self {
+            Operation::CreateTable => creation(name),
+            Operation::DeleteTable => TableRequest::DeleteTable { table },
+            Operation::GetTable => TableRequest::GetTable { table },
             Operation::Read => TableRequest::ReadRows(Read::row(table, &key, Filter::PassAll)),
             Operation::Increment => {
                 let rule =
@@ -303,6 +342,9 @@ impl Display for Operation {
             Operation::Put(value) => write!(f, "put {value} as version {}", value % VERSIONS),
             Operation::Toggle(value) => write!(f, "toggle {value} as version {}", value % VERSIONS),
             Operation::Delete(value) => write!(f, "delete version {}", value % VERSIONS),
+            Operation::CreateTable => f.write_str("create the table"),
+            Operation::DeleteTable => f.write_str("delete the table"),
+            Operation::GetTable => f.write_str("get the table"),
             _ => f.write_str(&format!("{self:?}").to_lowercase()),
         }
     }
@@ -323,6 +365,8 @@ impl Display for Request {
             Action::Drop(row) => write!(f, "drop {}*", &name(row)[..1]),
             Action::Split(row) => write!(f, "split at {}", name(row)),
             Action::Move(row, to) => write!(f, "move {} to {to}", name(row)),
+            Action::Table(name, operation) => write!(f, "{}: {operation}", table_of(ROWS + name)),
+            Action::Delay => f.write_str("get slow answers"),
             Action::Compact => f.write_str("compact"),
             Action::Churn => f.write_str("churn"),
             Action::Renew => f.write_str("drop and create the family v"),

@@ -30,11 +30,14 @@ pub use computer::Computer;
 use computer::SERVICES;
 use history::{REQUESTS_PER_OPERATION, RowClients};
 pub use interface::{Action, Damage, Operation, Outcome, Request, Response, Selection, Step};
-use interface::{ROWS, VERSIONS};
+use interface::{NAMES, ROWS, VERSIONS};
 pub use services::Services;
 
 /// The size of the largest row of a simulated client, with room to spare.
 const MIN_ROW_BYTES: u64 = 1_000;
+
+/// One in so many rounds of probes reads the table with the first reused name.
+const ROUNDS_PER_TABLE_PROBE: u64 = 4;
 
 /// Returns the exhibits of Bigtable.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -70,13 +73,16 @@ impl Family<Computer> for TableStores {
                 if id < Probes::FIRST { draw_damage(lab.own.damages, random) } else { None };
             return damage.map(|damage| Request { id, action: Action::Damage(damage) });
         }
+        if let Some(action) = draw_on_table(lab, id, random) {
+            return Some(Request { id, action });
+        }
         // Half of the requests go to two rows, so that they meet.
         let row = if random.chance(1, 2) { random.below(2) * 7 } else { random.below(ROWS.into()) };
         let (row, value) = (row as u8, random.below(100) as u8);
         let server = NodeId(1 + random.below(lab.nodes as u64 - 1) as u16);
         let kinds = match id {
             Probes::FIRST.. => 40,
-            _ if id.is_multiple_of(REQUESTS_PER_OPERATION) => 108,
+            _ if id.is_multiple_of(REQUESTS_PER_OPERATION) => 109,
             _ => 98,
         };
         let action = match random.below(kinds) {
@@ -111,6 +117,7 @@ impl Family<Computer> for TableStores {
             105 if random.chance(1, 2) => Action::Crash(Step::Append),
             105 => Action::Stall,
             106 => Action::Depose(random.chance(1, 2)),
+            107 => Action::Delay,
             _ => match random.below(8) {
                 0 => Action::Estrange,
                 1..3 => Action::IsolateInSwap,
@@ -119,6 +126,28 @@ impl Family<Computer> for TableStores {
         };
         Some(Request { id, action })
     }
+}
+
+/// Draws a request for a table with a reused name, unless the request is for another one.
+fn draw_on_table(lab: &Lab<Computer>, id: u64, random: &mut Random) -> Option<Action> {
+    if id >= Probes::FIRST {
+        let round = (id - Probes::FIRST) / lab.nodes as u64;
+        let is_due = lab.own.reuses > 0 && round.is_multiple_of(ROUNDS_PER_TABLE_PROBE);
+        return is_due.then_some(Action::Table(0, Operation::Read));
+    }
+    // The first request of an operation may be a fault.
+    if id.is_multiple_of(REQUESTS_PER_OPERATION) || random.below(100) >= lab.own.reuses {
+        return None;
+    }
+    let operation = match random.below(20) {
+        0..5 => Operation::CreateTable,
+        5..8 => Operation::DeleteTable,
+        8 => Operation::GetTable,
+        9..14 => Operation::Put(random.below(100) as u8),
+        _ => Operation::Read,
+    };
+    let name = if random.chance(1, 2) { 0 } else { random.below(NAMES.len() as u64) };
+    Some(Action::Table(name as u8, operation))
 }
 
 /// Draws what happens to the lock service. So many in a thousand draws damage it.
@@ -155,6 +184,8 @@ parameters! {
         row_bytes: u64 = 1_000_000 => [4_500],
         /// The number of similar runs that a merging compaction waits for.
         merge_width: u8 = 2 => [3],
+        /// How many in a hundred requests go to tables that all clients delete and create again.
+        reuses: u64 = 10 => [0, 40],
     }
 }
 

@@ -27,6 +27,8 @@ pub enum Message {
     Restart(Flags),
     /// Somebody deletes the locks with this lease, or only the master's if this is true.
     Depose(LeaseId, bool),
+    /// The lock service has ended this lease. Only the checks learn that, not the node.
+    LeaseEnded(LeaseId),
 }
 
 /// The flags with which the operator starts all servers.
@@ -80,6 +82,10 @@ pub enum Timer {
     Rewind,
     /// The lease of a deposed server has ended.
     Deposition,
+    /// The services answer in time again.
+    Delay,
+    /// A slow answer arrives.
+    Answer(Ticket),
 }
 
 /// A durable change.
@@ -105,6 +111,7 @@ impl Display for Message {
             Message::Restart(flags) => flags.fmt(f),
             Message::Depose(lease, false) => write!(f, "delete the locks of lease {lease}"),
             Message::Depose(lease, true) => write!(f, "delete the master's lock of lease {lease}"),
+            Message::LeaseEnded(lease) => write!(f, "lease {lease} has ended"),
         }
     }
 }
@@ -128,6 +135,8 @@ impl Display for Timer {
             Timer::Repair => f.write_str("repair"),
             Timer::Rewind => f.write_str("rewind"),
             Timer::Deposition => f.write_str("deposition"),
+            Timer::Delay => f.write_str("delay"),
+            Timer::Answer(ticket) => write!(f, "answer #{}", ticket % 10_000),
         }
     }
 }
