@@ -7,6 +7,11 @@
 //! The paper keeps notifications in a locality group, so that a scan reads nothing else. Bigtable's
 //! API has none, so they have a table of their own. The key of a notification is the observer's
 //! name, a zero byte, two bytes of a hash of the row key, and the row key.
+//!
+//! A removed observer's name can be used again, so no late request may reach across a removal. A
+//! removal leaves its timestamp beside the list, and beside the notifications. Writes to the list
+//! and the deletion of the watermark's copies depend on that *tombstone*. A removal deletes only
+//! the notifications up to its own timestamp.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -14,10 +19,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bigtable_rows::{
-    ByteRange, Cell, Filter, Mutation, Name, Read, Request, Row, RowMutation, TimeRange,
+    ByteRange, Cell, Filter, Mutation, Name, Page, Read, Request, Row, RowMutation, TimeRange,
 };
 use bytes::Bytes;
 
+use crate::oracle::COUNTERS;
 use crate::purge::Purge;
 use crate::read::{Query, Reading};
 use crate::tables::TableCheck;
@@ -44,6 +50,10 @@ pub(crate) const OBSERVERS: &str = "observers";
 /// late copy of the first write thus cannot undo the second.
 const ANNOUNCED: Timestamp = Timestamp(1);
 const READY: Timestamp = Timestamp(2);
+
+/// The column of the tombstone beside an observer's notifications, in the family of leases. The one
+/// beside the list has the observer's name, in the family of counters.
+const TOMBSTONE: &[u8] = b"removed";
 
 /// The notifications of one request. With keys of 4 KiB, they take 4 MiB.
 const NOTIFICATIONS_PER_REQUEST: usize = 1_000;
@@ -73,6 +83,8 @@ pub struct Listed {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Registration {
     observer: Observer,
+    /// The tombstone of its name when it last read the list, or 0.
+    last_removal: Timestamp,
     phase: Phase,
 }
 
@@ -100,8 +112,21 @@ pub struct ObserverListing {
 /// uses its name for the same table again.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Removal {
-    /// The requests that are not sent yet. The last is next.
-    unsent: Vec<Operation>,
+    name: Name,
+    phase: RemovalPhase,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum RemovalPhase {
+    Idle,
+    Stamping,
+    Unlisting,
+    Announcing,
+    /// No commit after this timestamp notifies the observer.
+    StampingAgain,
+    Reading(Timestamp),
+    /// Some deletions are in flight, and the notifications from this key on remain.
+    Deleting(Timestamp, Option<Bytes>),
 }
 
 impl Observer {
@@ -146,7 +171,8 @@ impl Observer {
 impl Registration {
     /// Returns the task for an observer.
     pub fn new(observer: Observer) -> Registration {
-        Registration { phase: Phase::Checking(TableCheck::new(&observer.table)), observer }
+        let phase = Phase::Checking(TableCheck::new(&observer.table));
+        Registration { observer, last_removal: Timestamp(0), phase }
     }
 
     fn enter(&mut self, phase: Phase, call: impl Into<Call>) -> Result<Step<()>, Error> {
@@ -154,15 +180,25 @@ impl Registration {
         Ok(Step::call(call))
     }
 
-    /// Returns the request that writes the observer's entry, if it exists or else if it does not.
+    /// Returns the request that adds the observer's entry, or says that it is ready. It has no
+    /// effect after a further removal.
     fn write_entry(&self, state: Timestamp) -> Operation {
-        let (table, row) = (oracle::TABLE.into(), Bytes::from_static(OBSERVERS.as_bytes()));
-        let exists = Filter::column(OBSERVERS, self.observer.name.as_bytes());
-        let write = if state == READY { Purpose::mutate_if } else { Purpose::mutate_unless };
-        write(Purpose::Register, (&table, &row), exists, self.observer.entry(state))
+        let place = (&oracle::TABLE.into(), &Bytes::from_static(OBSERVERS.as_bytes()));
+        let column = entry_column(&self.observer.name);
+        let exists = Filter::column(OBSERVERS, &column);
+        let is_removed = layout::versions(COUNTERS, &column, self.last_removal.later());
+        let entry = self.observer.entry(state);
+        if state == READY {
+            let is_own = Filter::condition(is_removed, Filter::BlockAll, exists);
+            return Purpose::Register.mutate_if(place, is_own, entry);
+        }
+        Purpose::Register.mutate_unless(place, Filter::Interleave(vec![exists, is_removed]), entry)
     }
 
-    fn compare(&mut self, listed: &[Listed], context: Context) -> Result<Step<()>, Error> {
+    fn compare(&mut self, list: &Row, context: Context) -> Result<Step<()>, Error> {
+        let tombstone = list.column(COUNTERS, self.observer.name.as_bytes()).first();
+        self.last_removal = tombstone.map_or(Timestamp(0), Timestamp::of);
+        let listed = registrations(list)?;
         match listed.iter().find(|it| it.observer.name == self.observer.name) {
             None => {
                 limits::check(listed.len() + 1, limits::OBSERVERS, "observers")?;
@@ -196,7 +232,7 @@ impl Task for Registration {
                 finish!(check, replies, context)?;
                 self.enter(Phase::Listing, list())
             }
-            Phase::Listing => self.compare(&registrations(&replies.row()?)?, context),
+            Phase::Listing => self.compare(&replies.row()?, context),
             Phase::Purging(purge) => match finish!(purge, replies, context)? {
                 true => self.enter(Phase::Adding, self.write_entry(ANNOUNCED)),
                 false => self.enter(Phase::Listing, list()),
@@ -242,24 +278,76 @@ impl Removal {
     /// Returns the task for the observer with a name.
     pub fn new(name: &str) -> Result<Removal, Error> {
         limits::check_name(name, "an observer")?;
-        let entry = vec![Mutation::delete(OBSERVERS, entry_column(name), TimeRange::default())];
+        Ok(Removal { name: name.into(), phase: RemovalPhase::Idle })
+    }
+
+    fn enter(&mut self, phase: RemovalPhase, call: impl Into<Call>) -> Result<Step<()>, Error> {
+        self.phase = phase;
+        Ok(Step::call(call))
+    }
+
+    fn unlist(&self, time: Timestamp) -> Operation {
+        let column = entry_column(&self.name);
+        let deletion = Mutation::delete(OBSERVERS, column.clone(), TimeRange::default());
         let row = Bytes::from_static(OBSERVERS.as_bytes());
-        let notifications = Request::DropRowRange { table: TABLE.into(), prefix: prefix(name) };
-        let unsent = vec![
-            Purpose::Register.send(notifications),
-            oracle::announce_observers(),
-            Purpose::Register.mutate(oracle::TABLE, &row, entry),
+        delete_once((oracle::TABLE, &row), deletion, (COUNTERS, &column), time)
+    }
+
+    fn read(&mut self, time: Timestamp, start: Bytes) -> Result<Step<()>, Error> {
+        let rows = ByteRange { start, ..ByteRange::prefix(&prefix(&self.name)) };
+        let read = Read { limit: NOTIFICATIONS_PER_REQUEST as u64, ..Read::new(TABLE, rows) };
+        self.enter(RemovalPhase::Reading(time), Purpose::Register.read(read))
+    }
+
+    fn delete(&mut self, time: Timestamp, page: Page) -> Result<Step<()>, Error> {
+        let mutations = vec![
+            Mutation::delete(NOTIFY, COLUMN, time.next().earlier()),
+            Mutation::delete(LEASE, COLUMN, TimeRange::default()),
         ];
-        Ok(Removal { unsent })
+        let entry = |row: Row| RowMutation { key: row.key, mutations: mutations.clone() };
+        let entries = Vec::from_iter(page.rows.into_iter().map(entry));
+        let resume = page.resume.filter(|key| key.starts_with(&prefix(&self.name)));
+        if entries.is_empty() {
+            return resume.map_or(Ok(Step::Done(())), |start| self.read(time, start));
+        }
+        let request = Request::MutateRows { table: TABLE.into(), entries };
+        self.enter(RemovalPhase::Deleting(time, resume), Purpose::Register.send(request))
     }
 }
 
 impl Task for Removal {
     type Output = ();
 
-    fn step(&mut self, replies: Replies, _: Context) -> Result<Step<()>, Error> {
-        replies.check()?;
-        Ok(self.unsent.pop().map_or(Step::Done(()), Step::call))
+    fn step(&mut self, mut replies: Replies, _: Context) -> Result<Step<()>, Error> {
+        match self.phase.clone() {
+            RemovalPhase::Idle => self.enter(RemovalPhase::Stamping, Call::Timestamp),
+            RemovalPhase::Stamping => {
+                let unlisting = self.unlist(replies.grant()?.timestamp);
+                self.enter(RemovalPhase::Unlisting, unlisting)
+            }
+            RemovalPhase::Unlisting => {
+                replies.check()?;
+                self.enter(RemovalPhase::Announcing, oracle::announce_observers())
+            }
+            RemovalPhase::Announcing => {
+                replies.check()?;
+                self.enter(RemovalPhase::StampingAgain, Call::Timestamp)
+            }
+            RemovalPhase::StampingAgain => {
+                let (time, row) = (replies.grant()?.timestamp, prefix(&self.name));
+                let copies =
+                    delete_once((TABLE, &row), Mutation::DeleteFromRow, (LEASE, TOMBSTONE), time);
+                let first = bigtable_rows::successor(&row);
+                self.enter(RemovalPhase::Deleting(time, Some(first)), copies)
+            }
+            RemovalPhase::Reading(time) => {
+                self.delete(time, replies.page(NOTIFICATIONS_PER_REQUEST as u64)?)
+            }
+            RemovalPhase::Deleting(time, resume) => {
+                replies.check()?;
+                resume.map_or(Ok(Step::Done(())), |start| self.read(time, start))
+            }
+        }
     }
 }
 
@@ -297,6 +385,20 @@ pub(crate) fn registrations(row: &Row) -> Result<Vec<Listed>, Error> {
         Ok(Listed { observer: Observer { name, table, column }, is_ready })
     };
     layout::family(row, OBSERVERS).iter().map(parse).collect()
+}
+
+/// Returns the request that deletes cells and leaves a tombstone in a column, unless that has one
+/// from this time or later.
+fn delete_once(
+    (table, row): (&str, &Bytes),
+    deletion: Mutation,
+    (family, column): (&str, &[u8]),
+    time: Timestamp,
+) -> Operation {
+    let column = Bytes::copy_from_slice(column);
+    let is_done = layout::versions(family, &column, TimeRange { start: time.micros(), end: None });
+    let tombstone = Mutation::set(family, column, time.micros(), Bytes::new());
+    Purpose::Register.mutate_unless((&table.into(), row), is_done, vec![deletion, tombstone])
 }
 
 fn entry_column(name: &str) -> Bytes {

@@ -87,6 +87,35 @@ fn an_observer_with_the_name_of_a_removed_one_sees_all_cells() {
 }
 
 #[test]
+fn late_requests_of_a_removal_spare_the_next_observer_with_its_name() {
+    let mut bigtable = bigtable();
+    commit(&mut bigtable, "t/a/x=1");
+    bigtable.run(Registration::new(observer())).unwrap();
+    let (late, _) = run_until(&mut bigtable, Removal::new("copy").unwrap(), 100);
+    bigtable.run(Registration::new(observer())).unwrap();
+    late.iter().for_each(|it| _ = bigtable.execute(it).unwrap());
+    commit(&mut bigtable, "t/b/x=2");
+    assert_eq!(drain(&mut bigtable), 2);
+}
+
+#[test]
+fn late_requests_of_a_registration_do_not_undo_a_removal() {
+    for calls in 0..14 {
+        let mut bigtable = bigtable();
+        commit(&mut bigtable, "t/a/x=1");
+        let (late, _) = run_until(&mut bigtable, Registration::new(observer()), 100);
+        assert_eq!(drain(&mut bigtable), 1);
+        bigtable.run(Removal::new("copy").unwrap()).unwrap();
+        run_until(&mut bigtable, Registration::new(observer()), calls);
+        for operation in late.iter().filter(|it| it.purpose == Purpose::Register) {
+            bigtable.execute(operation).unwrap();
+        }
+        bigtable.run(Registration::new(observer())).unwrap();
+        assert_eq!(drain(&mut bigtable), 1, "{calls}");
+    }
+}
+
+#[test]
 fn a_slow_registration_deletes_no_acknowledgement_of_a_faster_one() {
     for steps in 0..8 {
         let mut bigtable = bigtable();
