@@ -1,25 +1,17 @@
-//! What simulated clients do: transactions on lists, collections, and an observer that copies.
+//! What simulated clients do: transactions on lists, edits of single cells, and collections.
 
 use bigtable_rows::ByteRange;
 
-use super::bigtable::{COPIES, LISTS};
+use super::bigtable::{COLUMN, LISTS, SOURCES};
 use super::interface::{Access, Indication, Request};
 use super::interpreter::Interpreter;
 use crate::collection::Collection;
 use crate::commit::Commit;
-use crate::observer::{Observer, Registration};
 use crate::read::{Entry, Query, Reading};
 use crate::tables::{Creation, Deletion};
 use crate::task::finish;
 use crate::transaction::Transaction;
-use crate::watermark::WatermarkCheck;
-use crate::worker::{Change, Completion, Finding, Observation, Search};
 use crate::{Address, Call, Context, Error, Replies, Step, Task, layout};
-
-const COLUMN: &str = "list";
-
-/// The milliseconds for which a worker pauses when it has nothing to do.
-const POLL_INTERVAL: u64 = 150;
 
 /// One in so many transactions has a table of its own, if tables are deleted.
 const RUNS_PER_TABLE: u64 = 2;
@@ -51,20 +43,6 @@ enum Phase {
     Deleting(Deletion),
     Collecting(Collection),
     Interpreting(Interpreter),
-}
-
-/// A worker whose observer copies each list to another table. It returns after each commit, and
-/// can then take further steps.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Copier {
-    Registering(Registration),
-    /// It pauses, and has or has not registered its observer.
-    Pausing(bool),
-    Searching(Search),
-    Observing(Observation),
-    Completing(Change, Completion),
-    /// It advances the watermark after a run. No table is replaced, so that never fails.
-    Advancing(WatermarkCheck),
 }
 
 impl Session {
@@ -101,6 +79,10 @@ impl Session {
                 let mut transaction = Transaction::new(replies.grant()?.timestamp);
                 if let Some((table, _)) = &self.own_table {
                     transaction.write(Address::new(table, "primary", COLUMN), None)?;
+                }
+                if let Request::Edit(number, key, is_deletion) = self.request {
+                    let value = if is_deletion { None } else { Some(layout::encode(&number)) };
+                    transaction.write(Address::new(SOURCES, key.to_string(), COLUMN), value)?;
                 }
                 transaction
             }
@@ -180,69 +162,9 @@ impl Session {
         };
         Step::Done(match self.request {
             Request::Collect(_) => Indication::Collected(number),
+            Request::Edit(..) => Indication::Edited(number),
             _ if matches!(self.phase, Phase::Deleting(_)) => Indication::Unknown(number),
             _ => outcome,
         })
     }
-}
-
-impl Copier {
-    pub fn new() -> Copier {
-        Copier::Registering(Registration::new(observer()))
-    }
-
-    /// Takes a step. `place` is where this worker's searches start.
-    pub fn step(&mut self, replies: Replies, context: Context, place: u16) -> Step<Indication> {
-        match self.advance(replies, context, place) {
-            Ok(step) => step,
-            Err(Error::Corrupt(why) | Error::Invalid(why)) if context.mutant.is_none() => {
-                panic!("{why}")
-            }
-            Err(_) => self.pause(),
-        }
-    }
-
-    fn pause(&mut self) -> Step<Indication> {
-        *self = Copier::Pausing(!matches!(self, Copier::Registering(_)));
-        Step::call(Call::Pause(POLL_INTERVAL))
-    }
-
-    fn advance(
-        &mut self,
-        replies: Replies,
-        context: Context,
-        place: u16,
-    ) -> Result<Step<Indication>, Error> {
-        let search = Copier::Searching(Search::new(&observer(), place));
-        *self = match self {
-            Copier::Registering(task) => finish!(task, replies, context).map(|()| search)?,
-            Copier::Advancing(task) => finish!(task, replies, context).map(|()| search)?,
-            Copier::Pausing(true) => search,
-            Copier::Pausing(false) => Copier::new(),
-            Copier::Searching(task) => match finish!(task, replies, context)?.into_iter().next() {
-                Some(row) => Copier::Observing(Observation::new(observer(), row)),
-                None => return Ok(self.pause()),
-            },
-            Copier::Observing(task) => match finish!(task, replies, context)? {
-                Finding::Taken | Finding::Unchanged => search,
-                Finding::Changed(change, mut transaction) => {
-                    let copy = Address::new(COPIES, &change.row, COLUMN);
-                    transaction.write(copy, change.value.clone())?;
-                    let completion = Completion::new(&observer(), &change, transaction);
-                    Copier::Completing(change, completion)
-                }
-            },
-            Copier::Completing(change, task) => {
-                finish!(task, replies, context)?;
-                let observed = Indication::Observed(change.row.clone(), change.commit);
-                *self = Copier::Advancing(WatermarkCheck::new(observer(), true));
-                return Ok(Step::Done(observed));
-            }
-        };
-        self.advance(Replies::default(), context, place)
-    }
-}
-
-fn observer() -> Observer {
-    Observer::new("copier", LISTS, COLUMN).expect("The names are valid.")
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bigtable_rows::{ByteRange, Mutation, Read, Request, Response, Row, RowMutation, Tables};
 use bigtable_rows::{TRANSIENT_PREFIX, WriteTime};
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::layout::{self, WRITE, Write};
@@ -14,6 +15,11 @@ use crate::{
 
 pub(super) const LISTS: &str = "lists";
 pub(super) const COPIES: &str = "copies";
+/// The observed table of a run with an operator. A replacement undoes its transactions.
+pub(super) const SOURCES: &str = "sources";
+
+/// The observed column, which also has the lists.
+pub(super) const COLUMN: &str = "list";
 
 /// Tables in memory.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -54,10 +60,11 @@ impl Bigtable {
         }
         match operation.purpose {
             _ if response == Response::Matched(false) => {}
+            ListVersions => self.horizon = self.horizon.max(operation.timestamp),
+            _ if &**operation.request.table() == SOURCES => {}
             CommitPrimary | CommitSecondary | RollForward => {
                 self.committed.extend(operation.timestamp);
             }
-            ListVersions => self.horizon = self.horizon.max(operation.timestamp),
             Abort | RollBackPrimary | RollBack => self.rolled_back.extend(operation.timestamp),
             _ => {}
         }
@@ -98,17 +105,25 @@ impl Bigtable {
 
     /// Replaces an empty table by that of another database, as Bigtable's `restore` does.
     pub(super) fn restore(&mut self, table: &str, source: &Bigtable) {
-        let stamp = Request::DropRowRange { table: table.into(), prefix: layout::OWN_ROW.clone() };
-        self.tables.execute(&stamp, 0).expect("The table exists.");
-        for row in source.rows(table) {
-            for record in layout::family(&row, WRITE) {
+        let mut rows = source.rows(table);
+        for row in &mut rows {
+            for record in layout::family(row, WRITE) {
                 let write = Write::decode(&record.value).expect("Percolator wrote the source.");
                 self.restored.insert((write.start, Timestamp::of(record)));
             }
-            let kept =
-                row.cells.into_iter().filter(|it| !it.qualifier.starts_with(TRANSIENT_PREFIX));
+            row.cells.retain(|cell| !cell.qualifier.starts_with(TRANSIENT_PREFIX));
+        }
+        self.replace(table, rows);
+    }
+
+    /// Gives a table exactly these rows.
+    pub(super) fn replace(&mut self, table: &str, rows: Vec<Row>) {
+        let all = Request::DropRowRange { table: table.into(), prefix: Bytes::new() };
+        self.tables.execute(&all, 0).expect("The table exists.");
+        for row in rows {
+            let cells = row.cells.into_iter();
             let sets =
-                kept.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp, it.value));
+                cells.map(|it| Mutation::set(&it.family, it.qualifier, it.timestamp, it.value));
             let entries = vec![RowMutation { key: row.key, mutations: sets.collect() }];
             let request = Request::MutateRows { table: table.into(), entries };
             self.tables.execute(&request, 0).expect("The table exists.");

@@ -6,26 +6,36 @@ use std::time::Duration;
 use model::{NodeId, Out};
 
 use super::Settings;
-use super::application::{Copier, Session};
+use super::application::Session;
+use super::bigtable::{LISTS, SOURCES};
+use super::copier::Copier;
 use super::interface::{JobId, Message, Record, Request, Tag};
 use super::node::{BIGTABLE, Node};
+use super::operator::Orders;
 use crate::oracle::{Oracle, Progress};
 use crate::{Answer, Call, Context, Mutant, Replies, Reply, Step};
 
 /// The time after which a request is sent again, or given up.
 const TIMEOUT: Duration = Duration::from_millis(300);
 
+/// The client that removes the observer.
+const REMOVER: NodeId = NodeId(1);
+
+/// A job, the number of its step, and the index of its call for a timestamp.
+type Waiter = (JobId, u32, usize);
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Client {
     pub incarnation: u32,
     pub is_observing: bool,
-    place: u16,
+    is_remover: bool,
+    epoch: u32,
     moves: bool,
     deletes: bool,
     resends: u8,
     context: Context,
-    oracle: Oracle<(JobId, usize)>,
-    commit_oracle: Oracle<(JobId, usize)>,
+    oracle: Oracle<Waiter>,
+    commit_oracle: Oracle<Waiter>,
     copier: Copier,
     pub sessions: BTreeMap<u64, Session>,
     waits: BTreeMap<JobId, Wait>,
@@ -41,17 +51,19 @@ struct Wait {
 
 impl Client {
     pub fn new(me: NodeId, settings: &Settings, mutant: Option<Mutant>) -> Client {
+        let observed = if settings.operated { SOURCES } else { LISTS };
         Client {
             incarnation: 0,
-            is_observing: settings.observed,
-            place: me.0.wrapping_mul(0x9e37),
+            is_observing: settings.observed || settings.operated,
+            is_remover: me == REMOVER,
+            epoch: 0,
             moves: settings.moves,
             deletes: settings.deletes,
             resends: settings.resends,
             context: Context { now: 0, lock_ttl: settings.ttl, lease: settings.lease, mutant },
             oracle: Oracle::new(mutant),
             commit_oracle: Oracle::for_commits(mutant),
-            copier: Copier::new(),
+            copier: Copier::new(observed, me.0.wrapping_mul(0x9e37)),
             sessions: BTreeMap::new(),
             waits: BTreeMap::new(),
         }
@@ -74,10 +86,31 @@ impl Client {
     }
 
     pub fn receive(&mut self, tag: Tag, reply: Reply, out: &mut Out<Node>) {
-        let is_current = self.waits.get(&tag.job).is_some_and(|wait| wait.step == tag.step);
-        if is_current && tag.incarnation == self.incarnation {
-            self.fill(tag.job, tag.index, reply, out);
+        if tag.incarnation == self.incarnation {
+            self.fill((tag.job, tag.step, tag.index), reply, out);
         }
+    }
+
+    /// Ends the worker's task, and after a replacement all transactions and collections too.
+    pub fn obey(&mut self, orders: Orders, out: &mut Out<Node>) {
+        if orders.epoch <= self.epoch {
+            return;
+        }
+        if orders.replaced_at > self.epoch {
+            self.sessions.clear();
+            self.waits.retain(|job, _| !matches!(job, JobId::Request(_)));
+        }
+        self.epoch = orders.epoch;
+        for job in self.waits.keys().filter(|job| **job != JobId::Worker) {
+            self.send(*job, out);
+        }
+        // A worker that is not restarted meets the new table without a check before.
+        if self.copier.may_continue(orders) && out.choose(2) == 0 {
+            self.copier.abandon_task();
+        } else {
+            self.copier.restart(orders, self.is_remover);
+        }
+        self.resume(JobId::Worker, Replies::default(), out);
     }
 
     /// Ends a pause, and repeats or gives up the requests that have no response.
@@ -98,8 +131,9 @@ impl Client {
         self.resume_if_complete(job, out);
     }
 
-    fn fill(&mut self, job: JobId, index: usize, reply: Reply, out: &mut Out<Node>) {
-        if let Some((_, slot)) = self.waits.get_mut(&job).and_then(|it| it.calls.get_mut(index)) {
+    fn fill(&mut self, (job, step, index): Waiter, reply: Reply, out: &mut Out<Node>) {
+        let wait = self.waits.get_mut(&job).filter(|wait| wait.step == step);
+        if let Some((_, slot)) = wait.and_then(|wait| wait.calls.get_mut(index)) {
             slot.get_or_insert(reply);
             self.resume_if_complete(job, out);
         }
@@ -125,7 +159,14 @@ impl Client {
                 let session = self.sessions.get_mut(&number).expect("A job has its session.");
                 session.step(replies, context)
             }
-            _ => self.copier.step(replies, context, self.place),
+            _ => {
+                let step = self.copier.step(replies, context);
+                if let Some(status) = self.copier.status() {
+                    // It rests on responses of Bigtable, which no crash undoes.
+                    out.send(BIGTABLE, Message::Status(self.epoch, status));
+                }
+                step
+            }
         };
         match (step, job) {
             (Step::Calls(calls), _) => self.begin(job, calls, out),
@@ -149,15 +190,16 @@ impl Client {
         });
         let wait = self.waits.entry(job).or_default();
         let calls = calls.into_iter().map(|call| (call, None)).collect();
-        *wait = Wait { step: wait.step + 1, calls, resent: 0 };
+        let step = wait.step + 1;
+        *wait = Wait { step, calls, resent: 0 };
         self.send(job, out);
         if let Some((index, oracle)) = timestamp {
-            self.oracle_of(oracle).push((job, index));
+            self.oracle_of(oracle).push((job, step, index));
             self.advance_oracle(oracle, None, out);
         }
     }
 
-    fn oracle_of(&mut self, job: JobId) -> &mut Oracle<(JobId, usize)> {
+    fn oracle_of(&mut self, job: JobId) -> &mut Oracle<Waiter> {
         if job == JobId::Oracle { &mut self.oracle } else { &mut self.commit_oracle }
     }
 
@@ -166,8 +208,8 @@ impl Client {
         if let Some(operation) = operation {
             self.begin(oracle, vec![operation.into()], out);
         }
-        for ((job, index), grant) in granted {
-            self.fill(job, index, grant.map(Answer::Grant), out);
+        for (waiter, grant) in granted {
+            self.fill(waiter, grant.map(Answer::Grant), out);
         }
     }
 
@@ -179,7 +221,7 @@ impl Client {
         for (index, call) in wait.calls.iter().enumerate() {
             match call {
                 (Call::Bigtable(operation), None) => {
-                    let tag = Tag { incarnation, job, step: wait.step, index };
+                    let tag = Tag { incarnation, job, step: wait.step, index, epoch: self.epoch };
                     out.send_durable(BIGTABLE, Message::Request(tag, operation.clone()));
                     delay = Some(TIMEOUT);
                 }

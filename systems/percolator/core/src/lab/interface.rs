@@ -7,6 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::bigtable::Bigtable;
+use super::operator::{Command, Operator, Orders, Status};
 use super::script::{Place, Statement};
 use crate::{Context, Error, Operation, Purpose, Timestamp, oracle};
 
@@ -26,6 +27,10 @@ pub enum Request {
     Collect(u64),
     /// A transaction on single cells.
     Script(u64, Vec<Statement>),
+    /// Writes its number into a row of the replaceable table, or deletes it if this is true.
+    Edit(u64, char, bool),
+    /// A command for the operator.
+    Operate(u64, Command),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -36,8 +41,9 @@ pub enum Indication {
     Unknown(u64),
     /// A collection has ended, perhaps with an error.
     Collected(u64),
-    /// The observer has committed for a row, and the version with this commit.
-    Observed(Bytes, Option<Timestamp>),
+    /// The observer has committed for a row and the version with this commit, after so many
+    /// removals.
+    Observed(Bytes, Option<Timestamp>, u32),
     /// A script has its snapshot.
     Began(u64, Timestamp),
     /// A statement of a script has read these cells, with the numbers of their writers.
@@ -52,6 +58,8 @@ pub enum Indication {
     Damaged(String),
     /// Bigtable has these cells from a backup of another database.
     Restored(Vec<Place>),
+    /// An edit has ended, perhaps with an error.
+    Edited(u64),
 }
 
 /// Something that a client does concurrently with others. It also names that job's timer.
@@ -70,12 +78,18 @@ pub struct Tag {
     pub job: JobId,
     pub step: u32,
     pub index: usize,
+    /// The operator's epoch, as the client knows it.
+    #[serde(default)]
+    pub epoch: u32,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
     Request(Tag, Operation),
     Response(Tag, Purpose, Result<Response, bigtable_rows::Error>),
+    /// The status of a worker that has stopped, in this epoch.
+    Status(u32, Status),
+    Orders(Orders),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -84,6 +98,7 @@ pub enum Record {
     Checkpoint(Bigtable),
     /// A client has started this often.
     Incarnation(u32),
+    Operator(Box<Operator>),
 }
 
 impl Access {
@@ -95,8 +110,11 @@ impl Access {
 
 impl Request {
     pub fn number(&self) -> u64 {
-        let (Request::Run(number, _) | Request::Collect(number) | Request::Script(number, _)) =
-            self;
+        let (Request::Run(number, _)
+        | Request::Collect(number)
+        | Request::Script(number, _)
+        | Request::Edit(number, ..)
+        | Request::Operate(number, _)) = self;
         *number
     }
 }
@@ -129,6 +147,9 @@ impl Display for Request {
         let accesses = match self {
             Request::Run(_, accesses) => accesses,
             Request::Collect(_) => return f.write_str(" collect"),
+            Request::Edit(_, key, false) => return write!(f, " edit {key}"),
+            Request::Edit(_, key, true) => return write!(f, " delete {key}"),
+            Request::Operate(_, command) => return write!(f, " {command}"),
             Request::Script(_, statements) => {
                 return statements.iter().try_for_each(|statement| write!(f, " {statement}"));
             }
@@ -160,7 +181,8 @@ impl Display for Indication {
             Indication::Recovered(commits) => write!(f, "recovered {} commits", commits.len()),
             Indication::Damaged(why) => f.write_str(why),
             Indication::Restored(places) => write!(f, "restored {} cells", places.len()),
-            Indication::Observed(row, commit) => {
+            Indication::Edited(number) => write!(f, "#{number} ended"),
+            Indication::Observed(row, commit, _) => {
                 write!(f, "observed {}", row.escape_ascii())?;
                 commit.map_or(Ok(()), |commit| write!(f, " @{commit}"))
             }
@@ -184,6 +206,10 @@ impl Display for Message {
         use Purpose::{PrewritePrimary, PrewriteSecondary};
         let (purpose, response) = match self {
             Message::Request(_, operation) => return operation.fmt(f),
+            Message::Status(_, Status::Waiting) => return f.write_str("waiting"),
+            Message::Status(_, Status::Refused) => return f.write_str("refused the table"),
+            Message::Status(_, Status::Removed(time)) => return write!(f, "removed @{time}"),
+            Message::Orders(orders) => return orders.fmt(f),
             Message::Response(_, _, Err(error)) => return write!(f, "{:?}", error.code),
             Message::Response(_, purpose, Ok(response)) => (purpose, response),
         };
@@ -214,6 +240,7 @@ impl Display for Record {
             Record::Executed(operation) => operation.fmt(f),
             Record::Checkpoint(_) => f.write_str("tables"),
             Record::Incarnation(count) => write!(f, "start {count}"),
+            Record::Operator(operator) => operator.orders.fmt(f),
         }
     }
 }

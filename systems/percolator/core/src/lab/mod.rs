@@ -5,11 +5,14 @@ mod backup;
 mod bigtable;
 mod checks;
 mod client;
+mod copier;
 mod costs;
 mod interface;
 mod interpreter;
 mod monitor;
 mod node;
+mod operator;
+mod retirement;
 mod script;
 mod snapshots;
 
@@ -19,17 +22,21 @@ use exhibit::{
     Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
 };
 use model::{NodeId, Random, named};
-use simulator::{Scale, SystemModel};
+use simulator::{Probes, Scale, SystemModel};
 
 use crate::tables::Creation;
 pub use bigtable::Bigtable;
-use bigtable::{COPIES, LISTS};
+use bigtable::{COPIES, LISTS, SOURCES};
 use client::Client;
 use interface::Access::{Append, Read};
 use interface::Request;
 use monitor::History;
 use node::{BIGTABLE, Node};
+use operator::{Command, Operator};
 use snapshots::Snapshots;
+
+/// The rounds of probes in which the operator still acts. The later ones let the workers catch up.
+const OPERATED_ROUNDS: u64 = 10;
 
 /// Returns the exhibits of Percolator.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -66,6 +73,9 @@ parameters! {
         deletes: bool = false => [true],
         /// Whether each client runs a worker, whose observer copies the lists.
         observed: bool = false => [true],
+        /// Whether workers copy another table, which an operator replaces. The operator also
+        /// removes their observer.
+        operated: bool = false => [true],
         /// The milliseconds for which a worker has a notification to itself.
         lease: u64 = 0 => [400],
         /// The rows after which Bigtable ends a page.
@@ -115,7 +125,7 @@ impl Exhibit for Node {
             ("skips-acknowledgement", 50),
         ],
         sizes: &[4],
-        sound: 80,
+        sound: 45,
         ..Pinned::USUAL
     };
 
@@ -124,13 +134,15 @@ impl Exhibit for Node {
             return Node::Client(Box::new(Client::new(node, &lab.own, lab.mutant)));
         }
         let mut bigtable = Bigtable::default();
-        let creation = Creation::new(&[LISTS, COPIES]).and_then(|task| bigtable.run(task));
+        let tables: &[&str] =
+            if lab.own.operated { &[LISTS, COPIES, SOURCES] } else { &[LISTS, COPIES] };
+        let creation = Creation::new(tables).and_then(|task| bigtable.run(task));
         creation.expect("An empty Bigtable takes the tables.");
         if lab.own.restored > 0 {
             bigtable.restore(COPIES, &backup::source(lab.own.restored));
         }
         bigtable.page_rows = Some(lab.own.page);
-        Node::Bigtable(bigtable)
+        Node::Bigtable(Box::new(bigtable), Box::new(Operator::new(lab.own.operated)))
     }
 
     /// Bigtable must return in the end, because it stands for a replicated service.
@@ -153,12 +165,21 @@ impl Exhibit for Node {
         }
     }
 
-    fn request(_: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+    fn request(lab: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
         if node == BIGTABLE {
-            return None;
+            if !lab.own.operated {
+                return None;
+            }
+            let is_late = count >= Probes::FIRST + OPERATED_ROUNDS * lab.nodes as u64;
+            let command = if is_late { Command::Resume } else { Command::draw(random) };
+            return Some(Request::Operate(count, command));
         }
         if random.chance(1, 7) {
             return Some(Request::Collect(count));
+        }
+        if lab.own.operated && random.chance(2, 3) {
+            let key = ['a', 'b', 'c'][random.below(3) as usize];
+            return Some(Request::Edit(count, key, random.chance(1, 3)));
         }
         if random.chance(2, 3) {
             return Some(Request::Script(count, script::draw(random)));

@@ -21,7 +21,7 @@ const EXPECTED: IsolationModel =
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct History {
     events: Vec<Event>,
-    observed: BTreeSet<(Bytes, Timestamp)>,
+    observed: BTreeSet<(Bytes, Timestamp, u32)>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -42,8 +42,8 @@ impl Monitor<Request, Indication> for History {
         self.events.push(match indication {
             Indication::Committed(number, lists) => Event::Committed(*number, lists.clone()),
             Indication::Aborted(number, _) if self.has_begun(*number) => Event::Aborted(*number),
-            Indication::Observed(row, Some(commit))
-                if !self.observed.insert((row.clone(), *commit)) =>
+            Indication::Observed(row, Some(commit), removals)
+                if !self.observed.insert((row.clone(), *commit, *removals)) =>
             {
                 let row = row.escape_ascii();
                 return Err(format!("The observer commits twice for {row} @{commit}."));
