@@ -315,6 +315,14 @@ impl Node {
                 Step::Proceed
             }
             Phase::Writing { .. } if reachable < write => Step::Stall,
+            Phase::Writing { .. }
+                if answers >= write
+                    && let Some(node) = self
+                        .leaving_members()
+                        .find(|it| *it != self.me && !operation.has_asked(*it)) =>
+            {
+                Step::Ask([node].into())
+            }
             Phase::Writing { .. } if self.has_lost_majority(operation) => Step::Rewrite,
             Phase::Writing { .. } => ask(usual),
             Phase::Reading if reachable < read || (reachable < write && self.writes(operation)) => {

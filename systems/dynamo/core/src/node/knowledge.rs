@@ -14,6 +14,7 @@ use model::{NodeId, Out};
 use super::operation::{Operation, Step};
 use super::{Mutant, Node, micros};
 use crate::request::{Action, Quorum, Request};
+use crate::roster::Stage;
 
 impl Node {
     /// Returns the next step of an operation that has its read quorum.
@@ -83,11 +84,20 @@ impl Node {
         if self.votes(operation) >= needed || homes.iter().all(has_stored) {
             return true;
         }
-        // A home that still fetches counts if the stand-ins, its predecessors, have the change too.
+        // A home that still fetches counts if its predecessors have the change too. Those are
+        // stand-ins now, or they leave.
         let preference = self.ring.preference(self.partition(operation.request.place()));
         self.reaches_every_majority()
             && homes.iter().filter(|home| has_stored(home)).count() >= needed
             && preference.iter().filter(|it| self.can_reach(**it)).take(homes.len()).all(has_stored)
+            && self.leaving_members().all(|it| has_stored(&it))
+    }
+
+    /// Iterates over the members that leave and can be reached. They are in no preference list.
+    pub(super) fn leaving_members(&self) -> impl Iterator<Item = NodeId> {
+        let members = self.store.roster().members();
+        let leaving = members.filter(|(_, member)| member.stage == Stage::Leaving);
+        leaving.map(|(node, _)| node).filter(|node| self.can_reach(*node))
     }
 
     /// Returns whether a write has read a majority of the homes, and will be stored on one. The

@@ -281,3 +281,18 @@ fn a_node_that_is_cut_off_without_all_keys_cancels_no_invitation() {
     assert_eq!(cluster.node(founder).store().roster().stage(invited), Some(Stage::Active));
     assert!(!gives_up(&mut cluster, joiner, invited));
 }
+
+#[test]
+fn a_renewal_that_counts_a_new_home_is_also_at_its_leaving_predecessor() {
+    let mut cluster = Cluster::new(4, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "set k v ex 100"), "OK");
+    cluster.split(&[nodes[1]]);
+    cluster.call(nodes[0], Call::Remove(nodes[2]));
+    assert_eq!(cluster.node(nodes[0]).store().roster().stage(nodes[2]), Some(Stage::Leaving));
+    assert_eq!(cluster.ask(nodes[0], USUAL, "persist k"), "1");
+    // It forms a quorum with the home that is cut off, until one of them hears of the change.
+    let key = dynamo::key::Key::new(0, "k".into());
+    let object = cluster.node(nodes[2]).store().get(&key).0.unwrap();
+    assert_eq!(object.expiry(), None);
+}
