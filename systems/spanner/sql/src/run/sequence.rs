@@ -4,7 +4,7 @@
 //! without values order them:
 //! - Each step locks the *gate*, so it waits for a restart that has not ended.
 //! - A transaction that takes values shares the lock of the *guard*, so a restart waits for it. One
-//!   that uses the sequence's own table saves that call, because a restart fences the table.
+//!   that writes the sequence's own table saves that call, because a restart fences the table.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use spanner_values::{Result, Value, code, error, fail};
 
 use super::Context;
 use crate::catalog::{self, Relation, Sequence, index_prefix};
-use crate::store::{Mark, Mode, Restart, Transaction, refusal_error};
+use crate::store::{Mark, Mode, Restart, Transaction, prefix_span, refusal_error};
 
 /// A session's view of the sequences.
 #[derive(Default)]
@@ -71,6 +71,22 @@ impl Context {
             self.transaction.get_all(&[key], Lock::Exclusive).await?;
         }
         Ok(())
+    }
+
+    /// Guards the sequences whose tables a commit does not write after all, so that it would meet
+    /// no fence. After a restart this fails, because the restart has changed that table.
+    pub async fn guard_before_commit(&mut self) -> Result<()> {
+        let transaction = &mut self.transaction;
+        if transaction.base.is_some() || transaction.buffer.is_empty() {
+            return Ok(());
+        }
+        let mut guards = Vec::new();
+        for (sequence, table) in &transaction.unguarded {
+            if transaction.buffer.range(&prefix_span(&table.to_be_bytes())).next().is_none() {
+                guards.push(guard_key(*sequence));
+            }
+        }
+        transaction.get_all(&guards, Lock::Shared).await.map(drop)
     }
 
     /// Sets the next value of a new or locked sequence, as a part of the transaction.
@@ -166,14 +182,18 @@ impl Context {
     /// Makes sure that the transaction does not commit after a restart that it does not know.
     async fn guard(&mut self, sequence: &Sequence) -> Result<()> {
         let transaction = &mut self.transaction;
-        let is_used = |(table, _)| transaction.used.iter().any(|it| it.oid() == table);
         let is_safe = transaction.mode != Mode::Locking
             || transaction.base.is_some()
-            || transaction.guarded.contains(&sequence.oid)
-            || sequence.owner.is_some_and(is_used);
+            || transaction.guarded.contains(&sequence.oid);
         if !is_safe {
-            transaction.get_all(&[guard_key(sequence.oid)], Lock::Shared).await?;
-            transaction.guarded.push(sequence.oid);
+            if let Some((table, _)) = sequence.owner
+                && transaction.used.iter().any(|it| it.oid() == table)
+            {
+                transaction.unguarded.insert(sequence.oid, table);
+            } else {
+                transaction.get_all(&[guard_key(sequence.oid)], Lock::Shared).await?;
+                transaction.guarded.push(sequence.oid);
+            }
         }
         // A restart changes the table that owns the sequence.
         transaction.check_listed(sequence.owner.map_or(sequence.oid, |it| it.0))

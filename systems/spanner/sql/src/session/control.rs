@@ -101,6 +101,7 @@ impl Session {
     }
 
     pub(super) async fn commit(&mut self) -> Result<()> {
+        self.context.guard_before_commit().await?;
         match self.context.transaction.commit().await? {
             Ok(time) => self.commit_timestamp = time.or(self.commit_timestamp),
             Err(Refusal::Exists(key)) => {

@@ -12,7 +12,7 @@
 //! are equal. Otherwise it keeps the old one, and compares each further read with the same keys at
 //! the last time at which it knew that catalog to be current.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
@@ -83,6 +83,8 @@ pub struct Transaction {
     pub restarts: Vec<Restart>,
     /// The sequences that it has locked against a restart.
     pub guarded: Vec<u32>,
+    /// The sequences that it has not locked, each with the table whose fence is to stand for that.
+    pub unguarded: BTreeMap<u32, u32>,
     pub buffer: Buffer,
     pub has_locks: bool,
     /// Whether it has lost its locks, so that it cannot go on.
@@ -105,6 +107,7 @@ impl Transaction {
             listing: None,
             restarts: Vec::new(),
             guarded: Vec::new(),
+            unguarded: BTreeMap::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
             has_locks: false,
             is_lost: false,

@@ -29,6 +29,21 @@ fn a_value_from_before_a_restart_does_not_commit_after_it() {
 }
 
 #[test]
+fn a_value_from_before_a_restart_does_not_commit_after_it_in_another_table() {
+    for use_of_owner in [
+        "explain select * from n; insert into other values (nextval('n_id_seq'))",
+        "savepoint p; insert into n default values; rollback to p; \
+         insert into other select lastval()",
+    ] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut a, "create table n (id serial); create table other (id int)");
+        assert!(run(&mut b, &format!("begin; {use_of_owner}")).ends_with("INSERT 0 1"));
+        run(&mut a, "alter sequence n_id_seq restart");
+        assert_eq!(run(&mut b, "commit"), "ERROR:  40001", "{use_of_owner}");
+    }
+}
+
+#[test]
 fn a_restart_ends_the_caches_of_other_nodes_and_wastes_no_value() {
     for cache in [1, 10] {
         let (_, mut a, mut b) = two_nodes();
