@@ -411,7 +411,8 @@ impl Node {
             let (_, write) = self.quorums(operation.request.consistency);
             assert!(copies >= write, "An acknowledged write is on W disks.");
             // The replicas of a blind write have shown that they had no other increments.
-            if after.is_none() && self.may_be_superseded(&operation, out) {
+            let may_be_superseded = after.is_none() && self.may_be_superseded(&operation, out);
+            if may_be_superseded || self.has_outlasted_warnings(&operation, out) {
                 return self.finish(&operation, Err(Failure::Unknown), out);
             }
             return self.finish(&operation, Ok(answer), out);

@@ -36,7 +36,7 @@ pub(super) const FORMAT_4_BOOT: u64 = 1 << 63;
 /// With both of those, this bit announces the messages `Probe`, `Probed` and `Copies`.
 pub(super) const PROBES_BOOT: u64 = 1 << 61;
 
-/// With all of those, this bit announces the message `BesideRival`.
+/// With all of those, this bit announces the messages `BesideRival` and `AfterRival`.
 pub(super) const RIVALS_BOOT: u64 = 1 << 60;
 
 /// What a node has heard from another member.

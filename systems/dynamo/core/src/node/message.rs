@@ -75,6 +75,8 @@ pub enum Message {
     Copies(Vec<Partition>),
     /// An answer `Checked` or `Stored` from a replica that another coordinator may just have read.
     BesideRival(Box<Message>),
+    /// An answer `Stored` from a replica that another coordinator may have read seconds ago.
+    AfterRival(Box<Message>),
 }
 
 /// One attempt to have a request executed.
@@ -138,7 +140,7 @@ impl Message {
     /// Returns the same message without its warning of a rival.
     pub(crate) fn without_warning(&self) -> &Message {
         match self {
-            Message::BesideRival(answer) => answer,
+            Message::BesideRival(answer) | Message::AfterRival(answer) => answer,
             other => other,
         }
     }
@@ -178,6 +180,7 @@ impl Display for Message {
             Message::Probed { .. } => f.write_str("Probed"),
             Message::Copies(partitions) => write!(f, "Copies of {}", partitions.len()),
             Message::BesideRival(answer) => write!(f, "{answer} beside a rival"),
+            Message::AfterRival(answer) => write!(f, "{answer} after a rival"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

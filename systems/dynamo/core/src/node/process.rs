@@ -102,6 +102,11 @@ impl Process for Node {
                     self.message(from, *answer, out);
                 }
             }
+            Message::AfterRival(answer) => {
+                if !self.answers_slow_reset(&answer, out) || self.take_warning(from, &answer, out) {
+                    self.message(from, *answer, out);
+                }
+            }
             Message::Met(nodes) => nodes.into_iter().for_each(|node| self.meet(node, out)),
             Message::Repair(state) => self.repair(from, *state, out),
             Message::Repaired(key) => self.end_repair(from, key, out),

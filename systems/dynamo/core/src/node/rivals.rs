@@ -4,14 +4,19 @@
 //! replica remembers the keys that a rival has read, and says so in its answers to the first home.
 //! A reset that expects no rival needs a majority of answers without that warning. The rival has
 //! read one of those replicas after it had the reset, and so has not missed it.
+//!
+//! A slow reset can reach a replica long after the rival has written. Only its coordinator knows
+//! that it is slow. So a replica also reports earlier rivals, which then count as a warning.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
+use core::time::Duration;
 
 use dynamo_types::commands;
 use model::{NodeId, Out};
 
 use super::Node;
+use super::coordinator::OPERATION_TICKS;
 use super::message::Message;
 use super::operation::Operation;
 use crate::key::Key;
@@ -19,6 +24,13 @@ use crate::request::Failure;
 
 /// The ticks for which a rival may write after its read. After half of them it reads again.
 const RIVAL_TICKS: u64 = 10;
+
+/// The ticks for which a replica remembers a rival: until all resets that it has missed have ended.
+const MEMORY_TICKS: u64 = RIVAL_TICKS + OPERATION_TICKS;
+
+/// The ticks after which a reset is slow. A rival that writes after it has read at most five ticks
+/// before it, and stamps can be off by one. A replica counts at least nine whole ticks.
+const SLOW_RESET_TICKS: u64 = 3;
 
 /// The recent reads of rivals.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -32,7 +44,7 @@ pub(super) struct Rivals {
 impl Node {
     /// Returns whether a rival may still write a key that it has read here.
     pub(super) fn has_rival(&self, key: &Key) -> bool {
-        self.may_have_missed_rivals() || self.rivals.reads.contains_key(&key.place())
+        self.may_have_missed_rivals(RIVAL_TICKS) || self.has_rival_read(key, RIVAL_TICKS)
     }
 
     /// Notes that a coordinator reads a key at this node.
@@ -48,15 +60,21 @@ impl Node {
     }
 
     pub(super) fn tick_rivals(&mut self) {
-        self.rivals.reads.retain(|_, tick| self.ticks < *tick + RIVAL_TICKS);
+        self.rivals.reads.retain(|_, tick| self.ticks < *tick + MEMORY_TICKS);
     }
 
     /// Adds a warning to the answer for a coordinator that may take itself for the only one.
     pub(super) fn warn_of_rival(&self, to: NodeId, key: &Key, answer: Message) -> Message {
-        let needs_warning =
-            self.may_have_missed_rivals() || (self.has_rival(key) && self.is_first_home(to, key));
-        if needs_warning && self.peers.get(&to).is_some_and(|peer| peer.knows_rivals) {
+        let needs_warning = |ticks| {
+            self.may_have_missed_rivals(ticks)
+                || (self.has_rival_read(key, ticks) && self.is_first_home(to, key))
+        };
+        if !needs_warning(MEMORY_TICKS) || !self.peers.get(&to).is_some_and(|it| it.knows_rivals) {
+            answer
+        } else if needs_warning(RIVAL_TICKS) {
             Message::BesideRival(Box::new(answer))
+        } else if matches!(answer, Message::Stored { .. }) {
+            Message::AfterRival(Box::new(answer))
         } else {
             answer
         }
@@ -65,8 +83,19 @@ impl Node {
     /// Returns whether an acknowledgement must wait for a heartbeat, which shows whether the
     /// coordinator's program can read a warning.
     pub(super) fn cannot_warn_yet(&self, coordinator: NodeId) -> bool {
-        self.may_have_missed_rivals()
+        self.may_have_missed_rivals(MEMORY_TICKS)
             && self.peers.get(&coordinator).is_some_and(|peer| peer.clock.is_none())
+    }
+
+    /// Returns whether an answer is that to a slow reset which expects no rival.
+    pub(super) fn answers_slow_reset(&self, answer: &Message, out: &Out<Self>) -> bool {
+        let Message::Stored { operation: id, .. } = answer else { return false };
+        self.operations.get(id).is_some_and(|it| self.is_exposed_for(it, SLOW_RESET_TICKS, out))
+    }
+
+    /// Returns whether replicas may have forgotten the rivals of a reset. It takes a pause.
+    pub(super) fn has_outlasted_warnings(&self, operation: &Operation, out: &Out<Self>) -> bool {
+        self.is_exposed_for(operation, OPERATION_TICKS, out)
     }
 
     /// Takes the warning of an answer. Returns whether the answer still counts.
@@ -105,8 +134,18 @@ impl Node {
             && request.action.commands().iter().any(|words| commands::is_increment(words))
     }
 
-    fn may_have_missed_rivals(&self) -> bool {
-        self.ticks < self.rivals.since + RIVAL_TICKS
+    /// Returns whether a reset that expects no rival is older than some ticks.
+    fn is_exposed_for(&self, operation: &Operation, ticks: u64, out: &Out<Self>) -> bool {
+        let age = Duration::from_micros(ticks * self.tick_micros());
+        operation.may_be_undone && operation.reset_at.is_some_and(|time| time + age < out.now())
+    }
+
+    fn has_rival_read(&self, key: &Key, ticks: u64) -> bool {
+        self.rivals.reads.get(&key.place()).is_some_and(|tick| self.ticks < tick + ticks)
+    }
+
+    fn may_have_missed_rivals(&self, ticks: u64) -> bool {
+        self.ticks < self.rivals.since + ticks
     }
 
     fn is_first_home(&self, node: NodeId, key: &Key) -> bool {

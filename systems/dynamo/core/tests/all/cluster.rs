@@ -298,7 +298,7 @@ impl Cluster {
                 Effect::Save(_) | Effect::SendDurable(..) if self.unsynced == Some(node) => {}
                 Effect::Send(to, message) | Effect::SendDurable(to, message) => {
                     let plain = match &message {
-                        Message::BesideRival(answer) => answer,
+                        Message::BesideRival(answer) | Message::AfterRival(answer) => answer,
                         other => other,
                     };
                     if let Some(delay) = (self.delay)(plain).or((to == node).then_some(1)) {

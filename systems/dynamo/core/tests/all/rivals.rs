@@ -132,6 +132,44 @@ fn a_reset_lasts_if_the_rival_has_just_become_the_first_home() {
     assert!(reply == "Err(Unknown)" || value == "nil" || value == "1", "{reply}, then {value}");
 }
 
+/// Lets a deletion race with an increment, and causes a fault that delays its acknowledgements.
+#[track_caller]
+fn assert_that_a_slow_reset_lasts(fault: fn(&mut Cluster, &[NodeId])) {
+    let (mut cluster, nodes) = with_counter(3);
+    end_connections(&mut cluster, nodes[1], &nodes[..1]);
+    cluster.delay = |it| Some(if matches!(it, Message::Update { .. }) { 30 } else { 1 });
+    let reset = cluster.send(nodes[0], USUAL, "del k");
+    cluster.run(5);
+    cluster.send(nodes[1], USUAL, "incr k");
+    cluster.run(5);
+    fault(&mut cluster, &nodes);
+    let reply = cluster.reply(reset);
+    cluster.announce_connections();
+    cluster.heal();
+    let value = cluster.ask(nodes[0], USUAL, "get k");
+    assert!(reply == "Err(Unknown)" || value == "nil" || value == "1", "{reply}, then {value}");
+}
+
+#[test]
+fn a_reset_lasts_if_it_is_repeated_long_after_a_warning() {
+    assert_that_a_slow_reset_lasts(|cluster, nodes| {
+        cluster.broken_link = Some([nodes[0], nodes[1]])
+    });
+}
+
+#[test]
+fn a_reset_lasts_if_it_first_arrives_long_after_the_rival_has_died() {
+    assert_that_a_slow_reset_lasts(|cluster, nodes| {
+        cluster.isolated = Some(nodes[1]);
+        cluster.lost_direction = Some([nodes[0], nodes[2]]);
+        cluster.run(1_200);
+        cluster.lost_direction = None;
+        cluster.run(CALM);
+        cluster.restart(nodes[1]);
+        cluster.isolated = None;
+    });
+}
+
 #[test]
 fn a_reset_without_a_rival_is_acknowledged_after_a_short_pause() {
     let (mut cluster, nodes) = with_counter(3);
