@@ -69,6 +69,7 @@ impl Workload<Order, Output<Reply>> for MixedClients {
         let keys = (0..=random.below(8)).map(|_| KEYS[random.below(KEYS.len() as u64) as usize]);
         Box::new(Run {
             keys: keys.collect(),
+            mixes_quorums: random.chance(1, 3),
             plan: plan.clone(),
             operations: bursts(plan),
             applications: Applications::new(plan.seed),
@@ -95,6 +96,8 @@ impl Workload<Order, Output<Reply>> for MixedClients {
 struct Run {
     plan: Plan,
     keys: Vec<&'static str>,
+    /// Whether each request has any R and any W.
+    mixes_quorums: bool,
     operations: VecDeque<Operation>,
     applications: Applications,
     sessions: Vec<Session>,
@@ -170,11 +173,17 @@ impl Run {
             }
             _ => read(name),
         };
-        let count = if random.chance(self.plan.seed % 3, 4) { 1 } else { 2 };
+        let (read, write) = if self.mixes_quorums {
+            (1 + random.below(3) as u8, 1 + random.below(3) as u8)
+        } else if quorum != "strict" && random.chance(self.plan.seed % 3, 4) {
+            (1, 1)
+        } else {
+            (2, 2)
+        };
         let consistency = match quorum {
             "session" => return self.sessions[(id % SESSIONS) as usize].request(key, action),
-            "strict" => Consistency { read: 2, write: 2, quorum: Quorum::Strict },
-            "sloppy" | "reset" => Consistency { read: count, write: count, quorum: Quorum::Sloppy },
+            "strict" => Consistency { read, write, quorum: Quorum::Strict },
+            "sloppy" | "reset" => Consistency { read, write, quorum: Quorum::Sloppy },
             _ => Consistency { read: 2, write: 2, quorum: Quorum::Linearizable },
         };
         Request { key, action, consistency, past: None }

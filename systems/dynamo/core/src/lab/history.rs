@@ -45,7 +45,8 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
             }
             InterfaceEvent::Request(_, order) => {
                 match order {
-                    Order::Call(_, Call::Invite(..)) | Order::Ignore(_) => {}
+                    Order::Call(_, Call::Invite(..)) | Order::Ignore(_) | Order::Disconnect(..) => {
+                    }
                     Order::Call(id, _) => _ = losses.insert(*id),
                     Order::Wipe => _ = losses.insert(FINAL + at as u64),
                 }
@@ -178,7 +179,8 @@ impl History<'_> {
             Action::Put(context, _) => readers.iter().any(|read| read.context() == Some(context)),
             _ => {
                 // Even an abandoned write is ordered before the later ones of its node.
-                (self.intersects(later, write) && write.precedes_at_origin(later))
+                let keeps_order = later.has_majorities() && write.has_majorities();
+                (keeps_order && self.intersects(later, write) && write.precedes_at_origin(later))
                     || self.reflects(later, write)
                     || later.context().zip(write.context()).is_some_and(|(a, b)| a.covers(b))
             }
@@ -206,7 +208,9 @@ impl History<'_> {
         let reads = read.request.consistency;
         let writes = write.request.consistency;
         let is_strict = |quorum| quorum == Quorum::Strict || self.has_only_homes;
+        // A home that was given up for dead may not know that yet, and still answer.
         self.survives(write)
+            && usize::from(reads.read) > self.lost_disks
             && is_strict(reads.quorum)
             && is_strict(writes.quorum)
             && reads.read + writes.write > 3

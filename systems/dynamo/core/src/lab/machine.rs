@@ -1,5 +1,6 @@
 //! A node on a simulated machine, which can lose its disk, and which stays off once it is removed.
 
+use std::collections::BTreeMap;
 use std::convert::identity;
 use std::fmt::{self, Display};
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use std::time::Duration;
 
 use model::{Event, Mark, Moment, NodeId, Out, Process, Protocol};
 use serde::{Deserialize, Serialize};
-use served::{Input, Output};
+use served::{Connection, Input, Output};
 
 use super::audit::Audit;
 use super::invariants::check_placement;
@@ -35,6 +36,10 @@ pub struct Machine {
     is_off: bool,
     /// The node whose messages it loses, and the time at which that ends.
     ignored: Option<(NodeId, Moment)>,
+    /// The number of machines.
+    count: usize,
+    /// The nodes to which it has no connection, each with the time at which that ends.
+    disconnected: BTreeMap<NodeId, Moment>,
     /// Its clock and its last report of that, if it reports. A history then shows when a key may
     /// have expired.
     clock: Option<(u64, u64)>,
@@ -49,6 +54,9 @@ pub enum Order {
     Wipe,
     /// Loses the messages from a node for a second, or until the next such order.
     Ignore(NodeId),
+    /// Reports that the connection to a node has ended, for so many milliseconds. Messages still
+    /// arrive, like those that a connection has buffered.
+    Disconnect(NodeId, u64),
 }
 
 /// What happens to the disk of a machine.
@@ -61,7 +69,7 @@ pub enum Write {
 }
 
 impl Machine {
-    pub(super) fn new(node: Node, reports_clock: bool) -> Machine {
+    pub(super) fn new(node: Node, count: usize, reports_clock: bool) -> Machine {
         Machine {
             fresh: node.clone().into(),
             node,
@@ -70,6 +78,8 @@ impl Machine {
             wipes: 0,
             is_off: false,
             ignored: None,
+            count,
+            disconnected: BTreeMap::new(),
             clock: reports_clock.then_some((0, 0)),
         }
     }
@@ -80,6 +90,23 @@ impl Machine {
             && let Some(report) = ExecutedWrite::report(&self.node, request)
         {
             out.indicate(report);
+        }
+    }
+
+    /// Tells the node to which others it has a connection.
+    fn report_connections(&mut self, out: &mut Out<Self>) {
+        let others = NodeId::first(self.count).filter(|it| *it != self.node.me());
+        let nodes = others.filter(|it| !self.disconnected.contains_key(it)).collect();
+        let input = Input::Connection(Connection::Connected(nodes));
+        self.run(out, |node, out| node.request(input, out));
+    }
+
+    /// Opens the connections whose time has come.
+    fn reconnect(&mut self, out: &mut Out<Self>) {
+        let before = self.disconnected.len();
+        self.disconnected.retain(|_, end| out.now() < *end);
+        if self.disconnected.len() < before {
+            self.report_connections(out);
         }
     }
 
@@ -180,6 +207,12 @@ impl Process for Machine {
                 self.run(out, |it, out| it.request(Input::Call { id, call }, out))
             }
             Order::Ignore(node) => self.ignored = Some((node, out.now() + Duration::from_secs(1))),
+            Order::Disconnect(node, millis) => {
+                let end = out.now() + Duration::from_millis(millis);
+                let known = self.disconnected.entry(node).or_insert(end);
+                *known = end.max(*known);
+                self.report_connections(out);
+            }
             Order::Wipe => {
                 self.recover(Write::Wipe);
                 out.save(Write::Wipe);
@@ -206,6 +239,7 @@ impl Process for Machine {
         if timer == Timer::Tick {
             self.witness.note_tick(&self.node);
             self.audit.check_tick(&self.node);
+            self.reconnect(out);
         }
     }
 }
@@ -259,6 +293,10 @@ impl Protocol for Machine {
         Mark {
             name: "a replica warns of a second coordinator",
             seen: |event, _| matches!(event, Event::Message(_, Message::BesideRival(_))),
+        },
+        Mark {
+            name: "a connection ends",
+            seen: |event, _| matches!(event, Event::Request(Order::Disconnect(..))),
         },
         Mark {
             name: "a SET is repeated elsewhere",
@@ -319,6 +357,7 @@ impl Display for Order {
         match self {
             Order::Call(id, call) => write!(f, "#{id} {call}"),
             Order::Ignore(node) => write!(f, "ignore {node}"),
+            Order::Disconnect(node, millis) => write!(f, "disconnect {node} for {millis} ms"),
             Order::Wipe => f.write_str("wipe"),
         }
     }

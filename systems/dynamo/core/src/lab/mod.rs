@@ -119,7 +119,7 @@ impl Family<Machine> for Leaderless {
     fn request(lab: &Lab<Machine>, node: NodeId, count: u64, _: &mut Random) -> Option<Order> {
         match Self::requests(lab, node).swap_remove(count as usize % 15) {
             Order::Call(_, call) => Some(Order::Call(count + 1, call)),
-            Order::Wipe | Order::Ignore(_) => None,
+            Order::Wipe | Order::Ignore(_) | Order::Disconnect(..) => None,
         }
     }
 }
@@ -211,7 +211,8 @@ impl Exhibit for Machine {
             max_bytes,
             ..Settings::default()
         };
-        Machine::new(Node::new(me, Roster(roster.collect()), settings, lab.mutant), has_expiry(lab))
+        let node = Node::new(me, Roster(roster.collect()), settings, lab.mutant);
+        Machine::new(node, lab.nodes, has_expiry(lab))
     }
 
     const THEORY_SIZES: &'static [usize] = &[3, 5, 9];

@@ -85,6 +85,11 @@ impl<'a> Operation<'a> {
             .is_some_and(|(_, outcome)| outcome.as_ref().is_err_and(|it| *it != Failure::Unknown))
     }
 
+    /// Returns whether its R and W are majorities.
+    pub fn has_majorities(&self) -> bool {
+        self.request.consistency.read > 1 && self.request.consistency.write > 1
+    }
+
     /// Returns whether it was acknowledged before another one began.
     pub fn precedes(&self, other: &Operation<'_>) -> bool {
         self.ended.is_some_and(|(end, outcome)| outcome.is_ok() && end < other.began)

@@ -31,6 +31,17 @@ impl Node {
         self.operations.get(&id).map(|it| (&it.request, it.origin.is_some()))
     }
 
+    /// Returns whether an operation has this very request.
+    pub(crate) fn coordinates(&self, request: &Arc<Request>) -> bool {
+        self.operations.values().any(|it| Arc::ptr_eq(&it.request, request))
+    }
+
+    /// Returns whether an operation has written without reading.
+    pub(crate) fn is_blind(&self, id: u64) -> bool {
+        let phase = self.operations.get(&id).map(|it| &it.phase);
+        matches!(phase, Some(Phase::Writing { after: Some(_), .. }))
+    }
+
     pub(crate) fn reaches(&self, node: NodeId) -> bool {
         self.can_reach(node)
     }

@@ -1,6 +1,7 @@
 //! Clients that wait for their replies, and check them as they come. Each has keys of its own.
 
 mod abandoner;
+mod collector;
 mod consumers;
 mod flusher;
 mod link;
@@ -45,12 +46,13 @@ impl Applications {
             Box::pin(async move {
                 let name = format!("{WATCHED_PREFIX}{number}");
                 let random = &mut Random::child(seed, &name);
-                match random.below(16) {
+                match random.below(18) {
                     0 | 1 => workers::run(&port, &name, random).await,
                     2..5 => tally::run(&port, &name, random).await,
                     5..9 => abandoner::run(&port, &name, random).await,
                     9 => consumers::run(&port, &name, random).await,
                     10 => flusher::run(&port, &name, FIRST_OWN_DATABASE + number, random).await,
+                    16.. => collector::run(&port, &name, random).await,
                     _ => owner::run(&port, &name, random).await,
                 }
             })

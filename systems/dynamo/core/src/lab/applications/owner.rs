@@ -38,7 +38,12 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
     while port.think(random).await {
         generation += 1;
         let keys = &["a", "b"].map(|letter| format!("{name}-{generation}{letter}"));
-        let link = Link::new(port, port.choose_server(random).await, quorum);
+        let mut link = Link::new(port, port.choose_server(random).await, quorum);
+        if random.chance(1, 4) {
+            // Larger quorums keep all guarantees.
+            link.consistency.read += random.below(2) as u8;
+            link.consistency.write += random.below(2) as u8;
+        }
         let forms = *pick(&TYPES, random);
         Owner { link, keys, model: Database::default(), forms }.work(port, random).await?;
     }

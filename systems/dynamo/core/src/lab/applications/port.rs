@@ -79,13 +79,29 @@ impl Port {
         self.outbox.borrow_mut().retain(|(to, ..)| *to != node);
     }
 
-    /// Lets the others lose the messages of a node, unless faults have healed.
-    pub fn mute(&self, node: NodeId) {
-        if self.calm_at.get().is_none() {
-            for server in self.servers.borrow().iter().filter(|it| it.node != node) {
-                self.outbox.borrow_mut().push_back((server.node, Order::Ignore(node)));
-            }
+    /// Orders a fault at a node, unless that is down or faults have healed.
+    fn inject(&self, node: NodeId, fault: Order) {
+        if self.calm_at.get().is_none() && self.server_at(node).is_some() {
+            self.outbox.borrow_mut().push_back((node, fault));
         }
+    }
+
+    /// Lets the others lose the messages of a node.
+    pub fn mute(&self, node: NodeId) {
+        for other in self.others(node) {
+            self.inject(other, Order::Ignore(node));
+        }
+    }
+
+    /// Ends the connection between two nodes for some milliseconds. Both notice that at once.
+    pub fn end_connection(&self, one: NodeId, other: NodeId, millis: u64) {
+        self.inject(one, Order::Disconnect(other, millis));
+        self.inject(other, Order::Disconnect(one, millis));
+    }
+
+    /// Returns the nodes that are ready, except one.
+    pub fn others(&self, node: NodeId) -> Vec<NodeId> {
+        self.servers.borrow().iter().map(|it| it.node).filter(|it| *it != node).collect()
     }
 
     /// Mutes the coordinator of a key's next write, before that is replicated.

@@ -1,19 +1,25 @@
-//! An application that counts and resets, and fails over as soon as a reset is slow.
+//! An application that counts and resets, and fails over as soon as a reset is slow. Some of its
+//! resets race with an increment at a second coordinator.
 //!
 //! An acknowledged increment stays unless a reset has run after it began, or has a later stamp.
 //! It does not return after an acknowledged reset, and never counts twice.
 
-use model::Random;
+use model::{NodeId, Random};
 use simulator::timed::MILLIS;
 
 use super::link::{Link, flatten, words};
-use super::port::{Port, until};
-use super::tasks::within;
+use super::pick;
+use super::port::{Port, Server, until};
+use super::tasks::{beside, within};
 use crate::key::Key;
 use crate::request::{Action, Answer, Quorum};
 
 /// The increments of one counter. Each adds a power of four, so each has a digit of the value.
 const MAX_INCREMENTS: usize = 31;
+
+/// The milliseconds for which a connection ends: briefly, or until a reset is repeated late.
+const SHORT_BREAK: u64 = 100;
+const LONG_BREAK: u64 = 1_800;
 
 /// The commands of a type of counter, with `K` for its key.
 struct Commands {
@@ -43,13 +49,17 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
         let key = format!("{name}-{}", counters.len());
         let commands = &TYPES[random.below(2) as usize];
         let mut counter = Counter { port, key, commands, increments: Vec::new(), erased: 0 };
-        // A further reset would hide what an abandoned one has done.
-        let mut has_abandoned = false;
+        // A further reset would hide what an abandoned one or a race has done.
+        let mut may_reset = true;
         while counter.increments.len() < MAX_INCREMENTS && port.think(random).await {
-            match random.below(6) {
+            match random.below(7) {
                 0 => counter.check(random).await?,
-                1 if has_abandoned => break,
-                1 | 2 if !has_abandoned => has_abandoned = !counter.reset(random).await,
+                1 if !may_reset => break,
+                1 | 2 if may_reset => may_reset = counter.reset(random).await,
+                3 if may_reset && counter.increments.len() > counter.erased => {
+                    counter.race(random).await;
+                    may_reset = false;
+                }
                 _ => counter.increment(random).await,
             }
         }
@@ -66,13 +76,21 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
 impl Counter<'_> {
     /// Sends a command to any node, and returns its reply unless it fails.
     async fn send(&self, line: &str, random: &mut Random) -> Option<String> {
-        let link = Link::new(self.port, self.port.choose_server(random).await, Quorum::Strict);
+        self.send_to(self.port.choose_server(random).await, line).await
+    }
+
+    async fn send_to(&self, server: Server, line: &str) -> Option<String> {
+        let link = Link::new(self.port, server, Quorum::Strict);
         let reply = link.send(&words(&line.replace('K', &self.key))).await;
         (!link.has_failed.get()).then(|| flatten(&reply))
     }
 
+    fn next_increment(&self) -> String {
+        format!("{} {}", self.commands.increment, 1u64 << (2 * self.increments.len()))
+    }
+
     async fn increment(&mut self, random: &mut Random) {
-        let line = format!("{} {}", self.commands.increment, 1u64 << (2 * self.increments.len()));
+        let line = self.next_increment();
         let began = self.port.writes.borrow().len();
         let reply = self.send(&line, random).await;
         self.increments.push(reply.and(Some(began)));
@@ -97,6 +115,58 @@ impl Counter<'_> {
             self.erased = self.increments.len();
         }
         is_acknowledged
+    }
+
+    /// Resets at the usual coordinator, and increments at a rival before the reset is replicated.
+    async fn race(&mut self, random: &mut Random) {
+        let port = self.port;
+        let first = self.coordinators_from(0).last().and_then(|node| port.server_at(*node));
+        let Some(first) = first else { return };
+        let others = port.others(first.node);
+        if others.is_empty() {
+            return;
+        }
+        let Some(other) = port.server_at(*pick(&others, random)) else { return };
+        let began = port.writes.borrow().len();
+        let reset = self.commands.resets[random.below(2) as usize];
+        let mut reply = None;
+        let increment = async {
+            self.next_coordinator().await;
+            for node in others {
+                port.end_connection(node, first.node, SHORT_BREAK);
+            }
+            let line = self.next_increment();
+            reply =
+                beside(self.cut_off_rival(first.node, random), self.send_to(other, &line)).await;
+        };
+        port.strand_next_write(&self.key);
+        if beside(increment, self.send_to(first, reset)).await.is_some() {
+            self.erased = self.increments.len();
+        }
+        self.increments.push(reply.and(Some(began)));
+    }
+
+    /// Strands the next increment. The replicas then hear the usual coordinator again.
+    async fn cut_off_rival(&self, first: NodeId, random: &mut Random) {
+        let Some(rival) = self.next_coordinator().await.filter(|it| *it != first) else { return };
+        self.port.mute(rival);
+        if random.chance(1, 2) {
+            self.port.end_connection(first, rival, LONG_BREAK);
+        }
+    }
+
+    /// Waits briefly for its next write, and returns the coordinator of that.
+    async fn next_coordinator(&self) -> Option<NodeId> {
+        let position = self.port.writes.borrow().len();
+        let next = || self.coordinators_from(position).first().copied();
+        within(self.port.sleep(SHORT_BREAK * MILLIS), until(|| next().is_some())).await;
+        next()
+    }
+
+    /// Returns the coordinators of its writes, from a position among the run's writes on.
+    fn coordinators_from(&self, position: usize) -> Vec<NodeId> {
+        let writes = self.port.writes.borrow();
+        writes[position..].iter().filter(|it| it.key == self.key).map(|it| it.node).collect()
     }
 
     async fn check(&self, random: &mut Random) -> Result<(), String> {

@@ -21,6 +21,19 @@ pub async fn all<T>(futures: impl IntoIterator<Item = impl Future<Output = T>>) 
     .await
 }
 
+/// Returns the result of some work, once a task that runs beside it has ended too.
+pub async fn beside<T>(task: impl Future<Output = ()>, work: impl Future<Output = T>) -> T {
+    let mut task = pin!(task);
+    let mut work = pin!(work);
+    match within(task.as_mut(), work.as_mut()).await {
+        Some(value) => {
+            task.await;
+            value
+        }
+        None => work.await,
+    }
+}
+
 /// Returns the result of some work, unless a timeout ends first.
 pub async fn within<T>(timeout: impl Future, work: impl Future<Output = T>) -> Option<T> {
     let mut timeout = pin!(timeout);

@@ -4,6 +4,8 @@
 //! fault: it keeps its own account of what the node has received, and asks whether that justifies
 //! what the node does.
 
+mod acknowledgements;
+mod actors;
 mod catch_up;
 mod durability;
 mod freshness;
@@ -22,6 +24,8 @@ pub struct Audit {
     /// The first step that was not justified.
     pub violation: Option<String>,
     pub catch_up: catch_up::CatchUp,
+    acknowledgements: acknowledgements::Acknowledgements,
+    actors: actors::Actors,
     durability: durability::Durability,
     freshness: freshness::Freshness,
     quorums: quorums::Quorums,
@@ -40,17 +44,20 @@ struct Step<'a> {
 impl Audit {
     /// Notes a record that the node recovers.
     pub fn recover(&mut self, record: &Record) {
+        self.actors.recover(record);
         self.stamps.note_record(record);
         self.catch_up.note_record(record);
     }
 
     /// Notes a message before the node handles it.
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message, now: Moment) {
-        self.quorums.receive(node, from, message);
         let message = message.without_warning();
+        self.acknowledgements.receive(message);
+        self.actors.receive(from, message);
         self.catch_up.receive(node, from, message);
         self.durability.receive(message);
         self.freshness.receive(node, from, message, now);
+        self.quorums.receive(node, from, message);
         self.stamps.receive(node, from, message, now);
     }
 
@@ -60,6 +67,8 @@ impl Audit {
         let step =
             Step { node, effects: &effects, now: out.now(), reachable: node.reachable_peers() };
         let results = [
+            self.acknowledgements.check(&step),
+            self.actors.check(&step),
             self.catch_up.check(&step),
             self.durability.check(&step),
             self.freshness.check(&step),

@@ -24,14 +24,14 @@ struct Phase {
     id: u64,
     request: Arc<Request>,
     is_reading: bool,
+    /// Whether it writes without reading, so that its answers count for R too.
+    is_blind: bool,
     /// Whether it reads, and its node lacks the key.
     finds_nothing: bool,
 }
 
 impl Quorums {
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message) {
-        let is_warned = matches!(message, Message::BesideRival(_));
-        let message = message.without_warning();
         let (Message::Checked { operation: id, view, .. }
         | Message::Probed { operation: id, view, .. }
         | Message::Stored { operation: id, view }) = message
@@ -42,22 +42,21 @@ impl Quorums {
         let Some((request, true)) = node.operation(*id) else { return };
         self.answers.entry(*id).or_default().insert((from, *view));
         let is_reading = !matches!(message, Message::Stored { .. });
-        if is_warned && !is_reading && request.action.is_plain_set() {
-            // It may begin again.
-            return;
-        }
         let finds_nothing = matches!(message, Message::Checked { .. })
             && node.store().get(&request.key).0.is_none_or(|it| it.kind(0).is_none());
+        let is_blind = node.is_blind(*id);
         self.answered =
-            Some(Phase { id: *id, request: request.clone(), is_reading, finds_nothing });
+            Some(Phase { id: *id, request: request.clone(), is_reading, is_blind, finds_nothing });
     }
 
     pub(super) fn check(&mut self, Step { node, effects, .. }: &Step<'_>) -> Result<(), String> {
         let Some(phase) = self.answered.take() else { return Ok(()) };
-        if node.operation(phase.id).is_some() || effects.iter().any(is_failure) {
+        // A `SET` may begin again, with another number.
+        let is_repeated = !phase.is_reading && node.coordinates(&phase.request);
+        if node.operation(phase.id).is_some() || is_repeated || effects.iter().any(is_failure) {
             return Ok(());
         }
-        let Phase { id, request, is_reading, finds_nothing } = phase;
+        let Phase { id, request, is_reading, is_blind, finds_nothing } = phase;
         let answers = self.answers.remove(&id).unwrap_or_default();
         let nodes = NodeSet::from_iter(answers.iter().map(|(it, _)| *it).chain([node.me()]));
         let own = node.store().replica(request.place()).filter(|it| it.header().is_complete);
@@ -67,6 +66,7 @@ impl Quorums {
         let Consistency { read, write, quorum } = request.consistency;
         let size = match quorum {
             Quorum::Linearizable => replicas / 2 + 1,
+            _ if is_blind => usize::from(read.max(write)).min(replicas),
             _ => usize::from(if is_reading { read } else { write }).min(replicas),
         };
         if size > if quorum == Quorum::Sloppy { nodes.len() } else { homes } {
