@@ -62,7 +62,10 @@ impl<S: Storage> Replica<S> {
         mut is_full: impl FnMut(&Item<S::Operation>) -> bool,
     ) -> Result<NextBatch<S>, Error<S::Error>> {
         check_no_fork(&self.state, receiver)?;
-        if self.has_other_commits(receiver)? {
+        // A receiver with more commits has these among them, unless another primary has made them.
+        let committed = &self.state.committed;
+        let lacks_commit = receiver.commit >= committed.commit && !receiver.covers(committed);
+        if lacks_commit || self.has_other_commits(receiver)? {
             return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
         }
         if receiver.covers(&self.state.known) {
@@ -83,6 +86,13 @@ impl<S: Storage> Replica<S> {
             is_last
         };
         self.send_items(receiver, &mut push).map_err(Error::Storage)?;
+        // Only copies leave nothing to send to a receiver that lacks something: it has later writes
+        // of a replica that has retired here, or other commits. All further batches would be empty.
+        if batch.items.is_empty() && batch.snapshot.is_none() {
+            let mut active = receiver.vector.stamps().map(|(replica, _)| replica);
+            let disputed = active.find(|replica| self.state.known.vector.is_retired(replica));
+            return Err(Refusal::Fork(disputed.cloned().unwrap_or(ReplicaId::PRIMARY)).into());
+        }
         Ok(Some(batch))
     }
 
@@ -92,6 +102,12 @@ impl<S: Storage> Replica<S> {
             return Err(Refusal::Gap.into());
         }
         check_no_fork(&self.state, &batch.sender)?;
+        // A file that was made for another replica may continue the commits of another primary.
+        let (base, known) = (&batch.base, &self.state.known);
+        let has_other_order = base.commit == known.commit && base.order != known.order;
+        if has_other_order || self.has_other_commits(base)? {
+            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+        }
         if batch.clock.max(batch.sender.commit) >= WriteId::MAX_STAMP {
             return Err(Refusal::Malformed.into());
         }
@@ -187,7 +203,7 @@ impl<S: Storage> Replica<S> {
         state: &mut State,
     ) -> Result<Option<Change<S::Operation>>, Error<S::Error>> {
         let is_known = |id: &WriteId| state.known.vector.contains(id);
-        let id = match item {
+        let (id, digest) = match item {
             Item::Tentative(write) if is_known(&write.id) => return Ok(None),
             Item::Tentative(write) => {
                 check_is_next(&write, clock, state)?;
@@ -199,7 +215,8 @@ impl<S: Storage> Replica<S> {
                 check_is_next(&write, clock, state)?;
                 return Ok(Some(state.learn(write, true)));
             }
-            Item::Committed(Write { id, .. }) | Item::CommitNotice(id) => id,
+            Item::Committed(write) => (write.id, Some(write.digest)),
+            Item::CommitNotice(id) => (id, None),
         };
         if !self.state.known.vector.contains(&id) {
             return Err(Refusal::Malformed.into());
@@ -207,8 +224,22 @@ impl<S: Storage> Replica<S> {
         if state.committed.vector.contains(&id) {
             return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
         }
-        let write = self.storage.write(&id).map_err(Error::Storage)?;
-        Ok(Some(Change::Commit(id, state.commit(&write))))
+        let write = self.find_tentative(&id).map_err(Error::Storage)?;
+        // The vector has the name, but the log may have the writes of another copy of that replica.
+        match write {
+            Some(write) if digest.is_none_or(|digest| digest == write.digest) => {
+                Ok(Some(Change::Commit(id, state.commit(&write))))
+            }
+            _ => Err(Refusal::Fork(id.replica).into()),
+        }
+    }
+
+    /// Returns a tentative write if the log lists it. Only a failed read costs a search.
+    fn find_tentative(&self, id: &WriteId) -> Result<Option<Write<S::Operation>>, S::Error> {
+        match self.storage.write(id) {
+            Err(_) if !self.storage.tentative_writes()?.contains(id) => Ok(None),
+            result => result.map(Some),
+        }
     }
 }
 

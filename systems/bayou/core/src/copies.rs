@@ -7,7 +7,7 @@ use crate::anti_entropy::{Batch, Item, Snapshot, check_no_fork};
 use crate::error::{Error, Refusal};
 use crate::replica::Replica;
 use crate::storage::Storage;
-use crate::vector::{Summary, extend_order};
+use crate::vector::{Summary, VersionVector, extend_order};
 use crate::write::{ReplicaId, Write, WriteId};
 
 /// The commits between two landmarks. Without them, each batch of a long transfer would read the
@@ -94,6 +94,7 @@ impl<S: Storage> Replica<S> {
         if !summary.vector.covers(&self.state.committed.vector) {
             return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
         }
+        self.check_remaining_writes(&summary.vector)?;
         let digests = self.storage.image_digests(image, known.commit).map_err(Error::Storage)?;
         if known.commit + digests.len() as u64 != summary.commit {
             return Ok(());
@@ -105,6 +106,21 @@ impl<S: Storage> Replica<S> {
         for id in self.storage.tentative_writes().map_err(Error::Storage)? {
             if summary.vector.contains(&id)
                 && !digests.contains(&self.storage.write(&id).map_err(Error::Storage)?.digest)
+            {
+                return Err(Refusal::Fork(id.replica).into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the tentative writes which a snapshot leaves in the log follow its own ones.
+    fn check_remaining_writes(&self, snapshot: &VersionVector) -> Result<(), Error<S::Error>> {
+        let mut checked = BTreeSet::new();
+        for id in self.storage.tentative_writes().map_err(Error::Storage)? {
+            if !snapshot.contains(&id)
+                && let Some(last) = snapshot.digest(&id.replica)
+                && checked.insert(id.replica.clone())
+                && self.storage.write(&id).map_err(Error::Storage)?.previous != last
             {
                 return Err(Refusal::Fork(id.replica).into());
             }

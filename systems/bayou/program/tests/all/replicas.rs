@@ -102,6 +102,88 @@ fn the_write_of_an_older_copy_is_not_taken_for_a_duplicate() {
 }
 
 #[test]
+fn the_commit_of_another_copys_write_is_not_taken_for_damage() {
+    let it = Workspace::new(&["a", "b"]);
+    it.copy("a", "twin");
+    it.carry("p", "twin");
+    it.reserve("twin", "Design");
+    it.carry("twin", "b");
+    it.reserve("a", "Budget");
+    it.carry("a", "p");
+    it.ok("p", &["export", "all"]);
+    it.refuses("b", &["import", "all"], "two copies of the replica r0.2");
+}
+
+/// Commits so much that a transfer has a second batch.
+fn fill_a_batch(it: &Workspace) {
+    fs::write(it.path("large.sql"), format!("SELECT '{}'", "x".repeat(530_000))).unwrap();
+    it.ok("p", &["write", "--file=large.sql"]);
+    it.ok("p", &["write", "--file=large.sql"]);
+    it.reserve("p", "Last");
+}
+
+#[test]
+fn the_first_batch_of_a_file_does_not_commit_the_write_of_another_copy() {
+    let it = Workspace::new(&["a", "b"]);
+    it.copy("a", "twin");
+    it.reserve("twin", "Design");
+    it.reserve("twin", "Review");
+    it.carry("twin", "b");
+    it.reserve("a", "Budget");
+    it.carry("a", "p");
+    fill_a_batch(&it);
+    it.ok("p", &["export", "all"]);
+    it.refuses("b", &["import", "all"], "two copies");
+    assert_eq!(it.rows("b", &[MEETINGS, "--committed"]), "");
+}
+
+#[test]
+fn a_file_for_another_replica_does_not_continue_the_commits_of_another_primary() {
+    let it = Workspace::new(&["a", "b"]);
+    it.reserve("a", "Budget");
+    it.reserve("b", "Design");
+    it.copy("p", "old");
+    // The two primaries commit the same writes in different orders.
+    for (from, to) in [("a", "p"), ("b", "p"), ("b", "old"), ("a", "old"), ("old", "b")] {
+        it.carry(from, to);
+    }
+    it.carry("p", "a");
+    fill_a_batch(&it);
+    it.carry("p", "a");
+    let before = it.ok("b", &["status"]);
+    it.refuses("b", &["import", "transfer"], "two copies");
+    assert_eq!(it.ok("b", &["status"]), before);
+}
+
+#[test]
+fn an_export_for_a_replica_with_more_commits_of_another_primary_ends() {
+    let it = Workspace::new(&["a", "b"]);
+    it.copy("p", "old");
+    it.reserve("old", "Design");
+    it.reserve("old", "Review");
+    it.carry("old", "b");
+    it.reserve("a", "Budget");
+    it.carry("a", "p");
+    it.carry("p", "a");
+    it.ok("b", &["export", "summary", "--summary"]);
+    it.refuses("a", &["export", "transfer", "--for=summary"], "two copies of the replica r0 ");
+}
+
+#[test]
+fn a_snapshot_does_not_join_a_later_write_of_another_copy() {
+    let it = Workspace::new(&["a", "b"]);
+    it.copy("a", "twin");
+    it.reserve("a", "Budget");
+    it.carry("a", "p");
+    it.carry("b", "twin");
+    it.reserve("twin", "Design");
+    it.carry("twin", "b");
+    it.ok("p", &["truncate"]);
+    it.ok("p", &["export", "all"]);
+    it.refuses("b", &["import", "all"], "two copies of the replica r0.2");
+}
+
+#[test]
 fn a_snapshot_does_not_replace_a_write_by_another_with_its_name() {
     let it = Workspace::new(&["a", "b"]);
     it.reserve("a", "Shared");
