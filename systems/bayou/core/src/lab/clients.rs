@@ -1,12 +1,14 @@
 //! Simulated clients, which take their sessions from replica to replica.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use model::{NodeId, NodeSet};
 use monitors::InterfaceEvent;
 use simulator::{Clients, DrawRequest, OpenLoop, Plan, Workload};
 
-use super::interface::{Client, Request, Response};
+use super::interface::{Client, Meeting, Request, Response};
+use crate::guarantee::Guarantee;
+use crate::session::Session;
 
 /// Clients that send requests at the planned times, each with the session of its responses so far.
 #[derive(Default)]
@@ -14,7 +16,28 @@ pub struct SessionClients;
 
 struct Running<'a> {
     planned: Box<dyn Clients<Request, Response> + 'a>,
-    clients: BTreeMap<u8, Client>,
+    clients: BTreeMap<u8, Past>,
+}
+
+/// The responses that a client has had.
+#[derive(Default)]
+struct Past {
+    session: Session,
+    written: BTreeSet<Meeting>,
+    read: BTreeSet<Meeting>,
+}
+
+impl Running<'_> {
+    /// Gives a request the session of its client, and the meetings that these two guarantees cover.
+    fn recall(&self, client: &mut Client, after_writes: Guarantee, after_reads: Guarantee) {
+        let Some(past) = self.clients.get(&client.number) else { return };
+        client.session.merge(&past.session);
+        for (guarantee, meetings) in [(after_writes, &past.written), (after_reads, &past.read)] {
+            if client.session.guarantees.contains(&guarantee) {
+                client.seen.extend(meetings);
+            }
+        }
+    }
 }
 
 impl Workload<Request, Response> for SessionClients {
@@ -34,8 +57,14 @@ impl Clients<Request, Response> for Running<'_> {
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
         let (node, mut request) = self.planned.act(now, up)?;
-        if let Request::Reserve(_, Some(client)) | Request::Read(_, Some(client)) = &mut request {
-            *client = self.clients.get(&client.number).unwrap_or(client).clone();
+        match &mut request {
+            Request::Reserve(_, Some(client)) => {
+                self.recall(client, Guarantee::MonotonicWrites, Guarantee::WritesFollowReads);
+            }
+            Request::Read(_, Some(client)) => {
+                self.recall(client, Guarantee::ReadYourWrites, Guarantee::MonotonicReads);
+            }
+            _ => {}
         }
         Some((node, request))
     }
@@ -46,14 +75,14 @@ impl Clients<Request, Response> for Running<'_> {
 
     fn observe(&mut self, _: u64, event: InterfaceEvent<Request, Response>) {
         let InterfaceEvent::Indication(_, response) = event else { return };
-        let (echoed, meetings) = match response {
-            Response::Accepted(meeting, _, Some(client)) => (client, vec![meeting]),
-            Response::Schedule(_, all, Some(client)) => (client, all.meetings().collect()),
-            _ => return,
-        };
-        let client = self.clients.entry(echoed.number).or_insert(Client::new(echoed.number));
-        client.session.merge(&echoed.session);
-        client.seen.extend(meetings);
+        let (Response::Accepted(.., client) | Response::Schedule(.., client)) = &response;
+        let Some(client) = client else { return };
+        let past = self.clients.entry(client.number).or_default();
+        past.session.merge(&client.session);
+        match &response {
+            Response::Accepted(meeting, ..) => _ = past.written.insert(*meeting),
+            Response::Schedule(_, schedule, _) => past.read.extend(schedule.meetings()),
+        }
     }
 
     fn healed(&mut self, now: u64, core: NodeSet) {

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
+use model::{Named, Random};
 use serde::{Deserialize, Serialize};
 
+use crate::guarantee::Guarantee;
 use crate::session::Session;
 use crate::storage::View;
 use crate::write::WriteId;
@@ -20,7 +22,8 @@ pub struct Schedule(pub Vec<(Meeting, Option<u8>)>);
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Client {
     pub number: u8,
-    /// The meetings that it has reserved or read. Only the monitor looks at them.
+    /// The meetings that must come before this request, by the guarantees that it asks for. Only
+    /// the monitor looks at them.
     pub seen: BTreeSet<Meeting>,
     pub session: Session,
 }
@@ -34,6 +37,8 @@ pub enum Request {
     Truncate(u64),
     /// Retires the replica. Its node then becomes a new one.
     Retire,
+    /// Runs the [rehearsal](super::rehearsal) of this seed on a copy of the replica.
+    Rehearse(u64),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -43,10 +48,20 @@ pub enum Response {
 }
 
 impl Client {
-    /// Returns a client that has seen nothing.
-    pub fn new(number: u8) -> Client {
-        Client { number, seen: BTreeSet::new(), session: Session::with_all_guarantees() }
+    /// Returns one of three clients, which has seen nothing.
+    pub fn draw(random: &mut Random) -> Client {
+        let mut session = Session::default();
+        session.guarantees = draw_guarantees(random);
+        Client { number: random.below(3) as u8, seen: BTreeSet::new(), session }
     }
+}
+
+/// Returns all guarantees, as by default, or any set of them.
+pub fn draw_guarantees(random: &mut Random) -> BTreeSet<Guarantee> {
+    if random.chance(1, 3) {
+        return Session::with_all_guarantees().guarantees;
+    }
+    Guarantee::ALL.iter().copied().filter(|_| random.chance(1, 2)).collect()
 }
 
 impl Schedule {
@@ -79,6 +94,7 @@ impl Display for Request {
             Request::Read(view, client) => write!(f, "read {view}{}", suffix(client)),
             Request::Truncate(kept) => write!(f, "truncate to {kept}"),
             Request::Retire => f.write_str("retire"),
+            Request::Rehearse(seed) => write!(f, "rehearse {seed}"),
         }
     }
 }

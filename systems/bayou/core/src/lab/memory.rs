@@ -1,6 +1,6 @@
 //! A log and two schedules in memory, which a crash treats as it treats files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
@@ -9,20 +9,30 @@ use super::interface::{Meeting, Schedule};
 use crate::storage::{Change, Execution, State, Storage, View};
 use crate::write::{Action, Write, WriteId};
 
+/// The error of a storage whose power is cut.
+pub const POWER_CUT: &str = "the power is cut";
+
+/// One in this many meetings aborts its first execution, as SQL does that runs out of steps.
+const ABORT_INTERVAL: u64 = 16;
+
 /// A database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Database {
     pub position: u64,
     executed: Vec<WriteId>,
     pub schedule: Schedule,
+    /// The digests of all writes that it has executed, in order.
+    pub digests: Vec<u64>,
 }
 
 /// All that survives a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Disk {
     pub state: State,
-    commits: BTreeMap<u64, Write<Meeting>>,
-    tentative: BTreeMap<WriteId, Write<Meeting>>,
+    pub commits: BTreeMap<u64, Write<Meeting>>,
+    /// The digests of all commits, also of omitted ones.
+    pub digests: Vec<u64>,
+    pub tentative: BTreeMap<WriteId, Write<Meeting>>,
     staged: Option<Database>,
     databases: [Database; 2],
 }
@@ -31,16 +41,28 @@ pub struct Disk {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Memory {
     pub disk: Disk,
+    /// Whether the disk has changes that the node has not saved yet.
+    pub has_changed: bool,
+    /// The number of writes to files that succeed before the power is cut.
+    pub writes_left: Option<u64>,
+    /// Whether it hides the digests of omitted commits, which an older program has not kept.
+    pub hides_digests: bool,
+    /// The databases with their unpublished changes.
     databases: [Database; 2],
+    published: [Database; 2],
+    /// The digests of the writes that each database has aborted since it has last published.
+    aborted: [BTreeSet<u64>; 2],
 }
 
 impl Memory {
     pub fn recover(disk: Disk) -> Memory {
-        Memory { databases: disk.databases.clone(), disk }
+        let databases = disk.databases.clone();
+        Memory { published: databases.clone(), databases, disk, ..Memory::default() }
     }
 
+    /// Returns a database as its readers see it.
     pub fn database(&self, view: View) -> &Database {
-        &self.databases[view as usize]
+        &self.published[view as usize]
     }
 
     /// Returns whether a crash would take a database back.
@@ -50,7 +72,18 @@ impl Memory {
 
     /// Writes a database to the disk, as an operating system does at any time.
     pub fn write_back(&mut self, view: View) {
-        self.disk.databases[view as usize] = self.database(view).clone();
+        if self.is_dirty(view) {
+            self.disk.databases[view as usize] = self.database(view).clone();
+            self.has_changed = true;
+        }
+    }
+
+    /// Counts a write to a file. Fails if the power is cut before it.
+    fn begin_write(&mut self) -> Result<(), String> {
+        if let Some(left) = &mut self.writes_left {
+            *left = left.checked_sub(1).ok_or(POWER_CUT)?;
+        }
+        Ok(())
     }
 }
 
@@ -60,7 +93,8 @@ impl Storage for Memory {
     type Error = String;
 
     fn save(&mut self, state: &State, changes: Vec<Change<Meeting>>) -> Result<(), String> {
-        let Disk { commits, tentative, .. } = &mut self.disk;
+        self.begin_write()?;
+        let Disk { commits, digests, tentative, staged, .. } = &mut self.disk;
         for change in changes {
             match change {
                 Change::Add(write, Some(number)) => _ = commits.insert(number, write),
@@ -70,7 +104,12 @@ impl Storage for Memory {
                 Change::Truncate(omitted) => commits.retain(|number, _| *number > omitted),
             }
         }
+        if state.omitted > digests.len() as u64 {
+            *digests = staged.as_ref().ok_or("the log omits commits of no image")?.digests.clone();
+        }
+        digests.extend(commits.range(digests.len() as u64 + 1..).map(|(_, write)| write.digest));
         self.disk.state = state.clone();
+        self.has_changed = true;
         Ok(())
     }
 
@@ -83,16 +122,30 @@ impl Storage for Memory {
         write.ok_or_else(|| format!("the log lacks commit {number}"))
     }
 
+    fn digest(&self, number: u64) -> Result<Option<u64>, String> {
+        if number == 0 || (self.hides_digests && number <= self.disk.state.omitted) {
+            return Ok(None);
+        }
+        Ok(self.disk.digests.get(number as usize - 1).copied())
+    }
+
+    fn image_digests(&self, image: &Database, after: u64) -> Result<Vec<u64>, String> {
+        if self.hides_digests {
+            return Ok(Vec::new());
+        }
+        Ok(image.digests.iter().skip(after as usize).copied().collect())
+    }
+
     fn tentative_writes(&self) -> Result<Vec<WriteId>, String> {
         Ok(self.disk.tentative.keys().cloned().collect())
     }
 
     fn position(&self, view: View) -> Result<u64, String> {
-        Ok(self.database(view).position)
+        Ok(self.databases[view as usize].position)
     }
 
     fn executed(&self) -> Result<Vec<WriteId>, String> {
-        Ok(self.database(View::Tentative).executed.clone())
+        Ok(self.databases[View::Tentative as usize].executed.clone())
     }
 
     fn execute(
@@ -103,8 +156,14 @@ impl Storage for Memory {
     ) -> Result<Execution, String> {
         let database = &mut self.databases[view as usize];
         if let Action::Update(meeting) = write.action {
+            let is_costly = meeting % ABORT_INTERVAL == ABORT_INTERVAL - 1;
+            if is_costly && self.aborted[view as usize].insert(write.digest) {
+                *database = self.published[view as usize].clone();
+                return Ok(Execution::Aborted);
+            }
             database.schedule.reserve(meeting);
         }
+        database.digests.push(write.digest);
         match number {
             Some(number) => database.position = number,
             None => database.executed.push(write.id.clone()),
@@ -123,37 +182,50 @@ impl Storage for Memory {
         if self.position(View::Committed) != self.position(View::Tentative) {
             return Err("the committed database is not the base of the tentative one".into());
         }
-        self.reset()
-    }
-
-    fn reset(&mut self) -> Result<(), String> {
-        self.databases[View::Tentative as usize] = self.database(View::Committed).clone();
+        self.databases[View::Tentative as usize] = self.image()?;
         Ok(())
     }
 
-    fn publish(&mut self, _: View) -> Result<(), String> {
+    fn reset(&mut self) -> Result<(), String> {
+        self.databases[View::Tentative as usize] = self.image()?;
+        self.publish(View::Tentative)
+    }
+
+    fn publish(&mut self, view: View) -> Result<(), String> {
+        let index = view as usize;
+        if self.published[index] != self.databases[index] {
+            self.begin_write()?;
+            self.published[index] = self.databases[index].clone();
+        }
+        self.aborted[index].clear();
         Ok(())
     }
 
     fn flush(&mut self) -> Result<(), String> {
+        self.begin_write()?;
         self.write_back(View::Committed);
         Ok(())
     }
 
     fn image(&self) -> Result<Database, String> {
-        Ok(self.database(View::Committed).clone())
+        Ok(self.databases[View::Committed as usize].clone())
     }
 
     fn stage(&mut self, image: Database, _: u64) -> Result<(), String> {
+        self.begin_write()?;
         self.disk.staged = Some(image);
+        self.has_changed = true;
         Ok(())
     }
 
     fn install(&mut self, position: u64) -> Result<(), String> {
-        let image = self.disk.staged.take().filter(|image| image.position == position);
+        let image = self.disk.staged.clone().filter(|image| image.position == position);
         self.databases[View::Committed as usize] =
             image.ok_or("the committed database lacks writes that the log has omitted")?;
-        self.flush()
+        self.publish(View::Committed)?;
+        self.flush()?;
+        self.disk.staged = None;
+        Ok(())
     }
 }
 

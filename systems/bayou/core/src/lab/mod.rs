@@ -2,10 +2,15 @@
 
 mod checks;
 mod clients;
+mod history;
 mod interface;
 mod memory;
 mod monitor;
+mod rehearsal;
 mod server;
+mod site;
+mod transfer;
+mod traveller;
 
 use checker::{Bounds, Flushing};
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters, state_space};
@@ -61,7 +66,10 @@ impl Family<Server> for Scheduler {
     }
 
     fn request(_: &Lab<Server>, _: NodeId, count: u64, random: &mut Random) -> Option<Request> {
-        let client = Some(Client::new(random.below(3) as u8));
+        if random.chance(1, 50) {
+            return Some(Request::Rehearse(random.below(1 << 32)));
+        }
+        let client = Some(Client::draw(random));
         Some(match random.below(20) {
             0 => Request::Retire,
             1..=3 => Request::Truncate(random.below(3)),
@@ -89,7 +97,7 @@ impl Exhibit for Server {
         states: &[state_space!(nodes = 3, settings = "quick", states = 54_837, depth = 19)],
         runs: &[("*", 150)],
         sizes: &[2, 3, 5],
-        sound: 30,
+        sound: 25,
         needs: 150,
         ..Pinned::USUAL
     };

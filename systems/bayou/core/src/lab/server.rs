@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::interface::{Meeting, Request, Response};
 use super::memory::{Database, Disk, Memory};
+use super::rehearsal;
+use super::transfer::{self, empty};
 use crate::anti_entropy::{Batch, Item};
 use crate::error::{Error, Refusal};
 use crate::mutant::Mutant;
@@ -73,6 +75,7 @@ impl Server {
         let mut replica = found().expect("A new primary creates replicas.").with_mutant(mutant);
         replica.storage.write_back(View::Committed);
         replica.storage.write_back(View::Tentative);
+        replica.storage.has_changed = false;
         let (successors, nodes) = (BTreeMap::new(), nodes as u16);
         Server { me, replica, failure: None, successors, nodes, batch, has_lazy_databases }
     }
@@ -83,18 +86,17 @@ impl Server {
         out: &mut Out<Self>,
         handle: impl FnOnce(&mut Self, &mut Out<Self>) -> Result<()>,
     ) {
-        let before = self.replica.storage.disk.clone();
         let result = handle(self, out);
         self.note(result);
         let storage = &mut self.replica.storage;
-        let has_changed = storage.disk != before;
+        let has_changed = storage.has_changed;
         for view in [View::Committed, View::Tentative] {
             let is_late = |out: &mut Out<Self>| !has_changed || out.choose(2) == 0;
             if storage.is_dirty(view) && !(self.has_lazy_databases && is_late(out)) {
                 storage.write_back(view);
             }
         }
-        if storage.disk != before {
+        if std::mem::take(&mut storage.has_changed) {
             out.save(storage.disk.clone());
         }
     }
@@ -128,6 +130,9 @@ impl Server {
             }
             Request::Truncate(kept) => return self.replica.truncate(kept).map(drop),
             Request::Retire => return self.replica.retire().map(drop),
+            Request::Rehearse(seed) => {
+                return rehearsal::run(&self.replica, seed).map_err(Error::Storage);
+            }
         };
         out.send_durable(self.me, Message::Respond(response));
         Ok(())
@@ -146,6 +151,7 @@ impl Server {
                 out.send_durable(from, Message::Replace(id, successor));
             }
             Message::Pull(_, mut summary) => {
+                self.check_header(&summary)?;
                 let mut items = 0;
                 let is_full = |_: &Item<Meeting>| {
                     items += 1;
@@ -157,7 +163,8 @@ impl Server {
             }
             Message::Batch(batch) => {
                 let (sender, before) = (batch.sender.clone(), self.replica.state.known.clone());
-                self.replica.receive(*batch)?;
+                self.check_header(&sender)?;
+                transfer::receive(&mut self.replica, *batch)?;
                 if self.replica.state.known.covers(&sender) {
                     self.replica.catch_up()?;
                 } else if self.replica.state.known != before {
@@ -173,16 +180,18 @@ impl Server {
         Ok(())
     }
 
+    /// Looks for signs of a copied replica. No node has one, so any sign is a failure.
+    fn check_header(&mut self, other: &Summary) -> Result<()> {
+        if transfer::is_superseded(&mut self.replica, other)? {
+            return Err(Refusal::Fork(self.replica.state.id.clone()).into());
+        }
+        Ok(())
+    }
+
     fn pull(&self, from: NodeId, out: &mut Out<Self>) {
         let State { id, known, .. } = &self.replica.state;
         out.send_durable(from, Message::Pull(id.clone(), known.clone()));
     }
-}
-
-fn empty(id: ReplicaId) -> Replica<Memory> {
-    let mut storage = Memory::default();
-    storage.disk.state = State::new(id);
-    Replica::new(storage.disk.state.clone(), storage)
 }
 
 impl Process for Server {
