@@ -301,7 +301,9 @@ impl Node {
             true => self.others(request).take(homes.saturating_sub(1)).count().max(other_homes),
             false => other_homes,
         };
-        let reachable = usual + usize::from(is_home || is_sloppy);
+        // A node that leaves is no stand-in: the others may give it up with all that it has.
+        let is_stand_in = is_sloppy && self.ring.preference(partition).contains(&self.me);
+        let reachable = usual + usize::from(is_home || is_stand_in);
         match phase {
             Phase::Waiting => Step::Stall,
             // A node that has just started does not know yet whom it can reach.

@@ -95,7 +95,7 @@ impl Node {
         }
         let is_idle = self.store.replicas().is_empty() && self.attempts.is_empty();
         if is_idle && self.store.roster().stage(self.me) == Some(Stage::Leaving) {
-            // The node stops once another one has heard of this, and says so.
+            // The node stops once an active one has heard of this, and says so.
             self.set_stage(self.me, Stage::Removed, out);
         }
     }
@@ -178,9 +178,18 @@ impl Node {
         out.send_durable(to, Message::Members(self.store.roster().clone()));
     }
 
+    /// Returns whether this node may stop once a node of some stage knows that it is removed. One
+    /// that leaves too may stop before any active member has heard that this node has left.
+    pub(super) fn may_stop_after(&self, informed: Option<Stage>) -> bool {
+        self.store.roster().stage(self.me) != Some(Stage::Removed)
+            || !matches!(informed, Some(Stage::Leaving | Stage::Removed))
+    }
+
     pub(super) fn merge_roster(&mut self, from: NodeId, other: Roster, out: &mut Out<Self>) {
         match (other.stage(self.me), self.store.roster().stage(self.me)) {
-            (Some(Stage::Removed), _) => return out.indicate(Output::Exit(Exit::Removed)),
+            (Some(Stage::Removed), _) if self.may_stop_after(other.stage(from)) => {
+                return out.indicate(Output::Exit(Exit::Removed));
+            }
             (None, Some(Stage::Invited)) => return,
             // The sender does not know this node, so it sends no heartbeats with its view.
             (None, _) if self.peers.contains_key(&from) => self.send_roster(from, out),

@@ -45,8 +45,10 @@ impl Process for Node {
             Input::Call { id, call } => self.take_call(id, call, out),
             Input::Forget { before } => self.forget(before),
             Input::Connection(Connection::Connected(nodes)) => self.set_connected(nodes, out),
-            Input::Connection(Connection::RemovedBy(_)) => {
-                out.indicate(Output::Exit(Exit::Removed))
+            Input::Connection(Connection::RemovedBy(node)) => {
+                if self.may_stop_after(self.store.roster().stage(node)) {
+                    out.indicate(Output::Exit(Exit::Removed));
+                }
             }
             Input::Connection(Connection::Foreigner { cluster, member }) => {
                 self.note_foreigner(cluster, member, out)

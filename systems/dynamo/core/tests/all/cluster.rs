@@ -46,6 +46,8 @@ pub struct Cluster {
     pub delay: fn(&Message) -> Option<u64>,
     pub sent: Vec<Message>,
     pub warnings: Vec<String>,
+    /// The nodes that have asked to stop. They go on running.
+    pub exited: Vec<NodeId>,
     /// The most bytes that one step has saved.
     pub largest_step: usize,
     /// The records that each step has saved, if any.
@@ -88,6 +90,7 @@ impl Cluster {
             delay: |_| Some(1),
             sent: Vec::new(),
             warnings: Vec::new(),
+            exited: Vec::new(),
             largest_step: 0,
             frames: Vec::new(),
             now: 1_000_000,
@@ -317,6 +320,7 @@ impl Cluster {
                 }
                 Effect::Cancel(timer) => _ = self.timers.remove(&(node, timer)),
                 Effect::Indicate(Output::Warning { text, .. }) => self.warnings.push(text),
+                Effect::Indicate(Output::Exit(_)) => self.exited.push(node),
                 Effect::Indicate(_) => {}
             }
         }

@@ -296,3 +296,29 @@ fn a_renewal_that_counts_a_new_home_is_also_at_its_leaving_predecessor() {
     let object = cluster.node(nodes[2]).store().get(&key).0.unwrap();
     assert_eq!(object.expiry(), None);
 }
+
+#[test]
+fn a_leaving_node_that_reaches_nobody_acknowledges_no_write() {
+    let mut cluster = Cluster::new(2, Settings::default(), None);
+    cluster.split(&[NodeId(1)]);
+    let write = cluster.send(NodeId(1), USUAL, "rpush k a");
+    cluster.run(5);
+    cluster.call(NodeId(1), Call::Remove(NodeId(1)));
+    assert_eq!(cluster.reply(write), "Err(Unavailable)");
+}
+
+#[test]
+fn a_node_that_has_left_stops_only_once_an_active_member_knows_that() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let [active, one, other] = [0, 1, 2].map(NodeId);
+    cluster.call(active, Call::Remove(one));
+    while cluster.node(one).store().roster().stage(one) != Some(Stage::Removed) {
+        cluster.run(1);
+    }
+    cluster.call(other, Call::Remove(other));
+    cluster.split(&[active]);
+    assert_eq!(cluster.node(active).store().roster().stage(one), Some(Stage::Leaving));
+    assert!(!cluster.exited.contains(&one));
+    cluster.split(&[]);
+    assert!(cluster.exited.contains(&one));
+}

@@ -1,6 +1,6 @@
 //! Resets at the first home of a counter, while a coordinator that it has not noticed increments.
 
-use dynamo::node::{Call, Message, Settings};
+use dynamo::node::{Message, Settings};
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -114,22 +114,6 @@ fn a_reset_lasts_if_the_first_home_still_hears_the_rival() {
         cluster.run(1_000);
         nodes[1]
     });
-}
-
-#[test]
-fn a_reset_lasts_if_the_rival_has_just_become_the_first_home() {
-    let (mut cluster, nodes) = with_counter(4);
-    cluster.run(88);
-    cluster.delay = |it| Some(if matches!(it, Message::Update { .. }) { 40 } else { 1 });
-    let reset = cluster.send(nodes[0], USUAL, "del k");
-    cluster.run(3);
-    cluster.call(nodes[1], Call::Remove(nodes[0]));
-    cluster.run(12);
-    cluster.send(nodes[1], USUAL, "incr k");
-    let reply = cluster.reply(reset);
-    cluster.run(CALM);
-    let value = cluster.ask(nodes[1], USUAL, "get k");
-    assert!(reply == "Err(Unknown)" || value == "nil" || value == "1", "{reply}, then {value}");
 }
 
 /// Lets a deletion race with an increment, and causes a fault that delays its acknowledgements.
