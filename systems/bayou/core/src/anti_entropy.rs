@@ -42,7 +42,8 @@ pub struct Snapshot<Image> {
 /// An item of a batch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Item<Operation> {
-    /// A write with the next commit number.
+    /// A write with the next commit number. The receiver may have it, if only its digest can show
+    /// that both mean the same write.
     Committed(Write<Operation>),
     /// A write that the receiver knows, and that has the next commit number.
     CommitNotice(WriteId),
@@ -111,6 +112,7 @@ impl<S: Storage> Replica<S> {
         if batch.clock.max(batch.sender.commit) >= WriteId::MAX_STAMP {
             return Err(Refusal::Malformed.into());
         }
+        self.check_notices(&batch)?;
         let (mut state, mut changes) = (self.state.clone(), Vec::new());
         let mut number = batch.snapshot.as_ref().map_or(batch.base.commit, |it| it.summary.commit);
         if number > batch.sender.commit.max(batch.base.commit) {
@@ -151,11 +153,21 @@ impl<S: Storage> Replica<S> {
         receiver: &mut Summary,
         push: &mut impl FnMut(Item<S::Operation>) -> bool,
     ) -> Result<(), S::Error> {
+        let mut comparable = None;
         while receiver.commit < self.state.known.commit {
             let write = self.storage.committed_write(receiver.commit + 1)?;
             receiver.count_commit(&write);
             let item = if receiver.vector.contains(&write.id) {
-                Item::CommitNotice(write.id)
+                if comparable.is_none() {
+                    comparable = Some(self.comparable_replicas(&receiver.vector)?);
+                }
+                let WriteId { replica, .. } = &write.id;
+                let is_last = receiver.vector.digest(replica) == Some(write.digest);
+                if is_last || comparable.as_ref().is_some_and(|it| it.contains(replica)) {
+                    Item::CommitNotice(write.id)
+                } else {
+                    Item::Committed(write)
+                }
             } else {
                 receiver.vector.add(&write);
                 Item::Committed(write)
@@ -235,7 +247,10 @@ impl<S: Storage> Replica<S> {
     }
 
     /// Returns a tentative write if the log lists it. Only a failed read costs a search.
-    fn find_tentative(&self, id: &WriteId) -> Result<Option<Write<S::Operation>>, S::Error> {
+    pub(crate) fn find_tentative(
+        &self,
+        id: &WriteId,
+    ) -> Result<Option<Write<S::Operation>>, S::Error> {
         match self.storage.write(id) {
             Err(_) if !self.storage.tentative_writes()?.contains(id) => Ok(None),
             result => result.map(Some),

@@ -113,6 +113,52 @@ impl<S: Storage> Replica<S> {
         Ok(())
     }
 
+    /// Returns the replicas whose writes may be named without their digests. Of the two last writes
+    /// of each, both sides have the earlier one, and one side can compare it with its log.
+    pub(crate) fn comparable_replicas(
+        &self,
+        receiver: &VersionVector,
+    ) -> Result<BTreeSet<ReplicaId>, S::Error> {
+        let mut comparable = BTreeSet::new();
+        for (replica, _) in receiver.stamps() {
+            let Some((theirs, digest)) = receiver.last_write(replica) else { continue };
+            let Some((own, _)) = self.state.known.vector.last_write(replica) else { continue };
+            let is_checked_there = own.stamp <= theirs.stamp;
+            if is_checked_there
+                || (!self.state.committed.vector.contains(&theirs)
+                    && self.find_tentative(&theirs)?.is_some_and(|it| it.digest == digest))
+            {
+                comparable.insert(replica.clone());
+            }
+        }
+        Ok(comparable)
+    }
+
+    /// Checks that the commit notices of a batch name the same writes here as at its sender.
+    pub(crate) fn check_notices(
+        &self,
+        batch: &Batch<S::Operation, S::Image>,
+    ) -> Result<(), Error<S::Error>> {
+        let mut checked = BTreeSet::new();
+        for item in &batch.items {
+            let Item::CommitNotice(id) = item else { continue };
+            if self.state.committed.vector.contains(id) || !checked.insert(&id.replica) {
+                continue;
+            }
+            let lasts = [&batch.base, &batch.sender].map(|it| it.vector.last_write(&id.replica));
+            let earlier = lasts.into_iter().flatten().min_by_key(|(last, _)| last.stamp);
+            if let Some((last, digest)) = earlier
+                && self.state.known.vector.contains(&last)
+            {
+                let write = self.find_tentative(&last).map_err(Error::Storage)?;
+                if write.is_none_or(|it| it.digest != digest) {
+                    return Err(Refusal::Fork(id.replica.clone()).into());
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Checks that the tentative writes which a snapshot leaves in the log follow its own ones.
     fn check_remaining_writes(&self, snapshot: &VersionVector) -> Result<(), Error<S::Error>> {
         let mut checked = BTreeSet::new();

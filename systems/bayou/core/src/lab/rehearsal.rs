@@ -10,16 +10,16 @@ use model::Random;
 
 use super::history::History;
 use super::interface::{Meeting, draw_guarantees};
-use super::memory::Memory;
+use super::memory::{Database, Memory};
 use super::site::{Directory, File, Site, Stop, VIEWS, separate, violation};
 use super::transfer::{self, empty};
-use crate::anti_entropy::Item;
+use crate::anti_entropy::{Batch, Item};
 use crate::error::{Error, Refusal};
 use crate::guarantee::Guarantee;
 use crate::replica::Replica;
 use crate::storage::View;
 use crate::vector::Summary;
-use crate::write::{ReplicaId, WriteId};
+use crate::write::{ReplicaId, Write, WriteId};
 
 const STEPS: u32 = 40;
 
@@ -367,6 +367,7 @@ impl Rehearsal {
             for item in &batch.items {
                 if let Item::Committed(write) | Item::Tentative(write) = item
                     && !lacking.remove(&write.digest)
+                    && !(matches!(item, Item::Committed(_)) && may_repeat(&batch, write))
                 {
                     return violation(format!("{} is sent to a replica that has it", write.id));
                 }
@@ -390,15 +391,8 @@ impl Rehearsal {
         let has_gap = !self.site.history(at).covers(&file.base);
         let mut is_taken = true;
         for batch in file.batches {
-            let has_notice = batch.items.iter().any(|it| matches!(it, Item::CommitNotice(_)));
             let before = self.replica(at).state.clone();
             let result = separate(transfer::receive(self.replica(at), batch))?;
-            // A notice has no digest, so only the batch with the last commit reveals that it has
-            // committed the write of another copy.
-            let is_partial = self.replica(at).state.known.commit < file.header.commit;
-            if is_forked && has_notice && is_partial && !self.site.has_primary_order(at) {
-                return Err(Stop::Undefined);
-            }
             match result {
                 Ok(()) => continue,
                 Err(_) if self.replica(at).state != before => {
@@ -449,5 +443,18 @@ impl Rehearsal {
         let own = self.site.history(at);
         self.may_copy
             && (catalogue.has_rival(id, &own, other) || !catalogue.forks(&own, other).is_empty())
+    }
+}
+
+/// Returns whether a commit may need its whole write although the receiver knows that name. The
+/// receiver cannot compare the two histories of a replica of which the sender knows more.
+fn may_repeat(batch: &Batch<Meeting, Database>, write: &Write<Meeting>) -> bool {
+    let [theirs, own] =
+        [&batch.base, &batch.sender].map(|it| it.vector.last_write(&write.id.replica));
+    match (theirs, own) {
+        (Some((theirs, _)), Some((own, _))) => {
+            write.id.stamp <= theirs.stamp && theirs.stamp < own.stamp
+        }
+        _ => batch.base.vector.contains(&write.id),
     }
 }

@@ -47,8 +47,6 @@ pub struct File {
 /// The reason for which a step ends early.
 pub enum Stop {
     PowerCut,
-    /// The rest of the rehearsal has no guarantees.
-    Undefined,
     Violation(String),
 }
 
@@ -85,7 +83,7 @@ impl Site {
     }
 
     /// Returns whether a primary has made the commits of a replica, or the site has no primary.
-    pub fn has_primary_order(&self, at: usize) -> bool {
+    fn has_primary_order(&self, at: usize) -> bool {
         let all = &self.directories;
         let own = &all[at].replica.storage.disk.digests;
         let mut primaries = all.iter().map(|it| &it.replica).filter(|it| it.state.id.is_primary());

@@ -138,6 +138,24 @@ fn the_first_batch_of_a_file_does_not_commit_the_write_of_another_copy() {
 }
 
 #[test]
+fn a_notice_in_the_first_batch_does_not_commit_the_write_of_another_copy() {
+    for (ahead, behind) in [("twin", "a"), ("a", "twin")] {
+        let it = Workspace::new(&["a", "b"]);
+        it.copy("a", "twin");
+        it.reserve(behind, "Budget");
+        it.reserve(ahead, "Design");
+        it.reserve(ahead, "Review");
+        it.carry("twin", "b");
+        it.carry("a", "p");
+        fill_a_batch(&it);
+        it.ok("b", &["export", "summary", "--summary"]);
+        it.ok("p", &["export", "transfer", "--for=summary"]);
+        it.refuses("b", &["import", "transfer"], "two copies");
+        assert_eq!(it.rows("b", &[MEETINGS, "--committed"]), "", "{ahead} is ahead");
+    }
+}
+
+#[test]
 fn a_file_for_another_replica_does_not_continue_the_commits_of_another_primary() {
     let it = Workspace::new(&["a", "b"]);
     it.reserve("a", "Budget");
