@@ -336,6 +336,9 @@ impl Node {
     /// Saves a roster, and takes the part of the ring that follows from it.
     fn set_roster(&mut self, roster: Roster, out: &mut Out<Self>) {
         let old = core::mem::replace(&mut self.ring, Ring::new(&roster, self.settings.layout));
+        if self.ring.view() != old.view() && !self.store.replicas().is_empty() {
+            self.doubt_first_homes();
+        }
         // With fewer homes, quorums are smaller, and those that remain may lack a write. A founder
         // that hears of members which it has not invited has lost its disk.
         let is_surprised =
@@ -374,9 +377,6 @@ impl Node {
         self.restart_exchanges(out);
         self.assert_that_replicas_follow_ring();
         self.restart_operations();
-        if self.ring.view() != old.view() {
-            self.doubt_first_homes();
-        }
         self.with_accrual(out, |accrual, out| {
             accrual.retain(|node| others.contains(&node));
             new.into_iter().for_each(|node| accrual.watch(node, out));

@@ -37,8 +37,8 @@ const SLOW_RESET_TICKS: u64 = 3;
 pub(super) struct Rivals {
     /// The tick of the last read of each key, by its place.
     reads: BTreeMap<u64, u64>,
-    /// The tick of the last change of the members, or 0 for the start. It knows no earlier rivals.
-    since: u64,
+    /// The tick of its restart, or of the last change of the members. It knows no earlier rivals.
+    since: Option<u64>,
 }
 
 impl Node {
@@ -56,7 +56,7 @@ impl Node {
 
     /// Notes that keys may have other first homes than before.
     pub(super) fn doubt_first_homes(&mut self) {
-        self.rivals.since = self.ticks;
+        self.rivals.since = Some(self.ticks);
     }
 
     pub(super) fn tick_rivals(&mut self) {
@@ -145,7 +145,7 @@ impl Node {
     }
 
     fn may_have_missed_rivals(&self, ticks: u64) -> bool {
-        self.ticks < self.rivals.since + ticks
+        !self.peers.is_empty() && self.rivals.since.is_some_and(|tick| self.ticks < tick + ticks)
     }
 
     fn is_first_home(&self, node: NodeId, key: &Key) -> bool {
