@@ -343,6 +343,10 @@ impl Witness {
             findings.verified = offset + data.len() as u64;
             findings.digest =
                 xxh3_64_with_seed(data, if offset == 0 { 0 } else { findings.digest });
+            // Without a leader the replica has been read in full, although no verdict is sent.
+            if step.cx.leader.is_none() && data.len() < step.cx.settings.piece {
+                findings.is_damaged = false;
+            }
         }
         if shows_damage(job, work, result, step.cx) {
             findings.is_damaged = true;
