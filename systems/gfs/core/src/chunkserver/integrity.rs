@@ -69,9 +69,14 @@ impl Chunkserver {
         self.stage = Stage::Serving;
         self.send_heartbeat(cx);
         (0..HEADERS_AT_ONCE).for_each(|_| self.check_next_length(cx));
-        if cx.is(Mutant::TrustsRestarts) {
-            return;
+        if !cx.is(Mutant::TrustsRestarts) {
+            self.quarantine_replicas(cx);
         }
+        self.fetch_deferred(cx);
+    }
+
+    /// Quarantines the replicas that may lack mutations of which the log has no trace.
+    fn quarantine_replicas(&mut self, cx: &mut Context<'_>) {
         let table = &cx.metadata.table;
         let streamed = BTreeSet::from_iter(table.streamed());
         for (id, chunk) in table.chunks(0) {

@@ -10,7 +10,7 @@ mod integrity;
 mod leases;
 mod reads;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -50,6 +50,8 @@ pub(crate) struct Chunkserver {
     /// The highest of those that a deleted replica may have had. It takes none of them again.
     last_deleted: Version,
     copies: BTreeMap<ChunkId, Transfer>,
+    /// The reads of clients that have arrived before it serves.
+    deferred: VecDeque<(Attempt, Fetch)>,
     /// The bytes that wait for their place in a primary's order.
     pushed: BTreeMap<Attempt, Pushed>,
     /// The number of mutations that it has ordered as the primary of any chunk.
@@ -139,6 +141,9 @@ impl Chunkserver {
 
     pub fn message(&mut self, from: NodeId, message: ToChunkserver, cx: &mut Context<'_>) {
         if self.stage != Stage::Serving {
+            if let ToChunkserver::Fetch(attempt, fetch @ Fetch { is_copy: false, .. }) = message {
+                self.defer(attempt, fetch);
+            }
             return;
         }
         match message {

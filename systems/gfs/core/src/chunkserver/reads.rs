@@ -11,6 +11,9 @@ use crate::message::{Attempt, Bulk, Fetch, Purpose, Refusal, ToMaster};
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 
+/// The number of reads that wait for the end of a start.
+const MAX_DEFERRED: usize = 64;
+
 /// How far the scrub has come.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Scrub {
@@ -21,6 +24,21 @@ pub(super) struct Scrub {
 }
 
 impl Chunkserver {
+    /// Keeps a read until it serves. A client without another holder would ask again only after a
+    /// timeout, and would take a refusal for a lost replica.
+    pub(super) fn defer(&mut self, attempt: Attempt, fetch: Fetch) {
+        if self.deferred.len() == MAX_DEFERRED {
+            self.deferred.pop_front();
+        }
+        self.deferred.push_back((attempt, fetch));
+    }
+
+    pub(super) fn fetch_deferred(&mut self, cx: &mut Context<'_>) {
+        for (attempt, fetch) in core::mem::take(&mut self.deferred) {
+            self.fetch(attempt, fetch, cx);
+        }
+    }
+
     pub(super) fn fetch(&mut self, attempt: Attempt, fetch: Fetch, cx: &mut Context<'_>) {
         let Fetch { chunk, version, offset, length, is_copy } = fetch;
         let Some(replica) = self.current((chunk, version), cx) else {

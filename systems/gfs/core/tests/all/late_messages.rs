@@ -218,3 +218,19 @@ fn a_late_offer_does_not_bring_the_lease_of_a_deleted_replica_back() {
     let answer = network.call(0, Action::Read { file: 0, offset: 0, only: None });
     assert_eq!(answer, Answer::Read(b"cc".into()));
 }
+
+#[test]
+fn a_read_that_arrives_during_a_start_needs_no_timeout() {
+    let mut network = Network::new(None);
+    assert_eq!(network.call(2, write(0, b'a')), Answer::Written(0));
+    network.holds = |packet| packet.starts_with("n2>n0 Forward");
+    network.restart(2, network.files(2));
+    network.run_for(200);
+    let id = network.begin(0, read(0, 2));
+    network.run_for(20);
+    assert!(!network.is_answered(id));
+    network.release();
+    network.run_for(100);
+    assert!(network.is_answered(id));
+    assert_eq!(network.finish(id), Answer::Read(b"aa".into()));
+}
