@@ -77,10 +77,11 @@ impl Context<'_> {
     }
 
     /// Returns whether a chunkserver is being drained. If all are, their replicas have nowhere to
-    /// go, and none counts as that.
+    /// go, and none counts as that. The drain of a former member always counts.
     pub fn is_draining(&self, server: NodeId) -> bool {
-        let mut members = self.members.into_iter().flat_map(Directory::members);
-        self.metadata.is_draining(server) && members.any(|(it, _)| !self.metadata.is_draining(it))
+        let Some(members) = self.members else { return false };
+        let any_stays = || members.members().any(|(it, _)| !self.metadata.is_draining(it));
+        self.metadata.is_draining(server) && (members.get(server).is_none() || any_stays())
     }
 
     /// Returns the attempt of this node with this number.

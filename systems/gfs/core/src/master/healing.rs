@@ -173,7 +173,7 @@ impl Master {
 
     /// Returns whether a chunk lacks replicas, and queues it then.
     fn enqueue(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &Context<'_>) -> bool {
-        let lacks = staying(holders, cx).len() < self.wanted(chunk, cx);
+        let lacks = self.staying(holders, cx).len() < self.wanted(chunk, cx);
         if lacks {
             self.healing.queue.insert((holders.sound.len() + holders.silent.len(), id));
             if self.healing.queue.len() > MAX_QUEUED {
@@ -193,7 +193,7 @@ impl Master {
             }
             let Some((rank, id)) = self.healing.queue.pop_first() else { break };
             let holders = self.holders(id, cx);
-            let (staying, chunk) = (staying(&holders, cx), cx.metadata.table.chunk(id));
+            let (staying, chunk) = (self.staying(&holders, cx), cx.metadata.table.chunk(id));
             if self.is_busy(id) || chunk.is_none_or(|chunk| staying.len() >= self.wanted(chunk, cx))
             {
                 continue;
@@ -253,7 +253,7 @@ impl Master {
     /// Keeps the replicas of the best sound holders, and drops all others.
     fn trim(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &mut Context<'_>) {
         let (wanted, mut kept) = (self.wanted(chunk, cx), Vec::new());
-        let staying = holders.sound.iter().copied().filter(|it| !cx.is_draining(*it));
+        let staying = holders.sound.iter().copied().filter(|it| !self.is_draining(*it, cx));
         while let Some(best) = self.best(&kept, staying.clone(), cx).filter(|_| kept.len() < wanted)
         {
             kept.push(best);
@@ -298,10 +298,10 @@ impl Master {
         let receives = |node| self.copies.values().filter(|repair| repair.target == node).count();
         self.candidates(cx).filter(|node| receives(*node) < COPIES_PER_SERVER).collect()
     }
-}
 
-/// Returns the holders whose replicas count: they are sound, and are not being drained.
-fn staying(holders: &Holders, cx: &Context<'_>) -> Vec<NodeId> {
-    let all = holders.sound.iter().chain(&holders.silent).copied();
-    all.filter(|node| !cx.is_draining(*node)).collect()
+    /// Returns the holders whose replicas count: they are sound, and are not being drained.
+    fn staying(&self, holders: &Holders, cx: &Context<'_>) -> Vec<NodeId> {
+        let all = holders.sound.iter().chain(&holders.silent).copied();
+        all.filter(|node| !self.is_draining(*node, cx)).collect()
+    }
 }

@@ -14,6 +14,24 @@ use crate::metadata::Command;
 const PAGES_PER_CHECK: usize = 16;
 
 impl Master {
+    /// Returns whether a chunkserver is being drained. The drain of one whose removal is in flight
+    /// counts even if all other members have been drained since. A new chunk would leave with it.
+    pub(super) fn is_draining(&self, node: NodeId, cx: &Context<'_>) -> bool {
+        let is_leaving = self.servers.get(&node).is_some_and(|it| cx.now < it.leaving_until);
+        cx.is_draining(node) || (is_leaving && cx.metadata.is_draining(node))
+    }
+
+    /// Notes that the removal of a member is safe, and forgets those that were cancelled.
+    pub(super) fn note_leaving(&mut self, leaving: NodeId, cx: &Context<'_>) {
+        for (node, server) in &mut self.servers {
+            if !cx.is_draining(*node) {
+                server.leaving_until = 0;
+            } else if *node == leaving {
+                server.leaving_until = cx.now + cx.settings.patience;
+            }
+        }
+    }
+
     /// Returns whether any chunk from `first` on needs a member, or `None` until it can tell.
     pub(super) fn check_removal(
         &self,
@@ -39,7 +57,9 @@ impl Master {
             // A late report can hide a new replica from the master, so the heartbeat counts too.
             let stored = server.heartbeat.as_ref()?.replicas;
             let left = stored.max((server.chunks.len() + offered) as u64);
-            return Some(if left == 0 { Removal::Safe } else { Removal::Draining(left) });
+            // While all members are being drained, each of them takes new chunks.
+            let is_safe = left == 0 && cx.is_draining(node);
+            return Some(if is_safe { Removal::Safe } else { Removal::Draining(left) });
         }
         let table = &cx.metadata.table;
         let mut chunks = table.chunks(first);
@@ -65,6 +85,7 @@ impl Master {
             Some((id, _)) => Some(Removal::SafeBefore(id)),
             // It may return before its removal commits, and must get no new chunk then.
             None if !cx.metadata.is_draining(node) => Some(Removal::NeedsDrain),
+            None if !cx.is_draining(node) => Some(Removal::Draining(server.chunks.len() as u64)),
             None if self.offers.values().any(|offer| offer.includes(node)) => None,
             None => Some(Removal::Safe),
         }

@@ -1,4 +1,4 @@
-//! The removal of a dead member that has the only replica of a chunk without logged bytes.
+//! Removals of members that have, or could get, the only replica of a chunk.
 
 use gfs::lab::{Action, Answer, Change};
 use model::NodeId;
@@ -48,4 +48,34 @@ fn a_member_stays_if_it_has_the_bytes_of_an_unfinished_copy_on_write() {
     network.call(0, Action::Delete { file: 2 });
     network.run_for(1500);
     assert_eq!(network.call(0, REMOVE), Answer::Refused("Loses(1)".into()));
+}
+
+fn drain(network: &mut Network, server: u16, drains: bool) {
+    assert_eq!(network.call(0, Action::Drain { server: NodeId(server), drains }), Answer::Done);
+}
+
+#[test]
+fn a_member_stays_while_all_others_are_being_drained() {
+    let mut network = with_one_replica();
+    drain(&mut network, 0, true);
+    drain(&mut network, 1, true);
+    assert_eq!(network.call(0, REMOVE), Answer::Refused("Draining(0)".into()));
+    drain(&mut network, 1, false);
+    assert_eq!(network.call(0, REMOVE), Answer::Done);
+}
+
+#[test]
+fn a_member_gets_no_chunk_if_all_others_are_drained_during_its_removal() {
+    let mut network = with_one_replica();
+    network.holds = |packet| packet.starts_with("n1>n0 Forward") && packet.contains("remove");
+    let removal = network.begin(1, REMOVE);
+    network.run_for(100);
+    drain(&mut network, 0, true);
+    drain(&mut network, 1, true);
+    assert_eq!(network.call(2, change(Change::Write(0), b'a')), Answer::Written(0));
+    assert!(!network.is_answered(removal));
+    network.release();
+    assert_eq!(network.finish(removal), Answer::Done);
+    network.run_for(500);
+    assert_eq!(network.call(0, READ), Answer::Read(b"aa".into()));
 }

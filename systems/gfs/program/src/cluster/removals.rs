@@ -20,6 +20,9 @@ const PATIENCE: Duration = Duration::from_secs(6);
 /// The time between two looks at a member that is being drained.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+const ALL_DRAINING: &str = "all other servers are being drained, so none could take its chunks. \
+    Let a node join, or keep a server with `synod gfs drain SERVER --cancel`";
+
 impl FileSystem {
     /// Takes an operator's request to remove a member, and returns any other question. A node that
     /// joins again names its cluster. It may remove its former self, whose disk it now has.
@@ -67,6 +70,14 @@ impl FileSystem {
                     first = 0;
                 }
                 Outcome::Checked(Removal::Draining(left)) => {
+                    if let Ok(Ok(servers)) = timeout_at(deadline, self.servers()).await
+                        && servers.iter().all(|server| server.is_draining)
+                    {
+                        if has_begun_drain {
+                            _ = self.drain(member, false).await; // `servers` shows what remains.
+                        }
+                        return Err(ALL_DRAINING.into());
+                    }
                     obstacle = format!(
                         "{STILL_DRAINING}, and still has {left} of its replicas. Repeat this \
                          command with --wait, or keep it with `synod gfs drain {member} --cancel`"

@@ -42,7 +42,7 @@ pub fn check_answer(
     require!(is_known, "before it has heard of all replicas");
     if end.is_none() {
         let is_offered = master.offers.values().any(|offer| offer.servers.contains(&node));
-        require!(cx.metadata.is_draining(node) && !is_offered, "which may still get a chunk");
+        require!(cx.is_draining(node) && !is_offered, "which may still get a chunk");
     }
     if is_alive(server, cx) {
         let stored = server.heartbeat.as_ref().map_or(0, |it| it.replicas);

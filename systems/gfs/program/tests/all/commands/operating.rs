@@ -92,6 +92,17 @@ fn a_member_with_the_only_replica_is_drained_before_it_is_removed() {
 }
 
 #[test]
+fn the_last_member_that_takes_chunks_is_not_removed() {
+    let it = Shell::new(3);
+    wait_until("three servers", || it.ok("servers").matches(" up ").count() == 3);
+    it.ok("drain n0 --no-wait");
+    it.ok("drain n1 --no-wait");
+    let (code, text) = it.run(&format!("members {} --remove n2", it.cluster.peer_endpoint(0)));
+    assert!(code == 2 && text.contains("all other servers are being drained"), "{text}");
+    assert_eq!(it.ok("servers").matches(" up ").count(), 1);
+}
+
+#[test]
 fn acknowledged_records_survive_crashes_full_disks_and_flipped_bits() {
     let folder = tempfile::tempdir().unwrap();
     let mut chaos = Command::new(PROGRAM);
