@@ -77,11 +77,13 @@ impl Context<'_> {
     }
 
     /// Returns whether a chunkserver is being drained. If all are, their replicas have nowhere to
-    /// go, and none counts as that. The drain of a former member always counts.
+    /// go, and none counts as that. A member that is being removed, or has been, always counts.
     pub fn is_draining(&self, server: NodeId) -> bool {
         let Some(members) = self.members else { return false };
         let any_stays = || members.members().any(|(it, _)| !self.metadata.is_draining(it));
-        self.metadata.is_draining(server) && (members.get(server).is_none() || any_stays())
+        let leaves =
+            || members.get(server).is_none() || self.metadata.table.is_being_removed(server);
+        self.metadata.is_draining(server) && (any_stays() || leaves())
     }
 
     /// Returns the attempt of this node with this number.

@@ -29,6 +29,7 @@ extern crate alloc;
 mod agent;
 mod chunk;
 mod chunkserver;
+pub mod departure;
 pub mod disk;
 mod effects;
 #[cfg(feature = "lab")]

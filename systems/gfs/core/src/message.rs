@@ -153,7 +153,7 @@ pub enum Verdict {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Removal {
-    /// No chunk needs it.
+    /// No chunk needs it now.
     Safe,
     /// It runs or may return, so it must be drained first.
     NeedsDrain,
@@ -163,6 +163,10 @@ pub enum Removal {
     Loses(ChunkId),
     /// No chunk before this one needs it. The caller asks again from there.
     SafeBefore(ChunkId),
+    /// No chunk needs it, and it gets none while any of its removals up to this number is open.
+    SafeAfter(u64),
+    /// The cluster has no other member.
+    OnlyMember,
 }
 
 /// A message with bytes of a file.

@@ -100,6 +100,7 @@ impl Namespace {
             }
         }
         counts.listed += u32::from(file.parent != NO_PARENT);
+        assert!(counts.listed <= counts.all, "Every listed link is counted.");
         self.put(&key, &StoredLink { file: file.id, parent: file.parent, origin });
         self.put(&Table::LinkCounts.key(file.id, ""), &counts);
     }
@@ -111,6 +112,7 @@ impl Namespace {
         let (key, mut counts) = (Table::LinkCounts.key(file.id, ""), self.link_counts(file.id));
         self.remove(&Table::Links.key(link.id, ""));
         self.remove(&Table::LinksOfFile.pair(file.id, link.id));
+        assert!(counts.all > 0, "A shared file counts the link through which it was reached.");
         counts.all -= 1;
         if counts.all == 0 {
             self.remove(&key);

@@ -241,7 +241,8 @@ impl Namespace {
     }
 
     pub(crate) fn remove_entry(&mut self, directory: FileId, name: &str, entry: FileId) {
-        self.remove(&Table::Children.key(directory, name));
+        let was_listed = self.remove(&Table::Children.key(directory, name));
+        assert!(was_listed, "The parent of an inode lists it.");
         if self.is_upgraded {
             self.remove(&Table::Listing.pair(directory, entry));
             self.cookies.remove(directory, name, entry);
@@ -277,6 +278,7 @@ impl Namespace {
         self.save(&inode);
         self.put_entry(parent, name, inode.entry());
         let (mut above, mut height) = (self.inode(parent), inode.height().saturating_add(1));
+        assert!(above.is_directory(), "Only a directory has entries.");
         above.note_modification(now);
         above.unix.subdirectories += u32::from(inode.is_directory());
         while let Kind::Directory(directory) = &mut above.kind {

@@ -141,6 +141,7 @@ pub fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) ->
         (0..4, _) if has_joiner => Action::Add { server: newest, is_learner: random.chance(1, 2) },
         (4, _) if has_joiner => Action::Promote { server: newest },
         (5, Some(server)) if tuning.removes => Action::Remove { server },
+        (6, Some(server)) if tuning.removes => Action::Drain { server, drains: false },
         (5..9, Some(server)) if !tuning.removes => {
             Action::Drain { server, drains: random.chance(1, 2) }
         }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use gfs_names::inodes::{self, RequestId};
 use gfs_names::{FileId, Layout};
-use model::{Fingerprint, NodeId};
+use model::Fingerprint;
 use replica::{Member, MemberChange, Operation, ReplicatedCommand};
 
 use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response, byte};
@@ -13,8 +13,9 @@ use super::scripts::{by_number, find, path, script, status, temporary_path};
 use super::upload::Upload;
 use super::{CHUNK_SIZE, FIRST_FILES, member};
 use crate::chunk::{ChunkId, Version};
+use crate::departure::{self, Departure};
 use crate::message::Removal;
-use crate::metadata::{Applied, Command, Metadata, Query};
+use crate::metadata::{Applied, Command, FORMAT, Metadata, Query};
 use crate::node::Call;
 use crate::stream::{self, Stream, Window};
 use crate::task::{Failure, Outcome, Read, StreamId, Target, Task};
@@ -66,8 +67,10 @@ enum Step {
     Reading(Bytes),
     /// The command with this index in a script.
     Script(usize),
-    /// A check or a drain before the removal of a member.
-    Vacating(NodeId),
+    /// A check or a command before the removal of a member.
+    Vacating(Departure),
+    /// The change of the members that ends a removal.
+    Removing(Departure),
     /// The last command or task. This is the answer if a command succeeds.
     Last(Answer),
     /// Nobody waits for the result.
@@ -102,8 +105,12 @@ impl Gateway {
             Action::Promote { server } => {
                 self.change_members(request, MemberChange::Promote(server))
             }
-            Action::Remove { server } | Action::Assess { server } => {
-                self.check_removal(request, server, 0)
+            Action::Assess { server } => {
+                self.check_removal(request, Departure::new(server, FORMAT), 0)
+            }
+            Action::Remove { server } => {
+                let departure = Departure::new(server, FORMAT);
+                self.log(request, Step::Vacating(departure), Command::UpgradeTo6)
             }
             Action::Purge { deletion } => {
                 self.log(request, Step::Last(Answer::Done), Command::Purge(vec![deletion]))
@@ -127,7 +134,7 @@ impl Gateway {
                 self.begin(request, status.file);
             }
             (Step::Finding(name), _) if name < FIRST_FILES => {
-                self.log(request, Step::Upgrading(name), Command::UpgradeTo5)
+                self.log(request, Step::Upgrading(name), Command::UpgradeTo6)
             }
             (Step::Upgrading(name), Applied::Done) => {
                 self.create(request, &path(name), Step::Creating(name))
@@ -150,7 +157,16 @@ impl Gateway {
             (Step::Finding(_) | Step::Opening(_), reply) => {
                 self.respond(request, Answer::Refused(reply.to_string()))
             }
+            (Step::Removing(_), Applied::Failed(unknown @ Failure::Unknown(_))) => {
+                self.fail(request, &unknown)
+            }
+            (Step::Vacating(departure) | Step::Removing(departure), Applied::Failed(failure)) => {
+                self.abandon(request, departure, Answer::Failed(failure.to_string()))
+            }
             (_, Applied::Failed(failure)) => self.fail(request, &failure),
+            (_, reply @ Applied::BeingRemoved) => {
+                self.respond(request, Answer::Refused(reply.to_string()))
+            }
             (_, Applied::Names(gfs_names::Reply::Refused(why), _)) => {
                 self.respond(request, Answer::Refused(why.message))
             }
@@ -168,7 +184,11 @@ impl Gateway {
                 }
                 self.run_script(request, index + 1);
             }
-            (Step::Vacating(server), _) => self.check_removal(request, server, 0),
+            (Step::Vacating(mut departure), reply) => {
+                departure.note_logged(&reply);
+                self.check_removal(request, departure, 0);
+            }
+            (Step::Removing(_), _) => self.respond(request, Answer::Done),
             (Step::Last(answer), _) => self.respond(request, answer),
             (step, reply) => panic!("The reply `{reply}` does not fit {step:?}."),
         }
@@ -184,6 +204,9 @@ impl Gateway {
                 piece.expect("The piece is in flight.").1 = Some(result.map(drop));
                 self.upload(request, state);
             }
+            (Step::Vacating(departure), Err(failure)) => {
+                self.abandon(request, departure, Answer::Failed(failure.to_string()))
+            }
             (_, Err(failure)) => self.fail(request, &failure),
             (Step::WritingOnce(file), Ok(Outcome::Written(offset))) => {
                 self.change_inode(request, file, inodes::Change::Wrote, Answer::Written(offset))
@@ -198,19 +221,9 @@ impl Gateway {
                 self.respond(request, Answer::Read([first, rest].concat()))
             }
             (_, Ok(Outcome::Read(bytes, _))) => self.respond(request, Answer::Read(bytes.into())),
-            (Step::Vacating(server), Ok(Outcome::Checked(removal))) => match removal {
-                Removal::SafeBefore(next) => self.check_removal(request, server, next),
-                _ if matches!(request.action, Action::Assess { .. }) => {
-                    self.respond(request, Answer::Done)
-                }
-                Removal::Safe => self.change_members(request, MemberChange::Remove(server)),
-                Removal::NeedsDrain => {
-                    self.log(request, Step::Vacating(server), Command::Drain(server, true))
-                }
-                Removal::Draining(_) | Removal::Loses(_) => {
-                    self.respond(request, Answer::Refused(format!("{removal:?}")))
-                }
-            },
+            (Step::Vacating(departure), Ok(Outcome::Checked(removal))) => {
+                self.vacate(request, departure, removal)
+            }
             (step, Ok(outcome)) => panic!("{outcome:?} does not fit {step:?}."),
         }
     }
@@ -355,13 +368,39 @@ impl Gateway {
         self.log(request, Step::Last(success), command);
     }
 
-    fn check_removal(&mut self, request: Request, server: NodeId, first: ChunkId) {
-        self.start(request, Step::Vacating(server), Task::CheckRemoval(server, first));
+    fn check_removal(&mut self, request: Request, departure: Departure, first: ChunkId) {
+        let task = Task::CheckRemoval(departure.member(), first);
+        self.start(request, Step::Vacating(departure), task);
+    }
+
+    /// Continues a removal with the master's answer.
+    fn vacate(&mut self, request: Request, mut departure: Departure, removal: Removal) {
+        match departure.note_checked(removal) {
+            departure::Step::Check(next) => self.check_removal(request, departure, next),
+            _ if matches!(request.action, Action::Assess { .. }) => {
+                self.respond(request, Answer::Done)
+            }
+            departure::Step::Log(command) => self.log(request, Step::Vacating(departure), command),
+            departure::Step::Remove => {
+                let call = member_call(MemberChange::Remove(departure.member()));
+                self.call(request, Step::Removing(departure), call);
+            }
+            departure::Step::Blocked(why) => {
+                self.abandon(request, departure, Answer::Refused(format!("{why:?}")))
+            }
+        }
+    }
+
+    /// Gives up a removal, and then answers.
+    fn abandon(&mut self, request: Request, departure: Departure, answer: Answer) {
+        match departure.abandon() {
+            Some(command) => self.log(request, Step::Last(answer), command),
+            None => self.respond(request, answer),
+        }
     }
 
     fn change_members(&mut self, request: Request, change: MemberChange) {
-        let call = Call::Master(Operation::Update(ReplicatedCommand::Member(change)));
-        self.call(request, Step::Last(Answer::Done), call);
+        self.call(request, Step::Last(Answer::Done), member_call(change));
     }
 
     fn layout(&self) -> Layout {
@@ -396,6 +435,10 @@ impl Gateway {
         self.exposed.remove(&request.id);
         self.responses.push(Response { id: request.id, answer });
     }
+}
+
+fn member_call(change: MemberChange) -> Call {
+    Call::Master(Operation::Update(ReplicatedCommand::Member(change)))
 }
 
 /// Returns the ID under which the log records a result. Equal writes share one.

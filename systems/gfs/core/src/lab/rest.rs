@@ -29,6 +29,7 @@ pub fn check(servers: &[&Server]) -> Checked {
     staying.retain(|server| !metadata.is_draining(server.id()));
     if staying.is_empty() {
         staying.clone_from(&servers);
+        staying.retain(|server| !metadata.table.is_being_removed(server.id()));
     }
     for (id, chunk) in metadata.table.chunks(0).filter(|(_, it)| it.version > Version::NONE) {
         check_chunk(id, chunk, &staying, metadata).map_err(|why| format!("c{id} {why}."))?;

@@ -156,7 +156,7 @@ impl Master {
     fn finish_trim(&mut self, id: ChunkId, mut kept: Vec<NodeId>, cx: &mut Context<'_>) {
         let Some(chunk) = cx.metadata.table.chunk(id) else { return };
         let sound = self.holders(id, cx).sound;
-        kept.retain(|server| sound.contains(server) && !self.is_draining(*server, cx));
+        kept.retain(|server| sound.contains(server) && !cx.is_draining(*server));
         if kept.len() >= self.wanted(chunk, cx) && !self.is_busy(id) {
             self.offer(id, Offer::new(Origin::Own(chunk.version), kept, None), cx);
         }

@@ -250,7 +250,7 @@ impl Witness {
         let is_short = offer.servers.len() < wanted(master, chunk, cx);
         require!(!is_short || self.knows(master, 0, cx), "before it has heard of all nodes");
         for (node, server) in &master.servers {
-            let stays = is_alive(server, cx) && !master.is_draining(*node, cx);
+            let stays = is_alive(server, cx) && !cx.is_draining(*node);
             if offer.includes(*node) {
                 require!(stays, "to {node}, which is silent or being drained");
             } else if stays && server.has_room() && server.shunned <= cx.now {
@@ -275,7 +275,7 @@ impl Witness {
         require!(offer.servers.iter().all(|it| sound.contains(it)), "to a node without a replica");
         if self.is_verified(id, offer, step) {
             step.mark(Path::SurplusIsDropped, true);
-            let staying = offer.servers.iter().filter(|it| !master.is_draining(**it, cx)).count();
+            let staying = offer.servers.iter().filter(|it| !cx.is_draining(**it)).count();
             require!(staying >= wanted, "and keeps only {staying} of {wanted} replicas");
             return Ok(());
         }
@@ -291,7 +291,7 @@ impl Witness {
         }
         let is_known = self.knows(master, source, cx);
         require!(offer.servers.len() >= wanted || is_known, "before it has heard of all replicas");
-        let leaves = chunk.replication > 1 && master.is_draining(offer.servers[0], cx);
+        let leaves = chunk.replication > 1 && cx.is_draining(offer.servers[0]);
         let is_alone = sound.len() + silent.len() == 1 && !leaves;
         require!(offer.servers.len() > 1 || is_alone, "to one replica that it has not verified");
         Ok(())
@@ -387,8 +387,8 @@ impl Witness {
                 require!(logged == Some(version), "but the log has another version");
                 let is_settled = offered <= master.last && !self.logging.contains(&chunk);
                 require!(is_settled, "which may replace a version that the log will take");
-                let is_fit = has_room(&master.servers[&to], Room::Ordinary, cx)
-                    && !master.is_draining(to, cx);
+                let is_fit =
+                    has_room(&master.servers[&to], Room::Ordinary, cx) && !cx.is_draining(to);
                 require!(is_fit, "but that node is full or being drained");
                 self.offers.remove(&chunk);
             }
@@ -486,6 +486,6 @@ impl Witness {
 
 /// Returns the number of replicas that the design asks for.
 fn wanted(master: &Master, chunk: Chunk, cx: &Context<'_>) -> usize {
-    let staying = master.servers.keys().filter(|node| !master.is_draining(**node, cx)).count();
+    let staying = master.servers.keys().filter(|node| !cx.is_draining(**node)).count();
     staying.clamp(1, chunk.replication.into())
 }

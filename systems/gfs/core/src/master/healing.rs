@@ -253,7 +253,7 @@ impl Master {
     /// Keeps the replicas of the best sound holders, and drops all others.
     fn trim(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &mut Context<'_>) {
         let (wanted, mut kept) = (self.wanted(chunk, cx), Vec::new());
-        let staying = holders.sound.iter().copied().filter(|it| !self.is_draining(*it, cx));
+        let staying = holders.sound.iter().copied().filter(|it| !cx.is_draining(*it));
         while let Some(best) = self.best(&kept, staying.clone(), cx).filter(|_| kept.len() < wanted)
         {
             kept.push(best);
@@ -302,6 +302,6 @@ impl Master {
     /// Returns the holders whose replicas count: they are sound, and are not being drained.
     fn staying(&self, holders: &Holders, cx: &Context<'_>) -> Vec<NodeId> {
         let all = holders.sound.iter().chain(&holders.silent).copied();
-        all.filter(|node| !self.is_draining(*node, cx)).collect()
+        all.filter(|node| !cx.is_draining(*node)).collect()
     }
 }

@@ -136,7 +136,7 @@ impl Master {
     /// at the node that stays.
     fn needs_two(&self, id: ChunkId, chunk: Chunk, cx: &Context<'_>) -> bool {
         let Holders { sound, silent, .. } = self.holders(id, cx);
-        let is_leaving = chunk.replication > 1 && sound.iter().any(|it| self.is_draining(*it, cx));
+        let is_leaving = chunk.replication > 1 && sound.iter().any(|it| cx.is_draining(*it));
         (sound.len() + silent.len() > 1 || is_leaving) && !cx.is(Mutant::LoneVersion)
     }
 

@@ -20,7 +20,7 @@ use model::NodeId;
 
 use crate::chunk::{ChunkId, Version};
 use crate::effects::Context;
-use crate::message::{Attempt, Lease, LeaseRequest, Refusal, Removal, Survey, ToAgent, ToMaster};
+use crate::message::{Attempt, Lease, LeaseRequest, Refusal, Survey, ToAgent, ToMaster};
 use crate::settings::Ticks;
 use audits::Audits;
 use healing::{Healing, Repair};
@@ -96,9 +96,6 @@ impl Master {
             }
             ToMaster::CheckRemoval(attempt, node, first) => {
                 let removal = self.check_removal(node, first, cx);
-                if removal == Some(Removal::Safe) {
-                    self.note_leaving(node, cx);
-                }
                 cx.answer(
                     attempt,
                     removal.map_or(ToAgent::Refused(Refusal::Busy), ToAgent::Checked),

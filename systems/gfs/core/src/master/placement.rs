@@ -46,7 +46,7 @@ impl Server {
 impl Master {
     /// Returns the number of replicas that a chunk should have, and can have.
     pub(super) fn wanted(&self, chunk: Chunk, cx: &Context<'_>) -> usize {
-        let staying = self.servers.keys().filter(|node| !self.is_draining(**node, cx));
+        let staying = self.servers.keys().filter(|node| !cx.is_draining(**node));
         usize::from(chunk.replication).min(staying.count()).max(1)
     }
 
@@ -88,7 +88,7 @@ impl Master {
 
     fn candidates_with(&self, room: Room, cx: &Context<'_>) -> impl Iterator<Item = NodeId> {
         let can_take = move |(node, server): &(&NodeId, &Server)| {
-            server.is_alive(cx) && server.has(room, cx) && !self.is_draining(**node, cx)
+            server.is_alive(cx) && server.has(room, cx) && !cx.is_draining(**node)
         };
         self.servers.iter().filter(can_take).map(|(node, _)| *node)
     }

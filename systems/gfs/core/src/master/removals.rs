@@ -14,24 +14,6 @@ use crate::metadata::Command;
 const PAGES_PER_CHECK: usize = 16;
 
 impl Master {
-    /// Returns whether a chunkserver is being drained. The drain of one whose removal is in flight
-    /// counts even if all other members have been drained since. A new chunk would leave with it.
-    pub(super) fn is_draining(&self, node: NodeId, cx: &Context<'_>) -> bool {
-        let is_leaving = self.servers.get(&node).is_some_and(|it| cx.now < it.leaving_until);
-        cx.is_draining(node) || (is_leaving && cx.metadata.is_draining(node))
-    }
-
-    /// Notes that the removal of a member is safe, and forgets those that were cancelled.
-    pub(super) fn note_leaving(&mut self, leaving: NodeId, cx: &Context<'_>) {
-        for (node, server) in &mut self.servers {
-            if !cx.is_draining(*node) {
-                server.leaving_until = 0;
-            } else if *node == leaving {
-                server.leaving_until = cx.now + cx.settings.patience;
-            }
-        }
-    }
-
     /// Returns whether any chunk from `first` on needs a member, or `None` until it can tell.
     pub(super) fn check_removal(
         &self,
@@ -40,10 +22,14 @@ impl Master {
         cx: &mut Context<'_>,
     ) -> Option<Removal> {
         let members = cx.members?;
-        let has_started = members.get(node).is_some_and(|member| !member.name.is_empty());
-        // The directory itself refuses to remove its last member.
-        if !has_started || members.members().count() == 1 {
-            return Some(Removal::Safe);
+        let Some(member) = members.get(node) else { return Some(safe(node, cx)) };
+        // The directory refuses that too, but a node may join before the change commits.
+        if members.members().count() == 1 {
+            return Some(Removal::OnlyMember);
+        }
+        if member.name.is_empty() {
+            let is_offered = self.offers.values().any(|offer| offer.includes(node));
+            return if is_offered { None } else { Some(safe(node, cx)) };
         }
         let server = self.servers.get(&node)?;
         if !self.servers.values().all(|it| it.is_reported() || it.is_silent(cx)) {
@@ -59,7 +45,7 @@ impl Master {
             let left = stored.max((server.chunks.len() + offered) as u64);
             // While all members are being drained, each of them takes new chunks.
             let is_safe = left == 0 && cx.is_draining(node);
-            return Some(if is_safe { Removal::Safe } else { Removal::Draining(left) });
+            return Some(if is_safe { safe(node, cx) } else { Removal::Draining(left) });
         }
         let table = &cx.metadata.table;
         let mut chunks = table.chunks(first);
@@ -87,7 +73,13 @@ impl Master {
             None if !cx.metadata.is_draining(node) => Some(Removal::NeedsDrain),
             None if !cx.is_draining(node) => Some(Removal::Draining(server.chunks.len() as u64)),
             None if self.offers.values().any(|offer| offer.includes(node)) => None,
-            None => Some(Removal::Safe),
+            None => Some(safe(node, cx)),
         }
     }
+}
+
+/// Returns the answer about a member that no chunk needs now.
+fn safe(node: NodeId, cx: &Context<'_>) -> Removal {
+    let removals = cx.metadata.table.removals(node);
+    if removals.open > 0 { Removal::SafeAfter(removals.begun) } else { Removal::Safe }
 }

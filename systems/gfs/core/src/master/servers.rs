@@ -40,8 +40,6 @@ pub(super) struct Server {
     can_upgrade: bool,
     /// The tick before which its reserve counts as usable.
     reserve_until: Ticks,
-    /// The tick before which its removal may commit, because the master has found that safe.
-    pub leaving_until: Ticks,
 }
 
 /// The part of a disk that the mutations of a lease may fill.

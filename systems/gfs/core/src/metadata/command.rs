@@ -56,6 +56,12 @@ pub enum Command {
     Appended(u64, Watermark, Commit),
     /// Replaces those of some lost chunks that have no logged bytes.
     ReplaceEmpty(BTreeSet<ChunkId>),
+    /// Notes that all members understand the commands below. It includes `UpgradeTo5`.
+    UpgradeTo6,
+    /// Opens an attempt to remove a member. That member takes no chunks while one is open.
+    BeginRemoval(NodeId),
+    /// Closes an attempt that cannot remove the member any more.
+    AbandonRemoval(NodeId),
 }
 
 /// A mutation that all replicas have.
@@ -85,6 +91,8 @@ pub enum Query {
     Inodes(Box<inodes::Query>),
     /// Asks whether the log has `UpgradeTo5`.
     CanPurge,
+    /// Asks for the format that all members understand.
+    Format,
 }
 
 /// The reply to a command or a query.
@@ -115,6 +123,12 @@ pub enum Applied {
     Inodes(Box<inodes::Reply>),
     /// Whether all members understand `Purge`.
     CanPurge(bool),
+    /// The format that all members understand, or 0 if it is below 5.
+    Format(u64),
+    /// The number of the attempt to remove a member.
+    RemovalBegun(u64),
+    /// The drain goes on, because the member's removal may still commit.
+    BeingRemoved,
 }
 
 /// A chunk that can take a mutation.
@@ -141,7 +155,11 @@ impl Display for Command {
             Command::Open { file, .. } => write!(f, "open f{file}"),
             Command::Prepare { file, target, .. } => write!(f, "prepare f{file} {target}"),
             Command::Restarted(server) => write!(f, "restart of {server}"),
-            Command::Upgrade | Command::UpgradeTo4 | Command::UpgradeTo5 => f.write_str("upgrade"),
+            Command::Upgrade | Command::UpgradeTo4 | Command::UpgradeTo5 | Command::UpgradeTo6 => {
+                f.write_str("upgrade")
+            }
+            Command::BeginRemoval(server) => write!(f, "begin the removal of {server}"),
+            Command::AbandonRemoval(server) => write!(f, "abandon the removal of {server}"),
             Command::Purge(ids) => write!(f, "purge {} deletions", ids.len()),
             Command::Synced(chunk, _, None) => write!(f, "watermark of c{chunk}"),
             Command::ReplaceEmpty(ids) => write!(f, "replace {} empty chunks", ids.len()),
@@ -163,6 +181,7 @@ impl Display for Query {
             Query::Names(query) => query.fmt(f),
             Query::Places { file, start, .. } => write!(f, "chunk of f{file} at {start}"),
             Query::CanPurge => f.write_str("can purge"),
+            Query::Format => f.write_str("format"),
             Query::Draining => f.write_str("draining"),
             Query::Inodes(query) => write!(f, "{} f{}", query.read, query.file),
         }
@@ -181,6 +200,9 @@ impl Display for Applied {
             Applied::Places(places) => write!(f, "{} chunks", places.len()),
             Applied::Draining(servers) => write!(f, "{} draining", servers.len()),
             Applied::CanPurge(can) => can.fmt(f),
+            Applied::Format(format) => write!(f, "format {format}"),
+            Applied::RemovalBegun(number) => write!(f, "removal {number}"),
+            Applied::BeingRemoved => f.write_str("being removed"),
             Applied::Failed(failure) => failure.fmt(f),
             Applied::Inodes(reply) => reply.fmt(f),
         }

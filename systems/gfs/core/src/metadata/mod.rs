@@ -27,7 +27,7 @@ pub use command::{Applied, Command, Commit, Query, Slot};
 pub(crate) use table::{Chunk, Table};
 
 /// The version of the commands in the log and of the parts in checkpoints.
-pub const FORMAT: u64 = 5;
+pub const FORMAT: u64 = 6;
 
 /// The number of chunks in the reply to one query.
 pub const PLACES_AT_ONCE: usize = 1024;
@@ -128,6 +128,9 @@ impl Machine for Metadata {
             Command::Advance(chunk, version, owner) => {
                 Ok(Applied::Advanced(self.table.advance(chunk, version, owner)))
             }
+            Command::Drain(server, false) if self.table.is_being_removed(server) => {
+                Ok(Applied::BeingRemoved)
+            }
             Command::Drain(server, drains) => {
                 self.table.set_draining(server, drains);
                 Ok(Applied::Done)
@@ -146,6 +149,17 @@ impl Machine for Metadata {
             }
             Command::UpgradeTo5 => {
                 self.table.begin_format_5();
+                Ok(Applied::Done)
+            }
+            Command::UpgradeTo6 => {
+                self.table.begin_format_6();
+                Ok(Applied::Done)
+            }
+            Command::BeginRemoval(server) => {
+                Ok(Applied::RemovalBegun(self.table.begin_removal(server)))
+            }
+            Command::AbandonRemoval(server) => {
+                self.table.close_removals(server, 1);
                 Ok(Applied::Done)
             }
             Command::Purge(ids) => {
@@ -190,6 +204,7 @@ impl Machine for Metadata {
             table.totals.last_chunk += SKIPPED_NUMBERS;
         }
         for server in Vec::from_iter(table.draining()) {
+            table.close_removals(server, u64::MAX);
             table.set_draining(server, false);
         }
         // A lost stream may have left its bytes after the end of any of these files.
@@ -215,6 +230,7 @@ impl Machine for Metadata {
                 Applied::Places(places.take(PLACES_AT_ONCE).collect())
             }
             Query::CanPurge => Applied::CanPurge(self.table.has_format_5()),
+            Query::Format => Applied::Format(self.table.format()),
             Query::Draining => Applied::Draining(self.table.draining().collect()),
             Query::Inodes(ref query) => {
                 Applied::Inodes(Box::new(self.names.read_inode(query, &self.table)))

@@ -6,9 +6,11 @@
 //! | `d`, a chunkserver that is being drained | |
 //! | `e`, a file, with the offset as the revision | [`Extent`] |
 //! | `h`, a chunk, since format 5 | the end of the hole that a resize or a later write has left |
+//! | `l`, a member, since format 6 | its [`Removals`] |
 //! | `n`, a chunkserver | the number of its restarts |
 //! | `o`, since format 4 | the last [`Version`] from before the upgrade |
 //! | `p`, once the cluster has format 5 | |
+//! | `q`, once the cluster has format 6 | |
 //! | `r`, a shared chunk whose lease allows overwriting | |
 //! | `s`, a file | its [`Stream`] |
 //! | `u`, once the cluster uses watermarks | |
@@ -34,9 +36,11 @@ const CHUNK: u8 = b'c';
 const DRAINING: u8 = b'd';
 const EXTENT: u8 = b'e';
 const HOLE: u8 = b'h';
+const REMOVALS: u8 = b'l';
 const RESTARTS: u8 = b'n';
 const OLD_VERSION: u8 = b'o';
 const FORMAT_5: u8 = b'p';
+const FORMAT_6: u8 = b'q';
 const REVOKED: u8 = b'r';
 const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
@@ -56,7 +60,8 @@ const PART_ENTRIES: usize = 8192;
 pub(crate) struct Table {
     tree: Tree<BLOCK>,
     lengths: ChunkLengths,
-    /// A copy of the entries `d`. The master reads them for every chunk that it examines.
+    /// The chunkservers with an entry `d` or an open removal. The master reads them for every chunk
+    /// that it examines.
     draining: BTreeSet<NodeId>,
     pub totals: Totals,
 }
@@ -116,6 +121,15 @@ pub(super) struct Stream {
     /// The time of the log at its last command.
     pub used: u64,
     pub idle: u64,
+}
+
+/// The attempts to remove a member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Removals {
+    /// The number of all so far.
+    pub begun: u64,
+    /// The number of those that may still remove it, or have done so.
+    pub open: u64,
 }
 
 /// Consecutive entries of a table.
@@ -196,7 +210,15 @@ impl Table {
     }
 
     pub fn draining(&self) -> impl Iterator<Item = NodeId> {
-        self.range(DRAINING, 0).map(|(server, _)| NodeId(server as u16))
+        self.draining.iter().copied()
+    }
+
+    pub fn removals(&self, server: NodeId) -> Removals {
+        self.get(REMOVALS, server.0.into()).unwrap_or_default()
+    }
+
+    pub fn is_being_removed(&self, server: NodeId) -> bool {
+        self.removals(server).open > 0
     }
 
     pub fn is_draining(&self, server: NodeId) -> bool {
@@ -322,6 +344,22 @@ impl Table {
         self.set(FORMAT_5, 0, 0, Some(()));
     }
 
+    pub(super) fn begin_format_6(&mut self) {
+        self.begin_format_5();
+        self.set(FORMAT_6, 0, 0, Some(()));
+    }
+
+    /// Returns the format that the cluster has, or 0 if it is below 5.
+    pub(super) fn format(&self) -> u64 {
+        if self.get::<()>(FORMAT_6, 0).is_some() {
+            6
+        } else if self.has_format_5() {
+            5
+        } else {
+            0
+        }
+    }
+
     pub(super) fn note_old_versions(&mut self) {
         if self.last_old_version().is_none() {
             let last = self.chunks(0).map(|(_, chunk)| chunk.version).max();
@@ -335,7 +373,39 @@ impl Table {
 
     pub(super) fn set_draining(&mut self, server: NodeId, drains: bool) {
         self.set(DRAINING, server.0.into(), 0, drains.then_some(()));
-        self.draining = self.draining().collect();
+        self.collect_draining();
+    }
+
+    /// Opens an attempt to remove a member, and returns its number.
+    pub(super) fn begin_removal(&mut self, server: NodeId) -> u64 {
+        let mut removals = self.removals(server);
+        removals.begun += 1;
+        removals.open += 1;
+        self.set_removals(server, removals);
+        removals.begun
+    }
+
+    /// Closes up to `count` attempts to remove a member.
+    pub(super) fn close_removals(&mut self, server: NodeId, count: u64) {
+        let mut removals = self.removals(server);
+        // An entry for a member without attempts would differ from the state of an older node.
+        if removals.open > 0 {
+            removals.open = removals.open.saturating_sub(count);
+            self.set_removals(server, removals);
+        }
+    }
+
+    fn set_removals(&mut self, server: NodeId, removals: Removals) {
+        assert!(removals.open <= removals.begun, "Every open attempt has begun.");
+        self.set(REMOVALS, server.0.into(), 0, Some(removals));
+        self.collect_draining();
+    }
+
+    fn collect_draining(&mut self) {
+        let servers = |kind: u8| self.range(kind, 0).map(|(server, _)| NodeId(server as u16));
+        let leaving = servers(REMOVALS).filter(|server| self.is_being_removed(*server));
+        let draining = servers(DRAINING).chain(leaving).collect();
+        self.draining = draining;
     }
 
     pub(super) fn part(&self, from: &[u8]) -> (Part, Option<Vec<u8>>) {
@@ -364,7 +434,7 @@ impl Table {
             run.push(NewEntry { name, revision: *revision, attributes: &[], value });
         }
         self.tree.extend(run.finish());
-        self.draining = self.draining().collect();
+        self.collect_draining();
     }
 
     fn get<T: DeserializeOwned>(&self, kind: u8, id: u64) -> Option<T> {

@@ -1,7 +1,13 @@
 //! Removals of members that have, or could get, the only replica of a chunk.
 
+use exhibit::Lab;
+use gfs::Metadata;
+use gfs::departure::{Departure, Step};
 use gfs::lab::{Action, Answer, Change};
+use gfs::message::Removal;
+use gfs::metadata::{Applied, Command, FORMAT};
 use model::NodeId;
+use replica::Machine;
 
 use crate::network::Network;
 
@@ -64,18 +70,70 @@ fn a_member_stays_while_all_others_are_being_drained() {
     assert_eq!(network.call(0, REMOVE), Answer::Done);
 }
 
-#[test]
-fn a_member_gets_no_chunk_if_all_others_are_drained_during_its_removal() {
+/// Holds back the last step of n2's removal while `meanwhile` runs, and then writes at n2.
+fn write_during_a_removal(meanwhile: fn(&mut Network)) {
     let mut network = with_one_replica();
     network.holds = |packet| packet.starts_with("n1>n0 Forward") && packet.contains("remove");
     let removal = network.begin(1, REMOVE);
     network.run_for(100);
-    drain(&mut network, 0, true);
-    drain(&mut network, 1, true);
+    meanwhile(&mut network);
     assert_eq!(network.call(2, change(Change::Write(0), b'a')), Answer::Written(0));
     assert!(!network.is_answered(removal));
     network.release();
     assert_eq!(network.finish(removal), Answer::Done);
     network.run_for(500);
     assert_eq!(network.call(0, READ), Answer::Read(b"aa".into()));
+}
+
+#[test]
+fn a_member_gets_no_chunk_if_all_others_are_drained_during_a_long_removal() {
+    write_during_a_removal(|network| {
+        drain(network, 0, true);
+        drain(network, 1, true);
+        network.run_for(10_000);
+    });
+}
+
+#[test]
+fn a_member_gets_no_chunk_if_its_drain_is_cancelled_during_its_removal() {
+    write_during_a_removal(|network| {
+        let answer = network.call(0, Action::Drain { server: NodeId(2), drains: false });
+        assert_eq!(answer, Answer::Refused("being removed".into()));
+    });
+}
+
+#[test]
+fn the_only_member_is_refused_before_a_node_can_join() {
+    let mut network = Network::of(Lab::new(1));
+    let answer = network.call(0, Action::Remove { server: NodeId(0) });
+    assert_eq!(answer, Answer::Refused("OnlyMember".into()));
+}
+
+/// Returns an attempt to remove n2 that the log has noted.
+fn begin(state: &mut Metadata) -> Departure {
+    let mut departure = Departure::new(NodeId(2), FORMAT);
+    let Step::Log(command) = departure.note_checked(Removal::Safe) else { panic!("It logs.") };
+    departure.note_logged(&state.apply(command, 0));
+    departure
+}
+
+#[test]
+fn a_drain_can_be_cancelled_once_every_removal_is_abandoned() {
+    let mut state = Metadata::default();
+    for departure in [begin(&mut state), begin(&mut state)] {
+        assert_eq!(state.apply(Command::Drain(NodeId(2), false), 0), Applied::BeingRemoved);
+        assert!(state.is_draining(NodeId(2)));
+        state.apply(departure.abandon().unwrap(), 0);
+    }
+    assert!(!state.is_draining(NodeId(2)));
+}
+
+#[test]
+fn a_master_that_knows_only_an_earlier_removal_is_asked_again() {
+    let mut state = Metadata::default();
+    begin(&mut state);
+    let mut second = begin(&mut state);
+    assert_eq!(second.note_checked(Removal::Safe), Step::Check(0));
+    assert_eq!(second.note_checked(Removal::SafeAfter(1)), Step::Check(0));
+    assert_eq!(second.note_checked(Removal::SafeAfter(2)), Step::Remove);
 }

@@ -216,9 +216,10 @@ impl FileSystem {
         Ok(survey.into_iter().filter_map(describe).collect())
     }
 
-    /// Moves the replicas of a chunkserver to others, or stops that.
-    pub async fn drain(&self, server: NodeId, drains: bool) -> Result<(), Failure> {
-        self.command(Command::Drain(server, drains)).await.map(drop)
+    /// Moves the replicas of a chunkserver to others, or stops that. Returns `false` if the drain
+    /// goes on, because the member is being removed.
+    pub async fn drain(&self, server: NodeId, drains: bool) -> Result<bool, Failure> {
+        Ok(self.command(Command::Drain(server, drains)).await? != Applied::BeingRemoved)
     }
 
     async fn command(&self, command: Command) -> Result<Applied, Failure> {

@@ -4,14 +4,16 @@ use std::time::Duration;
 
 use commands::system::{STILL_DRAINING, answer_member_question};
 use gfs::Metadata;
+use gfs::departure::{Departure, Step};
 use gfs::message::Removal;
 use gfs::task::{Outcome, Task};
 use model::NodeId;
 use node::peers::Question;
-use replica::joiner::{Inquiry, MemberCall, Response};
+use replica::MemberError;
+use replica::joiner::{Denial, Inquiry, MemberCall, Response};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{FileSystem, unexpected};
+use super::{Failure, FileSystem, unexpected};
 
 /// The time for which a removal waits for a drain. `members` waits 10 s for its answer, and the
 /// change of the members may take 2 s and a commit.
@@ -22,6 +24,28 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const ALL_DRAINING: &str = "all other servers are being drained, so none could take its chunks. \
     Let a node join, or keep a server with `synod gfs drain SERVER --cancel`";
+
+/// The answers after which the members certainly have not changed.
+const REFUSALS: [Denial; 4] = [
+    Denial::NotReady,
+    Denial::NeededForQuorum,
+    Denial::Member(MemberError::LastVoter),
+    Denial::Member(MemberError::NotFound),
+];
+
+/// Why a member cannot be removed.
+enum Obstacle {
+    /// The operator may try again, so a drain goes on.
+    Passing(String),
+    /// A further drain would not help.
+    Lasting(String),
+}
+
+impl From<Failure> for Obstacle {
+    fn from(failure: Failure) -> Obstacle {
+        Obstacle::Passing(failure.to_string())
+    }
+}
 
 impl FileSystem {
     /// Takes an operator's request to remove a member, and returns any other question. A node that
@@ -43,40 +67,75 @@ impl FileSystem {
     }
 
     async fn remove(&self, member: NodeId, question: &[u8]) -> Result<Vec<u8>, String> {
-        let has_begun_drain = self.vacate(member).await?;
-        let answer =
-            answer_member_question::<Metadata, _>(question, &self.0.config, &self.0.node).await;
-        if has_begun_drain && matches!(serde_json::from_slice(&answer), Ok(Response::Failed(_))) {
-            _ = self.drain(member, false).await; // `servers` shows a drain that remains.
+        let format = self.format().await.map_err(|failure| failure.to_string())?;
+        let mut departure = Departure::new(member, format);
+        let Err(obstacle) = self.vacate(&mut departure).await else {
+            return Ok(self.change_members(departure, question).await);
+        };
+        match obstacle {
+            Obstacle::Passing(why) => {
+                self.abandon(departure).await;
+                Err(why)
+            }
+            Obstacle::Lasting(why) => {
+                self.undo(departure).await;
+                Err(why)
+            }
         }
-        Ok(answer)
     }
 
-    /// Waits until no chunk needs a member. Returns whether it has begun a drain for that.
-    async fn vacate(&self, member: NodeId) -> Result<bool, String> {
+    /// Removes a member that no chunk needs, and returns the answer to the operator.
+    async fn change_members(&self, departure: Departure, question: &[u8]) -> Vec<u8> {
+        let answer =
+            answer_member_question::<Metadata, _>(question, &self.0.config, &self.0.node).await;
+        if let Ok(Response::Failed(why)) = serde_json::from_slice(&answer)
+            && REFUSALS.iter().any(|refusal| refusal.to_string() == why)
+        {
+            self.undo(departure).await;
+        }
+        answer
+    }
+
+    /// Gives up a removal. If that fails, `servers` shows a drain that remains.
+    async fn abandon(&self, departure: Departure) {
+        if let Some(command) = departure.abandon() {
+            _ = self.command(command).await;
+        }
+    }
+
+    /// Gives up a removal, and the drain that it has begun.
+    async fn undo(&self, departure: Departure) {
+        let member = departure.member();
+        let has_begun_drain = departure.has_begun_drain();
+        self.abandon(departure).await;
+        if has_begun_drain {
+            _ = self.drain(member, false).await;
+        }
+    }
+
+    /// Waits until no chunk needs a member.
+    async fn vacate(&self, departure: &mut Departure) -> Result<(), Obstacle> {
+        let member = departure.member();
         let deadline = Instant::now() + PATIENCE;
         let mut obstacle = String::from("the master has not checked its replicas. Try again");
-        let mut has_begun_drain = false;
         let mut first = 0;
         while Instant::now() < deadline {
             let check = self.begin(Task::CheckRemoval(member, first), None).wait();
             let Ok(outcome) = timeout_at(deadline, check).await else { break };
-            match outcome.map_err(|failure| failure.to_string())? {
-                Outcome::Checked(Removal::Safe) => return Ok(has_begun_drain),
-                Outcome::Checked(Removal::SafeBefore(next)) => first = next,
-                Outcome::Checked(Removal::NeedsDrain) => {
-                    self.drain(member, true).await.map_err(|failure| failure.to_string())?;
-                    has_begun_drain = true;
-                    first = 0;
-                }
-                Outcome::Checked(Removal::Draining(left)) => {
+            let removal = match outcome? {
+                Outcome::Checked(removal) => removal,
+                other => return Err(unexpected(&other).into()),
+            };
+            first = 0;
+            match departure.note_checked(removal) {
+                Step::Remove => return Ok(()),
+                Step::Check(next) => first = next,
+                Step::Log(command) => departure.note_logged(&self.command(command).await?),
+                Step::Blocked(Removal::Draining(left)) => {
                     if let Ok(Ok(servers)) = timeout_at(deadline, self.servers()).await
                         && servers.iter().all(|server| server.is_draining)
                     {
-                        if has_begun_drain {
-                            _ = self.drain(member, false).await; // `servers` shows what remains.
-                        }
-                        return Err(ALL_DRAINING.into());
+                        return Err(Obstacle::Lasting(ALL_DRAINING.into()));
                     }
                     obstacle = format!(
                         "{STILL_DRAINING}, and still has {left} of its replicas. Repeat this \
@@ -84,16 +143,19 @@ impl FileSystem {
                     );
                     sleep(POLL_INTERVAL).await;
                 }
-                Outcome::Checked(Removal::Loses(chunk)) => {
-                    return Err(format!(
+                Step::Blocked(Removal::Loses(chunk)) => {
+                    return Err(Obstacle::Passing(format!(
                         "it is down, and no live node has a sound replica of chunk {chunk:x}. \
                          Start it again. If its disk is lost, purge the files that `synod gfs \
                          fsck` names, and the deleted ones with `synod gfs rm --deleted`"
-                    ));
+                    )));
                 }
-                other => return Err(unexpected(&other).to_string()),
+                Step::Blocked(Removal::OnlyMember) => {
+                    return Err(Obstacle::Lasting(MemberError::LastVoter.to_string()));
+                }
+                other => return Err(unexpected(&other).into()),
             }
         }
-        Err(obstacle)
+        Err(Obstacle::Passing(obstacle))
     }
 }

@@ -1,4 +1,4 @@
-//! Moves a cluster to format 5 once all members read it.
+//! Moves a cluster to the newest format once all members read it.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use commands::system::all_members_answer;
 use gfs::metadata::{Applied, Command, FORMAT, Query};
 use tokio::time::sleep;
 
-use super::FileSystem;
+use super::{Failure, FileSystem, unexpected};
 
 /// The question for the newest format that a node reads. An older node answers with an error.
 pub const FORMAT_QUESTION: &[u8] = b"format?";
@@ -15,16 +15,23 @@ pub const FORMAT_QUESTION: &[u8] = b"format?";
 const INTERVAL: Duration = Duration::from_secs(1);
 
 impl FileSystem {
-    /// Returns once the cluster has format 5.
+    /// Returns once the cluster has the newest format.
     pub async fn upgrade(self) {
         let is_new =
             |answer: &[u8]| serde_json::from_slice(answer).is_ok_and(|it: u64| it >= FORMAT);
         self.0.node.ready().await;
-        while !self.can_purge().await {
+        while self.format().await != Ok(FORMAT) {
             if all_members_answer(&self.0.node, &self.0.config, FORMAT_QUESTION, is_new).await {
-                _ = self.command(Command::UpgradeTo5).await; // The next round checks the result.
+                _ = self.command(Command::UpgradeTo6).await; // The next round checks the result.
             }
             sleep(INTERVAL).await;
+        }
+    }
+
+    pub(super) async fn format(&self) -> Result<u64, Failure> {
+        match self.ask(Query::Format).await? {
+            Applied::Format(format) => Ok(format),
+            other => Err(unexpected(&other)),
         }
     }
 

@@ -87,7 +87,12 @@ pub async fn drain(call: &Call, node: NodeId, drains: bool) -> Result<Response> 
             node.0
         )));
     }
-    call.files.drain(node, drains).await?;
+    if !call.files.drain(node, drains).await? {
+        return Err(Error::argument(format!(
+            "The removal of {node} has begun and may still commit, so it takes no chunks. Finish \
+             it with `synod gfs members PEER --remove {node}`. The machine can then join again."
+        )));
+    }
     Ok(response::empty())
 }
 

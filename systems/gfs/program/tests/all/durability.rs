@@ -109,11 +109,11 @@ fn the_sample_of_format_1_is_served() {
 }
 
 /// Each sample has the watermark of an overwrite. `v3-restarted` also has restarts, in its
-/// checkpoint and in the log after it. `v4` is that directory after its upgrade, and `v5` also has
-/// a purge.
+/// checkpoint and in the log after it. `v4` is that directory after its upgrade, `v5` also has a
+/// purge, and `v6` has removals of members.
 #[test]
-fn the_samples_of_formats_3_to_5_are_served() {
-    for version in ["v3", "v3-restarted", "v4", "v5"] {
+fn the_samples_of_formats_3_to_6_are_served() {
+    for version in ["v3", "v3-restarted", "v4", "v5", "v6"] {
         let data = tempfile::tempdir().unwrap();
         copy_sample(version, Path::new(""), data.path(), |_| true);
         // A sample lacks the zeros at the end of its segment.

@@ -182,10 +182,12 @@ impl Rehearsal {
                 by_number(0, file, self.count.into(), LAYOUT, change)
             }
             8 => Command::ReplaceEmpty([any_chunk, any_chunk.saturating_sub(1)].into()),
-            9 => match random.below(4) {
+            9 => match random.below(6) {
                 0 => Command::Elect(7),
                 1 => Command::Restarted(NodeId(1)),
                 2 => Command::UpgradeTo4,
+                3 => Command::BeginRemoval(NodeId(1)),
+                4 => Command::AbandonRemoval(NodeId(1)),
                 _ => Command::Drain(NodeId(1), random.chance(1, 2)),
             },
             10 => self.advance(any_chunk, None),

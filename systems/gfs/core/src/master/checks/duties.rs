@@ -79,7 +79,7 @@ fn awaits_report(master: &Master, cx: &Context<'_>) -> bool {
 
 /// Returns whether a chunk lacks replicas, and has a source and a target for a copy.
 fn can_be_repaired(master: &Master, id: ChunkId, chunk: Chunk, cx: &Context<'_>) -> bool {
-    let staying = master.servers.iter().filter(|(node, _)| !master.is_draining(**node, cx));
+    let staying = master.servers.iter().filter(|(node, _)| !cx.is_draining(**node));
     let mut staying = staying.map(|(_, server)| server);
     let count = staying.clone().filter(|it| is_sound(it, id) && !is_dead(it, cx)).count();
     chunk.version > Version::NONE
@@ -108,7 +108,7 @@ fn may_refuse(
     let is_new = chunk.version == Version::NONE && chunk.parent.is_none();
     let source = chunk.parent.unwrap_or(request.chunk);
     let usable = master.servers.iter().filter(|(node, it)| {
-        let fits = if is_new { !master.is_draining(**node, cx) } else { is_sound(it, source) };
+        let fits = if is_new { !cx.is_draining(**node) } else { is_sound(it, source) };
         fits && it.heartbeat.is_some() && !is_silent(it, cx) && it.has(room, cx)
     });
     usable.count() < 2 || awaits_report(master, cx)

@@ -22,7 +22,12 @@ pub fn check_answer(
 ) -> Checked {
     let cx = step.cx;
     let members = cx.members.ok_or("before it knows the members")?;
-    if members.get(node).is_none_or(|it| it.name.is_empty()) || members.members().count() == 1 {
+    if let Removal::SafeAfter(_) = removal {
+        require!(cx.is_draining(node), "which may still get a chunk");
+    }
+    let is_alone = members.members().all(|(member, _)| member == node);
+    require!(is_alone == (removal == Removal::OnlyMember), "but miscounts the members");
+    if members.get(node).is_none_or(|it| it.name.is_empty()) {
         return Ok(());
     }
     let server = master.servers.get(&node).ok_or("of which it knows nothing")?;
@@ -31,13 +36,13 @@ pub fn check_answer(
         may_hold && holders(master, id, cx).sound.is_empty()
     };
     let end = match removal {
-        Removal::Safe => None,
+        Removal::Safe | Removal::SafeAfter(_) => None,
         Removal::SafeBefore(end) => Some(end),
         Removal::Loses(id) => {
             require!(is_last(id), "but another node has that chunk");
             return Ok(());
         }
-        Removal::NeedsDrain | Removal::Draining(_) => return Ok(()),
+        Removal::NeedsDrain | Removal::Draining(_) | Removal::OnlyMember => return Ok(()),
     };
     require!(is_known, "before it has heard of all replicas");
     if end.is_none() {

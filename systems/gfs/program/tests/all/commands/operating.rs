@@ -92,6 +92,17 @@ fn a_member_with_the_only_replica_is_drained_before_it_is_removed() {
 }
 
 #[test]
+fn a_member_takes_chunks_again_after_its_removal_is_refused() {
+    let mut it = Shell::new(3);
+    wait_until("three servers", || it.ok("servers").matches(" up ").count() == 3);
+    it.cluster.kill(2);
+    wait_until("a dead server", || it.run("servers").1.contains(" down "));
+    let (code, text) = it.run(&format!("members {} --remove n1", it.cluster.peer_endpoint(0)));
+    assert!(code == 2 && text.contains("would lack a majority"), "{text}");
+    assert_eq!(it.ok("servers").matches(" up ").count(), 2);
+}
+
+#[test]
 fn the_last_member_that_takes_chunks_is_not_removed() {
     let it = Shell::new(3);
     wait_until("three servers", || it.ok("servers").matches(" up ").count() == 3);

@@ -152,6 +152,7 @@ fn attribute_change(random: &mut Random) -> Change {
         0..3 => Change::SetPermission(mode_with_set_id(random)),
         3..5 => Change::SetOwner((!first).then_some(user), second.then_some(group)),
         5 => Change::SetTimes(first.then_some(7), second.then_some(9)),
+        6 if first == second => Change::Acl(AclChange::Replace(whole_acl(entries, random))),
         6..8 => Change::Acl(AclChange::Modify(entries)),
         8 => Change::Acl(AclChange::Remove(entries)),
         9 => Change::Acl(AclChange::RemoveAll),
@@ -163,6 +164,15 @@ fn attribute_change(random: &mut Random) -> Change {
             may_replace: second,
         },
     }
+}
+
+/// Adds the entries of the owner, its group and the others, in this order.
+fn whole_acl(mut entries: Vec<Entry>, random: &mut Random) -> Vec<Entry> {
+    for class in [Class::User, Class::Group, Class::Other] {
+        let permissions = pick(&[7, 7, 5, 0], random);
+        entries.push(Entry { is_default: false, class, name: String::new(), permissions });
+    }
+    entries
 }
 
 fn mode_with_set_id(random: &mut Random) -> u16 {

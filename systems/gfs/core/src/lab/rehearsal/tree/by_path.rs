@@ -305,7 +305,7 @@ fn change_attributes(node: &mut Node, caller: &Caller, change: &Change, now: u64
     Some(())
 }
 
-/// Sets or removes one named entry, or removes all.
+/// Sets or removes one named entry, or replaces or removes all.
 fn change_acl(node: &mut Node, change: &AclChange) {
     let own_group = (Class::Group, String::new());
     let middle = (node.mode >> 3 & 7) as u8;
@@ -315,6 +315,13 @@ fn change_acl(node: &mut Node, change: &AclChange) {
         AclChange::Modify(entries) => {
             node.acl.entry(own_group).or_insert(middle);
             node.acl.insert(key(&entries[0]), entries[0].permissions);
+            union(node)
+        }
+        AclChange::Replace(entries) => {
+            let [named, owner, group, others] = &entries[..] else { unreachable!("It has four.") };
+            node.acl = [named, group].map(|entry| (key(entry), entry.permissions)).into();
+            node.mode &= !0o707;
+            node.mode |= u16::from(owner.permissions) << 6 | u16::from(others.permissions);
             union(node)
         }
         AclChange::Remove(entries) => match node.acl.remove(&key(&entries[0])) {
