@@ -75,6 +75,8 @@ impl Monitor<Input<Call>, Indication> for ResponseOrder {
             && !is_wrong(&greeting.handshake.password)
         {
             self.current.insert(greeting.handshake.session, (node, *connection));
+            // The client may have left its last connection before the last responses.
+            self.seen.insert(greeting.handshake.session, greeting.handshake.seen);
         }
         let (connection, is_sync) = match call {
             Call::Connect(connection, _) => (*connection, false),

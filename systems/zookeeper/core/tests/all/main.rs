@@ -1,6 +1,7 @@
 //! Tests of the database and the server. They form one program, which is linked once.
 
 mod database;
+mod order;
 mod reconfig;
 mod stepped;
 
