@@ -22,6 +22,9 @@ impl Master {
         cx: &mut Context<'_>,
     ) -> Option<Removal> {
         let members = cx.members?;
+        if members.is_empty() {
+            return None;
+        }
         let Some(member) = members.get(node) else { return Some(safe(node, cx)) };
         // The directory refuses that too, but a node may join before the change commits.
         if members.members().count() == 1 {
