@@ -354,8 +354,9 @@ impl PlannedRun<'_> {
         // How nodes sync and recover is part of the environment, not a fault, so it stays as it is.
         let Conditions { blocking, trusts_page_cache, .. } = plan.conditions;
         let calm = Conditions { blocking, trusts_page_cache, ..Conditions::calm() };
-        // Nodes that wait for all others could not begin if some stayed down.
-        let remaining = match self.simulation.is_joining() {
+        // Nodes that wait for all others could not begin if some stayed down. One outside the core
+        // need not begin: it may have lost its disk, and will then be refused.
+        let remaining = match self.simulation.is_joining_among(plan.core) {
             true => NodeSet::first(plan.nodes),
             false => plan.core,
         };

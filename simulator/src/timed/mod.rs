@@ -288,6 +288,12 @@ impl<'a> Simulation<'a> {
         self.nodes.iter().any(|node| self.subject.is_joining(node.process()))
     }
 
+    /// Returns whether any of these nodes still waits for all others.
+    pub(crate) fn is_joining_among(&self, nodes: NodeSet) -> bool {
+        let mut chosen = self.nodes.iter().filter(|node| nodes.contains(node.hardware.me));
+        chosen.any(|node| self.subject.is_joining(node.process()))
+    }
+
     /// Returns the node that leads the highest epoch among the running nodes, and that epoch.
     pub fn leader(&self) -> Option<(NodeId, u64)> {
         let leading = self.nodes.iter().filter_map(|node| {

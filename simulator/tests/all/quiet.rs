@@ -23,6 +23,8 @@ enum Habit {
     SetDueTimer,
     /// Waits for all others, so that none of them stays down.
     WaitForAll,
+    /// Only n1 waits, as after the loss of its disk.
+    LastWaitsForAll,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -85,7 +87,8 @@ impl Process for Idler {
             Habit::Output => out.indicate(Count(7)),
             Habit::ChangeEpoch => self.epoch += 1,
             Habit::SendToItself => out.send(self.me, Message::Other),
-            Habit::EchoHeartbeats | Habit::SetDueTimer | Habit::WaitForAll => {}
+            Habit::EchoHeartbeats | Habit::SetDueTimer => {}
+            Habit::WaitForAll | Habit::LastWaitsForAll => {}
         }
         let is_due = self.habit == Habit::SetDueTimer;
         let span = if is_due { Duration::ZERO } else { Duration::from_millis(100) };
@@ -135,8 +138,8 @@ impl Subject for Habit {
         Some(Epoch { number: process.epoch, leads: false })
     }
 
-    fn is_joining(&self, _: &Idler) -> bool {
-        *self == Habit::WaitForAll
+    fn is_joining(&self, process: &Idler) -> bool {
+        *self == Habit::WaitForAll || (*self == Habit::LastWaitsForAll && process.me == NodeId(1))
     }
 
     fn check_at_rest(&self, processes: &[&Idler]) -> Result<(), String> {
@@ -178,10 +181,12 @@ fn nodes_without_a_task_may_only_send_heartbeats() {
     }
 }
 
-/// A node outside the core can be the leader if it stays up.
+/// A node outside the core can be the leader if it stays up. It does so only if the core waits.
 #[test]
 fn the_checks_at_rest_see_every_node_that_stays_up() {
-    for (habit, is_found_missing) in [(Habit::WaitForAll, false), (Habit::SendHeartbeats, true)] {
+    for (habit, is_found_missing) in
+        [(Habit::WaitForAll, false), (Habit::SendHeartbeats, true), (Habit::LastWaitsForAll, true)]
+    {
         let subject = AnySubject::from(habit);
         let drawn = draw(&subject, 1, &Options::default());
         let plan = Plan { core: NodeSet::first(1), settle: SECONDS, quiet: true, ..drawn };
