@@ -123,12 +123,13 @@ impl Chunkserver {
     }
 
     pub(super) fn least_watermark(&self, name: Name, cx: &Context<'_>) -> Watermark {
-        if !is_current(name, cx) || cx.is(Mutant::IgnoresWatermarks) {
+        if cx.is(Mutant::IgnoresWatermarks) {
             return Watermark::default();
         }
         let (chunk, _) = name;
         let synced = self.synced.get(&chunk).copied().unwrap_or_default();
-        synced.max(cx.metadata.table.watermark(chunk))
+        // Its own writes count even if it lags so far that its log lacks their version.
+        if is_current(name, cx) { synced.max(cx.metadata.table.watermark(chunk)) } else { synced }
     }
 
     /// Forgets the checks of a replica that is deleted or replaced.

@@ -244,6 +244,39 @@ fn lose_a_piece(mutant: Option<Mutant>) -> Network {
     network
 }
 
+/// Lets n2 lose bytes that it has acknowledged and that the log does not count yet. `holds` must
+/// hold back that count. Returns whether n2 notices the loss.
+fn notices_an_unlogged_loss(holds: fn(&str) -> bool, lose: fn(Image, Image) -> Image) -> bool {
+    let mut network = Network::new(None);
+    network.call(1, read(None));
+    network.holds = |packet| packet.starts_with("n0>n2 Append") || packet.contains("Push");
+    network.begin(1, change(Change::Stream, b'a'));
+    network.run_for(50);
+    let earlier = network.files(2);
+    network.hold_only(holds);
+    network.run_for(50);
+    let later = network.files(2);
+    assert!(earlier.keys().eq(later.keys()) && earlier != later);
+    network.replace_files(2, lose(earlier, later));
+    network.run_for(1000);
+    network.gauge(2, "damaged_replicas") > 0
+}
+
+#[test]
+fn a_node_that_lags_notices_the_loss_of_what_it_has_synced() {
+    let holds = |packet: &str| packet.starts_with("n0>n2 Append") || packet.contains("extend f");
+    assert!(notices_an_unlogged_loss(holds, |earlier, _| earlier));
+}
+
+#[test]
+fn a_node_notices_that_its_file_is_shorter_than_what_it_has_synced() {
+    let cut = |earlier: Image, mut later: Image| {
+        later.iter_mut().for_each(|(name, bytes)| bytes.truncate(earlier[name].len()));
+        later
+    };
+    assert!(notices_an_unlogged_loss(|packet| packet.contains("extend f"), cut));
+}
+
 #[test]
 fn a_record_that_a_node_loses_before_its_commit_is_written_again() {
     for (next_writer, mutant) in [(0, None), (2, None), (0, Some(Mutant::TrustsRestarts))] {
