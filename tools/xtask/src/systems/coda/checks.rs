@@ -16,6 +16,11 @@ pub const CHECKS: &[Check] = &[
         run: offline,
     },
     Check {
+        name: "pushes",
+        about: "two offline clients push into one bare repository, which stays whole",
+        run: pushes,
+    },
+    Check {
         name: "kills",
         about: "three mounts that are killed and disconnected lose no closed file",
         run: kills,
@@ -51,6 +56,29 @@ fn offline(program: &Path) -> Result<()> {
     let seen = site.shell(&format!("{GIT}\n{look}"))?;
     ensure!(seen == "second\nfirst\n9", "the second client sees: {seen}");
     let status = site.shell("coda status b --json")?;
+    ensure!(status.contains("\"conflict_count\":0"), "there are conflicts: {status}");
+    Ok(())
+}
+
+/// Both sides make the same directories in `objects`, and one equal object.
+fn pushes(program: &Path) -> Result<()> {
+    debian("git", "git")?;
+    let mut site = Site::start(program)?;
+    site.mount("a", "").and_then(|()| site.mount("b", ""))?;
+    site.shell(&format!("{GIT}\ngit init -q --bare --template= -b a a/shared.git"))?;
+    site.sync("a b")?;
+    let work = "coda hoard a b; coda disconnect a; coda disconnect b
+        for side in a b; do (
+            git init -q --template= -b $side work-$side; cd work-$side; echo both > common
+            for n in $(seq 30); do echo $side $n > $n; done
+            git add .; git commit -qm $side; git push -q ../$side/shared.git $side
+        ) done";
+    site.shell(&format!("{GIT}\n{work}"))?;
+    site.sync("a b a")?;
+    let look = "diff -r a b; cd a/shared.git; git fsck --strict; git log --format=%s a b | sort";
+    let seen = site.shell(&format!("{GIT}\n{look}"))?;
+    ensure!(seen == "a\nb", "the repository has: {seen}");
+    let status = site.shell("coda status a --json")?;
     ensure!(status.contains("\"conflict_count\":0"), "there are conflicts: {status}");
     Ok(())
 }
