@@ -39,5 +39,7 @@ named! {
         ForgetsReaders,
         /// A client gives up a hoarded file if its new version does not fit into the cache.
         DropsHoarded,
+        /// A save counts as based on an unread version once another program has appended to it.
+        AppendHidesArrival,
     }
 }

@@ -113,6 +113,8 @@ pub enum Request {
     },
     /// Damages a copy of the disk.
     Rot(u64),
+    /// Another program appends to a file, and the editor then saves it in one of four ways.
+    AppendAndSave(String, u64),
 }
 
 impl Request {
@@ -120,7 +122,11 @@ impl Request {
     pub fn path(&self) -> Option<&str> {
         use Request::*;
         match self {
-            Append(path, _) | Patch(path, ..) | Resize(path, _) | Edit(path, _) => Some(path),
+            Append(path, _)
+            | AppendAndSave(path, _)
+            | Patch(path, ..)
+            | Resize(path, _)
+            | Edit(path, _) => Some(path),
             Read(path) | Open(path) | View(path) | Modify(path, _) => Some(path),
             _ => None,
         }
@@ -221,6 +227,7 @@ impl Display for Request {
             Request::Edit(path, number) => write!(f, "edit {path} {number}"),
             Request::Install(path, number) => write!(f, "install {path} {number}"),
             Request::Modify(path, way) => write!(f, "modify {path} way={way}"),
+            Request::AppendAndSave(path, number) => write!(f, "append-and-save {path} {number}"),
             Request::Unmount => f.write_str("unmount"),
             Request::MkdirAs(path, Access { mode, owner, group }) => {
                 write!(f, "mkdir {path} {mode:o} {owner}:{group}")

@@ -75,12 +75,14 @@ fn draw_event(number: u64, random: &mut Random) -> Request {
 fn draw_for_file(number: u64, random: &mut Random) -> Request {
     let (file, other) = (path(FILES, random), path(FILES, random));
     let any = if random.chance(1, 3) { path(EXISTING_FOLDERS, random) } else { file.clone() };
-    match random.below(37) {
+    match random.below(40) {
         0..7 => Request::Write(file, number),
         32 | 33 => Request::Edit(file, number),
         34 => Request::Install(file, number),
         35 => Request::Chmod(file, pick(MODES, random)),
         36 => Request::Write("~255".into(), number),
+        37 | 38 => Request::AppendAndSave("!".into(), number),
+        39 => Request::Read("f".into()),
         7 | 8 => Request::Save(file, number),
         9..12 => Request::Append(file, number),
         12 => Request::Patch(file, random.below(8), number),
@@ -126,7 +128,7 @@ fn draw_for_directory(random: &mut Random) -> Request {
 
 fn draw_for_handle(number: u64, random: &mut Random) -> Request {
     let file = if random.chance(3, 4) { "f".into() } else { path(FILES, random) };
-    match random.below(44) {
+    match random.below(51) {
         0..4 => Request::Open(file),
         32 | 33 => Request::Modify(file, random.below(3)),
         34 | 35 => Request::Install(file, number),
@@ -135,7 +137,11 @@ fn draw_for_handle(number: u64, random: &mut Random) -> Request {
         38 | 39 => Request::Modify("!".into(), random.below(3)),
         40 | 41 => Request::Install("!".into(), number),
         42 => Request::Remove("!".into()),
-        43 => Request::Read("f".into()),
+        43 | 44 => Request::Read("f".into()),
+        45 | 46 => Request::Append("!".into(), number),
+        47 | 50 => Request::AppendAndSave("!".into(), number),
+        48 => Request::Save("!".into(), number),
+        49 => Request::Patch("!".into(), 0, number),
         4..6 => Request::Redirect(file),
         6..9 => Request::Finish(number),
         9 => Request::Put(random.below(8), number),

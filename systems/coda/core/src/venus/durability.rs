@@ -12,7 +12,6 @@ use super::journal::{self, Journal};
 use super::readers::Readers;
 use super::reintegration::Progress;
 use super::state::{Record, State};
-use super::truncation::Unlogged;
 use super::{Error, Settings, Venus};
 use crate::mutant::Mutant;
 
@@ -58,11 +57,15 @@ impl<F: Files> Venus<F> {
         let mut read = BTreeMap::<u64, Prefix>::new();
         // A pull gives a blob to another object when it becomes a conflict copy.
         let mut owners = BTreeMap::new();
-        let mut truncations = Unlogged::default();
         'records: for (record, is_durable) in records {
             let is_trusted = is_durable || settings.mutant == Some(Mutant::TrustsJournal);
             for cached in record.cached().iter().filter(|_| !is_trusted) {
-                if !read.entry(cached.file).or_default().verify(&files, cached)? {
+                let prefix = read.entry(cached.file).or_default();
+                // A conflict copy may be of a blob that another one has continued.
+                if prefix.size > cached.blob.size {
+                    *prefix = Prefix::default();
+                }
+                if !prefix.verify(&files, cached)? {
                     break 'records;
                 }
             }
@@ -71,7 +74,6 @@ impl<F: Files> Venus<F> {
                 let pulled = objects.values().flatten();
                 owners.extend(pulled.filter_map(|it| Some((it.contents.blob()?.id, it.id))));
             }
-            truncations.note(&record, &state);
             state.apply(record);
         }
         for cached in &mut blobs {
@@ -97,11 +99,11 @@ impl<F: Files> Venus<F> {
             rewritten,
             last_seen: BTreeMap::new(),
             readers: Readers::default(),
+            copied: None,
             progress,
             arrivals: Arrivals::default(),
             failure,
         };
-        venus.recover_truncations(truncations)?;
         // The limit may be lower than before.
         _ = venus.make_room(0);
         venus.compact()?;
@@ -156,24 +158,11 @@ impl<F: Files> Venus<F> {
         self.end_sync(plan, result)
     }
 
-    /// Empties the files whose truncations the log lacks. The next snapshot stores that.
-    fn recover_truncations(&mut self, truncations: Unlogged) -> Result<(), Error> {
-        for truncation in truncations.0.into_values() {
-            if let Some(edit) = self.truncation_edit(truncation)? {
-                let old = self.names().get(truncation.id).and_then(|it| it.contents.blob());
-                self.state.apply(Record::Edited(edit));
-                old.into_iter().for_each(|blob| self.release(blob.id));
-            }
-        }
-        Ok(())
-    }
-
     /// Replaces the journal by a snapshot.
     fn compact(&mut self) -> Result<(), Error> {
         let SyncPlan { unsynced, unused, .. } = self.begin_sync();
         SyncPlan { unsynced, length: None, unused: BTreeMap::new() }.run(&mut self.files)?;
-        let mut records = Vec::from([Record::Snapshot(self.state.clone(), self.cache.list())]);
-        records.extend(self.open.values().filter_map(|it| it.truncation).map(Record::Truncated));
+        let records = [Record::Snapshot(self.state.clone(), self.cache.list())];
         self.journal = Journal::create(&mut self.files, &records)?;
         self.progress.note_durable(u64::MAX);
         SyncPlan { unsynced: BTreeSet::new(), length: None, unused }.run(&mut self.files)

@@ -10,6 +10,7 @@
 mod cache;
 #[cfg(feature = "lab")]
 mod checks;
+mod copies;
 mod downloads;
 mod durability;
 mod error;
@@ -48,7 +49,7 @@ pub use error::Error;
 pub use journal::FORMAT;
 pub use names::{AttributeChange, MAX_LINKS, Replacement};
 pub use open_files::OpenMode;
-pub use readers::{Caller, OpenFlags};
+pub use readers::{Caller, OpenFlags, Process};
 pub use reintegration::{Invalidations, Step};
 pub use repair::Keep;
 
@@ -66,6 +67,8 @@ pub struct Venus<F> {
     /// The version on which a save is based in place of an unseen one, until the next open.
     last_seen: BTreeMap<Id, Contents>,
     readers: Readers,
+    /// The conflict copies of this client that the kernel has not heard of.
+    copied: Option<Invalidations>,
     progress: Progress,
     arrivals: Arrivals,
     /// The error of a sync. Nobody knows what the disk has after it, so nothing more is written.

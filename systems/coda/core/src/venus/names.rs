@@ -191,9 +191,6 @@ impl<F: Files> Venus<F> {
         if let Some(draft) = self.open.get_mut(&id).and_then(|it| it.draft.as_mut()) {
             (draft.modified, draft.changed) = (change.modified.unwrap_or(draft.modified), now);
         }
-        if let Some(truncation) = self.open.get_mut(&id).and_then(|it| it.truncation.as_mut()) {
-            truncation.time = change.modified.unwrap_or(truncation.time);
-        }
         Ok(())
     }
 

@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 use files::Files;
 
 use super::cache::{self, BLOCK_BYTES, Prefix};
-use super::state::{Cached, Edit, Truncation};
-use super::{Error, Venus};
+use super::state::{Cached, Edit};
+use super::{Error, Process, Venus};
 use crate::conflict::{Conflict, ConflictKind, Side, beside};
 use crate::mutant::Mutant;
 use crate::object::{Contents, Kind, Link, MAX_FILE_BYTES, Object, Time};
@@ -36,10 +36,12 @@ pub struct OpenFile {
     /// its other fields once it is removed.
     pub object: Object,
     pub draft: Option<Draft>,
-    /// The truncation that the journal has noted since the last store.
-    pub truncation: Option<Truncation>,
-    /// A thread that has opened it for writing, and whose program has only read an older version.
-    pub blind_writer: Option<u32>,
+    /// Whether a flush has found it empty since the last store.
+    pub is_emptied: bool,
+    /// A process that has opened it for writing, and has only read an older version.
+    pub blind_writer: Option<Process>,
+    /// A process that has opened it to append, and counts as a reader only once it reads.
+    pub appender: Option<Process>,
     /// The blob that stays in the cache for the handles.
     pub pinned: Option<Id>,
     /// Whether this client has removed it, so that nobody wants its writes.
@@ -119,8 +121,9 @@ impl<F: Files> Venus<F> {
             writers: 0,
             object: object.clone(),
             draft,
-            truncation: None,
+            is_emptied: false,
             blind_writer: None,
+            appender: None,
             pinned,
             is_unlinked,
             has_old_pages: false,
@@ -202,7 +205,8 @@ impl<F: Files> Venus<F> {
             return Ok(false);
         };
         let (mut edit, mut base) = (self.begin_edit(), open.object.contents.clone());
-        if open.blind_writer.is_some() {
+        let is_blind = open.blind_writer.is_some() && !self.has_own_version(id);
+        if is_blind {
             base = Contents::default();
         }
         match self.names().get(id) {
@@ -229,10 +233,13 @@ impl<F: Files> Venus<F> {
         self.pin(id, contents.blob().map(|blob| blob.id));
         self.open.entry(id).and_modify(|open| {
             open.draft = None;
-            open.truncation = None;
-            open.blind_writer = None;
+            open.is_emptied = false;
             open.object.contents = contents;
         });
+        if is_blind {
+            self.open.entry(id).and_modify(|open| open.blind_writer = None);
+            self.settle_readings(id);
+        }
         Ok(true)
     }
 
@@ -260,6 +267,7 @@ impl<F: Files> Venus<F> {
         open.writers -= u32::from(mode != OpenMode::Read);
         if open.writers == 0 {
             open.blind_writer = None;
+            open.appender = None;
         }
         if open.handles > 0 {
             return stored.map(|_| false);
@@ -286,7 +294,7 @@ impl<F: Files> Venus<F> {
             open.object.access = object.access;
             open.is_unlinked = is_own;
             if is_own {
-                open.truncation = None;
+                open.is_emptied = false;
             }
         }
     }
@@ -328,6 +336,7 @@ impl<F: Files> Venus<F> {
         if size > self.settings.limit.min(MAX_FILE_BYTES) {
             return Err(Error::TooLarge);
         }
+        self.note_write(id, now)?;
         let open = self.open.get(&id).ok_or(Error::Stale)?;
         let stored = open.pinned.map(|blob| self.cache.entries[&blob].cached);
         let stored = stored.filter(|it| open.draft.is_none() && from >= it.blob.size);

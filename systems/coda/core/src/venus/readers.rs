@@ -1,39 +1,49 @@
 //! The versions that programs have read.
 //!
 //! An editor reads a file, closes it, and saves much later. A version that arrives meanwhile is
-//! *unread*, and a save over it is a conflict. Each save may make a new object, so the table goes
-//! by names.
+//! *unread*, and a save over it is a conflict. So is a save over a later version of this client,
+//! which may contain its bytes. Each save may make a new object, so the table goes by names.
 //!
 //! A rename over the file is always a save. An overwrite is one only if its own program has read
 //! the file: compilers and git overwrite files whose contents they do not need.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use files::Files;
 
 use super::{Error, OpenMode, Replacement, Venus};
 use crate::mutant::Mutant;
 use crate::object::{Contents, Link, Time};
-use crate::version::Id;
+use crate::version::{ClientId, Id};
 
-/// The number of live threads that one name remembers. At twice as many, it drops the others.
-const MAX_THREADS: usize = 32;
+/// The readings of a name beyond twice those of its last cleanup at which ended processes go.
+const READINGS_SLACK: usize = 32;
 
 /// The entries beyond twice those of the last cleanup at which removed names are dropped.
 const CLEANUP_SLACK: usize = 1000;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Readers {
-    /// The last reading of each thread under each name, the latest first.
-    names: BTreeMap<Link, VecDeque<Reading>>,
+    names: BTreeMap<Link, Readings>,
     /// The number of entries after the last cleanup.
+    kept: usize,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Readings {
+    /// The last reading of each process, the oldest first.
+    all: Vec<Reading>,
+    /// Their number after the last cleanup.
     kept: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Reading {
-    thread: u32,
+    process: Process,
     write: Option<Id>,
+    /// The writer of a newer version that other programs have used, until a conflict keeps it.
+    missed: Option<ClientId>,
 }
 
 /// What a program says when it opens a file.
@@ -47,30 +57,59 @@ pub struct OpenFlags {
     pub appends: bool,
 }
 
-/// The thread that makes a call, and what the operating system knows about other threads.
-pub trait Caller {
-    /// Returns the number of the thread.
-    fn thread(&self) -> u32;
-
-    /// Returns whether a thread belongs to the same process.
-    fn is_sibling(&self, thread: u32) -> bool;
-
-    /// Returns whether a thread still exists.
-    fn is_alive(&self, thread: u32) -> bool;
+/// A process, with all its threads.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Process {
+    /// Its number, which a later process may get again.
+    pub id: u32,
+    /// The time of its start, on any clock.
+    pub started: u64,
 }
 
-/// A number stands for a process with one thread, among processes that never end.
-impl Caller for u32 {
-    fn thread(&self) -> u32 {
+/// The process that makes a call, and what the operating system knows about others.
+pub trait Caller {
+    /// Returns the process.
+    fn process(&self) -> Process;
+
+    /// Returns whether another process may still exist.
+    fn is_alive(&self, _other: Process) -> bool {
+        true
+    }
+}
+
+impl Caller for Process {
+    fn process(&self) -> Process {
         *self
     }
+}
 
-    fn is_sibling(&self, thread: u32) -> bool {
-        *self == thread
+/// A number stands for a process, among processes that never end.
+impl Caller for u32 {
+    fn process(&self) -> Process {
+        Process { id: *self, started: 0 }
+    }
+}
+
+impl Readings {
+    fn add(&mut self, caller: &impl Caller, write: Option<Id>) {
+        let process = caller.process();
+        self.all.retain(|it| it.process.id != process.id);
+        if self.all.len() >= 2 * self.kept + READINGS_SLACK {
+            self.all.retain(|it| caller.is_alive(it.process));
+            self.kept = self.all.len();
+        }
+        self.all.push(Reading { process, write, missed: None });
+    }
+}
+
+impl Readers {
+    fn of(&mut self, link: &Link) -> impl Iterator<Item = &mut Reading> {
+        self.names.get_mut(link).into_iter().flat_map(|it| &mut it.all)
     }
 
-    fn is_alive(&self, _: u32) -> bool {
-        true
+    /// Notes that a conflict keeps the version which readers of a name have missed.
+    fn settle(&mut self, link: &Link) {
+        self.of(link).for_each(|it| it.missed = None);
     }
 }
 
@@ -79,7 +118,7 @@ impl<F: Files> Venus<F> {
     /// whether the kernel must drop its pages.
     ///
     /// # Errors
-    /// Fails as [`Venus::open`] does.
+    /// Fails as [`Venus::open`] and [`Venus::note_saver`] do.
     pub fn open_for(
         &mut self,
         id: Id,
@@ -88,51 +127,77 @@ impl<F: Files> Venus<F> {
         now: Time,
     ) -> Result<bool, Error> {
         if mode == OpenMode::Truncate {
-            self.note_saver(id, caller);
+            self.note_saver(id, caller, now)?;
+            return self.open(id, mode, now);
         }
         let is_rewritten = self.open(id, mode, now)?;
-        if mode == OpenMode::Write && !appends && self.note_writer(id, caller) {
-            // The kernel reports a read only if it lacks the page.
-            return Ok(true);
-        }
-        if mode != OpenMode::Truncate && reads {
+        self.note_use(id, self.open[&id].object.contents.blob().map(|it| it.id));
+        let awaits_read = match mode {
+            OpenMode::Write if appends => reads && self.note_appender(id, caller),
+            OpenMode::Write => self.note_writer(id, caller),
+            _ => false,
+        };
+        if reads && !awaits_read {
             self.note_reader(id, caller);
         }
-        Ok(is_rewritten)
+        // The kernel reports a read only if it lacks the page.
+        Ok(is_rewritten || awaits_read)
     }
 
     /// Notes that a program is about to take a name from its file, as a save may do.
-    pub fn note_unlink(&mut self, link: &Link, caller: &impl Caller) {
-        if let Some(id) = self.names().lookup(link) {
-            self.note_saver(id, caller);
+    ///
+    /// # Errors
+    /// Fails if a conflict copy cannot be made.
+    pub fn note_unlink(
+        &mut self,
+        link: &Link,
+        caller: &impl Caller,
+        now: Time,
+    ) -> Result<(), Error> {
+        match self.names().lookup(link) {
+            Some(id) if self.is_unread_by(id, caller) => self.keep_through_removal(id, now),
+            _ => Ok(()),
         }
     }
 
     /// Notes that a program is about to rename an object.
-    pub fn note_rename(&mut self, from: &Link, to: &Link, how: Replacement, caller: &impl Caller) {
-        self.note_unlink(from, caller);
+    ///
+    /// # Errors
+    /// Fails if a conflict copy cannot be made.
+    pub fn note_rename(
+        &mut self,
+        from: &Link,
+        to: &Link,
+        how: Replacement,
+        caller: &impl Caller,
+        now: Time,
+    ) -> Result<(), Error> {
+        if let Some(id) = self.names().lookup(from) {
+            self.note_use(id, self.write_at(from));
+        }
+        self.note_unlink(from, caller, now)?;
         if how != Replacement::Refuse {
-            self.note_unlink(to, caller);
+            self.note_unlink(to, caller, now)?;
+        }
+        match self.names().lookup(to) {
+            Some(id) if how == Replacement::Replace && self.is_unread(to, |_| true) => {
+                self.keep_through_removal(id, now)
+            }
+            _ => Ok(()),
         }
     }
 
-    /// Notes that a thread has just opened a file with the right to read.
+    /// Notes that a program has just opened a file with the right to read.
     pub fn note_reader(&mut self, id: Id, caller: &impl Caller) {
         let Some(object) = self.names().get(id) else { return };
         let Some(open) = self.open.get_mut(&id) else { return };
-        if open.draft.is_none() && open.blind_writer.is_some_and(|it| caller.is_sibling(it)) {
+        if open.draft.is_none() && open.blind_writer == Some(caller.process()) {
             open.blind_writer = None;
         }
-        let thread = caller.thread();
         let readers = &mut self.readers;
+        let write = open.object.contents.version.latest();
         for link in object.links {
-            let readings = readers.names.entry(link).or_default();
-            readings.retain(|it| it.thread != thread);
-            if readings.len() >= 2 * MAX_THREADS {
-                readings.retain(|it| caller.is_alive(it.thread));
-                readings.truncate(MAX_THREADS);
-            }
-            readings.push_front(Reading { thread, write: open.object.contents.version.latest() });
+            readers.names.entry(link).or_default().add(caller, write);
         }
         if readers.names.len() > 2 * readers.kept + CLEANUP_SLACK {
             readers.names.retain(|link, _| self.state.names.lookup(link).is_some());
@@ -140,31 +205,41 @@ impl<F: Files> Venus<F> {
         }
     }
 
-    /// Notes that a program is about to empty, replace, remove or move a file. If it has read an
-    /// older version and not the present one, the present one survives the save.
-    pub fn note_saver(&mut self, id: Id, caller: &impl Caller) {
-        if self.is_unread_by(id, caller) {
-            self.last_seen.entry(id).or_default();
-        }
+    /// Notes that a program is about to empty a file. If it has missed another client's version,
+    /// the present one survives the save.
+    ///
+    /// # Errors
+    /// Fails if a conflict copy cannot be made, or needs a download.
+    pub fn note_saver(&mut self, id: Id, caller: &impl Caller, now: Time) -> Result<(), Error> {
+        if self.is_unread_by(id, caller) { self.keep_unread(id, now) } else { Ok(()) }
     }
 
-    /// Notes that a program has just opened a file to write in place. Returns whether it has only
+    /// Notes that a program is about to change an open file in place. Returns whether it has only
     /// read an older version. Its writes are then a conflict, unless it reads first.
     pub fn note_writer(&mut self, id: Id, caller: &impl Caller) -> bool {
         let is_blind = self.is_unread_by(id, caller) && !self.is_outdated(id);
         if is_blind {
-            self.open.entry(id).and_modify(|it| it.blind_writer = Some(caller.thread()));
+            self.open.entry(id).and_modify(|it| it.blind_writer = Some(caller.process()));
         }
         is_blind
     }
 
     /// Notes a read through a handle that can write.
     pub fn note_read_by_writer(&mut self, id: Id) {
-        if let Some(open) = self.open.get(&id)
-            && let Some(thread) = open.blind_writer
-        {
-            self.note_reader(id, &thread);
+        let Some(open) = self.open.get_mut(&id) else { return };
+        if let Some(process) = open.appender.take().or(open.blind_writer) {
+            self.note_reader(id, &process);
         }
+    }
+
+    /// Keeps this client's own version, before a blind writer changes it.
+    pub(super) fn note_write(&mut self, id: Id, now: Time) -> Result<(), Error> {
+        let is_blind = self.open.get(&id).is_some_and(|it| it.blind_writer.is_some());
+        if is_blind && self.has_own_version(id) {
+            self.keep_unread(id, now)?;
+            self.open.entry(id).and_modify(|it| it.blind_writer = None);
+        }
+        Ok(())
     }
 
     /// Returns the contents on which a rename over a name is based, if its version is unread.
@@ -175,25 +250,95 @@ impl<F: Files> Venus<F> {
     /// Notes that this client has itself put the present version under a name.
     pub(super) fn note_placed(&mut self, link: &Link) {
         let write = self.write_at(link);
-        for reading in self.readers.names.get_mut(link).into_iter().flatten() {
-            reading.write = write;
+        self.readers.of(link).for_each(|it| it.write = write);
+    }
+
+    /// Notes that a conflict keeps the version which readers of a file have missed.
+    pub(super) fn settle_readings(&mut self, id: Id) {
+        self.links_of(id).iter().for_each(|link| self.readers.settle(link));
+    }
+
+    /// Returns whether this client has written the bytes of a file.
+    pub(super) fn has_own_version(&self, id: Id) -> bool {
+        let blob = self.names().get(id).and_then(|it| it.contents.blob());
+        blob.is_some_and(|it| self.is_own(it.id))
+    }
+
+    /// Notes that a program has got hold of a write, whose bytes it may put into later versions.
+    fn note_use(&mut self, id: Id, write: Option<Id>) {
+        let Some(write) = write else { return };
+        if self.is_own(write) || self.has(Mutant::AppendHidesArrival) {
+            return;
+        }
+        for link in self.links_of(id) {
+            for reading in self.readers.of(&link).filter(|it| it.write != Some(write)) {
+                reading.missed = Some(write.client());
+            }
+        }
+    }
+
+    /// Notes a handle that appends and may read, as loggers often have. Returns whether it would
+    /// hide an unread version to count it as a reader before it reads.
+    fn note_appender(&mut self, id: Id, caller: &impl Caller) -> bool {
+        let is_unread = self.is_unread_by(id, caller)
+            || self.links_of(id).iter().any(|link| self.is_unread(link, |_| true));
+        if is_unread {
+            self.open.entry(id).and_modify(|it| it.appender = Some(caller.process()));
+        }
+        is_unread
+    }
+
+    /// Makes the present version of a file survive the next save.
+    fn keep_unread(&mut self, id: Id, now: Time) -> Result<(), Error> {
+        if self.has_own_version(id) {
+            let missed = self.links_of(id).into_iter().find_map(|link| {
+                let writer = self.readers.of(&link).find_map(|it| it.missed)?;
+                Some((link, writer))
+            });
+            if let Some((link, writer)) = missed {
+                self.add_copy(&link, writer, now)?;
+            }
+        } else {
+            self.last_seen.entry(id).or_default();
+        }
+        self.settle_readings(id);
+        Ok(())
+    }
+
+    /// Does the same without a download. The servers have every version that the cache lacks, and
+    /// keep it if its removal is based on another one.
+    fn keep_through_removal(&mut self, id: Id, now: Time) -> Result<(), Error> {
+        match self.keep_unread(id, now) {
+            Err(Error::NotCached(_)) => {
+                self.last_seen.entry(id).or_default();
+                self.settle_readings(id);
+                Ok(())
+            }
+            result => result,
         }
     }
 
     fn is_unread_by(&self, id: Id, caller: &impl Caller) -> bool {
-        let mut links = self.names().get(id).into_iter().flat_map(|it| it.links);
-        links.any(|link| self.is_unread(&link, |thread| caller.is_sibling(thread)))
+        self.links_of(id).iter().any(|link| self.is_unread(link, |it| it == caller.process()))
     }
 
-    /// Returns whether another client's version has arrived since the last read of some threads.
-    fn is_unread(&self, link: &Link, counts: impl Fn(u32) -> bool) -> bool {
+    /// Returns whether another client's version has arrived since the last read of some processes.
+    fn is_unread(&self, link: &Link, counts: impl Fn(Process) -> bool) -> bool {
         let Some(readings) = self.readers.names.get(link) else { return false };
-        let Some(write) = self.write_at(link) else { return false };
-        let is_own = self.identity().is_some_and(|it| it.client == write.client());
-        if is_own || self.has(Mutant::ForgetsReaders) {
+        let Some(reading) = readings.all.iter().rfind(|it| counts(it.process)) else {
             return false;
-        }
-        readings.iter().find(|it| counts(it.thread)).is_some_and(|it| it.write != Some(write))
+        };
+        let Some(write) = self.write_at(link) else { return false };
+        let has_arrived = !self.is_own(write) && reading.write != Some(write);
+        (has_arrived || reading.missed.is_some()) && !self.has(Mutant::ForgetsReaders)
+    }
+
+    fn is_own(&self, write: Id) -> bool {
+        self.identity().is_some_and(|it| it.client == write.client())
+    }
+
+    fn links_of(&self, id: Id) -> Vec<Link> {
+        self.names().get(id).into_iter().flat_map(|it| it.links).collect()
     }
 
     fn write_at(&self, link: &Link) -> Option<Id> {

@@ -40,7 +40,7 @@ pub enum Step {
 }
 
 /// The names and attributes that a pull or a repair has changed, which the kernel must forget.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Invalidations {
     /// The objects.
     pub objects: Vec<Id>,

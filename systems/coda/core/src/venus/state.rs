@@ -58,15 +58,6 @@ pub struct Edit {
     pub seen: Option<(Id, Contents)>,
 }
 
-/// The emptying of an open file, which is not in the log yet.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Truncation {
-    pub id: Id,
-    /// The latest write that its program has seen.
-    pub base: Option<Id>,
-    pub time: Time,
-}
-
 /// A record of the journal.
 #[derive(Serialize, Deserialize)]
 pub enum Record {
@@ -85,8 +76,12 @@ pub enum Record {
     Downloaded(Cached),
     Hoard(BTreeSet<Bytes>),
     Disconnected(bool),
-    /// Only a recovery applies it.
-    Truncated(Truncation),
+    /// The truncation of an open file, which only older programs write. It has no effect.
+    Truncated {
+        id: Id,
+        base: Option<Id>,
+        time: Time,
+    },
 }
 
 impl State {
@@ -105,7 +100,7 @@ impl State {
                 self.names.update(objects.iter().map(|(id, object)| (*id, object.as_ref())));
                 (self.version, self.log) = (version, log);
             }
-            Record::Downloaded(_) | Record::Truncated(_) => {}
+            Record::Downloaded(_) | Record::Truncated { .. } => {}
             Record::Hoard(paths) => self.hoard = paths,
             Record::Disconnected(is_disconnected) => self.is_disconnected = is_disconnected,
         }

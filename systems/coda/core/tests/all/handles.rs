@@ -40,7 +40,7 @@ fn a_version_that_a_handle_has_hidden_survives_every_way_to_save() {
 fn the_removal_of_a_version_that_this_client_has_written_is_no_conflict() {
     let (mut servers, mut client, file) = outdated(OpenMode::Write);
     client.note_reader(file, &READER);
-    client.note_saver(file, &READER);
+    client.note_saver(file, &READER, 0).unwrap();
     run(&mut client, "mv f h").unwrap();
     client.write(file, None, b"2", 0).and(client.close(file, OpenMode::Write)).unwrap();
     servers.sync(&mut client).unwrap();
@@ -112,7 +112,7 @@ fn detached_readers_keep_their_version_while_others_use_the_newest() {
 #[test]
 fn a_version_that_arrives_after_a_read_survives_a_save() {
     let both = " f.conflict-1=1! f=2";
-    for (script, thread, expected) in [
+    for (script, process, expected) in [
         ("write t 2; mv t f", 0, both),
         ("write f 2", READER, both),
         ("mv f old; write f 2; rm old", READER, both),
@@ -127,7 +127,7 @@ fn a_version_that_arrives_after_a_read_survives_a_save() {
                 servers.sync(&mut client).and(servers.sync(&mut other)).unwrap();
                 run(&mut other, theirs).and(servers.sync(&mut other)).unwrap();
                 servers.sync(&mut client).unwrap();
-                client.note_saver(id(&client, "f"), &thread);
+                client.note_saver(id(&client, "f"), &process, 0).unwrap();
                 run(&mut client, script).and(servers.sync(&mut client)).unwrap();
                 assert_eq!(servers.describe(), format!("d/ d/g=g e/{expected}"), "{script}");
             }

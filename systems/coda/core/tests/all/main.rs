@@ -5,6 +5,7 @@ mod conflicts;
 mod equal;
 mod handles;
 mod hoard;
+mod readers;
 mod server;
 mod support;
 mod truncation;

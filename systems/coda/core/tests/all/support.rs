@@ -12,7 +12,7 @@ use replica::{Machine, Operation};
 
 pub const ACCESS: Access = Access { mode: 0o644, owner: 0, group: 0 };
 
-/// The thread that reads files.
+/// The process that reads files.
 pub const READER: u32 = 7;
 
 pub type Client = Venus<MemoryFiles>;

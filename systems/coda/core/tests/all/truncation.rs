@@ -22,7 +22,7 @@ fn read_after_crash(files: &MemoryFiles) -> String {
 }
 
 #[test]
-fn a_truncation_survives_a_crash_but_reaches_others_only_with_the_last_close() {
+fn a_truncation_counts_only_after_a_write_or_the_last_close() {
     for text in ["", "new"] {
         let mut servers = Servers::default();
         let mut client = servers.client_with(Settings { journal_slack: 0, ..Settings::new(100) });
@@ -30,14 +30,16 @@ fn a_truncation_survives_a_crash_but_reaches_others_only_with_the_last_close() {
         let file = redirect(&mut client);
         // The journal is compacted meanwhile.
         for _ in 0..10 {
-            assert_eq!(read_after_crash(client.files()), "");
+            assert_eq!(read_after_crash(client.files()), "old");
             run(&mut client, "mkdir d; rmdir d").and(client.sync()).unwrap();
         }
         servers.sync(&mut client).unwrap();
         assert_eq!(servers.describe(), "f=old");
         client.write(file, None, text.as_bytes(), 0).and(client.flush(file)).unwrap();
+        assert_eq!(read_after_crash(client.files()), if text.is_empty() { "old" } else { text });
+        client.close(file, OpenMode::Truncate).unwrap();
         assert_eq!(read_after_crash(client.files()), text);
-        client.close(file, OpenMode::Truncate).and(servers.sync(&mut client)).unwrap();
+        servers.sync(&mut client).unwrap();
         assert_eq!(servers.describe(), format!("f={text}"));
     }
 }
@@ -58,7 +60,7 @@ fn a_full_cache_sends_no_empty_version() {
 }
 
 #[test]
-fn a_truncation_conflicts_only_at_its_last_close_or_after_a_crash() {
+fn a_truncation_conflicts_only_after_a_write_or_the_last_close() {
     for (is_early, text) in [(false, "new"), (false, ""), (true, "new"), (true, "")] {
         let (mut servers, mut client, mut other) = two_clients();
         let file = id(&client, "f");
@@ -69,12 +71,15 @@ fn a_truncation_conflicts_only_at_its_last_close_or_after_a_crash() {
         run(&mut other, "write f theirs").and(servers.sync(&mut other)).unwrap();
         servers.sync(&mut client).unwrap();
         if !is_early {
-            client.note_saver(file, &READER);
+            client.note_saver(file, &READER, 0).unwrap();
             redirect(&mut client);
         }
         servers.sync(&mut client).unwrap();
         assert_eq!(servers.describe(), "d/ d/g=g e/ f=theirs");
-        if !text.is_empty() {
+        if text.is_empty() {
+            assert!(crash(client.files()).is_clean());
+            client.close(file, OpenMode::Truncate).unwrap();
+        } else {
             client.write(file, None, text.as_bytes(), 0).and(client.flush(file)).unwrap();
         }
         servers.sync(&mut crash(client.files())).unwrap();
@@ -83,17 +88,17 @@ fn a_truncation_conflicts_only_at_its_last_close_or_after_a_crash() {
 }
 
 #[test]
-fn a_time_that_is_set_after_a_truncation_survives_a_crash() {
+fn a_truncation_that_is_synced_survives_a_crash() {
     let (_, mut client, _) = two_clients();
     let file = redirect(&mut client);
-    run(&mut client, "touch f 5").unwrap();
-    let object = crash(client.files()).attributes(file).unwrap();
-    assert_eq!((object.contents.size, object.modified), (0, 5));
+    client.store(file).unwrap();
+    assert_eq!(read_after_crash(client.files()), "");
 }
 
 #[test]
-fn the_kept_journal_of_format_2_ends_with_a_truncation() {
+fn the_truncation_at_the_end_of_the_kept_journal_of_format_2_is_dropped() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/v2.journal");
     let image = Image::from([("journal".into(), std::fs::read(path).unwrap())]);
-    assert_eq!(read_after_crash(&MemoryFiles::new(512, &image)), "");
+    let client = crash(&MemoryFiles::new(512, &image));
+    assert_eq!(client.attributes(id(&client, "f")).unwrap().contents.size, 4);
 }

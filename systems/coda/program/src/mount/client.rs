@@ -121,12 +121,16 @@ impl Client {
         self.news.wait_timeout(shared, time).expect("A panic ends the process.").0
     }
 
-    /// Calls the cache manager, and wakes the other threads if it has a log now.
+    /// Calls the cache manager, and wakes the other threads if they have work now.
     pub fn with<T>(&self, call: impl FnOnce(&mut Venus<Disk>) -> T) -> T {
         let mut shared = self.lock();
         let was_clean = shared.venus.is_clean();
         let result = call(&mut shared.venus);
-        if was_clean && !shared.venus.is_clean() {
+        if let Some(changed) = shared.venus.take_invalidations() {
+            let version = shared.venus.version();
+            shared.stale.push_back((version, changed));
+            self.notify();
+        } else if was_clean && !shared.venus.is_clean() {
             self.notify();
         }
         result

@@ -26,8 +26,9 @@ use fuser::{
 };
 use node::request_queue::lock;
 
-use super::caller::Thread;
+use super::caller::Threads;
 use super::client::{Client, Failed};
+use super::descriptors::is_last_close;
 use super::disk::Disk;
 use super::posix::{self, BLOCK, TTL, errno, stat};
 use super::replies::{confirm, describe, enter, forget_attributes};
@@ -56,6 +57,7 @@ pub enum OnClose {
 pub struct Mount {
     client: Arc<Client>,
     on_close: OnClose,
+    threads: Threads,
     listings: Mutex<BTreeMap<u64, Listing>>,
     /// The files that are being executed, once for each handle.
     running: Arc<Mutex<Vec<INodeNo>>>,
@@ -66,8 +68,8 @@ pub struct Mount {
 
 impl Mount {
     pub fn new(client: Arc<Client>, on_close: OnClose) -> Mount {
-        let (listings, running, removed) = Default::default();
-        Mount { client, on_close, listings, running, removed }
+        let (threads, listings, running, removed) = Default::default();
+        Mount { client, on_close, threads, listings, running, removed }
     }
 
     /// Makes a call that may lack contents or room, and passes its result on.
@@ -111,8 +113,9 @@ impl Mount {
     }
 
     fn remove(&self, request: &Request, link: &Link, is_folder: bool) -> Result<(), Error> {
+        let program = self.threads.program(request.pid());
         self.unname(link, |venus| {
-            venus.note_unlink(link, &Thread(request.pid()));
+            venus.note_unlink(link, &program, now())?;
             venus.remove(link, is_folder, now())
         })
     }
@@ -134,15 +137,24 @@ impl Mount {
         Ok(())
     }
 
-    fn sync(&self, reply: ReplyEmpty) {
+    /// Makes everything durable, after some slow work.
+    fn sync_after(
+        &self,
+        reply: ReplyEmpty,
+        work: impl FnOnce(&Client) -> Result<(), Error> + Send + 'static,
+    ) {
         let writes_through = self.on_close == OnClose::Servers;
         self.aside(move |client| {
-            let synced = client.sync_disk();
+            let synced = work(client).and_then(|()| client.sync_disk());
             if writes_through && synced.is_ok() {
                 client.try_send_log();
             }
             confirm(reply, synced);
         });
+    }
+
+    fn sync(&self, reply: ReplyEmpty) {
+        self.sync_after(reply, |_| Ok(()));
     }
 }
 
@@ -201,16 +213,18 @@ impl Filesystem for Mount {
         let (mode, accessed, modified) =
             (mode.map(|it| it as u16), accessed.map(time), modified.map(time));
         let change = AttributeChange { mode, owner, group, accessed, modified };
-        let thread = Thread(request.pid());
+        let resize = size.map(|size| (size, self.threads.program(request.pid())));
         let set = move |venus: &mut Venus<Disk>, id| {
-            match size {
-                Some(size) if handle == Some(WRITER) => venus.truncate(id, size, now)?,
-                Some(size) => {
-                    let mode = if size == 0 { OpenMode::Truncate } else { OpenMode::Write };
-                    venus.open(id, mode, now)?;
-                    venus.note_writer(id, &thread);
+            match resize {
+                Some((size, program)) if handle == Some(WRITER) => {
+                    venus.note_writer(id, &program);
+                    venus.truncate(id, size, now)?;
+                }
+                Some((size, program)) => {
+                    let empties = if size == 0 { libc::O_TRUNC } else { 0 };
+                    program.open(venus, id, libc::O_WRONLY | empties)?;
                     let cut = venus.truncate(id, size, now);
-                    venus.close(id, mode).and(cut)?;
+                    venus.close(id, OpenMode::Write).and(cut)?;
                     venus.forget_pages(id);
                 }
                 None => {}
@@ -300,8 +314,9 @@ impl Filesystem for Mount {
             _ => return reply.error(Errno::EINVAL),
         };
         let (from, to) = (self.name(parent, name), self.name(new_parent, new_name));
+        let program = self.threads.program(request.pid());
         let rename = |venus: &mut Venus<Disk>| {
-            venus.note_rename(&from, &to, how, &Thread(request.pid()));
+            venus.note_rename(&from, &to, how, &program, now())?;
             venus.rename(&from, &to, how, now())
         };
         confirm(reply, self.unname(&to, rename));
@@ -329,8 +344,8 @@ impl Filesystem for Mount {
             OpenMode::Read => READER,
             _ => WRITER,
         };
-        let thread = Thread(request.pid());
-        let open = move |venus: &mut Venus<Disk>, id| thread.open(venus, id, flags.0);
+        let program = self.threads.program(request.pid());
+        let open = move |venus: &mut Venus<Disk>, id| program.open(venus, id, flags.0);
         self.attempt(ino, open, move |client, result| match result {
             Ok(is_rewritten) => {
                 let mut flags = FopenFlags::empty();
@@ -414,7 +429,7 @@ impl Filesystem for Mount {
             Err(failed) => reply.error(errno(failed)),
         };
         match self.client.with(|venus| write(venus, bytes)) {
-            Err(Error::NoSpace) => {
+            Err(Error::NotCached(_) | Error::NoSpace) => {
                 let bytes = bytes.to_vec();
                 self.aside(move |client| finish(client.insist(id, |venus| write(venus, &bytes))));
             }
@@ -424,7 +439,7 @@ impl Filesystem for Mount {
 
     fn flush(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         handle: FileHandle,
         _: LockOwner,
@@ -433,15 +448,18 @@ impl Filesystem for Mount {
         if handle != WRITER {
             return reply.ok();
         }
-        let flushed = self.client.with(|venus| match self.on_close {
-            // This close may be the last one, and then the servers must have its result.
-            OnClose::Servers => venus.store(self.id(ino)).map(drop),
-            OnClose::Journal | OnClose::Disk => venus.flush(self.id(ino)),
-        });
-        match flushed {
-            Ok(()) if self.on_close != OnClose::Journal => self.sync(reply),
-            result => confirm(reply, result),
+        let (id, thread) = (self.id(ino), request.pid());
+        let flushed = self.client.with(|venus| venus.flush(id));
+        if flushed.is_err() || self.on_close == OnClose::Journal {
+            return confirm(reply, flushed);
         }
+        // The kernel does not wait for the release, so the last close must store a truncation.
+        self.sync_after(reply, move |client| {
+            if client.with(|venus| venus.is_emptied(id)) && is_last_close(id, thread) {
+                client.with(|venus| venus.store(id))?;
+            }
+            Ok(())
+        });
     }
 
     fn release(

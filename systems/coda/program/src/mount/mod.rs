@@ -3,6 +3,7 @@
 mod caller;
 mod client;
 pub mod control;
+mod descriptors;
 mod disk;
 mod filesystem;
 mod nodes;

@@ -3,6 +3,7 @@
 //! `CI` is set.
 
 mod mounts;
+mod saves;
 mod servers;
 mod stored;
 mod support;

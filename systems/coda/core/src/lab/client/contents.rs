@@ -12,7 +12,7 @@ use crate::version::Id;
 
 const READ: OpenFlags = OpenFlags { mode: OpenMode::Read, reads: true, appends: false };
 const APPEND: OpenFlags = OpenFlags { mode: OpenMode::Write, reads: false, appends: true };
-const IN_PLACE: OpenFlags = OpenFlags { appends: false, ..APPEND };
+pub const IN_PLACE: OpenFlags = OpenFlags { appends: false, ..APPEND };
 const REPLACE: OpenFlags = OpenFlags { mode: OpenMode::Truncate, ..IN_PLACE };
 
 /// The name under which programs write a file before they rename it.
@@ -27,12 +27,10 @@ pub struct View {
     /// The checksum of the version from which the bytes descend.
     pub version: u32,
     /// Whether the next store must keep that version, because its program has not seen it.
-    pub is_blind: bool,
+    is_blind: bool,
     writes: Writes,
     /// Whether this client has removed the file.
     pub is_unlinked: bool,
-    /// Whether a crash must leave the file empty.
-    pub is_emptied: bool,
 }
 
 /// The changes since the last store.
@@ -48,6 +46,7 @@ enum Writes {
 impl Client {
     /// Does what a request asks. Returns what its program sees.
     pub(super) fn use_contents(&mut self, request: &Request) -> Result<Option<String>, Error> {
+        let owed = self.owed_copy(request);
         match request {
             Request::Write(path, number) => self.replace(path, *number, OTHER)?,
             Request::Save(path, number) => self.replace(path, *number, EDITOR)?,
@@ -65,6 +64,7 @@ impl Client {
                 let id = self.open(path, APPEND, OTHER)?;
                 self.write_and_close(id, None, *number)?;
             }
+            Request::AppendAndSave(path, number) => self.append_and_save(path, *number)?,
             Request::Patch(path, offset, number) => {
                 let id = self.open(path, IN_PLACE, EDITOR)?;
                 self.write_and_close(id, Some(*offset), *number)?;
@@ -105,14 +105,14 @@ impl Client {
             Request::Stat(path) | Request::View(path) => self.look_up(self.find(path)?)?,
             _ => self.change_names(request)?,
         }
-        Ok(None)
+        owed.map_or(Ok(()), |it| self.check_copy(it)).map(|()| None)
     }
 
     /// Returns whether another client's version has arrived while its file was open, or since a
-    /// thread has read it.
-    pub(super) fn is_unseen(&self, file: &Object, thread: u32) -> bool {
+    /// process has read it.
+    pub(super) fn is_unseen(&self, file: &Object, process: u32) -> bool {
         self.is_foreign(file)
-            && (self.missed.contains(&file.id) || thread == EDITOR && self.is_unread(file))
+            && (self.missed.contains(&file.id) || process == EDITOR && self.is_unread(file))
     }
 
     /// Returns whether another client has written the bytes of a file.
@@ -177,19 +177,19 @@ impl Client {
         self.reader.take().map_or(Ok(()), |id| self.close(id, OpenMode::Read))
     }
 
-    fn replace(&mut self, path: &str, number: u64, thread: u32) -> Result<(), Error> {
+    fn replace(&mut self, path: &str, number: u64, process: u32) -> Result<(), Error> {
         if self.find(path).is_err() {
             self.call(NameCall::Create(self.link(path)?, Kind::File, ACCESS))?;
         }
-        let id = self.open(path, REPLACE, thread)?;
+        let id = self.open(path, REPLACE, process)?;
         self.write_and_close(id, None, number)
     }
 
     /// Saves a file by a rename.
-    fn install(&mut self, path: &str, number: u64, thread: u32) -> Result<(), Error> {
-        self.replace(TEMPORARY, number, thread)?;
+    fn install(&mut self, path: &str, number: u64, process: u32) -> Result<(), Error> {
+        self.replace(TEMPORARY, number, process)?;
         let (from, to) = (self.link(TEMPORARY)?, self.link(path)?);
-        self.call_as(NameCall::Rename(from, to, Replacement::Replace), thread)
+        self.call_as(NameCall::Rename(from, to, Replacement::Replace), process)
     }
 
     /// Reads a file and saves it. Checks that the save is based on what was read, so that it
@@ -200,6 +200,7 @@ impl Client {
         let is_alone = !self.views.contains_key(&id);
         let is_plain = is_alone && self.venus()?.changes().all(|it| it.id() != Some(id));
         let read = self.names()?.get(id).map(|it| it.contents);
+        let conflicts = self.names()?.totals().conflicts;
         match number % 3 {
             0 => {
                 self.replace(path, COMMON, EDITOR)?;
@@ -212,7 +213,10 @@ impl Client {
             }
         }
         let change = self.venus()?.changes().find(|it| it.id() == Some(id));
-        if is_plain && change.is_some_and(|it| it.before.map(|it| it.contents) != read) {
+        // The temporary file of a rename may have a conflict of its own.
+        let has_copied = number % 3 != 1 && self.names()?.totals().conflicts > conflicts;
+        let is_rebased = change.is_some_and(|it| it.before.map(|it| it.contents) != read);
+        if is_plain && (has_copied || is_rebased) {
             return Err(violation(format!("the save of {path} conflicts with what it has read")));
         }
         Ok(())
@@ -236,16 +240,24 @@ impl Client {
         Ok(())
     }
 
-    fn open(&mut self, path: &str, flags: OpenFlags, thread: u32) -> Result<Id, Error> {
+    fn open(&mut self, path: &str, flags: OpenFlags, process: u32) -> Result<Id, Error> {
         let (id, now) = (self.find(path)?, self.now);
         self.look_up(id)?;
         let file = self.names()?.get(id).expect("A path has led to it.");
         let is_blind = match flags {
-            REPLACE => self.is_unseen(&file, thread),
-            IN_PLACE => thread == EDITOR && self.is_unseen(&file, thread) && self.is_unread(&file),
+            REPLACE => self.is_unseen(&file, process),
+            IN_PLACE => {
+                process == EDITOR && self.is_unseen(&file, process) && self.is_unread(&file)
+            }
             _ => false,
         };
-        let drops_pages = self.venus()?.open_for(id, flags, &thread, now)?;
+        let opened = self.venus()?.open_for(id, flags, &process, now);
+        self.note_copies()?;
+        if !matches!(opened, Err(Error::NotCached(_))) {
+            self.note_saving(&file, flags);
+        }
+        let drops_pages = opened?;
+        self.note_opened(&file, flags, process);
         let pages = self.pages.remove(&id);
         self.missed.remove(&id);
         if !self.views.contains_key(&id) {
@@ -267,13 +279,13 @@ impl Client {
             view.writes = Writes::Common;
             view.modified = now;
         }
-        if flags.reads && thread == EDITOR && view.writes == Writes::None {
+        if flags.reads && process == EDITOR && view.writes == Writes::None {
             view.is_blind = false;
         }
         let version = view.version;
         for link in file.links {
-            // A rename is judged by the last reading of any thread.
-            match (flags.reads, thread) {
+            // A rename is judged by the last reading of any process.
+            match (flags.reads, process) {
                 (true, EDITOR) => _ = self.last_read.insert(link, version),
                 (true, _) => _ = self.last_read.remove(&link),
                 (false, _) => {}
@@ -290,6 +302,7 @@ impl Client {
         let size = length.max(start + text.len()) as u64;
         let written = self
             .attempt(|it| grow(it, size, |venus| venus.write(id, offset, text.as_bytes(), now)));
+        self.note_copies()?;
         let shown = self.venus()?.attributes(id).map_or(now, |it| it.modified);
         let view = self.view(id);
         // A write that the disk refuses may count as a change.
@@ -307,7 +320,8 @@ impl Client {
 
     fn truncate(&mut self, id: Id, size: u64) -> Result<(), Error> {
         let now = self.now;
-        self.venus()?.truncate(id, size, now)?;
+        let cut = self.venus()?.truncate(id, size, now);
+        self.note_copies().and(cut)?;
         let view = self.view(id);
         view.bytes.resize(size as usize, 0);
         view.modified = now;
@@ -330,14 +344,11 @@ impl Client {
             result => result?,
         }
         let view = self.view(id);
-        if !(exists && view.bytes.is_empty() && view.writes != Writes::None) {
-            return self.note_store(id);
+        // A truncation alone must not reach the log, and a crash must not keep it.
+        if exists && view.bytes.is_empty() && view.writes != Writes::None {
+            return Ok(());
         }
-        view.is_emptied = true;
-        let replaced = (!view.is_blind).then_some(view.version);
-        self.ledger.replaced.extend(replaced);
-        self.emptied.insert(id);
-        Ok(())
+        self.note_store(id)
     }
 
     fn close(&mut self, id: Id, mode: OpenMode) -> Result<(), Error> {

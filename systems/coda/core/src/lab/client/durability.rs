@@ -10,7 +10,6 @@ use model::Random;
 use super::{Client, SECTOR, check_eviction, hoard, violation};
 use crate::Namespace;
 use crate::lab::interface::Request;
-use crate::object::Object;
 use crate::venus::{Error, OpenMode, Step, Venus};
 
 impl Client {
@@ -59,25 +58,13 @@ impl Client {
 
     /// Checks that a recovery has lost nothing beside the names.
     fn check_complete(&mut self, recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
-        let emptied = self.views.iter().filter(|(_, view)| view.is_emptied);
-        if emptied.filter_map(|(id, _)| recovered.names().get(*id)).any(|it| it.contents.size > 0) {
-            return Err(violation("a power cut would undo a truncation that was synced"));
-        }
-        let changes = Vec::from_iter(recovered.changes());
-        for (id, _) in self.views.iter().filter(|(_, view)| view.is_emptied && view.is_blind) {
-            let unseen = self.names()?.get(*id).map(|it| it.contents).filter(|it| it.size > 0);
-            let base = changes.iter().filter_map(|it| it.before.as_ref()).rfind(|it| it.id == *id);
-            if base.is_some_and(|it| Some(&it.contents) == unseen.as_ref()) {
-                return Err(violation(format!("a crash loses the unseen version of {id}")));
-            }
-        }
         let summary = |it: &Venus<MemoryFiles>| {
             (it.version(), it.transactions().0, it.hoard().clone(), it.is_disconnected())
         };
         if summary(recovered) != summary(self.venus()?) {
             return Err(violation("a power cut would undo a record that was synced"));
         }
-        if self.emptied.is_empty() && !self.venus()?.changes().eq(recovered.changes()) {
+        if !self.venus()?.changes().eq(recovered.changes()) {
             return Err(violation("a recovery changes the log"));
         }
         check_eviction(recovered, &hoard(self.venus()?)[0])
@@ -160,12 +147,7 @@ impl Client {
 
     /// Checks that a recovery has the names of some moment since the last sync.
     pub(super) fn check_state(&self, recovered: &Venus<MemoryFiles>) -> Result<(), Error> {
-        let is_emptied = |it: &Object| self.emptied.contains(&it.id) && it.contents.size == 0;
-        let matches = |earlier: &Namespace| {
-            earlier.totals().objects == recovered.names().totals().objects
-                && (earlier.objects().zip(recovered.names().objects()))
-                    .all(|(old, new)| old == new || old.links == new.links && is_emptied(&new))
-        };
+        let matches = |earlier: &Namespace| earlier.objects().eq(recovered.names().objects());
         if !self.history.iter().any(matches) {
             return Err(violation("a power cut leaves no state since the last sync"));
         }

@@ -1,6 +1,7 @@
 //! A client: the served cache manager on a simulated disk, and the programs that use it.
 
 mod contents;
+mod copies;
 mod damage;
 mod durability;
 mod names;
@@ -23,7 +24,7 @@ use contents::View;
 use pulls::hoard;
 pub use reference::check_indexes;
 
-/// The thread that reads files and saves them later, and that of all other programs.
+/// The process that reads files and saves them later, and that of all other programs.
 const EDITOR: u32 = 0;
 const OTHER: u32 = 1;
 
@@ -64,12 +65,14 @@ pub struct Client {
     views: BTreeMap<Id, View>,
     /// The checksum that the editor has last read under each name.
     last_read: BTreeMap<Link, u32>,
+    /// The names under which a program has appended to a version that the editor has missed.
+    inherited: BTreeSet<Link>,
+    /// Whether a file that was opened to write in place may still be open.
+    may_write_blindly: bool,
     /// The files that got another version while they were open, and that nobody has opened since.
     missed: BTreeSet<Id>,
     /// The states since the last sync.
     history: Vec<Namespace>,
-    /// The files that a recovery may empty.
-    emptied: BTreeSet<Id>,
     /// The checksum of the pages that the kernel has of each closed file.
     pages: BTreeMap<Id, u32>,
     /// The number of transactions after which the servers have the blobs of the last `fsync`.
@@ -96,9 +99,10 @@ impl Client {
             reader: None,
             views: BTreeMap::new(),
             last_read: BTreeMap::new(),
+            inherited: BTreeSet::new(),
+            may_write_blindly: false,
             missed: BTreeSet::new(),
             history: Vec::new(),
-            emptied: BTreeSet::new(),
             pages: BTreeMap::new(),
             sync_goal: None,
             is_disk_full: false,

@@ -65,7 +65,8 @@ impl Client {
     }
 
     /// Makes a call as the mount does, and compares it with the reference.
-    pub(super) fn call_as(&mut self, call: NameCall, thread: u32) -> Result<(), Error> {
+    pub(super) fn call_as(&mut self, call: NameCall, process: u32) -> Result<(), Error> {
+        self.announce(&call, process)?;
         let (before, now) = (self.names()?.clone(), self.now);
         let unseen = BTreeSet::from_iter(
             before.objects().filter(|it| self.is_unseen(it, EDITOR)).map(|it| it.id),
@@ -75,14 +76,8 @@ impl Client {
             NameCall::Create(link, kind, access) => {
                 venus.create(link.clone(), kind.clone(), *access, now).map(drop)
             }
-            NameCall::Remove(link, is_folder) => {
-                venus.note_unlink(link, &thread);
-                venus.remove(link, *is_folder, now)
-            }
-            NameCall::Rename(from, to, how) => {
-                venus.note_rename(from, to, *how, &thread);
-                venus.rename(from, to, *how, now)
-            }
+            NameCall::Remove(link, is_folder) => venus.remove(link, *is_folder, now),
+            NameCall::Rename(from, to, how) => venus.rename(from, to, *how, now),
             NameCall::Link(id, link) => venus.link(*id, link.clone(), now),
             NameCall::SetAttributes(id, change) => venus.set_attributes(*id, *change, now),
             NameCall::Repair(id, conflict, keep) => {
@@ -121,6 +116,24 @@ impl Client {
         result
     }
 
+    /// Tells the cache manager which process is about to take names from their files.
+    fn announce(&mut self, call: &NameCall, process: u32) -> Result<(), Error> {
+        let now = self.now;
+        let (links, result) = match call {
+            NameCall::Remove(link, _) => {
+                ([link, link], self.attempt(|it| it.note_unlink(link, &process, now)))
+            }
+            NameCall::Rename(from, to, how) => {
+                ([from, to], self.attempt(|it| it.note_rename(from, to, *how, &process, now)))
+            }
+            _ => return Ok(()),
+        };
+        let names = self.names()?;
+        let files = Vec::from_iter(links.iter().filter_map(|it| names.get(names.lookup(it)?)));
+        self.inherited.retain(|link| !files.iter().any(|it| it.links.contains(link)));
+        self.note_copies().and(result)
+    }
+
     pub(super) fn list(&self) -> Result<String, Error> {
         let names = self.names()?;
         let mut paths = BTreeSet::new();
@@ -148,7 +161,9 @@ impl Client {
     pub(super) fn expand(&self, path: &str) -> Result<String, Error> {
         if path == "!" {
             let names = self.names()?;
-            let unseen = names.objects().find(|it| self.is_unseen(it, EDITOR));
+            let inherited = self.inherited.iter().find_map(|it| names.get(names.lookup(it)?));
+            let unseen =
+                inherited.or_else(|| names.objects().find(|it| self.is_unseen(it, EDITOR)));
             let path = unseen.and_then(|it| Some(names.path(it.links.first()?)));
             return Ok(String::from_utf8_lossy(path.as_deref().unwrap_or(b"f")).into());
         }
@@ -210,7 +225,6 @@ impl Client {
             self.ledger.replaced.extend(seen);
             if let (Some(view), 0) = (view, links) {
                 view.is_unlinked = true;
-                view.is_emptied = false;
             }
         }
     }

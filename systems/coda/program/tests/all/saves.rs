@@ -1,0 +1,77 @@
+//! Saves and redirections on real mounts, none of which may lose a version.
+
+use serde_json::json;
+use testkit::{Running, wait_for};
+
+use crate::support::{Site, has_fuse};
+
+/// An editor on `b`, for which a line of `a` arrives between each read and its save.
+const EDITOR: &str = r#"python3 -c '
+import os, subprocess, threading
+def shell(script):
+    subprocess.run(["sh", "-ec", script], check=True, stdout=subprocess.DEVNULL)
+def read(name):
+    with open("b/" + name) as file:
+        file.read()
+loader = threading.Thread(target=read, args=["thread"])
+loader.start()
+loader.join()
+for name in ["append", "cut", "sed"]:
+    read(name)
+shell("""for it in a/*; do echo theirs >> $it; done
+    for it in a b; do "$CODA" sync $it --patience 50; done
+    echo log >> b/append; sed -i s/base/new/ b/sed; "$CODA" sync b --patience 50
+    test ! -e b/append.conflict-1""")
+for name in ["thread", "append", "sed"]:
+    with open("b/" + name, "w") as file:
+        file.write("mine")
+with open("b/cut", "a") as file:
+    file.truncate(0)
+    file.write("mine")'"#;
+
+#[test]
+fn a_save_keeps_the_version_that_its_process_has_missed() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _mounts = [site.mount("a", &[]), site.mount("b", &[])];
+    site.shell("echo base | tee a/append a/cut a/sed > a/thread");
+    site.sync("a b");
+    site.shell(EDITOR);
+    site.sync("b a");
+    assert_eq!(
+        site.shell("cd a; grep theirs * | sed 's/-[0-9]*:theirs//' | xargs"),
+        "append.conflict cut.conflict sed.conflict thread.conflict"
+    );
+    assert_eq!(site.status("a")["conflict_count"], json!(4));
+    assert_eq!(site.shell("cat b/append.conflict-1 b/append"), "base\ntheirs\nlog\nmine");
+}
+
+#[test]
+fn a_killed_mount_empties_a_file_only_after_its_last_close() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _observer = site.mount("b", &[]);
+    for flags in [&[][..], &["--sync-on-close"], &["--write-through"]] {
+        let mut mount = site.mount("a", flags);
+        site.shell("echo old | tee a/closed > a/open");
+        site.sync("a");
+        // The shell closes one copy of the descriptor, and its child closes another.
+        let script = "exec 3> \"$0\"; env true; echo emptied; exec sleep 600";
+        let path = site.path("a/open").display().to_string();
+        let mut program = Running::spawn("sh", &["-c".into(), script.into(), path]);
+        program.wait_for("emptied");
+        site.shell(": > a/closed");
+        if flags.is_empty() {
+            wait_for("the last close", || site.shell("cat b/closed").is_empty().then_some(()));
+        }
+        mount.process = None;
+        drop(program);
+        let _mount = site.mount("a", flags);
+        site.sync("a b");
+        assert_eq!(site.shell("grep . ?/closed ?/open"), "a/open:old\nb/open:old", "{flags:?}");
+    }
+}
