@@ -172,6 +172,8 @@ impl Client {
         };
         *copies = if *copies == Copies::None { Copies::One } else { Copies::Several };
         let is_stamped = matches!(form, Form::Stamped { .. });
+        let has_session = matches!(self.binding, Binding::Session(..));
+        assert!(has_session || !is_stamped, "A stamped call keeps its session until it ends.");
         let stamp = is_stamped.then_some(Stamp { session, sequence, lease });
         Some(Transmission::Call { xid, stamp })
     }

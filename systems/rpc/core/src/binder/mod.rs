@@ -278,10 +278,14 @@ impl Display for Key {
 impl Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Command::Set(it) => write!(f, "set {} {}", it.key, it.address),
+            Command::Set(it) => write!(f, "set {} {} of {}", it.key, it.address, it.owner),
             Command::Unset(key) => write!(f, "unset {key}"),
             Command::Upgrade => f.write_str("upgrade"),
-            Command::Remove(removal) => write!(f, "remove {}", removal.key()),
+            Command::Remove(removal) => {
+                write!(f, "remove {}", removal.key())?;
+                removal.address().iter().try_for_each(|address| write!(f, " at {address}"))?;
+                removal.caller().iter().try_for_each(|user| write!(f, " by {user}"))
+            }
         }
     }
 }

@@ -29,6 +29,16 @@ impl Removal {
         &self.key
     }
 
+    /// Returns the user who asks, if the system can tell it.
+    pub fn caller(&self) -> Option<u32> {
+        self.caller
+    }
+
+    /// Returns the address that a registration must have to be removed, if any.
+    pub fn address(&self) -> Option<&str> {
+        self.address.as_deref()
+    }
+
     /// Returns the keys to remove among these registrations, or `None` if the caller may not.
     pub fn select(&self, mut found: Vec<Registration>) -> Option<Vec<Key>> {
         found.retain(|it| self.key.covers(&it.key));

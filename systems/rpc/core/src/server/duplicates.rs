@@ -91,6 +91,7 @@ impl<R: Clone> Duplicates<R> {
             self.bytes -= state.map_or(0, |state| state.bytes());
             self.evicted += 1;
         }
+        assert!(self.bytes <= self.limits.reply_bytes, "Every cached reply can be evicted.");
     }
 
     pub(super) fn state(&mut self, call: Fingerprint) -> Option<&mut State<R>> {
@@ -109,7 +110,8 @@ impl<R: Clone> Duplicates<R> {
         {
             self.finished.pop_front();
             self.evicted = self.evicted.saturating_sub(1);
-            let Some((state, seen)) = self.calls.remove(&call) else { continue };
+            let (state, seen) = self.calls.remove(&call).expect("A call is in the queue once.");
+            assert!(!matches!(state, State::Running(_)), "A running call is never forgotten.");
             if seen + MEMORY > end.max(now) {
                 self.finished.push_back((call, seen + MEMORY));
                 self.calls.insert(call, (state, seen));

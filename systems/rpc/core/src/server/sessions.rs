@@ -107,7 +107,9 @@ impl<R: Clone> Sessions<R> {
     fn insert(&mut self, number: u64) {
         let used = self.by_use.last_key_value().map_or(0, |(used, _)| used + 1);
         self.by_use.insert(used, number);
-        self.sessions.insert(number, Slot { sequence: 0, state: State::Evicted, used });
+        let earlier =
+            self.sessions.insert(number, Slot { sequence: 0, state: State::Evicted, used });
+        assert!(earlier.is_none(), "No two sessions have the same number.");
         self.evict();
     }
 
@@ -127,6 +129,8 @@ impl<R: Clone> Sessions<R> {
         {
             self.bytes -= self.sessions.remove(&number).map_or(0, |slot| slot.state.bytes());
         }
+        assert!(self.by_use.len() == self.sessions.len(), "Every session can be evicted.");
+        assert!(self.bytes <= self.limits.reply_bytes, "Only sessions hold the counted replies.");
     }
 
     /// Returns the key in `by_use` of the next session to evict. It prefers an idle session,

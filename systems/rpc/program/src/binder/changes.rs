@@ -5,12 +5,10 @@ use std::time::Duration;
 
 use commands::system::ReplicatedState;
 use replica::Operation;
-use rpc::binder::{Command, Query, Registration, Removal, Reply, may_register, owner};
+use rpc::binder::{Binder, Command, Query, Registration, Removal, Reply, may_register, owner};
 use rpc_runtime::{AuthError, Caller, Refusal, Transport};
 use tokio::sync::RwLock;
 use tokio::time::timeout;
-
-use super::simulation::Binder;
 
 /// The number of locks that the programs share.
 const LOCKS: usize = 32;

@@ -5,6 +5,7 @@ mod client;
 mod datagrams;
 mod ipv6_loopback;
 mod procedures;
+mod reference;
 mod salvage;
 mod simulation;
 mod transport_address;
@@ -20,10 +21,9 @@ use node::{Address, Config, Handle, Protocol};
 use procedures::{Node, SERVED};
 use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
-use rpc::binder::to_universal;
+use rpc::binder::{Binder, to_universal};
 use rpc_runtime::{Caller, tasks};
 pub use salvage::salvage;
-use simulation::Binder;
 use tokio::net::TcpStream;
 
 /// The size of a call in bytes: a header with two credentials of 400, and a registration.
@@ -79,7 +79,7 @@ impl System for Flags {
 
     /// `chaos` draws its plans from this one, so it is the binder.
     fn exhibit() -> Entry {
-        Raft::exhibit()
+        simulation::entry()
     }
 
     fn further_exhibits() -> &'static [Entry] {

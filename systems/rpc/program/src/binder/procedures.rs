@@ -7,8 +7,8 @@ use bytes::Bytes;
 use commands::system::ReplicatedState;
 use replica::Operation;
 use rpc::binder::{
-    Key, ONLY_THIS_ADDRESS, PROGRAM, Query, Registration, Removal, Reply, choose, from_universal,
-    to_universal,
+    Binder, Key, ONLY_THIS_ADDRESS, PROGRAM, Query, Registration, Removal, Reply, choose,
+    from_universal, to_universal,
 };
 use rpc_runtime::binder::network;
 use rpc_runtime::binder::wire::{
@@ -19,7 +19,6 @@ use rpc_runtime::{Caller, Refusal, Transport};
 use xdr::{Decoder, Encoded, Text};
 
 use super::changes::{self, Locks};
-use super::simulation::Binder;
 use super::transport_address;
 
 pub const SERVED: &[(u32, u32)] = &[(PROGRAM, 2), (PROGRAM, 3), (PROGRAM, 4)];

@@ -8,11 +8,10 @@ use commands::backup::DataCopy;
 use commands::system::OverRaft;
 use protocols_order::raft::Record;
 use replica::Machine;
-use rpc::binder::{Query, Reply};
+use rpc::binder::{Binder, Query, Reply};
 use rpc_runtime::binder::wire::BindingItem;
 
 use super::procedures::binding;
-use super::simulation::Binder;
 
 /// Returns the registrations of each machine that has some.
 pub fn salvage(copy: &DataCopy) -> io::Result<BTreeMap<IpAddr, Vec<BindingItem>>> {

@@ -6,10 +6,9 @@ use std::time::Duration;
 use commands::system::{OverRaft, Replication, all_members_answer};
 use node::{Config, Handle};
 use replica::Operation;
-use rpc::binder::{Command, FORMAT, Query, Reply};
+use rpc::binder::{Binder, Command, FORMAT, Query, Reply};
 
 use super::procedures::Node;
-use super::simulation::Binder;
 
 /// The question for the newest format that a node reads. A node of format 1 answers with an error.
 pub const QUESTION: &[u8] = b"format?";
