@@ -71,6 +71,12 @@ pub const PROTOCOLS: &[ExternalProtocol] = &[
         "RFC 4120; Schneider 1990",
     ),
     ExternalProtocol::new(
+        "kerberos",
+        "kerberos-renewal",
+        "tickets that are renewed and validated, while principals are removed and restored",
+        "RFC 4120",
+    ),
+    ExternalProtocol::new(
         "mapreduce",
         "mapreduce",
         "jobs whose tasks run again after faults, and whose output appears once",

@@ -94,7 +94,7 @@ impl Machine for Database {
             }
             Command::Change(author, proof, change) => self.screen(&proof).unwrap_or_else(|| {
                 let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
-                self.recent.remember(&proof, outcome);
+                self.remember(&proof, outcome);
                 (outcome, proof.now.into())
             }),
             Command::Upgrade => {
@@ -193,6 +193,12 @@ impl Database {
         }
     }
 
+    fn remember(&mut self, proof: &Proof, outcome: Outcome) {
+        let before = self.recent.count;
+        self.recent.remember(proof, outcome);
+        assert!(self.recent.count > before, "A remembered proof takes no effect again.");
+    }
+
     fn expire(&mut self, log_time: u64) {
         for _ in 0..EXPIRED_AT_ONCE {
             let Some((_, name)) = self.expiries.first().filter(|(time, _)| *time <= log_time)
@@ -215,7 +221,7 @@ impl Database {
         if let Some(earlier) = self.screen(proof) {
             return earlier;
         }
-        self.recent.remember(proof, Outcome::Done);
+        self.remember(proof, Outcome::Done);
         self.counts.logins += 1;
         if !principal.failures.is_empty() {
             principal.forget_failures();
@@ -240,6 +246,7 @@ impl Database {
             principal.forget_failures();
         }
         if !principal.failures.contains(&guess) {
+            assert!(!principal.has_too_many_failures, "No guess is answered during a lockout.");
             principal.failures.push(guess);
             principal.has_too_many_failures = principal.failures.len() >= lockout.failures.into();
             self.counts.failures += 1;

@@ -69,6 +69,9 @@ impl Terms {
             renew_until: ticket.renew_until.map(|time| time.0),
         };
         let terms = old.narrow(body, policy, now)?;
+        let last = old.end.max(old.renew_until.unwrap_or(0));
+        assert!(terms.end <= last, "No ticket outlasts the one from which it comes.");
+        assert!(terms.renew_until <= old.renew_until, "No ticket extends the time for renewals.");
         Ok(Terms { flags: terms.flags | TRANSITED_POLICY_CHECKED, ..terms })
     }
 

@@ -4,11 +4,12 @@ mod attacker;
 pub mod fuzzing;
 mod lockout;
 pub mod realm;
+mod renewal;
 
 use exhibit::{Entry, exhibit};
 
 /// Returns the entries of this crate.
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
-    const { &[exhibit::<attacker::Party>(), exhibit::<lockout::Node>()] }
+    const { &[exhibit::<attacker::Party>(), exhibit::<lockout::Node>(), exhibit::<renewal::Node>()] }
 }

@@ -64,7 +64,7 @@ impl Application for Replicas {
         let principal = |is_admin| {
             Principal::new(1, keys.clone(), true, Rights { is_admin, is_login_only: false })
         };
-        let command = match small(16) {
+        let command = match small(19) {
             0..=5 => return Operation::Read(Self::read()),
             6..=7 => {
                 let realm =
@@ -79,6 +79,17 @@ impl Application for Replicas {
             12 => Command::Change(client, proof, Change::OwnKeys(keys)),
             13 => Command::Change(admin, proof, Change::Remove(name)),
             14 if small(4) == 0 => Command::Upgrade,
+            16 => Command::Change(admin, proof, Change::Keys { name, keys, has_password: true }),
+            17 => Command::Change(admin, proof, Change::Unlock(name)),
+            18 => {
+                let mut saved = principal(false);
+                if small(2) == 0 {
+                    saved.failures = vec![0, 1];
+                    saved.failures_until = i64::MAX;
+                    saved.has_too_many_failures = true;
+                }
+                Command::Change(admin, proof, Change::Restore(vec![(name, saved)]))
+            }
             _ => Command::Change(admin, proof, Change::Add(name, principal(false))),
         };
         Operation::Update(ReplicatedCommand::Machine(command))

@@ -1,0 +1,93 @@
+//! The database, and Bob, who administers it through the served protocol.
+
+use bytes::Bytes;
+use model::Named;
+use replica::Machine;
+
+use super::interface::{Account, Secret, Task};
+use crate::admin::{NewKeys, Request, Response};
+use crate::client::{Client, Credential};
+use crate::code;
+use crate::database::{Command, Database, Lockout};
+use crate::envelope::{ADMINISTER, result};
+use crate::kdc::{Kdc, Policy};
+use crate::lab::realm::{self, Centre, REALM, TICKETS, after, arrival};
+use crate::principal::{ADMIN_SERVICE, Principal, Rights};
+
+/// The node of the database. Its clocks stand still, so only a task ends a lock.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Administrator {
+    pub centre: Centre,
+    bob: Client,
+    ticket: Credential,
+    guesser: Client,
+    /// The only page of the latest backup.
+    backup: Bytes,
+}
+
+impl Administrator {
+    pub fn new() -> Administrator {
+        let lockout = Lockout { failures: 1, ..Policy::USUAL.lockout };
+        let kdc = Kdc::new(REALM, realm::master(), Policy { lockout, ..Policy::USUAL }, None);
+        let mut centre = Centre { kdc, database: database(), log_time: 0 };
+        let mut bob = realm::client("bob");
+        let body = bob.body(ADMIN_SERVICE);
+        let login = bob.log_in(&body, realm::key("bob"), after(0));
+        let response = centre.serve(&login.bytes, arrival(0)).unwrap_or_default();
+        let ticket = login.finish(&response, None).expect("Bob knows his password.");
+        Administrator { centre, bob, ticket, guesser: realm::client("alice"), backup: Bytes::new() }
+    }
+
+    /// Carries out a task. Returns whether the KDC has accepted it.
+    pub fn perform(&mut self, task: Task) -> bool {
+        let keys = |account, secret: Secret| NewKeys {
+            keys: vec![secret.key()],
+            has_password: account == Account::Alice,
+        };
+        let request = match task {
+            Task::Add(account, secret) => {
+                Request::Add(account.principal().into(), keys(account, secret), Rights::default())
+            }
+            Task::SetKey(account, secret) => {
+                Request::SetKeys(account.principal().into(), keys(account, secret))
+            }
+            Task::Remove(account) => Request::Remove(account.principal().into()),
+            Task::Guess => return self.guess(),
+            Task::Unlock => Request::Unlock(Account::Alice.principal().into()),
+            Task::Backup => Request::Backup(String::new()),
+            Task::Restore => Request::Restore(self.backup.clone()),
+        };
+        let call = self.bob.call(ADMINISTER, crate::pack(&request).into(), &self.ticket, after(0));
+        let response = self.centre.serve(&call.bytes, arrival(0)).unwrap_or_default();
+        let Ok((result::SUCCESS, payload)) = call.finish(&response) else { return false };
+        if let Ok(Response::Page(page, ..)) = postcard::from_bytes(&payload) {
+            self.backup = page;
+        }
+        true
+    }
+
+    /// Returns whether the KDC says that the password is wrong.
+    fn guess(&mut self) -> bool {
+        let body = self.guesser.body(TICKETS);
+        let login = self.guesser.log_in(&body, realm::key("guess"), after(0));
+        let response = self.centre.serve(&login.bytes, arrival(0)).unwrap_or_default();
+        login.finish(&response, None).is_err_and(|refusal| refusal.code == code::PREAUTH_FAILED)
+    }
+}
+
+/// Returns the lab's realm, in which every account has the usual key.
+fn database() -> Database {
+    let mut found = realm::found();
+    if let Command::Found(_, principals) = &mut found {
+        for &account in Account::ALL {
+            let name = account.principal();
+            let keys = realm::sealed(name, &Secret::Usual.to_string());
+            principals.retain(|(other, _)| other != name);
+            let principal = Principal::new(1, keys, account == Account::Alice, Rights::default());
+            principals.push((name.into(), principal));
+        }
+    }
+    let mut database = Database::default();
+    database.apply(found, 0);
+    database
+}

@@ -1,0 +1,150 @@
+//! The marks, requests and pinned results of the exhibit.
+
+use checker::{Bounds, Flushing, Network};
+use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, state_space};
+use model::{Event, Mark, Named, NodeId, Protocol, Random};
+use simulator::timed::{MILLIS, SECONDS};
+use simulator::{Scale, SystemModel};
+
+use super::administrator::Administrator;
+use super::front::Front;
+use super::interface::{Account, Action, Message, Request, Secret, Task, Wish};
+use super::monitor::Answers;
+use super::{DATABASE, Mutant, Node};
+use crate::database::Reply;
+
+/// Alice presents one of this many of her newest tickets.
+const AGES: u64 = 4;
+
+impl Protocol for Node {
+    type Mutant = Mutant;
+
+    const MARKS: &'static [Mark<Self>] = &[
+        Mark {
+            name: "a ticket is renewed",
+            seen: |_, node| has_fetched(node, |it| matches!(it, Action::Renew { .. })),
+        },
+        Mark {
+            name: "a postdated ticket is validated",
+            seen: |_, node| has_fetched(node, |it| matches!(it, Action::Validate { .. })),
+        },
+        Mark {
+            name: "a node reads no client for a ticket",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Reply(_, Reply::Principals(all))) => {
+                    matches!(all[..], [Some(_), _, None])
+                }
+                _ => false,
+            },
+        },
+    ];
+}
+
+impl Exhibit for Node {
+    type Family = Standalone<Answers>;
+    type Parameters = ();
+
+    const CARD: Card = Card {
+        name: "kerberos-renewal",
+        what: "tickets that are renewed and validated, while principals are removed and restored",
+        file: "systems/kerberos/core/src/kdc/grant.rs",
+        source: "RFC 4120",
+        sizes: (2, 9),
+        ..Card::USUAL
+    };
+    const PINNED: Pinned = Pinned {
+        states: &[state_space!(nodes = 2, states = 205)],
+        runs: &[("*", 40)],
+        sizes: &[3],
+        sound: 10,
+        ..Pinned::USUAL
+    };
+
+    fn process(lab: &Lab<Self>, node: NodeId) -> Node {
+        match node {
+            DATABASE => Node::Database(Box::new(Administrator::new())),
+            _ => Node::Front(Box::new(Front::new(lab.mutant))),
+        }
+    }
+
+    fn model(lab: &Lab<Self>) -> SystemModel {
+        SystemModel::faultless(lab.nodes)
+    }
+
+    /// Alice logs in and renews her ticket, while her name is removed and added again.
+    fn requests(_: &Lab<Self>, node: NodeId) -> Vec<Request> {
+        let wish = Wish { is_renewable: true, is_postdated: false };
+        let login = Action::Login { service: Account::Web, secret: Secret::Usual, wish };
+        match node {
+            DATABASE => vec![
+                Request::Administer(1, Task::Remove(Account::Alice)),
+                Request::Administer(2, Task::Add(Account::Alice, Secret::Usual)),
+            ],
+            NodeId(1) => {
+                vec![Request::Fetch(3, login), Request::Fetch(4, Action::Renew { age: 0 })]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn request(_: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
+        Some(match node {
+            DATABASE => Request::Administer(count + 1, draw_task(random)),
+            _ => Request::Fetch(count + 1, draw_action(random)),
+        })
+    }
+
+    fn bounds(_: &Lab<Self>) -> Bounds {
+        let network = Network::Reliable { copies: 1 };
+        Bounds { network, flushing: Flushing::Eager, ..Bounds::default() }
+    }
+
+    fn node_name(_: &Lab<Self>, node: NodeId) -> Option<String> {
+        Some(if node == DATABASE { "database" } else { "front end" }.into())
+    }
+
+    /// Requests follow each other within a few milliseconds, so that some overlap.
+    fn scale() -> Scale {
+        Scale { faults: 400 * MILLIS, settle: 10 * SECONDS, operations: 120, max_faults: 3 }
+    }
+}
+
+fn has_fetched(node: &Node, is_wanted: fn(Action) -> bool) -> bool {
+    matches!(node, Node::Front(front) if front.tickets.last().is_some_and(|it| is_wanted(it.action)))
+}
+
+/// Adds more often than it removes, so that Alice and her service usually exist.
+fn draw_task(random: &mut Random) -> Task {
+    let account = Account::ALL[random.below(Account::ALL.len() as u64) as usize];
+    match random.below(16) {
+        0..3 => Task::Add(Account::Alice, draw_secret(random)),
+        3..5 => Task::Add(Account::Web, draw_secret(random)),
+        5..8 => Task::SetKey(account, draw_secret(random)),
+        8..11 => Task::Remove(account),
+        11 => Task::Guess,
+        12 => Task::Unlock,
+        13 => Task::Backup,
+        _ => Task::Restore,
+    }
+}
+
+fn draw_action(random: &mut Random) -> Action {
+    let wish = Wish { is_renewable: random.chance(3, 4), is_postdated: random.chance(1, 3) };
+    let age = random.below(AGES) as u8;
+    match random.below(10) {
+        0..2 => Action::Login { service: Account::Tickets, secret: draw_secret(random), wish },
+        2 => Action::Login { service: Account::Web, secret: draw_secret(random), wish },
+        3..5 => Action::Ask { age, wish },
+        5..8 => Action::Renew { age },
+        _ => Action::Validate { age },
+    }
+}
+
+/// Prefers the usual key, so that most logins succeed.
+fn draw_secret(random: &mut Random) -> Secret {
+    match random.below(8) {
+        0 => Secret::Second,
+        1 => Secret::Third,
+        _ => Secret::Usual,
+    }
+}

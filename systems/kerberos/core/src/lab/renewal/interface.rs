@@ -1,0 +1,229 @@
+//! The requests, indications and messages of the exhibit.
+
+use std::fmt::{self, Display};
+
+use model::named;
+use replica::Operation;
+use serde::{Deserialize, Serialize};
+
+use crate::crypto::Key;
+use crate::database::{Command, Query, Reply};
+use crate::lab::realm::{self, TICKETS};
+
+/// The seconds between two requests.
+const PACE: i64 = 10;
+
+/// The longest life of a ticket in seconds. A ticket ends within a run.
+pub const LIFE: i64 = 30 * PACE;
+
+/// The seconds for which a ticket can be renewed.
+pub const RENEWABLE_LIFE: i64 = 45 * PACE;
+
+/// The seconds after which a postdated ticket starts.
+pub const DELAY: i64 = 4 * PACE;
+
+named! {
+    /// A user with a password, a service with random keys, and the ticket-granting service.
+    pub enum Account { Alice, Web, Tickets, }
+}
+
+named! {
+    /// One of the keys that the administrator gives out. Every account begins with the usual one.
+    pub enum Secret { Usual, Second, Third, }
+}
+
+/// What happens to the principals. Each task takes effect at once.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Task {
+    Add(Account, Secret),
+    SetKey(Account, Secret),
+    Remove(Account),
+    /// Somebody guesses Alice's password, which locks her.
+    Guess,
+    Unlock,
+    Backup,
+    /// Restores the latest backup.
+    Restore,
+}
+
+/// The options of a new ticket.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Wish {
+    pub is_renewable: bool,
+    pub is_postdated: bool,
+}
+
+/// What Alice asks of a node. `age` chooses among her tickets there: 0 is the newest that suits.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Action {
+    Login {
+        service: Account,
+        secret: Secret,
+        wish: Wish,
+    },
+    /// Presents a ticket-granting ticket, for a ticket to [`Account::Web`].
+    Ask {
+        age: u8,
+        wish: Wish,
+    },
+    Renew {
+        age: u8,
+    },
+    Validate {
+        age: u8,
+    },
+}
+
+/// A request with its id, from which its [`time`] follows.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Request {
+    Administer(u64, Task),
+    Fetch(u64, Action),
+}
+
+/// A ticket as its service reads it. Times are seconds since the start.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Ticket {
+    pub service: Account,
+    /// The key that opens it, and the version that it names.
+    pub key: (Secret, i64),
+    pub start: i64,
+    pub end: i64,
+    pub renew_until: Option<i64>,
+    pub is_invalid: bool,
+}
+
+/// The end of the request with this id.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Indication {
+    Administered {
+        id: u64,
+        is_done: bool,
+    },
+    /// `presented` is the id of the request that has fetched the presented ticket.
+    Answered {
+        id: u64,
+        presented: Option<u64>,
+        issued: Option<Ticket>,
+    },
+    /// Alice has no ticket to present.
+    Skipped {
+        id: u64,
+    },
+}
+
+/// An operation for the request with this id, or its reply.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Message {
+    Execute(u64, Operation<Command, Query>),
+    Reply(u64, Reply),
+}
+
+/// Returns the time of a request in seconds since the start. The low bits of ids restart after the
+/// faults, so the last requests find all clocks set back.
+pub fn time(id: u64) -> i64 {
+    i64::from(id as u16) * PACE
+}
+
+impl Account {
+    /// Returns the name of its principal.
+    pub fn principal(self) -> &'static str {
+        match self {
+            Account::Alice => "alice",
+            Account::Web => "web",
+            Account::Tickets => TICKETS,
+        }
+    }
+}
+
+impl Secret {
+    pub fn key(self) -> Key {
+        realm::key(&self.to_string())
+    }
+}
+
+impl Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Request::Administer(id, task) => write!(f, "#{id} {task}"),
+            Request::Fetch(id, action) => write!(f, "#{id} {action} t={}", time(*id)),
+        }
+    }
+}
+
+impl Display for Task {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Task::Add(account, secret) => write!(f, "add {account} {secret}"),
+            Task::SetKey(account, secret) => write!(f, "set-key {account} {secret}"),
+            Task::Remove(account) => write!(f, "remove {account}"),
+            Task::Guess => f.write_str("guess"),
+            Task::Unlock => f.write_str("unlock"),
+            Task::Backup => f.write_str("backup"),
+            Task::Restore => f.write_str("restore"),
+        }
+    }
+}
+
+impl Display for Action {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Action::Login { service, secret, wish } => write!(f, "login {service} {secret}{wish}"),
+            Action::Ask { age, wish } => write!(f, "ask {age}{wish}"),
+            Action::Renew { age } => write!(f, "renew {age}"),
+            Action::Validate { age } => write!(f, "validate {age}"),
+        }
+    }
+}
+
+impl Display for Wish {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_renewable {
+            f.write_str(" renewable")?;
+        }
+        if self.is_postdated {
+            f.write_str(" postdated")?;
+        }
+        Ok(())
+    }
+}
+
+impl Display for Ticket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Ticket { service, key: (secret, version), start, end, .. } = self;
+        write!(f, "{service} {secret} v{version} {start}..{end}")?;
+        if let Some(last) = self.renew_until {
+            write!(f, "..{last}")?;
+        }
+        if self.is_invalid {
+            f.write_str(" invalid")?;
+        }
+        Ok(())
+    }
+}
+
+impl Display for Indication {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Indication::Administered { id, is_done: true } => write!(f, "#{id} done"),
+            Indication::Administered { id, is_done: false } => write!(f, "#{id} refused"),
+            Indication::Skipped { id } => write!(f, "#{id} skipped"),
+            Indication::Answered { id, presented, issued } => {
+                match issued {
+                    Some(ticket) => write!(f, "#{id} {ticket}")?,
+                    None => write!(f, "#{id} refused")?,
+                }
+                presented.iter().try_for_each(|earlier| write!(f, " for #{earlier}"))
+            }
+        }
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Message::Execute(id, operation) => write!(f, "#{id} {operation}"),
+            Message::Reply(id, reply) => write!(f, "#{id} {reply}"),
+        }
+    }
+}

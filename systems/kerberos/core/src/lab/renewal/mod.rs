@@ -1,0 +1,68 @@
+//! The exhibit `kerberos-renewal`: Alice fetches, renews and validates tickets at several nodes,
+//! while an administrator adds, removes and restores principals, and changes their keys.
+//!
+//! n0 stands for the replicated database. Every other node is the [`Kdc`] that is served. Each
+//! answer must be that of a reference, with the same key, times and validity.
+//!
+//! [`Kdc`]: crate::kdc::Kdc
+
+mod administrator;
+mod exhibit;
+mod front;
+mod interface;
+mod monitor;
+mod reference;
+
+use model::{Never, NodeId, Out, Process, named};
+
+use super::realm;
+use administrator::Administrator;
+use front::Front;
+use interface::{Indication, Message, Request};
+
+const DATABASE: NodeId = NodeId(0);
+
+named! {
+    /// A bug in the way in which a node uses the database.
+    pub enum Mutant {
+        /// A node falls back on its copy of a client that the database no longer has.
+        IgnoresRemovals,
+    }
+}
+
+/// A node of the exhibit.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub enum Node {
+    Database(Box<Administrator>),
+    Front(Box<Front>),
+}
+
+impl Process for Node {
+    type Request = Request;
+    type Indication = Indication;
+    type Message = Message;
+    type Timer = Never;
+    type Record = Never;
+
+    fn request(&mut self, request: Request, out: &mut Out<Self>) {
+        match (self, request) {
+            (Node::Database(administrator), Request::Administer(id, task)) => {
+                out.indicate(Indication::Administered { id, is_done: administrator.perform(task) });
+            }
+            (Node::Front(front), Request::Fetch(id, action)) => front.fetch(id, action, out),
+            _ => {}
+        }
+    }
+
+    fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        match (self, message) {
+            (Node::Database(administrator), Message::Execute(id, operation)) => {
+                let reply = realm::execute(&mut administrator.centre.database, operation);
+                // No node crashes, so none forgets the operation.
+                out.send(from, Message::Reply(id, reply));
+            }
+            (Node::Front(front), Message::Reply(id, reply)) => front.resume(id, reply, out),
+            _ => {}
+        }
+    }
+}

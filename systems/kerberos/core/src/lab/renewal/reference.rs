@@ -1,0 +1,128 @@
+//! A realm as RFC 4120 and the manual describe it. It shares no code with the KDC.
+
+use std::collections::BTreeMap;
+
+use model::Named;
+
+use super::interface::{Account, Action, DELAY, LIFE, RENEWABLE_LIFE, Secret, Task, Ticket, Wish};
+use crate::database::MAX_SKEW;
+
+/// The accounts at one moment.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Accounts(BTreeMap<Account, Record>);
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Record {
+    /// The id of the request that has added the account. A name that is added again is another one.
+    origin: u64,
+    /// The key and its version.
+    key: (Secret, i64),
+    previous_key: Option<(Secret, i64)>,
+    is_locked: bool,
+}
+
+impl Default for Accounts {
+    fn default() -> Accounts {
+        Accounts(Account::ALL.iter().map(|&it| (it, Record::new(0, Secret::Usual))).collect())
+    }
+}
+
+impl Accounts {
+    /// Carries out the task with this id. Returns whether it succeeds.
+    pub fn perform(&mut self, id: u64, task: Task, backup: &mut Option<Accounts>) -> bool {
+        match task {
+            Task::Add(account, _) if self.0.contains_key(&account) => return false,
+            Task::Add(account, secret) => _ = self.0.insert(account, Record::new(id, secret)),
+            Task::SetKey(account, secret) => {
+                let Some(record) = self.0.get_mut(&account) else { return false };
+                record.previous_key = Some(record.key);
+                record.key = (secret, record.key.1 + 1);
+                record.is_locked = false;
+            }
+            Task::Remove(Account::Tickets) => return false,
+            Task::Remove(account) => return self.0.remove(&account).is_some(),
+            Task::Guess => match self.0.get_mut(&Account::Alice) {
+                Some(alice) if !alice.is_locked => alice.is_locked = true,
+                _ => return false,
+            },
+            Task::Unlock => match self.0.get_mut(&Account::Alice) {
+                Some(alice) => alice.is_locked = false,
+                None => return false,
+            },
+            Task::Backup => *backup = Some(self.clone()),
+            Task::Restore => {
+                let Some(Accounts(saved)) = backup else { return false };
+                for (&account, &record) in saved.iter() {
+                    self.0.insert(account, Record { is_locked: false, ..record });
+                }
+            }
+        }
+        true
+    }
+
+    /// Returns the id of the request that has added today's Alice.
+    pub fn alice(&self) -> Option<u64> {
+        self.0.get(&Account::Alice).map(|it| it.origin)
+    }
+
+    /// Returns the ticket that Alice gets, if any. A presented ticket comes with the
+    /// [`alice`](Accounts::alice) who has fetched it.
+    pub fn answer(
+        &self,
+        action: Action,
+        presented: Option<(Ticket, u64)>,
+        now: i64,
+    ) -> Option<Ticket> {
+        let alice = self.0.get(&Account::Alice)?;
+        if let Action::Login { service, secret, wish } = action {
+            if alice.is_locked || alice.key.0 != secret {
+                return None;
+            }
+            return self.new_ticket(service, wish, now);
+        }
+        let (old, holder) = presented?;
+        let issuer = self.0.get(&old.service)?;
+        let is_previous = old.service == Account::Tickets && issuer.previous_key == Some(old.key);
+        if holder != alice.origin || (old.key != issuer.key && !is_previous) || now >= old.end {
+            return None;
+        }
+        let is_valid = !old.is_invalid && old.start <= now + MAX_SKEW;
+        match action {
+            // RFC 4120, 2.2 and 2.4.
+            Action::Validate { .. } if old.is_invalid && old.start <= now => {
+                Some(Ticket { key: issuer.key, is_invalid: false, ..old })
+            }
+            // RFC 4120, 2.3 and 3.3.3.
+            Action::Renew { .. } if is_valid => {
+                let end = old.renew_until?.min(now + old.end - old.start);
+                (now < end).then_some(Ticket { key: issuer.key, start: now, end, ..old })
+            }
+            Action::Ask { wish, .. } if is_valid => {
+                let new = self.new_ticket(Account::Web, wish, now)?;
+                let end = new.end.min(old.end);
+                let renew_until = new.renew_until.min(old.renew_until);
+                (new.start < end).then_some(Ticket { end, renew_until, ..new })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the longest ticket that the policy allows.
+    fn new_ticket(&self, service: Account, wish: Wish, now: i64) -> Option<Ticket> {
+        let start = if wish.is_postdated { now + DELAY } else { now };
+        Some(Ticket {
+            service,
+            key: self.0.get(&service)?.key,
+            start,
+            end: start + LIFE,
+            renew_until: wish.is_renewable.then_some(start + RENEWABLE_LIFE),
+            is_invalid: wish.is_postdated,
+        })
+    }
+}
+
+impl Record {
+    fn new(origin: u64, secret: Secret) -> Record {
+        Record { origin, key: (secret, 1), previous_key: None, is_locked: false }
+    }
+}
