@@ -313,7 +313,9 @@ impl Agent {
 
     /// Writes to the store, but not before the agent knows that nobody else has its name.
     fn publish(&mut self, out: &mut Out<Self>) {
-        if self.files.is_none() || self.gossip.obstacle().is_none() {
+        let has_recovered = self.files.is_none();
+        assert!(has_recovered || self.unpublished() == 0, "An agent reads before it changes.");
+        if has_recovered || self.gossip.obstacle().is_none() {
             self.registry.publish(out);
         }
     }

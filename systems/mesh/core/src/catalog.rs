@@ -66,7 +66,8 @@ impl Catalog {
         let old = ids.remove(id);
         if let Some(service) = &old {
             let instances = self.services.get_mut(service).expect("Both maps have it.");
-            instances.remove(&key);
+            let removed = instances.remove(&key);
+            assert!(removed.is_some(), "Both maps have the same instances.");
             if instances.is_empty() {
                 self.services.remove(service);
             }

@@ -86,8 +86,13 @@ impl Registry {
     /// Takes the instances that the store has from before a restart. Their checks keep their
     /// results until the next probe, or for one more time to live.
     pub fn recover(&mut self, stored: &[Instance], out: &mut Out<Agent>) {
+        // A check that has moved is stored twice if only one of two writes has arrived. Writes go
+        // in the order of the IDs, so the first instance is the newer one.
+        let mut seen = BTreeSet::new();
         for instance in stored {
-            self.install(&instance.id, Some(instance.clone()), out);
+            let mut own = instance.clone();
+            own.checks.retain(|it| seen.insert(it.definition.id.clone()));
+            self.install(&instance.id, Some(own), out);
         }
     }
 
@@ -273,6 +278,7 @@ impl Registry {
                 _ => self.run_check(number, out),
             }
         }
+        assert!(self.numbers.len() == self.running.len(), "Every running check has its own ID.");
     }
 
     fn report(
@@ -293,9 +299,10 @@ impl Registry {
     /// Gives a check a result. A new output alone is not worth a write.
     fn update(&mut self, number: u64, health: Health, mut output: String, out: &mut Out<Agent>) {
         let Some(running) = self.running.get(&number) else { return };
-        let Some(instance) = self.catalog.get_mut(&self.me, &running.instance) else { return };
-        let mut checks = instance.checks.iter_mut();
-        let Some(check) = checks.find(|it| it.definition.id == running.check) else { return };
+        let instance = self.catalog.get_mut(&self.me, &running.instance);
+        let instance = instance.expect("A check stops with its instance.");
+        let check = instance.checks.iter_mut().find(|it| it.definition.id == running.check);
+        let check = check.expect("A check stops when its instance loses it.");
         let end = (0..=MAX_OUTPUT.min(output.len())).rfind(|&end| output.is_char_boundary(end));
         output.truncate(end.unwrap_or_default());
         check.output = output;

@@ -8,10 +8,11 @@ use alloc::vec::Vec;
 use model::{Event, Invariant, Mark, Protocol};
 
 use super::interface::{Message, Topic, instance_of};
+use super::jobs::{self, SHORT};
 use super::{Behaviour, Node, SERVICE};
 use crate::gossip::State;
 use crate::store::Answer;
-use crate::{Agent, Health, Mutant};
+use crate::{Agent, Health, Instance, Mutant};
 
 impl Protocol for Node {
     type Mutant = Mutant;
@@ -61,10 +62,13 @@ impl Protocol for Node {
         for agent in agents(nodes) {
             let own = Vec::from_iter(agent.catalog().of_agent(agent.name()));
             let stored = store.current().filter(|it| it.agent == agent.name());
-            if !stored.filter_map(instance_of).eq(own.iter().copied()) {
+            let stored = stored.filter_map(instance_of).map(without_outputs);
+            if !stored.eq(own.iter().copied().map(without_outputs)) {
                 return Err(format!("The store differs from the instances of {}.", agent.name()));
             }
-            let working = own.iter().filter(|it| Behaviour::of(it.port) != Behaviour::Broken);
+            check_jobs_at_rest(agent, nodes)?;
+            let probed = own.iter().filter(|it| it.service == SERVICE);
+            let working = probed.filter(|it| Behaviour::of(it.port) != Behaviour::Broken);
             expected.extend(working.map(|it| format!("{}/{}:{}", agent.name(), it.id, it.port)));
         }
         for agent in agents(nodes) {
@@ -84,6 +88,28 @@ impl Protocol for Node {
 pub(super) fn healthy(agent: &Agent) -> BTreeSet<String> {
     let healthy = agent.locate(SERVICE).filter(|it| it.health != Health::Critical);
     healthy.map(|it| format!("{}/{}:{}", it.agent, it.instance.id, it.instance.port)).collect()
+}
+
+/// Checks that the short times to live of an agent's jobs have ended, and that all agents know.
+fn check_jobs_at_rest(owner: &Agent, nodes: &[&Node]) -> Result<(), String> {
+    let name = owner.name();
+    let own = jobs::view(owner, name);
+    for (check, status) in own.values().flatten() {
+        if status.ttl == Some(SHORT) && status.health != Health::Critical {
+            return Err(format!("The check {check} of {name} outlives its time to live."));
+        }
+    }
+    match agents(nodes).find(|other| jobs::view(other, name) != own) {
+        Some(other) => Err(format!("{} has other checks of {name} than {name}.", other.name())),
+        None => Ok(()),
+    }
+}
+
+/// Leaves out the outputs of an instance's checks. A new output alone causes no write.
+fn without_outputs(instance: &Instance) -> Instance {
+    let mut bare = instance.clone();
+    bare.checks.iter_mut().for_each(|check| check.output.clear());
+    bare
 }
 
 fn agents<'a>(nodes: &[&'a Node]) -> impl Iterator<Item = &'a Agent> {

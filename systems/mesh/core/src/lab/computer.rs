@@ -8,6 +8,7 @@ use core::time::Duration;
 use model::{Never, NodeId, Out, Process};
 
 use super::interface::{Indication, Message, Record, Request, Timer};
+use super::jobs::{self, Jobs};
 use super::link::{Links, Queue};
 use super::{Behaviour, Node, SERVICE, STORE};
 use crate::gossip::Member;
@@ -54,6 +55,13 @@ impl Computer {
                 };
                 self.input(Input::Call(call.into(), command), out);
             }
+            Request::Edit(call, edit) => {
+                if self.agent.obstacle().is_none() {
+                    out.indicate(Indication::Executing(call, edit.clone(), out.now()));
+                    self.input(Input::Call(call.into(), edit.into_command()), out);
+                    out.indicate(Indication::Shows(self.jobs(), out.now()));
+                }
+            }
             Request::Remove(other) => {
                 if self.agent.obstacle().is_none()
                     && let Ok(guard) = self.agent.guard_for_removal(&other.to_string())
@@ -84,6 +92,13 @@ impl Computer {
 
     pub fn timer(&mut self, timer: Timer, out: &mut Out<Node>) {
         match timer {
+            Timer::Agent(timer @ crate::Timer::Check(_)) => {
+                let before = self.jobs();
+                self.run(out, |agent, out| agent.timer(timer, out));
+                if self.jobs() != before {
+                    out.indicate(Indication::Shows(self.jobs(), out.now()));
+                }
+            }
             Timer::Agent(timer) => self.run(out, |agent, out| agent.timer(timer, out)),
             Timer::Probe(number, port) => {
                 let works = Behaviour::of(port) == Behaviour::Works;
@@ -94,6 +109,10 @@ impl Computer {
             Timer::Follow => self.time_out(Queue::Reads, out),
             Timer::Remove => self.time_out(Queue::Removals, out),
         }
+    }
+
+    fn jobs(&self) -> Jobs {
+        jobs::view(&self.agent, self.agent.name())
     }
 
     fn time_out(&mut self, queue: Queue, out: &mut Out<Node>) {
@@ -129,7 +148,7 @@ impl Computer {
                 Output::Recovered => {
                     let own = self.agent.catalog().of_agent(self.agent.name());
                     let own = own.map(|it| (it.id.clone(), it.port));
-                    out.indicate(Indication::Recovered(own.collect()));
+                    out.indicate(Indication::Recovered(own.collect(), self.jobs(), out.now()));
                 }
                 _ => {}
             }

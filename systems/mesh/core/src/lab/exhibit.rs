@@ -7,13 +7,14 @@ use checker::{Bounds, Flushing};
 use exhibit::{
     Card, Exhibit, Family, Lab, Open, Pinned, Sketch, parameters, shortest, state_space,
 };
-use model::{NodeId, Random};
+use model::{Moment, NodeId, Random};
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
 
 use super::computer::{Computer, node};
 use super::interface::Request;
-use super::monitor::Durability;
+use super::jobs::Edit;
+use super::monitor::Guarantees;
 use super::store::{NODES, Store};
 use super::{Node, STORE, checks};
 
@@ -32,6 +33,8 @@ parameters! {
     pub struct Settings {
         /// Whether agents follow the catalogue. An exploration of their writes is smaller without.
         follow: bool = true,
+        /// How many in a hundred random commands are for instances with TTL checks.
+        edits: u64 = 50 => [0, 100],
     }
 }
 
@@ -43,11 +46,11 @@ impl Family<Node> for Registries {
     const GROWING: &'static [&'static str] = &["removals"];
 
     type Parameters = Usage;
-    type Monitor = Durability;
+    type Monitor = Guarantees;
     type Workload = Open;
 
-    fn monitor(_: &Lab<Node>) -> Durability {
-        Durability::default()
+    fn monitor(_: &Lab<Node>) -> Guarantees {
+        Guarantees::default()
     }
 
     fn requests(lab: &Lab<Node>, node: NodeId) -> Vec<Request> {
@@ -70,6 +73,9 @@ impl Family<Node> for Registries {
         }
         let (id, registers) = (if random.chance(1, 4) { 'b' } else { 'a' }, random.chance(1, 2));
         let call = u16::try_from(count + 1).ok()?;
+        if random.below(100) < lab.own.edits {
+            return Some(Request::Edit(call, Edit::draw(random)));
+        }
         Some(Request::Change { call, id, registers })
     }
 }
@@ -131,6 +137,11 @@ impl Exhibit for Node {
     /// One node may stay down, so that one of the two seeds of each agent is up.
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { core: lab.nodes - 1, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    /// Jumps then spare the clock by which the monitor measures a time to live.
+    fn time_of_day(_: &Lab<Self>, _: NodeId) -> Option<Moment> {
+        Some(Moment::ZERO)
     }
 
     /// A late write needs one timeout, and a restart shows what it has done.

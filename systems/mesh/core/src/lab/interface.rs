@@ -4,9 +4,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use model::NodeId;
+use model::{Moment, NodeId};
 use serde::{Deserialize, Serialize};
 
+use super::jobs::{Edit, Jobs, describe};
 use crate::gossip::{self, Entry};
 use crate::store::{Answer, Operation, Pair, Transaction, Value};
 use crate::{Instance, Reply};
@@ -15,6 +16,8 @@ use crate::{Instance, Reply};
 pub(super) enum Request {
     /// A client registers or deregisters an instance.
     Change { call: u16, id: char, registers: bool },
+    /// A client changes a job or one of its checks, if the agent serves.
+    Edit(u16, Edit),
     /// An operator removes another agent, if this one takes it for failed.
     Remove(NodeId),
     /// This node of the store is cut off, unless another one is.
@@ -26,8 +29,13 @@ pub(super) enum Request {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(super) enum Indication {
     Reply(u16, Reply),
-    /// The IDs and ports of the instances that an agent has found after its start.
-    Recovered(Vec<(String, u16)>),
+    /// The IDs and ports of the instances that an agent has found after its start, the checks of
+    /// the jobs among them, and the time on its clock.
+    Recovered(Vec<(String, u16)>, Jobs, Moment),
+    /// The agent begins to execute a call, at this time on its clock.
+    Executing(u16, Edit, Moment),
+    /// The agent's jobs after a call, or after a timer that has changed them.
+    Shows(Jobs, Moment),
     /// The agent begins to remove the keys of another one.
     Removing(NodeId),
 }
@@ -102,6 +110,7 @@ impl Display for Request {
         match self {
             Request::Change { call, id, registers: true } => write!(f, "#{call} register {id}"),
             Request::Change { call, id, .. } => write!(f, "#{call} deregister {id}"),
+            Request::Edit(call, edit) => write!(f, "#{call} {edit}"),
             Request::Remove(agent) => write!(f, "remove {agent}"),
             Request::Isolate(node) => write!(f, "isolate {node}"),
             Request::Compact => f.write_str("compact"),
@@ -114,7 +123,12 @@ impl Display for Indication {
         match self {
             Indication::Reply(call, reply) => write!(f, "#{call} {reply:?}"),
             Indication::Removing(agent) => write!(f, "removing {agent}"),
-            Indication::Recovered(instances) => {
+            Indication::Executing(call, ..) => write!(f, "executing #{call}"),
+            Indication::Shows(jobs, _) => {
+                f.write_str("shows")?;
+                jobs.iter().try_for_each(|(job, it)| write!(f, " {}", describe(job, Some(it))))
+            }
+            Indication::Recovered(instances, ..) => {
                 f.write_str("recovered")?;
                 instances.iter().try_for_each(|(id, port)| write!(f, " {id}:{port}"))
             }

@@ -117,3 +117,15 @@ fn a_critical_instance_stays_for_at_least_a_minute() {
         assert_eq!(driven.timers[&Timer::Deregister(1)], expected * SECOND);
     }
 }
+
+#[test]
+fn a_check_that_a_restart_finds_in_two_instances_stays_with_the_first() {
+    let mut driven = Driven::new(&[]);
+    driven.stored = vec![checked("a", ttl("moved")), checked("b", ttl("moved"))];
+    driven.start();
+    assert_eq!(driven.call(Command::Report("moved".into(), Warning, String::new())), Reply::Done);
+    assert_eq!(health(&driven), [Warning, Passing]);
+    assert_eq!(driven.call(Command::Deregister("b".into())), Reply::Done);
+    driven.fire(Timer::Check(1));
+    assert_eq!(health(&driven), [Critical]);
+}

@@ -13,6 +13,8 @@ pub struct Driven {
     pub agent: Agent,
     /// The timers that are set, with their durations.
     pub timers: BTreeMap<Timer, Duration>,
+    /// The instances that a claim finds.
+    pub stored: Vec<Instance>,
     revision: u64,
 }
 
@@ -31,17 +33,26 @@ pub fn instance(id: &str, address: &str, port: u16) -> Instance {
 }
 
 impl Driven {
-    /// Returns the agent `me`, which has not started. Its store is empty and never fails.
+    /// Returns the agent `me`, which has not started. Its store never fails.
     pub fn new(seeds: &[&str]) -> Driven {
         let (me, seeds) = (member("me", 1), seeds.iter().map(|it| it.to_string()).collect());
         let settings = Settings { me, seeds, period: Duration::from_secs(1), retention: 100 };
-        Driven { agent: Agent::new(settings, None), timers: BTreeMap::new(), revision: 0 }
+        Driven {
+            agent: Agent::new(settings, None),
+            timers: BTreeMap::new(),
+            stored: Vec::new(),
+            revision: 0,
+        }
     }
 
     pub fn started(seeds: &[&str]) -> Driven {
         let mut driven = Driven::new(seeds);
-        driven.run(|agent, out| agent.start(out));
+        driven.start();
         driven
+    }
+
+    pub fn start(&mut self) {
+        self.run(|agent, out| agent.start(out));
     }
 
     pub fn input(&mut self, input: Input) -> Vec<Output> {
@@ -71,7 +82,9 @@ impl Driven {
             self.revision += 1;
             let response = match effect {
                 Effect::Indicate(Output::Store(request)) => match request {
-                    StoreRequest::Claim => StoreResponse::Claimed(self.revision, Vec::new()),
+                    StoreRequest::Claim => {
+                        StoreResponse::Claimed(self.revision, self.stored.clone())
+                    }
                     StoreRequest::Write { .. } | StoreRequest::Leave(_) => {
                         StoreResponse::Written(self.revision)
                     }
