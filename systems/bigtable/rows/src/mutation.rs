@@ -202,6 +202,8 @@ impl Schema {
                     WriteTime::Truncated(time @ 0..) => self.granularity.truncate(time),
                     WriteTime::At(time) | WriteTime::Truncated(time) => self.timestamp(time)?,
                 };
+                let is_whole = timestamp % self.granularity.step() == 0;
+                assert!(is_whole, "Every timestamp has the granularity of its table.");
                 let (qualifier, value) = (qualifier.clone(), value.clone());
                 Change::Put(StoredCell { family, qualifier, timestamp, value })
             }

@@ -154,6 +154,8 @@ fn union(mut ranges: Vec<ByteRange>) -> RowSet {
         }
         overlaps
     });
+    let are_disjoint = ranges.is_sorted_by(|last, next| !last.ends_after(&next.start));
+    assert!(are_disjoint, "A read visits each key once.");
     RowSet(ranges)
 }
 

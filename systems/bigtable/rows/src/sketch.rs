@@ -46,10 +46,12 @@ impl Sketch {
         let hash = fingerprint(input as u64);
         let index = (hash >> (64 - SPARSE_PRECISION)) as u32;
         self.inputs = self.inputs.saturating_add(1);
-        self.entries.push(match index % (1 << EXTRA_BITS) {
+        let entry = match index % (1 << EXTRA_BITS) {
             0 => HAS_RANK | index >> EXTRA_BITS << 6 | rank(hash, 64 - SPARSE_PRECISION),
             _ => index,
-        });
+        };
+        assert!(is_entry(entry), "Every sketch that is written can be read.");
+        self.entries.push(entry);
     }
 
     /// Adds an encoded sketch. After an error, this sketch has a part of it.
@@ -76,6 +78,7 @@ impl Sketch {
         if is_sparse {
             let (mut differences, mut last) = (Vec::new(), 0);
             for entry in self.entries.into_iter().rev() {
+                assert!(entry > last, "The entries of a sparse sketch ascend.");
                 put_varint(&mut differences, (entry - last).into());
                 last = entry;
             }

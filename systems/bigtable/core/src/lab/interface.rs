@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 
 use bigtable_rows::{
-    Aggregator, ByteRange, Error, Filter, GcRule, Mutation, Read, Request as TableRequest,
+    Aggregator, ByteRange, Error, Filter, GcRule, Mutation, Name, Read, Request as TableRequest,
     Response as TableResponse, Row, RowMutation, RowSet, Rule, Schema, TimeRange,
 };
 use bytes::Bytes;
@@ -22,6 +22,12 @@ pub const ROWS: u8 = 12;
 
 /// The number of versions of the column of [`Operation::Put`].
 pub const VERSIONS: u8 = 3;
+
+/// The microseconds between two timestamps of a table.
+pub const MILLISECOND: i64 = 1_000;
+
+/// The time of day at which a run begins, in microseconds.
+pub const START: i64 = 1_700_000_000_000_000;
 
 /// A request of a simulated client.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -230,14 +236,19 @@ impl Action {
 impl Selection {
     /// Returns the rows that it includes.
     pub fn rows(self) -> impl Iterator<Item = u8> {
-        (0..ROWS).filter(move |row| self.mask >> row & 1 == 1)
+        (0..ROWS).filter(move |row| self.mask & (1 << row) != 0)
     }
 
     /// Returns its read. Half of its ranges end where a tablet can, and so join the next.
     pub fn read(self, table: &str) -> Read {
-        let range = |row: u8| match row.wrapping_add(self.limit) % 4 {
-            0 | 1 => ByteRange::new(key(row), key(row + 1)),
-            _ => ByteRange::single(&key(row)),
+        let range = |row: u8| {
+            // Two neighbours reach their next rows, and two do not. The limit shifts that pattern.
+            let reaches_next_row = row.wrapping_add(self.limit) % 4 < 2;
+            if reaches_next_row {
+                ByteRange::new(key(row), key(row + 1))
+            } else {
+                ByteRange::single(&key(row))
+            }
         };
         let read = Read::new(table, RowSet::from_iter(self.rows().map(range)));
         Read { limit: self.limit.into(), is_reversed: self.is_reversed, ..read }
@@ -256,9 +267,10 @@ impl Operation {
 
     /// Returns the request for this operation on a row.
     pub fn request(self, table: &str, row: u8) -> TableRequest {
-        let (name, table, key) = (table, table.into(), key(row));
+        let table = Name::from(table);
+        let key = key(row);
         match self {
-            Operation::CreateTable => creation(name),
+            Operation::CreateTable => creation(&table),
             Operation::DeleteTable => TableRequest::DeleteTable { table },
             Operation::GetTable => TableRequest::GetTable { table },
             Operation::Read => TableRequest::ReadRows(Read::row(table, &key, Filter::PassAll)),
@@ -280,16 +292,15 @@ impl Operation {
 
     /// Returns the entry of a blind write.
     pub fn entry(self, row: u8) -> RowMutation {
-        let time = |value: u8| i64::from(value % VERSIONS) * 1_000;
+        let time = |value: u8| i64::from(value % VERSIONS) * MILLISECOND;
+        let bytes = |value: u8| u64::from(value).to_be_bytes().to_vec();
         let mutation = match self {
             Operation::Put(value) | Operation::Toggle(value) => {
-                Mutation::set("v", "", time(value), u64::from(value).to_be_bytes().to_vec())
+                Mutation::set("v", "", time(value), bytes(value))
             }
-            Operation::Set(value) => {
-                Mutation::set("v", "", 0, u64::from(value).to_be_bytes().to_vec())
-            }
+            Operation::Set(value) => Mutation::set("v", "", 0, bytes(value)),
             Operation::Delete(value) => {
-                Mutation::delete("v", "", TimeRange::new(time(value), time(value) + 1_000))
+                Mutation::delete("v", "", TimeRange::new(time(value), time(value) + MILLISECOND))
             }
             Operation::Add => Mutation::AddToCell {
                 family: "s".into(),
@@ -326,7 +337,7 @@ impl Outcome {
     pub fn of_row(row: Option<&Row>) -> Outcome {
         let cells = row.iter().flat_map(|row| &row.cells).map(|cell| {
             let number = cell.value.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
-            match (&*cell.family, cell.timestamp / 1_000) {
+            match (&*cell.family, cell.timestamp / MILLISECOND) {
                 ("v", version @ 1..) => format!("v@{version}={number}"),
                 (family, _) => format!("{family}={number}"),
             }

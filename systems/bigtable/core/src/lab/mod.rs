@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use exhibit::linearizability::NoMonitor;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
-use model::{NodeId, Random};
+use model::{Moment, NodeId, Random};
 use simulator::timed::SECONDS;
 use simulator::{Clocks, Probes, Scale, SystemModel};
 
@@ -30,7 +30,7 @@ pub use computer::Computer;
 use computer::SERVICES;
 use history::{REQUESTS_PER_OPERATION, RowClients};
 pub use interface::{Action, Damage, Operation, Outcome, Request, Response, Selection, Step};
-use interface::{NAMES, ROWS, VERSIONS};
+use interface::{NAMES, ROWS, START, VERSIONS};
 pub use services::Services;
 
 /// The size of the largest row of a simulated client, with room to spare.
@@ -253,6 +253,12 @@ impl Exhibit for Computer {
     /// for a majority of each service.
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { core: lab.nodes, clocks: Clocks::Steady, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    /// The servers' clocks differ, so a tablet that moves may get earlier timestamps.
+    fn time_of_day(_: &Lab<Self>, node: NodeId) -> Option<Moment> {
+        let ahead = Duration::from_secs(node.0.into());
+        Some(Moment::ZERO + Duration::from_micros(START as u64) + ahead)
     }
 
     fn node_name(_: &Lab<Self>, node: NodeId) -> Option<String> {

@@ -3,18 +3,21 @@
 
 use bigtable_rows::{
     Aggregator, Cell, Code, Error, FamilyChange, Filter, GcRule, Mutation, Read, Request, Response,
-    RowMutation, Rule, Tables, TimeRange,
+    RowMutation, Rule, Tables, TimeRange, WriteTime,
 };
 use bytes::Bytes;
 use model::Random;
 
-use super::interface::{Operation, ROWS, creation, key};
+use super::interface::{MILLISECOND, Operation, ROWS, START, creation, key};
 
 /// The requests between the creation of the table and its deletion.
 const LENGTH: usize = 32;
 
 /// The number of versions of a column in the family `w`.
 const VERSIONS: u64 = 5;
+
+/// The end of the times that a server's clock shows in a run: a day after its start.
+const END: i64 = START + 24 * 3_600_000 * MILLISECOND;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Series {
@@ -64,7 +67,7 @@ impl Series {
             (Err(Error { code: Code::Unavailable, .. }), _) | (_, None) => {}
             (Err(Error { code: Code::DeadlineExceeded, .. }), _) => self.reference = None,
             (_, Some(reference)) => {
-                let expected = only_entry(reference.execute(&request, 0));
+                let expected = only_entry(reference.execute(&with_exact_times(&request), 0));
                 let [actual, expected] = [result, expected].map(describe);
                 assert!(actual == expected, "`{request}` returns {actual}, not {expected}.");
             }
@@ -135,17 +138,24 @@ fn draw(name: &str, random: &mut Random) -> [Request; 2] {
 /// Returns at least `least` mutations, whose columns and ranges of time often overlap.
 fn draw_mutations(least: u64, random: &mut Random) -> Vec<Mutation> {
     let count = least + random.below(3);
-    let draw = |_| {
+    let mut mutations = Vec::new();
+    for _ in 0..count {
         let column = ["p", "q"][random.below(2) as usize];
-        let time = random.below(VERSIONS) as i64 * 1_000;
+        let time = random.below(VERSIONS) as i64 * MILLISECOND;
         let value = random.below(100);
-        match random.below(20) {
+        let set = |timestamp| Mutation::SetCell {
+            family: "w".into(),
+            qualifier: column.into(),
+            timestamp,
+            value: value.to_string().into(),
+        };
+        let mutation = match random.below(24) {
             0 => Mutation::DeleteFromRow,
             1 => Mutation::DeleteFromFamily { family: "w".into() },
             2 => Mutation::delete("m", "", TimeRange::default()),
             3 => Mutation::delete("w", column, TimeRange { start: time, end: None }),
             4..8 => {
-                let end = time + (1 + random.below(3) as i64) * 1_000;
+                let end = time + (1 + random.below(3) as i64) * MILLISECOND;
                 Mutation::delete("w", column, TimeRange::new(time, end))
             }
             8..10 => Mutation::AddToCell {
@@ -154,10 +164,46 @@ fn draw_mutations(least: u64, random: &mut Random) -> Vec<Mutation> {
                 timestamp: 0,
                 input: value as i64 - 50,
             },
-            _ => Mutation::set("w", column, time, value.to_string()),
+            10..13 => {
+                // The client cannot know the order of two such versions, so a column has one.
+                mutations.push(Mutation::delete("w", column, TimeRange::new(START, END)));
+                set(WriteTime::Server)
+            }
+            // A few of these are negative.
+            13..17 => {
+                let offset = random.below(2 * MILLISECOND as u64) as i64 - MILLISECOND;
+                set(WriteTime::Truncated(time + offset))
+            }
+            _ => set(WriteTime::At(time)),
+        };
+        mutations.push(mutation);
+    }
+    mutations
+}
+
+/// Returns the request with the timestamps that its cells must get. The reference would otherwise
+/// choose them with the server's own code. [`START`] stands for any time of a server.
+fn with_exact_times(request: &Request) -> Request {
+    let mut exact = request.clone();
+    let mutations: Vec<&mut Mutation> = match &mut exact {
+        Request::MutateRows { entries, .. } => {
+            entries.iter_mut().flat_map(|entry| &mut entry.mutations).collect()
         }
+        Request::CheckAndMutateRow { if_matched, otherwise, .. } => {
+            if_matched.iter_mut().chain(otherwise).collect()
+        }
+        _ => Vec::new(),
     };
-    (0..count).map(draw).collect()
+    for mutation in mutations {
+        if let Mutation::SetCell { timestamp, .. } = mutation {
+            *timestamp = WriteTime::At(match *timestamp {
+                WriteTime::Server => START,
+                WriteTime::Truncated(time) => time.div_euclid(MILLISECOND) * MILLISECOND,
+                WriteTime::At(time) => time,
+            });
+        }
+    }
+    exact
 }
 
 fn draw_filter(random: &mut Random) -> Filter {
@@ -188,10 +234,15 @@ fn describe(result: Result<Response, Error>) -> String {
     }
 }
 
-/// Leaves out the timestamps of the family `n`, which depend on clocks.
+/// Leaves out the timestamps of the family `n`, which depend on clocks. Shows any other whole
+/// millisecond of a server's clock as [`START`].
 fn describe_cells<'a>(cells: impl Iterator<Item = &'a Cell>) -> String {
     let describe = |Cell { family, qualifier, timestamp, value, .. }: &Cell| {
-        let time = if &**family == "n" { 0 } else { *timestamp };
+        let time = match *timestamp {
+            _ if &**family == "n" => 0,
+            time @ START..END if time % MILLISECOND == 0 => START,
+            time => time,
+        };
         format!("{family}:{}@{time}={}", qualifier.escape_ascii(), value.escape_ascii())
     };
     format!("[{}]", Vec::from_iter(cells.map(describe)).join(" "))
