@@ -59,7 +59,7 @@ pub enum Command {
 pub enum Reply {
     /// The store has the change.
     Done,
-    /// The instance or check does not exist. After any command but a report, the store lacks it too.
+    /// The instance or check does not exist. Except after a report, the store lacks it too.
     NotFound,
     /// The command has no effect, for this reason.
     Invalid(String),

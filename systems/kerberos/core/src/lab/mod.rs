@@ -11,5 +11,7 @@ use exhibit::{Entry, exhibit};
 /// Returns the entries of this crate.
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
-    const { &[exhibit::<attacker::Party>(), exhibit::<lockout::Node>(), exhibit::<renewal::Node>()] }
+    const ENTRIES: &[Entry] =
+        &[exhibit::<attacker::Party>(), exhibit::<lockout::Node>(), exhibit::<renewal::Node>()];
+    ENTRIES
 }

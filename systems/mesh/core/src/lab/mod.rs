@@ -2,8 +2,8 @@
 //!
 //! n0 is the store, and every other node runs an [`Agent`](crate::Agent). Clients register and
 //! deregister instances of one service. The port of an instance is the number of the request that
-//! has registered it, and decides how it behaves: see [`Behaviour`]. Other clients change the checks
-//! of a second service: see [`jobs`].
+//! has registered it, and decides how it behaves: see [`Behaviour`]. Other clients change the
+//! checks of a second service: see [`jobs`].
 
 mod checks;
 mod computer;

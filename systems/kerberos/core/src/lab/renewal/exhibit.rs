@@ -110,7 +110,8 @@ impl Exhibit for Node {
 }
 
 fn has_fetched(node: &Node, is_wanted: fn(Action) -> bool) -> bool {
-    matches!(node, Node::Front(front) if front.tickets.last().is_some_and(|it| is_wanted(it.action)))
+    let Node::Front(front) = node else { return false };
+    front.tickets.last().is_some_and(|it| is_wanted(it.action))
 }
 
 /// Adds more often than it removes, so that Alice and her service usually exist.
