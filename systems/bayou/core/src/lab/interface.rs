@@ -11,6 +11,9 @@ use crate::session::Session;
 use crate::storage::View;
 use crate::write::WriteId;
 
+/// The hours that a reservation tries, in order.
+const HOURS: [u8; 3] = [10, 11, 12];
+
 /// The number of a meeting.
 pub type Meeting = u64;
 
@@ -61,15 +64,25 @@ pub fn draw_guarantees(random: &mut Random) -> BTreeSet<Guarantee> {
     if random.chance(1, 3) {
         return Session::with_all_guarantees().guarantees;
     }
-    Guarantee::ALL.iter().copied().filter(|_| random.chance(1, 2)).collect()
+    let mut guarantees = BTreeSet::new();
+    for &guarantee in Guarantee::ALL {
+        if random.chance(1, 2) {
+            guarantees.insert(guarantee);
+        }
+    }
+    guarantees
 }
 
 impl Schedule {
     /// Executes a reservation. The dependency check asks whether 10 o'clock is free, and the merge
     /// procedure tries the later hours.
     pub fn reserve(&mut self, meeting: Meeting) {
-        let hour = (10..=12).find(|hour| self.0.iter().all(|(_, taken)| *taken != Some(*hour)));
+        let hour = HOURS.into_iter().find(|&hour| self.is_free(hour));
         self.0.push((meeting, hour));
+    }
+
+    fn is_free(&self, hour: u8) -> bool {
+        self.0.iter().all(|(_, taken)| *taken != Some(hour))
     }
 
     pub fn meetings(&self) -> impl Iterator<Item = Meeting> {
