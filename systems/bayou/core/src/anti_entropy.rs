@@ -52,7 +52,7 @@ pub enum Item<Operation> {
 }
 
 /// The next batch of a storage, if there is one.
-type NextBatch<S> = Option<Batch<<S as Storage>::Operation, <S as Storage>::Image>>;
+pub(crate) type NextBatch<S> = Option<Batch<<S as Storage>::Operation, <S as Storage>::Image>>;
 
 impl<S: Storage> Replica<S> {
     /// Returns the next batch for a receiver, unless it lacks nothing, and adds the batch to its
@@ -72,8 +72,7 @@ impl<S: Storage> Replica<S> {
         if receiver.covers(&self.state.known) {
             return Ok(None);
         }
-        let (base, sender, clock) = (receiver.clone(), self.state.known.clone(), self.state.clock);
-        let mut batch = Batch { base, sender, clock, snapshot: None, items: Vec::new() };
+        let mut batch = self.empty_batch(receiver);
         // Fig. 4: the log no longer has a commit that the receiver lacks.
         if receiver.commit < self.state.omitted {
             self.catch_up()?;
@@ -145,6 +144,16 @@ impl<S: Storage> Replica<S> {
         }
         self.is_stale = true;
         self.save(state, changes)
+    }
+
+    pub(crate) fn empty_batch(&self, receiver: &Summary) -> Batch<S::Operation, S::Image> {
+        Batch {
+            base: receiver.clone(),
+            sender: self.state.known.clone(),
+            clock: self.state.clock,
+            snapshot: None,
+            items: Vec::new(),
+        }
     }
 
     /// Passes items to `push` until it returns true (fig. 3).

@@ -1,14 +1,14 @@
 //! The signs that a replica's storage was copied, or set back to an earlier state.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use crate::anti_entropy::{Batch, Item, Snapshot, check_no_fork};
+use crate::anti_entropy::{Batch, Item, NextBatch, Snapshot, check_no_fork};
 use crate::error::{Error, Refusal};
 use crate::replica::Replica;
 use crate::storage::Storage;
 use crate::vector::{Summary, VersionVector, extend_order};
-use crate::write::{ReplicaId, Write, WriteId};
+use crate::write::{Action, ReplicaId, Write, WriteId};
 
 /// The commits between two landmarks. Without them, each batch of a long transfer would read the
 /// digests of all later commits.
@@ -31,6 +31,27 @@ impl<S: Storage> Replica<S> {
         Ok(!self.has_tentative(&last, digest).map_err(Error::Storage)?)
     }
 
+    /// Returns a batch that repeats the tentative retirements which a receiver seems to have, for
+    /// its [`check_duplicates`](Replica::check_duplicates). A vector has no digest of a retired
+    /// replica, so two copies that have both retired would seem to have the same writes.
+    pub fn repeat_retirements(&self, receiver: &Summary) -> Result<NextBatch<S>, Error<S::Error>> {
+        let mut last_writes = BTreeMap::new();
+        for id in self.storage.tentative_writes().map_err(Error::Storage)? {
+            last_writes.insert(id.replica.clone(), id);
+        }
+        let mut items = Vec::new();
+        for (replica, id) in last_writes {
+            if self.state.known.vector.is_retired(&replica) && receiver.vector.is_retired(&replica)
+            {
+                items.push(Item::Tentative(self.storage.write(&id).map_err(Error::Storage)?));
+            }
+        }
+        if items.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(Batch { items, ..self.empty_batch(receiver) }))
+    }
+
     /// Checks that the writes which [`receive`](Replica::receive) would skip are really
     /// in the log. A digest covers earlier writes, so a replica's last tentative one is enough.
     pub fn check_duplicates(
@@ -48,7 +69,7 @@ impl<S: Storage> Replica<S> {
                 return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
             }
             if let Item::Tentative(write) = item
-                && batch.sender.vector.digest(&write.id.replica) == Some(write.digest)
+                && is_last_write(write, &batch.sender.vector)
                 && self.state.known.vector.contains(&write.id)
                 && !self.may_have(write, batch.sender.commit).map_err(Error::Storage)?
             {
@@ -199,4 +220,9 @@ impl<S: Storage> Replica<S> {
         Ok(self.storage.tentative_writes()?.contains(id)
             && self.storage.write(id)?.digest == digest)
     }
+}
+
+/// Returns whether a set has no later write of the same replica.
+fn is_last_write<Operation>(write: &Write<Operation>, writes: &VersionVector) -> bool {
+    matches!(write.action, Action::Retire) || writes.digest(&write.id.replica) == Some(write.digest)
 }

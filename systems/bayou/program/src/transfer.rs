@@ -88,6 +88,14 @@ pub fn export(
         folder.with(|it| Ok((it.storage().identity.clone(), it.state().known.clone())))?;
     out.write_all(MAGIC)?;
     write_frame(out, &Header { identity, summary: summary.clone(), invited })?;
+    // A peer with more commits sends those first. It would search them all for each batch.
+    let is_peer_ahead = extent.batches == 1 && receiver.commit > summary.commit;
+    if extent.batches > 0
+        && !is_peer_ahead
+        && let Some(batch) = folder.with(|replica| Ok(replica.repeat_retirements(&receiver)?))?
+    {
+        write_frame(out, &Some(replace_image(batch, |_| Ok(()))?.0))?;
+    }
     let mut counts = Counts::default();
     for _ in 0..extent.batches {
         let (mut items, mut bytes) = (0, 0);
@@ -220,9 +228,14 @@ pub fn read_batch(
 
 impl Counts {
     fn add<Image>(&mut self, batch: &Batch<Operation, Image>) {
-        let notices = batch.items.iter().filter(|it| matches!(it, Item::CommitNotice(_))).count();
-        self.commit_notices += notices as u64;
-        self.writes += (batch.items.len() - notices) as u64;
+        for item in &batch.items {
+            match item {
+                Item::CommitNotice(_) => self.commit_notices += 1,
+                // A repeated retirement is only compared.
+                Item::Tentative(write) if batch.base.vector.contains(&write.id) => {}
+                Item::Tentative(_) | Item::Committed(_) => self.writes += 1,
+            }
+        }
         self.snapshots += u64::from(batch.snapshot.is_some());
     }
 }

@@ -121,6 +121,10 @@ impl Rehearsal {
                     }
                 }
             }
+            if self.random.chance(1, 4) {
+                self.retire(side[0])?;
+                self.site.check(side[0])?;
+            }
         }
         Ok(())
     }
@@ -343,7 +347,9 @@ impl Rehearsal {
             }
         }
         let header = self.replica(at).state.known.clone();
-        let mut file = File { header, batches: Vec::new(), sender, base };
+        let batches = Vec::from_iter(self.replica(at).repeat_retirements(&summary)?);
+        let max_batches = batches.len() + sender.commits.len() + sender.tentative.len();
+        let mut file = File { header, batches, sender, base };
         let is_forked = self.is_forked(at, &file.base);
         let mut lacking = BTreeSet::from_iter(file.sender.without(&file.base));
         loop {
@@ -373,7 +379,7 @@ impl Rehearsal {
                 }
             }
             file.batches.push(batch);
-            if file.batches.len() > file.sender.commits.len() + file.sender.tentative.len() {
+            if file.batches.len() > max_batches {
                 return violation("an export never ends");
             }
         }
@@ -408,6 +414,9 @@ impl Rehearsal {
         self.site.check(at)?;
         if is_taken && !is_forked && !has_gap && !self.site.history(at).covers(&file.sender) {
             return violation("a transfer has left out a write or a commit");
+        }
+        if is_taken && !has_gap {
+            self.site.check_is_handed_over(&file.sender, at)?;
         }
         if is_taken && file.base == History::default() {
             self.site.check_has_arrived(&file.sender, at)?;

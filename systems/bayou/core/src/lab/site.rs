@@ -117,14 +117,20 @@ impl Site {
         }
     }
 
-    /// Checks that a replica which has refused nothing has all writes of another history. A retired
-    /// replica has no entry in a vector, so nothing reveals its copies before they are committed.
+    /// Checks that a replica which has refused nothing has all writes of another history.
     pub fn check_has_arrived(&self, sender: &History, at: usize) -> Result<(), Stop> {
-        let (catalogue, own) = (&self.catalogue, self.history(at));
-        for write in catalogue.difference(sender, &own) {
-            let mut retired = catalogue.retired(sender).chain(catalogue.retired(&own));
-            if !retired.any(|it| write.id.replica.0.starts_with(&it.0)) {
-                return violation(format!("d{at} lacks {}, and nobody has noticed", write.id));
+        match self.catalogue.difference(sender, &self.history(at)).first() {
+            Some(write) => violation(format!("d{at} lacks {}, and nobody has noticed", write.id)),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the same for the writes of retired replicas. Their operators delete them after one
+    /// transfer, so no response can reveal a copy.
+    pub fn check_is_handed_over(&self, sender: &History, at: usize) -> Result<(), Stop> {
+        for write in self.catalogue.difference(sender, &self.history(at)) {
+            if self.catalogue.retired(sender).any(|it| *it == write.id.replica) {
+                return violation(format!("d{at} lacks {} of a retired replica", write.id));
             }
         }
         Ok(())

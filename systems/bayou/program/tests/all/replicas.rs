@@ -114,6 +114,43 @@ fn the_commit_of_another_copys_write_is_not_taken_for_damage() {
     it.refuses("b", &["import", "all"], "two copies of the replica r0.2");
 }
 
+/// Lets `a` and its copy `twin` each make a write and retire. `b` has the writes of `a`.
+fn retire_both_copies() -> Workspace {
+    let it = Workspace::new(&["a", "b"]);
+    it.copy("a", "twin");
+    for (replica, title) in [("a", "Budget"), ("twin", "Design")] {
+        it.reserve(replica, title);
+        it.ok(replica, &["retire"]);
+    }
+    it.carry("a", "b");
+    it
+}
+
+#[test]
+fn the_last_file_of_a_retired_copy_is_refused() {
+    let it = retire_both_copies();
+    it.carry("a", "p");
+    it.ok("p", &["truncate"]);
+    it.ok("twin", &["export", "all"]);
+    for receiver in ["b", "p"] {
+        it.ok(receiver, &["export", "summary", "--summary"]);
+        it.ok("twin", &["export", "last", "--for=summary"]);
+        for file in ["last", "all"] {
+            it.refuses(receiver, &["import", file], "two copies of the replica r0.2");
+        }
+        assert_eq!(it.carry("a", receiver), "received 0 writes and 0 commit notices");
+    }
+    assert!(it.ok("twin", &["stranded", "p"]).contains("Design"));
+}
+
+#[test]
+fn the_last_synchronisation_of_a_retired_copy_is_refused() {
+    let it = retire_both_copies();
+    let (_server, url) = it.serve("b", &[]);
+    it.refuses("twin", &["sync", &url], "two copies of the replica r0.2");
+    it.ok("a", &["sync", &url]);
+}
+
 /// Commits so much that a transfer has a second batch.
 fn fill_a_batch(it: &Workspace) {
     fs::write(it.path("large.sql"), format!("SELECT '{}'", "x".repeat(530_000))).unwrap();
