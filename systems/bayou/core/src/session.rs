@@ -43,6 +43,11 @@ impl Session {
         self.read.complete(replica).max(self.written.get(replica).copied().unwrap_or(0))
     }
 
+    /// Returns the highest stamp of a replica that the session's reads have shown.
+    pub fn last_read(&self, replica: &ReplicaId) -> u64 {
+        self.read.complete(replica)
+    }
+
     /// Returns the replicas that were active in its reads, or have accepted its writes.
     pub fn replicas(&self) -> BTreeSet<ReplicaId> {
         self.read.stamps().map(|(replica, _)| replica).chain(self.written.keys()).cloned().collect()
@@ -56,6 +61,11 @@ impl Session {
     /// Returns whether the session's reads have shown all these writes.
     pub fn has_read(&self, writes: &VersionVector) -> bool {
         self.read.covers(writes)
+    }
+
+    /// Returns whether the session's reads have shown no other writes than these.
+    pub fn has_read_only(&self, writes: &VersionVector) -> bool {
+        writes.covers(&self.read)
     }
 
     /// Checks that a database with these writes may serve a read.

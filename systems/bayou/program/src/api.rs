@@ -3,14 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
-use base64::Engine;
-use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use bayou::{Action, Guarantee, Session, Storage, View, WriteId};
-use model::Named;
+use bayou::{Action, Storage, View, WriteId};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use crate::encoding::{seal, unseal};
 use crate::error::{Error, Result, invalid};
 use crate::files::Files;
 use crate::folder::{Folder, Replica};
@@ -19,10 +15,8 @@ use crate::sql::operation::{Document, Operation};
 use crate::sql::outcome::Outcome;
 use crate::sql::reader::Table;
 use crate::sql::value::{Parameters, Value};
-use crate::sql::{history, reused_keys, roaming};
-
-/// The beginning of a session's token. Its number is the version of the format.
-const TOKEN: &str = "s1.";
+use crate::sql::{history, stale_keys};
+use crate::token::Token;
 
 /// The failed writes that a status names.
 const LAST_FAILED: usize = 10;
@@ -74,21 +68,24 @@ pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> 
     {
         return Err(full);
     }
-    in_session(folder, session, |replica, session| {
-        replica.check_write(session)?;
+    in_session(folder, session, |replica, token| {
+        replica.check_write(&token.session)?;
         replica.catch_up()?;
-        add_premises(replica, &mut operation, session)?;
-        let id = replica.update(operation, session)?;
+        add_premises(replica, &mut operation, token)?;
+        let before = replica.state().known.vector.clone();
+        let id = replica.update(operation, &mut token.session)?;
+        token.reads.note_write(&id, &before);
         look_up(replica, &id)
     })
 }
 
 /// Tries a new write out, and adds its premises. Refuses it if its client may mean other rows.
-fn add_premises(replica: &mut Replica, operation: &mut Operation, session: &Session) -> Result<()> {
+fn add_premises(replica: &mut Replica, operation: &mut Operation, token: &Token) -> Result<()> {
     let state = replica.state();
-    let overtaken = roaming::overtaken(&replica.storage().tentative.connection, state, session)?;
-    let is_behind = reused_keys::is_behind(session, &state.known.vector);
-    let may_be_final = state.id.is_primary() && overtaken.is_empty();
+    let sights = token.reads.sights(&token.session);
+    let is_behind = sights.iter().any(|it| it.is_behind(&state.known.vector));
+    let may_be_final = state.id.is_primary()
+        && sights[0].displaced_writes(&replica.storage().tentative.connection, state)?.is_empty();
     let Files { tentative, log, .. } = replica.storage_mut();
     let mut try_out =
         |is_final| tentative.try_out(operation, is_final, &|id| log.tentative_write(id));
@@ -98,14 +95,9 @@ fn add_premises(replica: &mut Replica, operation: &mut Operation, session: &Sess
         Err(Error::Invalid(_)) if may_be_final && is_behind => try_out(true)?,
         named => named?,
     };
-
-    let connection = &replica.storage().tentative.connection;
-    roaming::check_write(connection, &overtaken, &named, session)?;
-    roaming::check_values(connection, &overtaken, operation, |id| logged(replica, id))?;
-    if is_behind {
-        reused_keys::check_write(connection, operation, &named, session)?;
-    }
-    replica.storage().moved_keys().check_write(operation, named, session)
+    let moved = replica.storage().moved_keys();
+    let logged = |id: &WriteId| logged(replica, id);
+    stale_keys::check_write(&moved, replica.state(), operation, &named, &sights, logged)
 }
 
 pub fn read(
@@ -115,11 +107,17 @@ pub fn read(
     parameters: &Parameters,
     session: &mut SessionText,
 ) -> Result<Table> {
-    in_session(folder, session, |replica, session| {
+    let has_session = session.is_some();
+    in_session(folder, session, |replica, Token { session, reads }| {
+        let before = session.clone();
         replica.begin_read(view, session)?;
         let reader = replica.storage_mut().reader(view)?;
         let table = reader.query(query, parameters)?;
         let columns = reader.used_columns();
+        if has_session {
+            let tentative = &replica.storage().tentative.connection;
+            reads.note_read(tentative, replica.state(), view, before, &columns)?;
+        }
         // Reads must work on a full disk. A lost note only makes a later write need another read.
         _ = replica.storage().moved_keys().note_read(&columns);
         Ok(table)
@@ -170,39 +168,17 @@ pub fn table_to_json(table: &Table) -> Json {
     json!({ "columns": table.columns, "rows": Json::from_iter(rows) })
 }
 
-pub fn parse_session(text: &str, database: u64) -> Result<Session> {
-    if let Some(token) = text.strip_prefix(TOKEN) {
-        let bytes = BASE64_URL_SAFE_NO_PAD.decode(token).ok();
-        return match bytes.and_then(|bytes| unseal::<(u64, Session)>(&bytes)) {
-            Some((of, session)) if of == database => Ok(session),
-            Some(_) => Err(invalid("the session belongs to another database: begin a new one")),
-            None => Err(invalid("the token of the session is damaged: begin a new one")),
-        };
-    }
-    let mut session = Session::with_all_guarantees();
-    if text != "new" {
-        let names = text.split(',').map(|name| Guarantee::from_name(name.trim()));
-        session.guarantees = names.collect::<Option<_>>().ok_or_else(|| {
-            let all = Vec::from_iter(Guarantee::ALL.iter().map(Guarantee::to_string)).join(",");
-            invalid(format!("{text:.60} is no session: give a token, new, or some of {all}"))
-        })?;
-    }
-    Ok(session)
-}
-
 fn in_session<T>(
     folder: &Folder,
     text: &mut SessionText,
-    work: impl FnOnce(&mut Replica, &mut Session) -> Result<T>,
+    work: impl FnOnce(&mut Replica, &mut Token) -> Result<T>,
 ) -> Result<T> {
     folder.with(|replica| {
+        let Some(text) = text else { return work(replica, &mut Token::default()) };
         let database = replica.storage().identity.database;
-        let session = text.as_ref().map(|text| parse_session(text.trim(), database));
-        let mut session = session.transpose()?.unwrap_or_default();
-        let result = work(replica, &mut session)?;
-        if let Some(text) = text {
-            *text = [TOKEN, &BASE64_URL_SAFE_NO_PAD.encode(seal(&(database, session)))].concat();
-        }
+        let mut token = Token::parse(text.trim(), database)?;
+        let result = work(replica, &mut token)?;
+        *text = token.to_text(database);
         Ok(result)
     })
 }

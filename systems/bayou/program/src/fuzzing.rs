@@ -1,7 +1,8 @@
 //! The entry point of the fuzz target, which the property tests share.
 
 use crate::sql::operation::Document;
-use crate::{api, transfer};
+use crate::token::Token;
+use crate::transfer;
 
 /// Passes bytes to every parser: writes in JSON and in SQL, names, sessions and transfers. Returns
 /// how many have accepted them.
@@ -17,7 +18,7 @@ pub fn decode(mut input: &[u8]) -> usize {
         Document::parse(text.as_bytes()).and_then(Document::compile).is_ok(),
         Document::from_sql(&*text).compile().is_ok(),
         text.parse::<bayou::WriteId>().is_ok(),
-        api::parse_session(&text, 0).is_ok(),
+        Token::parse(&text, 0).is_ok(),
     ];
     accepted.into_iter().filter(|is_accepted| *is_accepted).count()
 }

@@ -15,6 +15,9 @@ mod peers;
 mod room;
 mod simulation;
 mod sql;
+#[doc(hidden)]
+pub mod testing;
+mod token;
 mod transfer;
 
 pub use cli::main;

@@ -52,8 +52,7 @@ impl Client<'_> {
         }
         let key = pick(self.random, &shapes[0].keys);
         let columns = Vec::from_iter(key.parts.iter().map(|(_, column)| *column));
-        let is_plain = key.filter.is_empty() && key.parts.iter().all(|(form, _)| *form == "#");
-        if !is_plain || columns == ["rowid"] {
+        if !key.is_plain() || columns == ["rowid"] {
             return Ok(script);
         }
         let list = |prefix| Vec::from_iter(columns.iter().map(|it| format!("{prefix}{it}")));
@@ -280,23 +279,14 @@ impl Client<'_> {
 
     /// Returns a row that the client may use, or else random values.
     fn old_row(&mut self, table: &Shape) -> Result<Row> {
-        let rowid = if table.has_primary_key() { "0" } else { "rowid" };
         let owner = if self.is_calm { format!("r{}.*", self.replica) } else { "*".into() };
-        let query = format!(
-            "SELECT quote({rowid}), quote(id), quote(a), quote(b), quote(u) FROM {}
-             WHERE tag GLOB '{owner}' ORDER BY tag",
-            table.name
-        );
-        let mut query = self.database.prepare(&query)?;
-        let names = ["rowid"].into_iter().chain(COLUMNS);
-        let read = |row: &rusqlite::Row<'_>| -> rusqlite::Result<Row> {
-            names.clone().enumerate().map(|(at, column)| Ok((column, row.get(at)?))).collect()
-        };
-        let rows = query.query_map([], read)?.collect::<rusqlite::Result<Vec<_>>>()?;
+        let rows = read_rows(self.database, table, &owner)?;
         if rows.is_empty() {
+            let names = ["rowid"].into_iter().chain(COLUMNS);
             return Ok(names.map(|column| (column, self.value(table, column))).collect());
         }
-        Ok(pick(self.random, &rows).clone())
+        let (_, row) = pick(self.random, &rows);
+        Ok(row.clone())
     }
 
     /// Returns a literal for a column. There are few, so that keys pass from row to row.
@@ -315,7 +305,28 @@ impl Client<'_> {
     }
 }
 
-fn address(table: &Shape, key: &Key, row: &Row) -> Address {
+/// Returns the rows whose tags match a pattern of `GLOB`, each after its tag.
+pub fn read_rows(database: &Connection, table: &Shape, tags: &str) -> Result<Vec<(String, Row)>> {
+    let rowid = if table.has_primary_key() { "0" } else { "rowid" };
+    let query = format!(
+        "SELECT quote({rowid}), quote(id), quote(a), quote(b), quote(u), tag FROM {}
+         WHERE tag GLOB ? ORDER BY tag",
+        table.name
+    );
+    let mut query = database.prepare(&query)?;
+    let mut found = query.query([tags])?;
+    let mut rows = Vec::new();
+    while let Some(values) = found.next()? {
+        let mut row = Row::new();
+        for (at, column) in ["rowid"].into_iter().chain(COLUMNS).enumerate() {
+            row.insert(column, values.get(at)?);
+        }
+        rows.push((values.get("tag")?, row));
+    }
+    Ok(rows)
+}
+
+pub fn address(table: &Shape, key: &Key, row: &Row) -> Address {
     let parts = key.parts.iter().map(|(form, column)| {
         format!("{} = {}", form.replace('#', column), form.replace('#', &row[column]))
     });

@@ -9,6 +9,7 @@
 //! | the tables are the result of the applied writes | plain SQLite |
 //! | undo and redo leave all tables and outcomes as they would be without them | a new database |
 //! | a failed write is listed and kept | its text |
+//! | a session is refused a key that has passed to another row, until it reads that | the tags |
 //! | no write fails in a run without conflicts | |
 //! | in the end, all writes are committed, and all databases are equal | |
 
@@ -18,6 +19,7 @@ mod machine;
 mod reference;
 mod schema;
 mod script;
+mod traveller;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -26,7 +28,7 @@ use bayou::{ReplicaId, State, Storage, View, Write, WriteId};
 use model::{Random, named};
 use tempfile::TempDir;
 
-use crate::api;
+use crate::api::{self, Fate};
 use crate::error::{Error, Result};
 use crate::folder::MAX_STEPS;
 use crate::log::Identity;
@@ -40,6 +42,7 @@ use machine::Machine;
 use reference::{Reference, Sight, dump};
 use schema::Shape;
 use script::{Script, Statement};
+use traveller::Traveller;
 
 const REPLICAS: usize = 3;
 
@@ -61,6 +64,8 @@ named! {
         Snapshot,
         /// A power cut takes a database back.
         LostState,
+        /// A replica refuses a session a key that has passed to another row.
+        StaleKey,
     }
 }
 
@@ -78,6 +83,7 @@ struct Run<'a> {
     directory: &'a Path,
     is_calm: bool,
     machines: Vec<Machine>,
+    traveller: Traveller,
     /// Every write as its replica has logged it.
     log: BTreeMap<WriteId, Write<Operation>>,
     /// The updates among them, with the rows that their authors saw.
@@ -95,6 +101,7 @@ pub fn run(seed: u64) -> Result<Report> {
         random,
         directory: directory.path(),
         machines: Vec::new(),
+        traveller: Traveller::new(seed as usize % REPLICAS),
         log: BTreeMap::new(),
         scripts: BTreeMap::new(),
         report: &mut report,
@@ -131,6 +138,9 @@ impl Run<'_> {
     }
 
     fn step(&mut self, step: u32) -> Result<()> {
+        if !self.is_calm && self.random.chance(1, 4) {
+            self.travel()?;
+        }
         let index = self.random.below(REPLICAS as u64) as usize;
         let other = (index + 1 + self.random.below(REPLICAS as u64 - 1) as usize) % REPLICAS;
         match self.random.below(40) {
@@ -188,8 +198,7 @@ impl Run<'_> {
         machine.folder.catch_up()?;
         let mut copy = Reference::copy_of(&machine.open(View::Tentative)?)?;
         for table in Shape::read_all(&copy.database)? {
-            let rowid = if table.has_primary_key() { "" } else { "rowid," };
-            let query = format!("SELECT {rowid} * FROM {}", table.name);
+            let query = table.query();
             api::read(&machine.folder, View::Tentative, &query, &Parameters::new(), &mut None)?;
         }
         let script = draw(&mut Client {
@@ -209,9 +218,72 @@ impl Run<'_> {
             }
             result => result?,
         };
+        self.record(index, fate, script, copy)
+    }
+
+    /// Lets the session read a table, and perhaps change a row of it. Neither may let it use the
+    /// stale keys of other tables.
+    fn travel(&mut self) -> Result<()> {
+        if self.random.chance(1, 3) {
+            self.traveller.replica = self.random.below(REPLICAS as u64) as usize;
+        }
+        let index = self.traveller.replica;
+        let machine = &self.machines[index];
+        machine.folder.catch_up()?;
+        let database = machine.open(View::Tentative)?;
+        let tables = Shape::read_all(&database)?;
+        let table = schema::pick(&mut self.random, &tables);
+        let Some(rows) = self.traveller.read(machine, table)? else { return Ok(()) };
+        self.report.trace.push(format!("the session reads {} at n{index}", table.name));
+        if !rows.is_empty() && self.random.chance(1, 4) {
+            let row = schema::pick(&mut self.random, &rows);
+            let (sql, copy) = (row.update(), Reference::copy_of(&database)?);
+            let fate =
+                api::write(&machine.folder, Document::from_sql(&sql), &mut self.traveller.session)?;
+            let addresses = vec![row.address.clone()];
+            self.record(index, fate, vec![Statement { sql, addresses, insertion: None }], copy)?;
+        }
+        (0..REPLICAS).try_for_each(|index| self.try_stale_keys(index))
+    }
+
+    /// Checks that a replica refuses the session each key that has passed to another row there.
+    fn try_stale_keys(&mut self, index: usize) -> Result<()> {
+        let machine = &self.machines[index];
+        // Interrupted transfers must stay unexecuted at times.
+        if index != self.traveller.replica && self.random.chance(1, 2) {
+            return Ok(());
+        }
+        machine.folder.catch_up()?;
+        let rows = self.traveller.displaced_rows(&machine.open(View::Tentative)?)?;
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let reference = self.replay(index)?;
+        for row in rows {
+            let Err(why) = reference.check_address(&row.address, &row.tag) else { continue };
+            let document = Document::from_sql(row.update());
+            match api::write(&machine.folder, document, &mut self.traveller.session) {
+                Ok(_) => return Err(Error::Failed(format!("a session at n{index}: {why}"))),
+                Err(Error::Refused(_)) => break,
+                Err(Error::Invalid(_)) => self.report.marks.push(Mark::StaleKey),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Remembers a write that a replica has accepted. `copy` is its database before that write.
+    fn record(
+        &mut self,
+        index: usize,
+        fate: Fate,
+        script: Script,
+        mut copy: Reference,
+    ) -> Result<()> {
+        let text = script::text(&script);
         self.report.trace.push(format!("n{index} accepts {}: {text}", fate.write));
         self.report.marks.push(Mark::Accepted);
-        let write = machine.folder.with(|replica| match fate.commit {
+        let write = self.machines[index].folder.with(|replica| match fate.commit {
             Some(number) => replica.storage().committed_write(number),
             None => replica.storage().write(&fate.write.parse().map_err(Error::Failed)?),
         })?;
@@ -245,20 +317,14 @@ impl Run<'_> {
     /// Compares a replica with the oracle, and returns the number of its failed writes.
     fn check_meaning(&self, index: usize) -> Result<usize> {
         let machine = &self.machines[index];
-        let order = self.order(index)?;
+        let reference = self.replay(index)?;
         let database = machine.open(View::Tentative)?;
         let failed = history::failed_writes(&database)?;
-        let mut reference = Reference::new()?;
-        for id in &order {
-            let Some((script, sight)) = self.scripts.get(id) else { continue };
-            let blame = |why| Error::Failed(format!("{id} at n{index}: {why}"));
-            if !failed.contains(id) {
-                reference.run(script, Some(sight)).map_err(|error| blame(error.to_string()))?;
-                continue;
-            }
+        for id in &failed {
+            let (script, _) = &self.scripts[id];
             let fate = api::fate(&machine.folder, &id.to_string())?;
             if self.is_calm {
-                return Err(blame(format!("it has no conflict, but {fate}")));
+                return Err(Error::Failed(format!("n{index} has no conflict, but {fate}")));
             }
             let original = Document::from_sql(script::text(script)).compile()?.to_json();
             require(fate.content == Some(original), "a failed write is not kept")?;
@@ -266,6 +332,19 @@ impl Run<'_> {
         let is_same = dump(&database, "bayou_*")? == dump(&reference.database, "")?;
         require(is_same, "the tables are not the result of the applied writes")?;
         Ok(failed.len())
+    }
+
+    /// Lets the oracle run the writes that a replica has applied.
+    fn replay(&self, index: usize) -> Result<Reference> {
+        let order = self.order(index)?;
+        let failed = history::failed_writes(&self.machines[index].open(View::Tentative)?)?;
+        let mut reference = Reference::new()?;
+        for id in order.iter().filter(|id| !failed.contains(id)) {
+            let Some((script, sight)) = self.scripts.get(id) else { continue };
+            let blame = |why| Error::Failed(format!("{id} at n{index}: {why}"));
+            reference.run(script, Some(sight)).map_err(blame)?;
+        }
+        Ok(reference)
     }
 
     /// Compares a replica with a database that has executed the same log once.

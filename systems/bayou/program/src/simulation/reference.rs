@@ -86,6 +86,11 @@ impl Reference {
         Ok(sight)
     }
 
+    /// Checks that an address finds the row with a tag.
+    pub fn check_address(&self, address: &Address, tag: &str) -> Result<()> {
+        self.check(address, tag, self.find(address)?.as_deref())
+    }
+
     fn check(&self, address: &Address, seen: &str, found: Option<&str>) -> Result<()> {
         let Address { table, condition, needs_row } = address;
         let original = seen.split(COPY).next().unwrap_or(seen);

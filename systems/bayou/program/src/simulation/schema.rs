@@ -38,7 +38,7 @@ pub const INDEXES: [&str; 3] = ["(lower(u))", "(u) WHERE a > 0", "(id, b)"];
 pub type Row = BTreeMap<&'static str, String>;
 
 /// A way to find at most one row.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub struct Key {
     /// The part of the schema that shows that a table has this key.
     sign: &'static str,
@@ -72,6 +72,13 @@ pub struct Shape {
     pub keys: Vec<Key>,
 }
 
+impl Key {
+    /// Returns whether the key has neither an expression nor a filter.
+    pub fn is_plain(&self) -> bool {
+        self.filter.is_empty() && self.parts.iter().all(|(form, _)| *form == "#")
+    }
+}
+
 impl Shape {
     /// Returns the tables that have keys, in the order of their names.
     pub fn read_all(database: &Connection) -> Result<Vec<Shape>> {
@@ -92,6 +99,12 @@ impl Shape {
             shapes.push(Shape { name, definition, indexes, keys });
         }
         Ok(shapes)
+    }
+
+    /// Returns a query that shows all keys.
+    pub fn query(&self) -> String {
+        let rowid = if self.has_primary_key() { "" } else { "rowid," };
+        format!("SELECT {rowid} * FROM {}", self.name)
     }
 
     pub fn has_primary_key(&self) -> bool {

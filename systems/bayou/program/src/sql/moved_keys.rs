@@ -9,11 +9,10 @@ use rusqlite::{Connection, Row};
 
 use super::connection::own;
 use super::history::{self, Origin};
-use super::intent::{Intent, Premise};
+use super::intent::Premise;
 use super::journal::{Keys, rowid_of};
 use super::lost_keys::{KEPT_ENTRIES, LostKeys, value_key};
 use super::named_rows::NamedRows;
-use super::operation::Operation;
 use super::reader::Columns;
 use super::renames::{self, Rename};
 use super::table::Table;
@@ -152,7 +151,7 @@ impl MovedKeys<'_> {
     /// Refuses a new write that names a key which its author may know as that of another row.
     pub fn check_write(
         &self,
-        operation: &Operation,
+        premises: &[&Premise],
         mut named: Keys,
         session: &Session,
     ) -> Result<()> {
@@ -160,13 +159,13 @@ impl MovedKeys<'_> {
         if !has_lost_keys && !self.exists()? {
             return Ok(());
         }
-        for premise in Intent::of(operation)?.unwrap_or_default().premises {
-            if has_lost_keys && let Premise::SameNamedRows(rows) = &premise {
+        for premise in premises {
+            if has_lost_keys && let Premise::SameNamedRows(rows) = premise {
                 self.check_values(rows, session)?;
             }
             if let Premise::SameRow { table, rowid, .. } = premise {
-                self.check_rowid(&table, rowid, session)?;
-                named.entry(table).or_default().insert(vec![Value::Integer(rowid)]);
+                self.check_rowid(table, *rowid, session)?;
+                named.entry(table.clone()).or_default().insert(vec![Value::Integer(*rowid)]);
             }
         }
         for (name, rows) in named {

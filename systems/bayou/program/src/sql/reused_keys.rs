@@ -1,56 +1,38 @@
-//! The keys that have passed to other rows since a session's last read.
+//! The keys that have passed to other rows since a read of a session.
 //!
 //! The premises of a write describe the rows that have its keys now, and the client may mean their
 //! predecessors. The history has the write that has last taken or given each key. A session that
 //! has not seen that write cannot know the present row.
 
-use bayou::{Session, VersionVector, WriteId};
+use bayou::WriteId;
 use rusqlite::Connection;
 
 use super::history;
-use super::intent::{Intent, Premise};
+use super::intent::Premise;
 use super::journal::Keys;
 use super::key_changes::Name;
 use super::named_rows::NamedRows;
-use super::operation::Operation;
+use super::sight::Sight;
 use super::table::Table;
 use super::value::Value;
 use crate::error::{Result, invalid};
 
 struct Check<'a> {
     connection: &'a Connection,
-    session: &'a Session,
-    /// The stamp above which an unseen write counts. A session without a read knows only the rows
-    /// of its own writes, so the earlier reuses of their keys do not concern it.
-    horizon: u64,
-}
-
-/// Returns whether a session has seen some of these writes, and not all.
-pub fn is_behind(session: &Session, known: &VersionVector) -> bool {
-    let mut replicas = session.replicas();
-    if replicas.iter().all(|it| session.last_seen(it) == 0) {
-        return false;
-    }
-    replicas.extend(known.stamps().map(|(replica, _)| replica.clone()));
-    replicas.into_iter().any(|replica| {
-        let next = WriteId { stamp: session.last_seen(&replica).saturating_add(1), replica };
-        known.contains(&next) && !session.has_seen(&next)
-    })
+    sight: &'a Sight<'a>,
 }
 
 /// Refuses a write that names a key which has changed hands without the session's knowledge.
 pub fn check_write(
     connection: &Connection,
-    operation: &Operation,
+    premises: &[&Premise],
     named: &Keys,
-    session: &Session,
+    sight: &Sight<'_>,
 ) -> Result<()> {
     if !history::has_key_origins(connection)? {
         return Ok(());
     }
-    let last_write = session.replicas().iter().map(|it| session.last_seen(it)).max();
-    let horizon = if session.has_reads() { 0 } else { last_write.unwrap_or(0) };
-    let check = Check { connection, session, horizon };
+    let check = Check { connection, sight };
     for (name, rows) in named {
         let Some(table) = Table::find(connection, name)? else { continue };
         for row in rows {
@@ -59,8 +41,8 @@ pub fn check_write(
             }
         }
     }
-    for premise in Intent::of(operation)?.unwrap_or_default().premises {
-        if let Premise::SameNamedRows(rows) = &premise {
+    for premise in premises {
+        if let Premise::SameNamedRows(rows) = premise {
             check.lookups(rows)?;
         }
     }
@@ -78,6 +60,7 @@ impl Check<'_> {
         };
         let table = Table::describe(self.connection, &named.table)?;
         for row in &named.rows {
+            self.table_name(&table.name, &row.values)?;
             let stored = table.look_up(self.connection, columns, table.key_columns(), &row.key)?;
             for values in stored.iter().chain([&row.values]) {
                 let digest = Name::Value(columns, values).digest();
@@ -90,7 +73,16 @@ impl Check<'_> {
         Ok(())
     }
 
+    /// Checks that the name has not passed to another table, which brings the history of its keys.
+    fn table_name(&self, table: &str, key: &[Value]) -> Result<()> {
+        match history::key_origin(self.connection, table, Name::Holder)? {
+            Some(origin) => self.origin(&origin.write, table, key),
+            None => Ok(()),
+        }
+    }
+
     fn primary_key(&self, table: &str, key: &[Value]) -> Result<()> {
+        self.table_name(table, key)?;
         match history::key_origin(self.connection, table, Name::Key(key))? {
             Some(origin) => self.origin(&origin.write, table, key),
             None => Ok(()),
@@ -98,14 +90,15 @@ impl Check<'_> {
     }
 
     fn origin(&self, write: &str, table: &str, key: &[Value]) -> Result<()> {
-        let is_unseen = |id: WriteId| id.stamp > self.horizon && !self.session.has_seen(&id);
+        let is_unseen = |id: WriteId| !self.sight.knows(&id);
         if !write.parse().is_ok_and(is_unseen) {
             return Ok(());
         }
         let key = Vec::from_iter(key.iter().map(Value::to_string)).join(", ");
         Err(invalid(format!(
-            "the write {write}, which the session has not seen, may have given the key {key:.60} \
-             of {table:.60} to another row: read the key again in the tentative state, and retry"
+            "the write {write} may have given the key {key:.60} of {table:.60} to another row, and \
+             the session has not read that key since: read the key again in the tentative state, \
+             and retry"
         )))
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! A replica remembers only [the keys that it has shown itself](super::moved_keys). But the order
 //! of writes tells when others may have changed: a write that the session has seen is *overtaken*
-//! if one that it has not seen comes first. A read at this replica ends that.
+//! if one that it has not seen comes first. The primary can also *reorder* the writes that a
+//! session has seen as tentative.
 
 use std::collections::BTreeSet;
 
@@ -37,11 +38,12 @@ enum Scan {
     Backward,
 }
 
-/// Returns the overtaken writes of other replicas.
+/// Returns the overtaken writes, without those of the replica `omitted`.
 pub fn overtaken(
     connection: &Connection,
     state: &State,
     session: &Session,
+    omitted: Option<&ReplicaId>,
 ) -> Result<Vec<WriteId>> {
     let known = &state.known.vector;
     let mut replicas = session.replicas();
@@ -57,15 +59,9 @@ pub fn overtaken(
         }
     }
     let Some(first) = unseen.into_iter().min() else { return Ok(Vec::new()) };
-    // No vector has a replica whose retirement the session has seen.
-    let query = format!(
-        "SELECT 0, replica FROM (SELECT replica FROM bayou_committed WHERE number > {} UNION ALL
-         SELECT replica FROM bayou_tentative LIMIT {MAX_OVERTAKEN}) GROUP BY replica",
-        first.commit
-    );
-    replicas.extend(write_ids(connection, &query)?.into_iter().map(|it| it.replica));
+    replicas.extend(authors_after(connection, first.commit)?);
     let mut overtaken = Vec::new();
-    for replica in replicas.iter().filter(|it| **it != state.id) {
+    for replica in replicas.iter().filter(|it| Some(*it) != omitted) {
         let stamp = session.last_seen(replica);
         // The stamp of its creation means that the session has seen none of its writes.
         if replica.0.last() == Some(&stamp) {
@@ -74,6 +70,29 @@ pub fn overtaken(
         overtaken.extend(places(connection, replica, Scan::Backward, stamp, |it| *it > first)?);
     }
     Ok(overtaken.into_iter().map(|it| it.write).collect())
+}
+
+/// Returns the writes that a session has read as tentative after a commit, from the first one on
+/// that is no longer in the order of their names.
+pub fn reordered(connection: &Connection, session: &Session, commit: u64) -> Result<Vec<WriteId>> {
+    let commit = commit as i64;
+    let mut replicas = session.replicas();
+    replicas.extend(authors_after(connection, commit)?);
+    let mut present = Vec::new();
+    for replica in &replicas {
+        let stamp = session.last_read(replica);
+        // The stamp of its creation means that the session has read none of its writes.
+        if stamp > replica.0.last().copied().unwrap_or(0) {
+            let was_tentative = |place: &Place| place.commit > commit;
+            present.extend(places(connection, replica, Scan::Backward, stamp, was_tentative)?);
+        }
+    }
+    present.sort();
+    let mut present = Vec::from_iter(present.into_iter().map(|it| it.write));
+    let mut former = present.clone();
+    former.sort();
+    let unmoved = former.iter().zip(&present).take_while(|(then, now)| then == now).count();
+    Ok(present.split_off(unmoved))
 }
 
 /// Refuses a write if an overtaken one may have given a key that it names to another row.
@@ -126,18 +145,18 @@ pub fn check_write(
 pub fn check_values(
     connection: &Connection,
     overtaken: &[WriteId],
-    operation: &Operation,
+    premises: &[&Premise],
     logged: impl Fn(&WriteId) -> Result<Option<Action<Operation>>>,
 ) -> Result<()> {
     if overtaken.is_empty() {
         return Ok(());
     }
     let mut tables = BTreeSet::new();
-    for premise in Intent::of(operation)?.unwrap_or_default().premises {
+    for premise in premises {
         if let Premise::SameNamedRows(rows) = premise
             && rows.columns.is_some()
         {
-            tables.insert(rows.table);
+            tables.insert(rows.table.clone());
         }
     }
     let Some(first) = tables.first() else { return Ok(()) };
@@ -172,6 +191,15 @@ fn refusal(table: &str) -> Error {
         "the keys of {table:.60} may differ from those that the session has seen: read the key \
          again at this replica, and then retry"
     ))
+}
+
+/// Returns the replicas of the writes after a commit. No vector has those that have retired.
+fn authors_after(connection: &Connection, commit: i64) -> Result<Vec<ReplicaId>> {
+    let query = format!(
+        "SELECT 0, replica FROM (SELECT replica FROM bayou_committed WHERE number > {commit}
+         UNION ALL SELECT replica FROM bayou_tentative LIMIT {MAX_OVERTAKEN}) GROUP BY replica"
+    );
+    Ok(write_ids(connection, &query)?.into_iter().map(|it| it.replica).collect())
 }
 
 /// Returns the writes of a replica from a stamp on, while they are wanted.

@@ -123,13 +123,13 @@ fn a_plain_number_does_not_hit_the_row_that_has_taken_a_tentative_rowid() {
     let schema = "CREATE TABLE t (id INTEGER PRIMARY KEY, note); CREATE TABLE picks (number)";
     let insert = |note| format!("INSERT INTO t (note) VALUES ('{note}')");
     let it = Workspace::with_writes(&[schema]);
-    it.ok("p", &["write", &insert("theirs")]);
-    it.ok("a", &["write", &format!("{}; INSERT INTO picks VALUES (1)", insert("mine"))]);
-    it.carry("a", "p");
-    it.ok("p", &["write", "DELETE FROM t WHERE id = 2"]);
-    it.ok("a", &["write", "DELETE FROM t WHERE id IN (SELECT number FROM picks)"]);
-    it.carry("a", "p");
-    it.carry("p", "a");
+    it.write("p", &[&insert("theirs")]);
+    it.write("a", &[&format!("{}; INSERT INTO picks VALUES (1)", insert("mine"))]);
+    it.send("a", "p");
+    it.write("p", &["DELETE FROM t WHERE id = 2"]);
+    it.write("a", &["DELETE FROM t WHERE id IN (SELECT number FROM picks)"]);
+    it.send("a", "p");
+    it.send("p", "a");
     expect(&it, "SELECT note FROM t", "theirs", 1);
 }
 

@@ -79,13 +79,13 @@ fn a_write_that_guesses_its_own_key_fails() {
 #[test]
 fn a_merge_procedure_does_not_hit_the_row_of_another_replica() {
     let it = Workspace::with_writes(&[TABLE]);
-    it.ok("p", &["write", "INSERT INTO t VALUES (7, 'theirs')"]);
-    it.ok("a", &["write", "INSERT INTO t VALUES (7, 'mine')"]);
+    it.write("p", &["INSERT INTO t VALUES (7, 'theirs')"]);
+    it.write("a", &["INSERT INTO t VALUES (7, 'mine')"]);
     let write = r#"{"check": {"query": "SELECT text FROM t", "expect": [["mine"]]},
         "update": "SELECT 1", "merge": [{"update": "DELETE FROM t WHERE id = 7"}]}"#;
     fs::write(it.path("write.json"), write).unwrap();
     it.ok("a", &["write", "--file=write.json"]);
-    it.carry("p", "a");
+    it.send("p", "a");
     expect(&it, "SELECT * FROM t", "7:theirs", 2);
 }
 
@@ -96,12 +96,12 @@ fn a_stale_key_is_refused_under_each_new_name_of_its_table() {
     let writes = [chosen, given, "ALTER TABLE t RENAME TO u"];
     for (at_primary, offline) in [(&writes[..], &writes[..2]), (&writes[..2], &writes[..])] {
         let it = meet(TABLE, at_primary, offline);
-        it.ok("a", &["write", "ALTER TABLE u RENAME TO v; CREATE TABLE u (id PRIMARY KEY)"]);
+        it.write("a", &["ALTER TABLE u RENAME TO v; CREATE TABLE u (id PRIMARY KEY)"]);
         it.ok("a", &["read", "SELECT rowid, id FROM u"]);
         it.refuses("a", &["write", "DELETE FROM v WHERE id = 1"], STALE);
         it.refuses("a", &["write", "DELETE FROM v WHERE id = 7"], STALE);
         it.ok("a", &["read", "SELECT id FROM v"]);
-        it.ok("a", &["write", "DELETE FROM v WHERE id IN (1, 7)"]);
+        it.write("a", &["DELETE FROM v WHERE id IN (1, 7)"]);
     }
 }
 
@@ -184,8 +184,8 @@ fn rows_that_are_found_through_their_parent_follow_it() {
 fn a_lost_key_is_refused_if_a_later_synchronisation_gives_it_away() {
     let schema = "CREATE TABLE t (id PRIMARY KEY, text UNIQUE)";
     let it = meet(schema, &["INSERT INTO t VALUES (1, 'x')"], &["INSERT INTO t VALUES (7, 'x')"]);
-    it.ok("p", &["write", "INSERT INTO t VALUES (7, 'theirs')"]);
-    it.carry("p", "a");
+    it.write("p", &["INSERT INTO t VALUES (7, 'theirs')"]);
+    it.send("p", "a");
     it.refuses("a", &["write", "DELETE FROM t WHERE id = 7"], STALE);
 }
 
@@ -194,10 +194,10 @@ fn a_session_cannot_bring_a_stale_key_to_another_replica() {
     let schema = format!("{TABLE}; CREATE TABLE u (id PRIMARY KEY); INSERT INTO u VALUES (0)");
     let insert = "INSERT INTO t VALUES (NULL, 'x'); INSERT INTO u SELECT count(*) FROM u";
     let it = Workspace::with_writes(&[&schema]);
-    it.ok("p", &["write", insert]);
-    it.ok("a", &["write", insert]);
+    it.write("p", &[insert]);
+    it.write("a", &[insert]);
     it.ok("a", &["read", "SELECT * FROM t, u", "--session=mine"]);
-    it.carry("a", "p");
+    it.send("a", "p");
     for sql in ["DELETE FROM t WHERE id = 1", "DELETE FROM u WHERE id = 1"] {
         it.refuses("p", &["write", sql, "--session=mine"], STALE);
     }
@@ -225,7 +225,7 @@ fn a_summary_with_other_values_fails_no_later_write() {
         REPLACE INTO sums SELECT day, shop, count(*) FROM sales GROUP BY day, shop";
     let it = meet(schema, &["INSERT INTO sales VALUES ('mon', 1), ('mon', 2)"], &[sell, sell]);
     expect(&it, "SELECT n FROM days UNION SELECT n FROM sums", "1 3 4", 0);
-    it.ok("a", &["write", sell]);
+    it.write("a", &[sell]);
 }
 
 #[test]

@@ -21,7 +21,7 @@ fn rows_that_sql_cannot_insert_again_are_restored() {
             CREATE TABLE child (id REFERENCES parent ON DELETE CASCADE);
             INSERT INTO child VALUES (1)";
         let it = Workspace::with_writes(&[schema, cascade]);
-        it.ok("a", &["write", "DELETE FROM t"]);
+        it.write("a", &["DELETE FROM t"]);
         it.ok(
             "p",
             &[
@@ -29,7 +29,7 @@ fn rows_that_sql_cannot_insert_again_are_restored() {
                 "INSERT INTO parent SELECT count(*) + 10 FROM t; DELETE FROM parent WHERE id = 1",
             ],
         );
-        it.carry("p", "a");
+        it.send("p", "a");
         let counts =
             "SELECT id, (SELECT count(*) FROM t), (SELECT count(*) FROM child) FROM parent";
         assert_eq!(it.rows("a", &[counts]), "11:0:0");
@@ -57,7 +57,7 @@ fn no_write_reaches_the_highest_rowid() {
         INSERT OR IGNORE INTO counted (name) VALUES ('a')";
     it.refuses("p", &["write", exhaust], "rowid");
     it.refuses("p", &["write", "DELETE FROM parent"], "rowid");
-    it.ok("p", &["write", "DROP TABLE t; DROP TABLE child; DROP TABLE parent"]);
+    it.write("p", &["DROP TABLE t; DROP TABLE child; DROP TABLE parent"]);
 }
 
 #[test]
@@ -65,13 +65,13 @@ fn large_rows_count_as_steps_on_every_replica() {
     let it = Workspace::new(&["a"]);
     let pad = "UPDATE meetings SET title = zeroblob(5000)";
     let padding = it.ok("a", &["write", pad]).split(' ').next().unwrap().to_string();
-    it.ok("p", &["write", &format!("{NUMBERS} INSERT INTO meetings SELECT i, 'x' FROM n")]);
+    it.write("p", &[&format!("{NUMBERS} INSERT INTO meetings SELECT i, 'x' FROM n")]);
     for (from, to) in [("p", "a"), ("a", "p"), ("p", "a")] {
-        it.carry(from, to);
+        it.send(from, to);
         assert!(it.ok(to, &["status", &padding]).contains("more than 100000 steps"));
         assert_eq!(it.rows(to, &["SELECT sum(length(title)) FROM meetings"]), "300");
     }
-    it.ok("p", &["write", &format!("{pad} WHERE hour <= 150")]);
+    it.write("p", &[&format!("{pad} WHERE hour <= 150")]);
     let generated = "CREATE TABLE t (a, b AS (zeroblob(a)) STORED); INSERT INTO t VALUES (2000000)";
     it.refuses("p", &["write", generated], "more than 100000 steps");
     it.refuses("p", &["write", "CREATE TABLE t AS SELECT (1) AS a"], "INSERT ... SELECT");

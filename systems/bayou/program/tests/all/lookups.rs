@@ -97,7 +97,7 @@ fn a_value_that_a_failed_write_has_lost_is_refused_until_it_is_read() {
     let it = meet(&format!("CREATE TABLE t {KEYLESS}"), &[INSERT], &[INSERT]);
     it.refuses("a", &["write", DELETE], "read the key again");
     expect(&it, BOB, "new", 1);
-    it.ok("a", &["write", DELETE]);
+    it.write("a", &[DELETE]);
 }
 
 const PAIR: &str = "CREATE TABLE a (id PRIMARY KEY, note); INSERT INTO a VALUES (1, 'a');
@@ -151,7 +151,8 @@ fn a_copy_of_a_reused_key_is_another_row() {
 
 #[test]
 fn seeded_runs_of_random_sql_find_no_violation() {
-    let runs = format!("--runs={}", budget::quick_or_long(6, 300));
+    // The first three runs reach all marks.
+    let runs = format!("--runs={}", budget::quick_or_long(3, 300));
     let (code, text) = Workspace::empty().run(&["sim-sql", &runs, "--json"]);
     assert_eq!(code, Some(0), "{text}");
     let report: serde_json::Value = text.parse().unwrap();

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::workspace::Workspace;
+use crate::workspace::{Workspace, join};
 
 const NOTES: &str = "
     CREATE TABLE notes (id INTEGER PRIMARY KEY, text, done DEFAULT 0);
@@ -22,22 +22,20 @@ const SWAP: &str = "DROP TABLE \"Users\"; ALTER TABLE next RENAME TO users";
 /// Lets the primary `p` and the replica `a` write apart from each other, and then meet.
 pub fn meet(schema: &str, at_primary: &[&str], offline: &[&str]) -> Workspace {
     let it = Workspace::with_writes(&[schema]);
-    for (replica, writes) in [("p", at_primary), ("a", offline)] {
-        writes.iter().for_each(|sql| _ = it.ok(replica, &["write", sql]));
-    }
-    for (from, to) in [("p", "a"), ("a", "p")] {
-        it.ok(from, &["export", "transfer"]);
-        it.ok(to, &["import", "transfer"]);
-    }
+    it.write("a", offline);
+    let (primary, other) = (it.open("p"), it.open("a"));
+    primary.write(at_primary).unwrap();
+    other.import(&primary.export(None).unwrap()).unwrap();
+    primary.import(&other.export(None).unwrap()).unwrap();
     it
 }
 
 #[track_caller]
 pub fn expect(it: &Workspace, query: &str, rows: &str, failed: usize) {
-    for replica in ["p", "a"] {
-        assert_eq!(it.rows(replica, &[query]), rows, "{replica}");
-    }
-    let status: serde_json::Value = it.ok("a", &["status", "--json"]).parse().unwrap();
+    assert_eq!(it.rows("p", &[query]), rows, "p");
+    let other = it.open("a");
+    assert_eq!(join(other.read(query).unwrap()), rows, "a");
+    let status = other.status().unwrap();
     assert_eq!(status["failed"], failed, "{status}");
 }
 
@@ -132,7 +130,7 @@ fn conditions_and_lookups_apply_after_a_clash_of_rowids() {
 #[test]
 fn a_key_from_before_a_synchronisation_is_refused() {
     let it = Workspace::with_writes(&[NOTES]);
-    it.ok("p", &["write", CONTRACT]);
+    it.write("p", &[CONTRACT]);
     for _ in 0..3 {
         it.ok("a", &["write", DRAFT, "--session=mine"]);
     }
@@ -148,9 +146,9 @@ fn a_key_from_before_a_synchronisation_is_refused() {
     ] {
         it.refuses("a", &["write", sql], "read the key again");
     }
-    it.ok("a", &["write", "UPDATE notes SET done = 1 WHERE text = 'draft'"]);
+    it.write("a", &["UPDATE notes SET done = 1 WHERE text = 'draft'"]);
     it.ok("a", &["read", "SELECT * FROM notes"]);
-    it.ok("a", &["write", "DELETE FROM notes WHERE id = 3"]);
+    it.write("a", &["DELETE FROM notes WHERE id = 3"]);
     let delete = ["write", "DELETE FROM notes WHERE id = 1", "--session=mine"];
     it.refuses("a", &delete, "read the key again");
     assert_eq!(it.rows("a", &["SELECT id FROM notes", "--session=mine"]), "1 2 4");
@@ -222,10 +220,10 @@ fn clash() -> Workspace {
 fn no_kind_of_key_lets_a_deletion_hit_the_row_of_another_replica() {
     let it = clash();
     for sql in for_each_clash("DELETE FROM @ WHERE KEY_MATCHES", "") {
-        it.ok("a", &["write", &sql]);
+        it.write("a", &[&sql]);
     }
-    it.carry("p", "a");
-    it.carry("a", "p");
+    it.send("p", "a");
+    it.send("a", "p");
     let theirs = for_each_clash("(SELECT count(*) FROM @ WHERE text = '#')", "theirs").join(",");
     expect(&it, &format!("SELECT {theirs}"), &["1"; CLASHES.len()].join(":"), CLASHES.len() + 1);
 }
@@ -233,9 +231,9 @@ fn no_kind_of_key_lets_a_deletion_hit_the_row_of_another_replica() {
 #[test]
 fn every_kind_of_lost_key_is_refused_until_its_client_has_read_it() {
     let it = clash();
-    it.carry("a", "p");
+    it.send("a", "p");
     it.ok("p", &["truncate"]);
-    it.carry("p", "a");
+    it.send("p", "a");
     let deletions = for_each_clash("DELETE FROM @ WHERE KEY_MATCHES", "");
     it.refuses("p", &["write", &deletions[0], "--session=mine"], "read the key again");
     for sql in deletions.iter().chain(&deletions[..1]) {
@@ -327,10 +325,10 @@ fn cancelling_a_reservation_that_has_moved_spares_the_one_in_its_place() {
     let it = Workspace::new(&["a"]);
     it.reserve("p", "Board");
     it.reserve("a", "Budget");
-    it.ok("a", &["write", "UPDATE meetings SET title = 'Costs' WHERE title = 'Budget'"]);
+    it.write("a", &["UPDATE meetings SET title = 'Costs' WHERE title = 'Budget'"]);
     it.ok("a", &["write", "DELETE FROM meetings WHERE hour = :hour", "--param=hour:=10"]);
-    it.carry("a", "p");
-    it.carry("p", "a");
+    it.send("a", "p");
+    it.send("p", "a");
     expect(&it, "SELECT * FROM meetings", "10:Board 11:Costs", 1);
 }
 
@@ -347,7 +345,7 @@ fn a_rebuilt_table_keeps_its_children_and_the_meaning_of_its_keys() {
         it.refuses("p", &["write", sql], "refer to");
     }
     expect(&it, "SELECT * FROM users, posts, likes", "1:b:1:1", 0);
-    it.ok("p", &["write", &format!("{COPY}; {SWAP}; DELETE FROM users")]);
+    it.write("p", &[&format!("{COPY}; {SWAP}; DELETE FROM users")]);
     assert_eq!(it.rows("p", &["SELECT count(*) FROM posts"]), "0");
 }
 
@@ -378,7 +376,7 @@ fn values_without_names_do_not_land_in_other_columns() {
 fn a_failed_write_is_announced_once_and_outlasts_the_log() {
     let it = Workspace::with_writes(&["CREATE TABLE visits (note)"]);
     it.ok("a", &["write", "INSERT INTO visits (note) VALUES (:note)", "--param=note=a week"]);
-    it.ok("p", &["write", "ALTER TABLE visits RENAME note TO report"]);
+    it.write("p", &["ALTER TABLE visits RENAME note TO report"]);
     assert!(it.carry("a", "p").contains("3@r0.2 is commit 4: failed"));
     it.ok("p", &["truncate"]);
     let (_server, url) = it.serve("p", &[]);

@@ -91,7 +91,7 @@ fn references_reads_upserts_and_merge_procedures_do_not_reach_the_next_row() {
     let schema = format!("{USERS}; CREATE TABLE posts (author REFERENCES users, text)");
     let it = Workspace::with_writes(&[&schema]);
     for sql in [DELETE, INSERT, "INSERT INTO posts VALUES ('bob', 'theirs')"] {
-        it.ok("p", &["write", sql]);
+        it.write("p", &[sql]);
     }
     let merge = r#"{"check": {"query": "SELECT * FROM posts", "expect": []}, "update": "SELECT 1",
         "merge": [{"update": "UPDATE users SET note = 'hit' WHERE name = 'bob'"}]}"#;
@@ -106,8 +106,8 @@ fn references_reads_upserts_and_merge_procedures_do_not_reach_the_next_row() {
     ] {
         it.ok("a", &["write", write]);
     }
-    it.carry("a", "p");
-    it.carry("p", "a");
+    it.send("a", "p");
+    it.send("p", "a");
     expect(&it, "SELECT note, text FROM users, posts WHERE name = 'bob'", "new:theirs", 6);
 }
 
@@ -124,10 +124,10 @@ fn a_row_that_one_write_deletes_and_inserts_stays_the_same() {
     let offline = [UPDATE, "DELETE FROM users WHERE name = 'ann'"];
     for history in [&[USERS][..], &[USERS, DELETE, INSERT]] {
         let it = Workspace::with_writes(history);
-        at_primary.iter().for_each(|sql| _ = it.ok("p", &["write", sql]));
-        offline.iter().for_each(|sql| _ = it.ok("a", &["write", sql]));
-        it.carry("a", "p");
-        it.carry("p", "a");
+        it.write("p", &at_primary);
+        it.write("a", &offline);
+        it.send("a", "p");
+        it.send("p", "a");
         expect(&it, ALL, "bob:hit", 0);
     }
 }
@@ -164,15 +164,15 @@ fn a_reused_key_is_undone_and_outlasts_snapshots_and_restores() {
     let it = Workspace::with_writes(&[USERS]);
     it.ok("p", &["invite", "invitation"]);
     it.ok("b", &["create", "--from=invitation"]);
-    it.ok("a", &["write", DELETE]);
-    it.ok("a", &["write", INSERT]);
+    it.write("a", &[DELETE]);
+    it.write("a", &[INSERT]);
     // The update is committed first, so `a` must forget that it has reused the key.
-    it.ok("b", &["write", UPDATE]);
-    it.carry("b", "p");
-    it.carry("p", "a");
+    it.write("b", &[UPDATE]);
+    it.send("b", "p");
+    it.send("p", "a");
     expect(&it, "SELECT count(*) FROM users", "2", 0);
-    it.ok("b", &["write", DELETE]);
-    it.carry("a", "p");
+    it.write("b", &[DELETE]);
+    it.send("a", "p");
     it.ok("p", &["truncate"]);
     assert!(it.carry("p", "b").contains("no longer names the row"));
     it.ok("b", &["backup", "backup"]);
@@ -203,15 +203,15 @@ fn an_own_insertion_that_succeeds_after_all_does_not_take_the_place_of_a_named_r
     let schema = "CREATE TABLE t (id PRIMARY KEY, note)";
     for key in ["0", "(SELECT count(*) FROM t)"] {
         let it = Workspace::with_writes(&[schema]);
-        it.ok("p", &["write", "INSERT INTO t VALUES (0, 'theirs')"]);
-        it.ok("a", &["write", &format!("INSERT INTO t VALUES ({key}, 'mine')")]);
-        it.carry("p", "a");
+        it.write("p", &["INSERT INTO t VALUES (0, 'theirs')"]);
+        it.write("a", &[&format!("INSERT INTO t VALUES ({key}, 'mine')")]);
+        it.send("p", "a");
         assert_eq!(it.rows("a", &["SELECT note FROM t WHERE id = 0"]), "theirs");
         for replica in ["a", "p"] {
-            it.ok(replica, &["write", "DELETE FROM t WHERE id = 0"]);
+            it.write(replica, &["DELETE FROM t WHERE id = 0"]);
         }
-        it.carry("a", "p");
-        it.carry("p", "a");
+        it.send("a", "p");
+        it.send("p", "a");
         expect(&it, "SELECT * FROM t", "0:mine", 1);
     }
 }

@@ -9,15 +9,18 @@ const SESSION: &str = "--session=mine";
 const USERS: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY, name UNIQUE COLLATE NOCASE, note);
     INSERT INTO t VALUES (1, 'ann', 'old'), (2, 'bob', 'old')";
 const ALL: &str = "SELECT * FROM t";
+const OTHER: &str = "SELECT * FROM other";
+const BY_ID: &str = "UPDATE t SET note = 'hit' WHERE id = 2";
+const BY_NAME: &str = "UPDATE t SET note = 'hit' WHERE name = 'bob'";
 
 #[test]
 fn a_session_cannot_name_a_key_that_was_reused_after_its_read() {
     for replica in ["a", "p"] {
         let it = Workspace::with_writes(&[USERS]);
         it.ok("a", &["read", ALL, SESSION]);
-        it.ok("p", &["write", "DELETE FROM t WHERE id = 2"]);
-        it.ok("p", &["write", "INSERT INTO t VALUES (2, 'BOB', 'new')"]);
-        it.carry("p", "a");
+        it.write("p", &["DELETE FROM t WHERE id = 2"]);
+        it.write("p", &["INSERT INTO t VALUES (2, 'BOB', 'new')"]);
+        it.send("p", "a");
         for sql in ["DELETE FROM t WHERE id = 2", "DELETE FROM t WHERE name = 'bob'"] {
             it.refuses(replica, &["write", sql, SESSION], STALE);
         }
@@ -33,6 +36,107 @@ fn a_session_cannot_name_a_key_that_was_reused_after_its_read() {
     }
 }
 
+/// Returns replicas at which the key 2 and the name `bob` have passed to another row, after the
+/// session has made one request at `a`.
+fn reuse_after([command, sql]: [&str; 2]) -> Workspace {
+    let it = Workspace::with_writes(&[USERS, "CREATE TABLE other (id INTEGER PRIMARY KEY, user)"]);
+    it.ok("a", &[command, sql, SESSION]);
+    it.send("a", "p");
+    it.write("p", &["DELETE FROM t WHERE id = 2", "INSERT INTO t VALUES (2, 'bob', 'new')"]);
+    it.send("p", "a");
+    it
+}
+
+#[test]
+fn a_read_ends_the_refusal_only_of_the_keys_that_it_has_used() {
+    let it = reuse_after(["read", ALL]);
+    for query in [OTHER, "SELECT count(*) FROM t", "SELECT note FROM t"] {
+        it.ok("a", &["read", query, SESSION]);
+        it.refuses("a", &["write", BY_ID, SESSION], STALE);
+    }
+    it.ok("a", &["read", "SELECT note FROM t WHERE name = 'bob'", SESSION]);
+    it.ok("a", &["write", BY_NAME, SESSION]);
+    it.refuses("a", &["write", BY_ID, SESSION], STALE);
+    it.ok("a", &["read", "SELECT rowid FROM t", SESSION]);
+    it.ok("a", &["write", BY_ID, SESSION]);
+}
+
+#[test]
+fn a_key_from_a_write_or_from_another_table_stays_refused() {
+    for request in [["write", BY_ID], ["read", OTHER]] {
+        let it = reuse_after(request);
+        it.ok("a", &["read", "SELECT 1", SESSION]);
+        it.refuses("a", &["write", BY_ID, SESSION], STALE);
+    }
+}
+
+#[test]
+fn a_write_does_not_end_the_refusal_of_a_key() {
+    for request in [["read", ALL], ["write", BY_ID]] {
+        let it = reuse_after(request);
+        it.ok("p", &["write", "DELETE FROM other", SESSION]);
+        it.refuses("p", &["write", BY_ID, SESSION], STALE);
+    }
+}
+
+#[test]
+fn a_rowid_that_a_redo_has_moved_stays_refused_after_reads_of_other_tables() {
+    let it = Workspace::with_writes(&[USERS, "CREATE TABLE other (user)"]);
+    it.ok("a", &["read", ALL, SESSION]);
+    it.write("p", &["INSERT INTO t (name) VALUES ('eve')"]);
+    it.write("a", &["INSERT INTO t (name) VALUES ('cat'); INSERT INTO other VALUES (3)"]);
+    it.ok("a", &["read", OTHER, SESSION]);
+    it.send("a", "p");
+    it.send("p", "a");
+    // This ends the refusal for clients without a session.
+    it.rows("a", &[ALL]);
+    it.ok("a", &["read", "SELECT 1", SESSION]);
+    for replica in ["a", "p"] {
+        it.refuses(replica, &["write", "DELETE FROM t WHERE id = 3", SESSION], STALE);
+    }
+}
+
+#[test]
+fn a_rowid_that_the_order_of_commits_has_moved_is_refused() {
+    let it = Workspace::with_writes(&[USERS]);
+    it.open("p").invite(&it.path("b")).unwrap();
+    it.write("a", &["INSERT INTO t (name) VALUES ('cat')"]);
+    it.write("b", &["INSERT INTO t (name) VALUES ('eve')"]);
+    it.send("b", "a");
+    assert_eq!(it.rows("a", &["SELECT id, name FROM t WHERE id = 3", SESSION]), "3:cat");
+    // The primary gets no write that the session has not seen.
+    it.send("b", "p");
+    it.send("a", "p");
+    it.refuses("p", &["write", "DELETE FROM t WHERE id = 3", SESSION], STALE);
+    assert_eq!(it.rows("p", &["SELECT id FROM t WHERE name = 'cat'", SESSION]), "4");
+    it.ok("p", &["write", "DELETE FROM t WHERE id = 4", SESSION]);
+}
+
+#[test]
+fn a_key_is_refused_after_another_table_has_taken_the_name_of_its_own() {
+    // The key 2 of the other table has a history, which the session has seen.
+    let other =
+        "CREATE TABLE other (id INTEGER PRIMARY KEY, note); INSERT INTO other VALUES (1, 0)";
+    let it = Workspace::with_writes(&[USERS, other, "UPDATE other SET id = 2"]);
+    it.ok("a", &["read", ALL, SESSION]);
+    it.write("p", &["DROP TABLE t; ALTER TABLE other RENAME TO t"]);
+    it.refuses("p", &["write", BY_ID, SESSION], STALE);
+}
+
+#[test]
+fn a_long_session_has_a_short_token_and_remembers_its_oldest_read() {
+    let it = reuse_after(["read", ALL]);
+    let mut lengths = Vec::new();
+    for round in 0..13 {
+        it.write("p", &[&format!("CREATE TABLE t{round} (id PRIMARY KEY)")]);
+        it.ok("p", &["read", &format!("SELECT * FROM t{round}"), SESSION]);
+        lengths.push(fs::read(it.path("mine")).unwrap().len());
+    }
+    // Each further table adds a key of five bytes, and no vector.
+    assert!(lengths[12] <= lengths[9] + 3 * 8, "{lengths:?}");
+    it.refuses("p", &["write", BY_ID, SESSION], STALE);
+}
+
 #[test]
 fn a_session_without_a_read_is_refused_only_keys_that_were_reused_after_its_writes() {
     let (delete, insert) = ("DELETE FROM t WHERE id = 2", "INSERT INTO t (id) VALUES (2)");
@@ -40,9 +144,9 @@ fn a_session_without_a_read_is_refused_only_keys_that_were_reused_after_its_writ
     let update = ["write", "UPDATE t SET note = 'hit' WHERE id = 2", SESSION];
     it.ok("a", &update);
     it.ok("a", &update);
-    it.carry("a", "p");
-    it.ok("p", &["write", delete]);
-    it.ok("p", &["write", insert]);
+    it.send("a", "p");
+    it.write("p", &[delete]);
+    it.write("p", &[insert]);
     it.refuses("p", &update, STALE);
 }
 
@@ -50,7 +154,7 @@ fn a_session_without_a_read_is_refused_only_keys_that_were_reused_after_its_writ
 fn the_primary_accepts_from_a_session_what_only_it_can() {
     let it = Workspace::with_writes(&[USERS]);
     it.ok("p", &["read", ALL, SESSION]);
-    it.ok("p", &["write", "UPDATE t SET note = 'new'"]);
+    it.write("p", &["UPDATE t SET note = 'new'"]);
     let write = "WITH v AS (SELECT 1) DELETE FROM t WHERE id IN v; ALTER TABLE t RENAME TO u";
     it.refuses("a", &["write", write], "send it to the primary");
     it.ok("p", &["write", write, SESSION]);
@@ -73,24 +177,24 @@ fn a_unique_value_that_a_redo_has_given_away_is_refused_at_every_replica() {
         fs::write(it.path(file), write).unwrap();
         it.ok("a", &["write", "--file", file]);
         it.ok("a", &["read", ALL, SESSION]);
-        it.carry("a", "p");
+        it.send("a", "p");
         it.refuses("p", &["write", delete, SESSION], STALE);
-        it.carry("p", "a");
+        it.send("p", "a");
         it.refuses("a", &["write", delete], STALE);
         assert_eq!(it.rows("a", &["SELECT note FROM t WHERE name = 'n2'"]), "theirs");
-        it.ok("a", &["write", delete]);
+        it.write("a", &[delete]);
     }
 }
 
 #[test]
 fn a_unique_value_that_keeps_its_row_needs_no_second_read() {
     let it = Workspace::with_writes(&[USERS]);
-    it.ok("p", &["write", "INSERT INTO t (name) VALUES ('eve')"]);
+    it.write("p", &["INSERT INTO t (name) VALUES ('eve')"]);
     it.ok("a", &["write", "INSERT INTO t (name) VALUES ('cat')", SESSION]);
-    it.carry("a", "p");
+    it.send("a", "p");
     it.ok("p", &["write", "UPDATE t SET note = 'hit' WHERE name = 'cat'", SESSION]);
-    it.ok("a", &["write", "INSERT INTO t (name) SELECT value FROM json_each('[\"joe\"]')"]);
-    it.carry("p", "a");
-    it.ok("a", &["write", "UPDATE t SET note = 'hit' WHERE name = 'joe'"]);
+    it.write("a", &["INSERT INTO t (name) SELECT value FROM json_each('[\"joe\"]')"]);
+    it.send("p", "a");
+    it.write("a", &["UPDATE t SET note = 'hit' WHERE name = 'joe'"]);
     assert_eq!(it.rows("a", &["SELECT name FROM t WHERE note = 'hit'"]), "cat joe");
 }

@@ -66,7 +66,7 @@ fn ordinary_sql_is_accepted() {
     ] {
         assert!(it.ok("a", &["write", sql]).ends_with("applied"), "{sql}");
     }
-    it.carry("a", "p");
+    it.send("a", "p");
     assert_eq!(it.rows("p", &["SELECT m, title FROM c, unscheduled"]), "3:2024-02-29");
     assert_eq!(it.rows("p", &["SELECT :a, :b + 1", "-p", "a=007", "-p", "b:=1.5"]), "007:2.5");
 }
@@ -81,16 +81,16 @@ fn a_write_that_fails_when_it_is_redone_changes_nothing() {
         format!("CREATE TABLE more (a); INSERT {take}"),
         format!("INSERT OR ROLLBACK {take}"),
     ] {
-        it.ok("a", &["write", &sql]);
-        it.ok("a", &["write", "INSERT INTO unscheduled VALUES ('last')"]);
+        it.write("a", &[&sql]);
+        it.write("a", &["INSERT INTO unscheduled VALUES ('last')"]);
         it.reserve("p", "Board");
         for (from, to) in [("p", "a"), ("a", "p")] {
-            it.carry(from, to);
+            it.send(from, to);
             assert_eq!(it.rows(to, &["SELECT * FROM meetings, unscheduled"]), "10:Board:last");
             it.refuses(to, &["read", "SELECT * FROM more"], "no such table");
         }
-        it.ok("p", &["write", "DELETE FROM meetings; DELETE FROM unscheduled"]);
-        it.carry("p", "a");
+        it.write("p", &["DELETE FROM meetings; DELETE FROM unscheduled"]);
+        it.send("p", "a");
     }
 }
 
@@ -103,9 +103,9 @@ fn a_write_that_exceeds_its_steps_later_fails_everywhere() {
     it.reserve("a", "Before");
     let costly = it.ok("a", &["write", cube]).split(' ').next().unwrap().to_string();
     it.reserve("a", "After");
-    it.ok("p", &["write", grow]);
+    it.write("p", &[grow]);
     for (from, to) in [("p", "a"), ("a", "p"), ("p", "a")] {
-        it.carry(from, to);
+        it.send(from, to);
         assert!(it.ok(to, &["status", &costly]).contains("more than 100000 steps"));
         assert_eq!(it.rows(to, &["SELECT * FROM meetings LIMIT 2"]), "10:Before 11:After");
         assert_eq!(it.rows(to, &["SELECT * FROM unscheduled"]), "");
@@ -116,9 +116,9 @@ fn a_write_that_exceeds_its_steps_later_fails_everywhere() {
 fn a_quoted_name_never_becomes_a_string() {
     let it = Workspace::new(&["a"]);
     it.reserve("p", "Board");
-    it.ok("a", &["write", "DELETE FROM meetings WHERE \"title\" != 'Board'"]);
-    it.ok("p", &["write", "ALTER TABLE meetings RENAME title TO subject"]);
-    it.carry("a", "p");
+    it.write("a", &["DELETE FROM meetings WHERE \"title\" != 'Board'"]);
+    it.write("p", &["ALTER TABLE meetings RENAME title TO subject"]);
+    it.send("a", "p");
     assert_eq!(it.rows("p", &["SELECT * FROM meetings"]), "10:Board");
     it.refuses("p", &["write", "CREATE INDEX i ON meetings (hour) WHERE \"b\""], "no such column");
 }

@@ -29,6 +29,19 @@ fn a_replica_a_session_and_a_backup_of_format_1_are_read() {
 }
 
 #[test]
+fn a_session_of_format_2_remembers_which_keys_it_has_read() {
+    // It has read `meetings` before the first two writes, and `unscheduled` before its own third.
+    let it = sample();
+    fs::copy(source("program/tests/samples/v2.session"), it.path("session")).unwrap();
+    let delete = ["write", "DELETE FROM meetings WHERE hour = 10", "--session=session"];
+    it.write("old", &["DELETE FROM meetings", "INSERT INTO meetings VALUES (10, 'New')"]);
+    it.write("old", &["DELETE FROM unscheduled"]);
+    it.refuses("old", &delete, "read the key again");
+    assert_eq!(it.rows("old", &[MEETINGS, "--session=session"]), "10:New");
+    it.ok("old", &delete);
+}
+
+#[test]
 fn writes_of_format_1_keep_their_effects_and_their_failures_are_shown() {
     // A dropped table has deleted its children, a deletion has hit another row, and 5@r0.2 failed.
     let it = Workspace::empty();

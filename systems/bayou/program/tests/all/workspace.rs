@@ -1,18 +1,52 @@
 //! A folder in which a test runs commands.
 
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::{Arc, Mutex, OnceLock};
 
+use synod_bayou::testing::Directory;
 use tempfile::TempDir;
 use testkit::Running;
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-bayou");
 
+/// The result of each set-up that a test has asked for.
+static SET_UPS: Mutex<BTreeMap<String, Arc<OnceLock<Vec<Entry>>>>> = Mutex::new(BTreeMap::new());
+
 pub struct Workspace(TempDir);
+
+/// A file, or a directory, which has no content.
+struct Entry {
+    path: PathBuf,
+    permissions: Permissions,
+    content: Option<Vec<u8>>,
+}
+
+/// Returns all that is below `root/directory`, each directory before its files.
+fn read_tree(root: &Path, directory: &Path) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for file in root.join(directory).read_dir().unwrap().map(Result::unwrap) {
+        let path = directory.join(file.file_name());
+        let metadata = file.metadata().unwrap();
+        let content = metadata.is_file().then(|| fs::read(file.path()).unwrap());
+        entries.push(Entry { path: path.clone(), permissions: metadata.permissions(), content });
+        if metadata.is_dir() {
+            entries.extend(read_tree(root, &path));
+        }
+    }
+    entries
+}
 
 /// Returns a path in `systems/bayou`.
 pub fn source(path: &str) -> String {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path).display().to_string()
+}
+
+/// Separates rows by spaces, and their values by colons.
+pub fn join(rows: Vec<Vec<String>>) -> String {
+    Vec::from_iter(rows.iter().map(|row| row.join(":"))).join(" ")
 }
 
 impl Workspace {
@@ -22,24 +56,54 @@ impl Workspace {
 
     /// Creates the primary `p` with the example's tables, and further replicas.
     pub fn new(others: &[&str]) -> Workspace {
-        let it = Workspace::empty();
-        it.ok("p", &["create", "--max-steps=100000"]);
-        it.ok("p", &["write", "--file", &source("example/rooms.sql")]);
-        for name in others {
-            it.ok("p", &["invite", "invitation"]);
-            it.ok(name, &["create", "--from=invitation"]);
-        }
-        it
+        Workspace::shared(format!("new {others:?}"), |it| {
+            it.ok("p", &["create", "--max-steps=100000"]);
+            it.ok("p", &["write", "--file", &source("example/rooms.sql")]);
+            for name in others {
+                it.ok("p", &["invite", "invitation"]);
+                it.ok(name, &["create", "--from=invitation"]);
+            }
+        })
     }
 
     /// Returns the replicas `p` and `a`, which have both executed these writes.
     pub fn with_writes(writes: &[&str]) -> Workspace {
+        Workspace::shared(format!("with {writes:?}"), |it| {
+            let primary = Directory::create(&it.path("p")).unwrap();
+            primary.write(writes).unwrap();
+            primary.invite(&it.path("a")).unwrap();
+        })
+    }
+
+    /// Returns a workspace with the files that a set-up leaves. The set-up of each name runs once.
+    fn shared(name: String, set_up: impl FnOnce(&Workspace)) -> Workspace {
+        let cell = SET_UPS.lock().unwrap().entry(name).or_default().clone();
+        let entries = cell.get_or_init(|| {
+            let original = Workspace::empty();
+            set_up(&original);
+            read_tree(original.0.path(), Path::new(""))
+        });
         let it = Workspace::empty();
-        it.ok("p", &["create"]);
-        writes.iter().for_each(|sql| _ = it.ok("p", &["write", sql]));
-        it.ok("p", &["invite", "invitation"]);
-        it.ok("a", &["create", "--from=invitation"]);
+        for Entry { path, permissions, content } in entries {
+            let path = it.0.path().join(path);
+            match content {
+                Some(bytes) => fs::write(&path, bytes).unwrap(),
+                None => fs::create_dir(&path).unwrap(),
+            }
+            fs::set_permissions(path, permissions.clone()).unwrap();
+        }
         it
+    }
+
+    /// Opens a replica in this process, which costs far less than a command.
+    #[track_caller]
+    pub fn open(&self, replica: &str) -> Directory {
+        Directory::open(&self.path(replica)).unwrap()
+    }
+
+    #[track_caller]
+    pub fn write(&self, replica: &str, writes: &[&str]) {
+        self.open(replica).write(writes).unwrap();
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -76,22 +140,32 @@ impl Workspace {
     /// Returns the rows of a query, separated by spaces.
     #[track_caller]
     pub fn rows(&self, replica: &str, arguments: &[&str]) -> String {
+        if let [query] = arguments {
+            return join(self.open(replica).read(query).unwrap());
+        }
         let text = self.ok(replica, &[&["read"], arguments].concat());
         Vec::from_iter(text.lines().skip(1)).join(" ").replace('\t', ":")
     }
 
-    /// Carries what one replica lacks from another, through files.
+    /// Sends one replica what it lacks from another, in this process.
+    #[track_caller]
+    pub fn send(&self, from: &str, to: &str) {
+        let receiver = self.open(to);
+        receiver.import(&self.open(from).export(Some(&receiver)).unwrap()).unwrap();
+    }
+
+    /// Does the same through the file `transfer`, and returns what the command `import` prints.
     #[track_caller]
     pub fn carry(&self, from: &str, to: &str) -> String {
-        self.ok(to, &["export", "summary", "--summary"]);
-        self.ok(from, &["export", "transfer", "--for=summary"]);
+        let transfer = self.open(from).export(Some(&self.open(to))).unwrap();
+        fs::write(self.path("transfer"), transfer).unwrap();
         self.ok(to, &["import", "transfer"])
     }
 
     pub fn copy(&self, from: impl AsRef<Path>, to: &str) {
-        std::fs::create_dir(self.path(to)).unwrap();
+        fs::create_dir(self.path(to)).unwrap();
         for file in self.0.path().join(from).read_dir().unwrap().map(Result::unwrap) {
-            std::fs::copy(file.path(), self.path(to).join(file.file_name())).unwrap();
+            fs::copy(file.path(), self.path(to).join(file.file_name())).unwrap();
         }
     }
 
