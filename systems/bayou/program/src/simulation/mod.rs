@@ -287,7 +287,8 @@ impl Run<'_> {
             Some(number) => replica.storage().committed_write(number),
             None => replica.storage().write(&fate.write.parse().map_err(Error::Failed)?),
         })?;
-        let sight = copy.run(&script, None)?;
+        let mut sight = copy.run(&script, None)?;
+        sight.replica = index;
         self.scripts.insert(write.id.clone(), (script, sight));
         self.log.insert(write.id.clone(), write);
         require(fate.outcome.is_some_and(|it| !it.is_failure()), "a new write fails at once")

@@ -20,6 +20,8 @@ pub const COPY: char = '>';
 /// The tags that a write has found.
 #[derive(Default)]
 pub struct Sight {
+    /// The replica that has accepted it.
+    pub replica: usize,
     /// One for each address, in order.
     addressed: Vec<Option<String>>,
     /// The tag of each insertion, with that of a row which it succeeds.
@@ -35,13 +37,20 @@ pub struct Reference {
     predecessors: BTreeMap<String, String>,
     /// The tags of upserts that have inserted nothing. They mean whichever row has the key.
     skipped: BTreeSet<String>,
+    /// The tags of the other upserts.
+    upserted: BTreeSet<String>,
 }
 
 impl Reference {
     pub fn new() -> Result<Reference> {
         let database = Connection::open_in_memory()?;
         database.execute_batch("PRAGMA recursive_triggers = ON; PRAGMA foreign_keys = ON")?;
-        Ok(Reference { database, predecessors: BTreeMap::new(), skipped: BTreeSet::new() })
+        Ok(Reference {
+            database,
+            predecessors: BTreeMap::new(),
+            skipped: BTreeSet::new(),
+            upserted: BTreeSet::new(),
+        })
     }
 
     pub fn copy_of(source: &Connection) -> Result<Reference> {
@@ -61,7 +70,10 @@ impl Reference {
         for statement in script {
             for address in &statement.addresses {
                 let found = self.find(address)?;
-                if let Some(Some(seen)) = author.map(|it| &it.addressed[sight.addressed.len()]) {
+                if let Some(author) = author
+                    && let Some(seen) = &author.addressed[sight.addressed.len()]
+                    && !self.is_brought_back(seen, found.as_deref(), author.replica)?
+                {
                     self.check(address, seen, found.as_deref())?;
                 }
                 sight.addressed.push(found);
@@ -72,7 +84,9 @@ impl Reference {
             let condition = if statement.sql.contains("SELECT * ") { " WHERE 1" } else { "" };
             self.database.execute_batch(&format!("{}{condition}", statement.sql))?;
             let Some(insertion) = &statement.insertion else { continue };
-            if insertion.may_skip && !self.has_row(&insertion.tag)? {
+            if insertion.may_skip && self.has_row(&insertion.tag)? {
+                self.upserted.insert(insertion.tag.clone());
+            } else if insertion.may_skip {
                 self.skipped.insert(insertion.tag.clone());
             }
             let seen = author.into_iter().flat_map(|it| &it.successions);
@@ -84,6 +98,14 @@ impl Reference {
             }
         }
         Ok(sight)
+    }
+
+    /// Returns whether an upsert of the author's replica has put its row in the place of a deleted
+    /// one. A redo may have let it yield to that row before the author saw it.
+    fn is_brought_back(&self, seen: &str, found: Option<&str>, replica: usize) -> Result<bool> {
+        let Some(found) = found else { return Ok(false) };
+        let is_own = found.starts_with(&format!("r{replica}."));
+        Ok(is_own && self.upserted.contains(found) && !self.has_row(seen)?)
     }
 
     /// Checks that an address finds the row with a tag.

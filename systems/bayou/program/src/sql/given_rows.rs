@@ -27,7 +27,7 @@ pub struct GivenRow {
 pub struct Expected {
     /// The rows in the order of execution, without those whose rowids SQLite has chosen.
     pub rows: Vec<GivenRow>,
-    /// One digest of the latter, if a query can bring them in another order.
+    /// One digest of the latter, if a query can bring other rows, or another order.
     pub chosen: Option<u32>,
     pub identity: Identity,
     /// Whether an upsert may find the row of a key, and so insert none.

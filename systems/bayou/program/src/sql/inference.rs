@@ -284,7 +284,7 @@ impl<'a> Inference<'a> {
                 _ => uses_key || is_indirect,
             };
             if is_named {
-                self.add_named(table, row.clone(), named)?;
+                self.add_named(table, row.clone(), true, named)?;
             }
         }
         Ok(())
@@ -339,7 +339,11 @@ impl<'a> Inference<'a> {
                     if is_direct && changes.is_some_and(is_own) {
                         self.guessed.insert(parent.name.clone());
                     }
-                    self.add_named(parent, target, named)?;
+                    // A rebuild may renumber such a parent. The lookup of its value identifies it.
+                    let is_by_value = parent.primary_key.is_empty()
+                        && to != parent.key
+                        && values.iter().all(|it| constants.contains(&it.to_string()));
+                    self.add_named(parent, target, !is_by_value, named)?;
                 }
             }
         }
@@ -347,14 +351,21 @@ impl<'a> Inference<'a> {
     }
 
     /// Makes the write depend on whatever has given a row its key.
-    fn add_named(&mut self, table: &Table, row: Key, named: &mut Keys) -> Result<()> {
+    fn add_named(
+        &mut self,
+        table: &Table,
+        row: Key,
+        needs_rowid: bool,
+        named: &mut Keys,
+    ) -> Result<()> {
         let Executed { connection, journal, .. } = self.executed;
         let changes = journal.tables.get(&table.name);
         if changes.is_some_and(|it| it.inserted.contains(&row) && !it.changed.contains(&row)) {
             return Ok(());
         }
         let sources = self.tentative.sources(connection, &table.name, &row)?;
-        if sources.is_empty()
+        if needs_rowid
+            && sources.is_empty()
             && table.is_keyed_by_rowid()
             && let Some(rowid) = rowid_of(&row)
         {

@@ -126,9 +126,8 @@ impl Trial<'_> {
                 && updates.iter().all(|it| compares_key(it, table) && !it.has_lookup()));
         let spells_out_keys =
             |it: &Mentions| lists_rows(it, table) && !(it.has_values && it.has_lookup());
-        let has_chosen_several =
-            changes.chosen.len() > 1 || changes.chosen.iter().any(|it| it.start() < it.end());
-        let may_reorder = table.is_keyed_by_rowid() && has_chosen_several && !lists_insertions;
+        let has_chosen_for_query =
+            table.is_keyed_by_rowid() && !changes.chosen.is_empty() && !lists_insertions;
         let identity = if !insertions.is_empty()
             && changes.rekeyed.is_empty()
             && insertions.iter().all(|it| is_upsert(it) && spells_out_keys(it))
@@ -152,7 +151,7 @@ impl Trial<'_> {
         };
         Ok(Expected {
             rows: changes.given_rows.clone(),
-            chosen: may_reorder.then_some(changes.chosen_values),
+            chosen: has_chosen_for_query.then_some(changes.chosen_values),
             identity,
             may_skip: changes.rekeyed.is_empty()
                 && insertions.iter().all(|it| is_upsert(it) || lists_rows(it, table)),

@@ -102,8 +102,9 @@ impl Pinning<'_> {
             self.pin_joined_rows(&mut search, tables, &trial, &found.all, &mut named, intent)?;
         let own_rows = trial.own_rows.into_iter().map(|row| OwnRow { alternative, ..row });
         intent.premises.extend(own_rows.map(Premise::SameOwnRow));
+        let by_key = without_renumbered(tables, &named, &found.all);
         let mut computed =
-            origin_inference::computed_rows(tables, intent, &named, &found.by_primary_key);
+            origin_inference::computed_rows(tables, intent, &by_key, &found.by_primary_key);
         for (table, rows) in joined {
             computed.entry(table).or_default().extend(rows);
         }
@@ -362,6 +363,20 @@ impl Pinning<'_> {
             Action::Create | Action::Retire => Ok(None),
         }
     }
+}
+
+/// Returns the named rows without those that lookups have `found` in tables without a primary key.
+/// A rebuild may give those other rowids, and a reference by a unique value still means them.
+fn without_renumbered(tables: &Tables, named: &Keys, found: &Keys) -> Keys {
+    let mut named = named.clone();
+    for (name, rows) in &mut named {
+        if tables.get(name).is_some_and(|table| table.primary_key.is_empty())
+            && let Some(found) = found.get(name)
+        {
+            rows.retain(|row| !found.contains(row));
+        }
+    }
+    named
 }
 
 /// Removes the premises about committed rowids that lookups have `found`. Theirs say the same.

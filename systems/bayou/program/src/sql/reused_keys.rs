@@ -9,7 +9,7 @@ use rusqlite::Connection;
 
 use super::history;
 use super::intent::Premise;
-use super::journal::Keys;
+use super::journal::{Keys, rowid_of};
 use super::key_changes::Name;
 use super::named_rows::NamedRows;
 use super::sight::Sight;
@@ -38,6 +38,13 @@ pub fn check_write(
         for row in rows {
             if let Some(key) = table.primary_key_of(connection, row)? {
                 check.primary_key(name, &key)?;
+                // A rebuild renumbers such rows, and leaves no entry for a rowid that stays in use.
+                if table.primary_key.is_empty()
+                    && let Some(rowid) = rowid_of(&key)
+                    && let Some(origin) = history::origin(connection, name, rowid)?
+                {
+                    check.origin(&origin.write, name, &key)?;
+                }
             }
         }
     }

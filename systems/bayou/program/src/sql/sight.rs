@@ -94,8 +94,8 @@ impl Sight<'_> {
         }
     }
 
-    /// Returns the stamp up to which it knows all writes of a replica. Without a read, it holds only
-    /// the keys of its own writes, so all before the first of them counts as known.
+    /// Returns the stamp up to which it knows all writes of a replica. Without a read, it holds
+    /// only the keys of its own writes, so all before the first of them counts as known.
     fn last_known(&self, replica: &ReplicaId) -> u64 {
         let mut stamp = if self.session.has_reads() {
             self.session.last_read(replica)

@@ -150,6 +150,25 @@ fn a_copy_of_a_reused_key_is_another_row() {
 }
 
 #[test]
+fn a_rowid_that_a_query_has_given_to_another_single_row_fails_its_write() {
+    let schema = table(KEYLESS) + "; CREATE TABLE copies (id INTEGER PRIMARY KEY, name, note)";
+    let copy = "INSERT INTO copies (name) SELECT name FROM t WHERE name > 'b'";
+    let update = "UPDATE copies SET note = 'hit' WHERE id = 1";
+    let it = meet(&schema, &[DELETE, &INSERT.replace("bob", "eve")], &[copy, update]);
+    expect(&it, "SELECT * FROM copies", "1:eve:NULL", 1);
+}
+
+#[test]
+fn a_reference_by_a_unique_value_outlasts_a_rebuild_that_renumbers_its_row() {
+    let schema = table(KEYLESS) + "; CREATE TABLE posts (author REFERENCES t (name))";
+    let renumber = ["DELETE FROM t WHERE name = 'ann'", &rebuild(KEYLESS, "*")];
+    let post = ["INSERT INTO posts VALUES ('bob')"];
+    expect(&meet(&schema, &renumber, &post), "SELECT * FROM posts", "bob", 0);
+    let reuse = [DELETE, INSERT, &rebuild(KEYLESS, "*")];
+    expect(&meet(&schema, &reuse, &post), "SELECT * FROM posts", "", 1);
+}
+
+#[test]
 fn seeded_runs_of_random_sql_find_no_violation() {
     // The first three runs reach all marks.
     let runs = format!("--runs={}", budget::quick_or_long(3, 300));

@@ -124,6 +124,17 @@ fn a_key_is_refused_after_another_table_has_taken_the_name_of_its_own() {
 }
 
 #[test]
+fn a_rowid_is_refused_after_a_rebuild_has_renumbered_the_rows() {
+    let schema = "CREATE TABLE t (name); INSERT INTO t VALUES ('ann'), ('bob'), ('eve')";
+    let it = Workspace::with_writes(&[schema, "DELETE FROM t WHERE name = 'ann'"]);
+    it.ok("a", &["read", "SELECT rowid, name FROM t", SESSION]);
+    let rebuild = "CREATE TABLE next (name); INSERT INTO next SELECT * FROM t; DROP TABLE t;
+        ALTER TABLE next RENAME TO t";
+    it.write("p", &[rebuild]);
+    it.refuses("p", &["write", "DELETE FROM t WHERE rowid = 2", SESSION], STALE);
+}
+
+#[test]
 fn a_long_session_has_a_short_token_and_remembers_its_oldest_read() {
     let it = reuse_after(["read", ALL]);
     let mut lengths = Vec::new();
