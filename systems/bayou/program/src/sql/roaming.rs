@@ -38,12 +38,11 @@ enum Scan {
     Backward,
 }
 
-/// Returns the overtaken writes, without those of the replica `omitted`.
+/// Returns the overtaken writes.
 pub fn overtaken(
     connection: &Connection,
     state: &State,
     session: &Session,
-    omitted: Option<&ReplicaId>,
 ) -> Result<Vec<WriteId>> {
     let known = &state.known.vector;
     let mut replicas = session.replicas();
@@ -61,7 +60,7 @@ pub fn overtaken(
     let Some(first) = unseen.into_iter().min() else { return Ok(Vec::new()) };
     replicas.extend(authors_after(connection, first.commit)?);
     let mut overtaken = Vec::new();
-    for replica in replicas.iter().filter(|it| Some(*it) != omitted) {
+    for replica in &replicas {
         let stamp = session.last_seen(replica);
         // The stamp of its creation means that the session has seen none of its writes.
         if replica.0.last() == Some(&stamp) {

@@ -6,7 +6,8 @@ use bayou::{ReplicaId, Session, State, VersionVector, WriteId};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::roaming;
+use super::operation::changes_schema;
+use super::{history, roaming};
 use crate::encoding::digest;
 use crate::error::Result;
 
@@ -72,7 +73,12 @@ impl Sight<'_> {
     /// Returns the writes that may have given other keys here than where the session saw them. It
     /// omits the overtaken ones of this replica, which [remembers](super::moved_keys) their keys.
     pub fn displaced_writes(&self, connection: &Connection, state: &State) -> Result<Vec<WriteId>> {
-        let mut writes = roaming::overtaken(connection, state, self.session, Some(&state.id))?;
+        let mut writes = Vec::new();
+        for write in roaming::overtaken(connection, state, self.session)? {
+            if write.replica != state.id || is_failed_migration(connection, &write)? {
+                writes.push(write);
+            }
+        }
         writes.extend(self.reordered_writes(connection, state)?);
         writes.sort();
         writes.dedup();
@@ -81,7 +87,7 @@ impl Sight<'_> {
 
     /// Returns whether a write that the session has seen has another place here.
     pub fn has_other_order(&self, connection: &Connection, state: &State) -> Result<bool> {
-        Ok(!roaming::overtaken(connection, state, self.session, None)?.is_empty()
+        Ok(!roaming::overtaken(connection, state, self.session)?.is_empty()
             || !self.reordered_writes(connection, state)?.is_empty())
     }
 
@@ -109,4 +115,10 @@ impl Sight<'_> {
         }
         stamp
     }
+}
+
+/// Returns whether a write has failed that changes the schema. Its tables may have other rows under
+/// the same keys again, which no replica remembers.
+fn is_failed_migration(connection: &Connection, write: &WriteId) -> Result<bool> {
+    Ok(history::content(connection, write)?.is_some_and(|it| it.statements().any(changes_schema)))
 }

@@ -135,6 +135,17 @@ fn a_rowid_is_refused_after_a_rebuild_has_renumbered_the_rows() {
 }
 
 #[test]
+fn a_key_is_refused_after_the_replacement_of_its_table_has_failed() {
+    let other = "CREATE TABLE other (id INTEGER PRIMARY KEY); INSERT INTO other VALUES (2)";
+    let it = Workspace::with_writes(&[USERS, other]);
+    it.write("a", &["DROP TABLE t; ALTER TABLE other RENAME TO t"]);
+    it.ok("a", &["read", ALL, SESSION]);
+    it.write("p", &["CREATE INDEX by_note ON t (note)"]);
+    it.send("p", "a");
+    it.refuses("a", &["write", BY_ID, SESSION], STALE);
+}
+
+#[test]
 fn a_long_session_has_a_short_token_and_remembers_its_oldest_read() {
     let it = reuse_after(["read", ALL]);
     let mut lengths = Vec::new();
