@@ -97,7 +97,7 @@ fn a_value_that_a_failed_write_has_lost_is_refused_until_it_is_read() {
     let it = meet(&format!("CREATE TABLE t {KEYLESS}"), &[INSERT], &[INSERT]);
     it.refuses("a", &["write", DELETE], "read the key again");
     expect(&it, BOB, "new", 1);
-    it.ok("a", &["write", DELETE]);
+    it.write("a", &[DELETE]);
 }
 
 const PAIR: &str = "CREATE TABLE a (id PRIMARY KEY, note); INSERT INTO a VALUES (1, 'a');
@@ -150,8 +150,28 @@ fn a_copy_of_a_reused_key_is_another_row() {
 }
 
 #[test]
+fn a_rowid_that_a_query_has_given_to_another_single_row_fails_its_write() {
+    let schema = table(KEYLESS) + "; CREATE TABLE copies (id INTEGER PRIMARY KEY, name, note)";
+    let copy = "INSERT INTO copies (name) SELECT name FROM t WHERE name > 'b'";
+    let update = "UPDATE copies SET note = 'hit' WHERE id = 1";
+    let it = meet(&schema, &[DELETE, &INSERT.replace("bob", "eve")], &[copy, update]);
+    expect(&it, "SELECT * FROM copies", "1:eve:NULL", 1);
+}
+
+#[test]
+fn a_reference_by_a_unique_value_outlasts_a_rebuild_that_renumbers_its_row() {
+    let schema = table(KEYLESS) + "; CREATE TABLE posts (author REFERENCES t (name))";
+    let renumber = ["DELETE FROM t WHERE name = 'ann'", &rebuild(KEYLESS, "*")];
+    let post = ["INSERT INTO posts VALUES ('bob')"];
+    expect(&meet(&schema, &renumber, &post), "SELECT * FROM posts", "bob", 0);
+    let reuse = [DELETE, INSERT, &rebuild(KEYLESS, "*")];
+    expect(&meet(&schema, &reuse, &post), "SELECT * FROM posts", "", 1);
+}
+
+#[test]
 fn seeded_runs_of_random_sql_find_no_violation() {
-    let runs = format!("--runs={}", budget::quick_or_long(6, 300));
+    // The first three runs reach all marks.
+    let runs = format!("--runs={}", budget::quick_or_long(3, 300));
     let (code, text) = Workspace::empty().run(&["sim-sql", &runs, "--json"]);
     assert_eq!(code, Some(0), "{text}");
     let report: serde_json::Value = text.parse().unwrap();
