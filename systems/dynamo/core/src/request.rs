@@ -140,6 +140,12 @@ impl Request {
             _ => self.key.place(),
         }
     }
+
+    /// Returns whether it is a write that may be executed again: a plain `SET`, unless that is
+    /// linearizable.
+    pub(crate) fn is_repeatable(&self) -> bool {
+        self.action.is_plain_set() && self.consistency.quorum != Quorum::Linearizable
+    }
 }
 
 impl Action {

@@ -93,6 +93,9 @@ impl Node {
             {
                 return Err(format!("{me} still has a request."));
             }
+            if !node.unfinished.is_empty() || !node.repeatable.is_empty() {
+                return Err(format!("{me} still keeps the place of a write."));
+            }
             for (partition, replica) in node.store.replicas() {
                 let home = members.iter().find(|it| node.ring.is_home(it.me, *partition));
                 let other = home.and_then(|home| home.store.replicas().get(partition));

@@ -20,7 +20,7 @@ use super::interface::Reply;
 use super::members::START_TICKS;
 use super::message::Message;
 use super::operation::{Operation, Origin, Phase, Step, Turn};
-use super::successors::SLOW_TICKS;
+use super::queue::SLOW_TICKS;
 use super::{Mutant, Node, is_retry};
 use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
@@ -148,7 +148,10 @@ impl Node {
     /// Continues after a replica has refused a change. That replica is getting the whole state.
     pub(super) fn note_difference(&mut self, id: u64, from: NodeId, out: &mut Out<Self>) {
         let Some(mut operation) = self.operations.remove(&id) else { return };
-        if matches!(operation.phase, Phase::Writing { after: Some(_), .. }) {
+        // A blind write that may not begin again waits a little: another replica may store it.
+        if matches!(operation.phase, Phase::Writing { after: Some(_), .. })
+            && (self.may_write_again(&operation) || self.is_slow(&operation))
+        {
             return self.rewrite(operation, out);
         }
         // The change follows the state at once, but only once: the state may be lost.
@@ -223,21 +226,28 @@ impl Node {
         match operation.phase {
             Phase::Reading => self.enqueue(id, &operation),
             Phase::Waiting => _ = self.waiting.insert((operation.request.key.clone(), id)),
-            Phase::Writing { .. } => {}
+            Phase::Writing { .. } => self.note_written(id, &operation),
         }
         self.drive(id, operation, out);
     }
 
-    /// Begins a plain `SET` again, unless it is slow and its key has changed since. Its client may
-    /// have given up, and have made that change.
-    pub(super) fn rewrite(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
-        let is_slow = self.ticks - operation.began >= SLOW_TICKS;
-        if is_slow && operation.set_digest != Some(self.digest(&operation.request.key)) {
+    /// Begins a plain `SET` again, unless it could overtake a later write. If it is slow, its client
+    /// may have changed the key through another coordinator.
+    pub(super) fn rewrite(&mut self, operation: Box<Operation>, out: &mut Out<Self>) {
+        let has_changed = operation.set_digest != Some(self.digest(&operation.request.key));
+        if !self.may_write_again(&operation) || (has_changed && self.is_slow(&operation)) {
             return self.finish(&operation, Err(Failure::Unknown), out);
         }
-        operation.phase = Phase::Reading;
-        operation.may_be_undone = false;
-        self.begin_phase(operation, out);
+        let later = self.take_later_sets(&operation);
+        for mut operation in [operation].into_iter().chain(later) {
+            operation.phase = Phase::Reading;
+            operation.may_be_undone = false;
+            self.begin_phase(operation, out);
+        }
+    }
+
+    fn is_slow(&self, operation: &Operation) -> bool {
+        self.ticks - operation.began >= SLOW_TICKS
     }
 
     fn digest(&self, key: &Key) -> u64 {
@@ -492,7 +502,7 @@ impl Node {
             && let Some(Origin { node, boot, tag }) = operation.origin
             && let Some(window) = self.accepted.get_mut(&(node, boot))
         {
-            window.results.remove(&tag);
+            window.writes.remove(&tag);
         } else {
             self.finish(operation, Err(Failure::Unavailable), out);
         }
@@ -507,14 +517,15 @@ impl Node {
 
     pub(super) fn finish(&mut self, operation: &Operation, outcome: Outcome, out: &mut Out<Self>) {
         let Some(Origin { node, boot, tag }) = operation.origin else { return };
+        self.note_finished(operation, outcome.is_ok());
         // The acknowledgement of another node shows that this one has the write on its disk, too.
         let is_durable = outcome.is_ok() && operation.asked.iter().any(|(_, vote)| vote.is_some());
         let unknown = |failure| if operation.has_written { Failure::Unknown } else { failure };
         let reply = Reply::Outcome(outcome.map_err(unknown));
-        if let Some(result) =
-            self.accepted.get_mut(&(node, boot)).and_then(|it| it.results.get_mut(&tag))
+        if let Some(write) =
+            self.accepted.get_mut(&(node, boot)).and_then(|it| it.writes.get_mut(&tag))
         {
-            *result = Some(reply.clone());
+            write.result = Some(reply.clone());
         }
         match is_durable {
             true if node == self.me => self.answer(tag, reply, out),

@@ -48,7 +48,7 @@ mod removal;
 mod replicas;
 mod rivals;
 mod serving;
-mod successors;
+mod unfinished;
 mod unsendable;
 
 use alloc::boxed::Box;
@@ -160,7 +160,7 @@ pub struct Node {
     attempts: BTreeMap<u64, origin::Attempt>,
     fences: fences::PendingFences,
     grace: grace::GracePeriods,
-    successors: successors::Successors,
+    unfinished: unfinished::UnfinishedWrites,
     /// The writes that it has accepted from each start of each origin.
     accepted: BTreeMap<(NodeId, u64), origin::Window>,
     /// The requests that it coordinates.
@@ -168,6 +168,8 @@ pub struct Node {
     /// The writes that read their keys, by key and arrival, with the numbers of their operations.
     /// An entry counts only while that operation exists.
     queue: BTreeMap<(Key, u64), u64>,
+    /// The same for the `SET`s that wait for acknowledgements, and may write again.
+    repeatable: BTreeMap<(Key, u64), u64>,
     /// The operations that wait until their key exists.
     waiting: BTreeSet<(Key, u64)>,
     /// The keys that have got no versions from others since their *sweep*, which applies their
@@ -195,7 +197,7 @@ impl Node {
             given: roster,
             fences: fences::PendingFences::new(settings.batch),
             grace: grace::GracePeriods::default(),
-            successors: successors::Successors::default(),
+            unfinished: unfinished::UnfinishedWrites::default(),
             settings,
             ring: Ring::default(),
             boot: 0,
@@ -220,6 +222,7 @@ impl Node {
             accepted: BTreeMap::new(),
             operations: BTreeMap::new(),
             queue: BTreeMap::new(),
+            repeatable: BTreeMap::new(),
             waiting: BTreeSet::new(),
             swept: BTreeSet::new(),
             unsendable: BTreeMap::new(),

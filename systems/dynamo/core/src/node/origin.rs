@@ -22,7 +22,8 @@ use super::grace::GRACE_TICKS;
 use super::interface::Reply;
 use super::message::{Forward, Message};
 use super::operation::Origin;
-use super::successors::SLOW_TICKS;
+use super::queue::SLOW_TICKS;
+use super::unfinished::Coordinator;
 use super::{Mutant, Node, is_retry};
 use crate::key::Key;
 use crate::request::{Action, Answer, Failure, Quorum, Request};
@@ -40,12 +41,12 @@ pub(super) struct Attempt {
     call: Option<u64>,
     /// The tags of the fences that its request stores.
     fenced: Vec<u64>,
-    /// The write of the client that waits for those fences. Without one, its write is among them.
+    /// The write of the client that waits for those fences, or else for earlier writes. If it has
+    /// fences and no such write, its write is among them.
     held: Option<Arc<Request>>,
     /// The request, unless the call is about the members.
     request: Option<Arc<Request>>,
-    /// The coordinator, with the random number of its start.
-    coordinator: (NodeId, u64),
+    coordinator: Coordinator,
     began: u64,
     /// Its place among the calls of this node.
     arrival: u64,
@@ -53,18 +54,28 @@ pub(super) struct Attempt {
     earlier: Vec<(u64, NodeId)>,
 }
 
-/// The writes of one origin that a coordinator has accepted, each with its result once it has one.
+/// The writes of one origin that a coordinator has accepted, by their tags.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Window {
     /// The origin no longer waits for a lower tag.
     oldest: u64,
-    pub results: BTreeMap<u64, Option<Reply>>,
+    pub writes: BTreeMap<u64, Accepted>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Accepted {
+    /// The place of its key.
+    place: u64,
+    pub result: Option<Reply>,
 }
 
 impl Node {
     /// Begins the request of a client.
     pub(super) fn submit(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
         let attempt = Attempt { arrival: self.next_number(), ..self.attempt(Some(call)) };
+        if request.action.writes() {
+            self.unfinished.add(&request.key, attempt.arrival);
+        }
         self.begin(attempt, request, out);
     }
 
@@ -75,6 +86,7 @@ impl Node {
         for tag in Vec::from_iter(old.map(|(tag, _)| *tag)) {
             let Some(mut attempt) = self.attempts.remove(&tag) else { continue };
             attempt.earlier.push((tag, self.me));
+            self.end_write(&attempt, false);
             self.abandon(&attempt);
         }
     }
@@ -103,7 +115,8 @@ impl Node {
         self.conclude(attempt, reply, out);
     }
 
-    /// Takes a request as its coordinator, unless it is a write that it has taken before.
+    /// Takes a request as its coordinator, unless it is a write that it has taken before. It refuses
+    /// a write that arrives after a later one of its origin and key.
     pub(super) fn accept(&mut self, from: NodeId, forward: Forward, out: &mut Out<Self>) {
         let Forward { tag, oldest, boots: (boot, own), request, earlier } = forward;
         let origin = Origin { node: from, boot, tag };
@@ -111,27 +124,31 @@ impl Node {
             let is_fresh = self.is_fresh(origin);
             let window = self.accepted.entry((from, boot)).or_default();
             window.oldest = window.oldest.max(oldest);
-            while window.results.first_entry().is_some_and(|it| *it.key() < window.oldest) {
-                window.results.pop_first();
+            while window.writes.first_entry().is_some_and(|it| *it.key() < window.oldest) {
+                window.writes.pop_first();
             }
-            match window.results.get(&tag) {
-                Some(Some(reply)) => {
+            match window.writes.get(&tag) {
+                Some(Accepted { result: Some(reply), .. }) => {
                     // The origin may not hear this node, and then abandons the write.
                     self.fault_time = self.store.clock();
                     return out.send_durable(from, Message::Result(tag, reply.clone()));
                 }
-                None if tag >= window.oldest && own == self.boot && is_fresh => {
-                    window.results.insert(tag, None)
-                }
+                None if tag >= window.oldest && own == self.boot && is_fresh => {}
                 _ => return,
-            };
+            }
+            let place = request.place();
+            if window.writes.range(tag..).any(|(_, later)| later.place == place) {
+                let refusal = Reply::Outcome(Err(Failure::Unavailable));
+                window.writes.insert(tag, Accepted { place, result: Some(refusal.clone()) });
+                return out.send(from, Message::Result(tag, refusal));
+            }
+            window.writes.insert(tag, Accepted { place, result: None });
         }
         self.coordinate(Some(origin), request, earlier, out);
     }
 
     /// Repeats the attempts that may have been lost, and gives up the old ones.
     pub(super) fn tick_attempts(&mut self, out: &mut Out<Self>) {
-        self.successors.watch(self.attempts.values().filter_map(|it| it.slow_key(self.ticks)));
         for tag in Vec::from_iter(self.attempts.keys().copied()) {
             let Some(attempt) = self.attempts.get(&tag) else { continue };
             let age = self.ticks - attempt.began;
@@ -139,10 +156,7 @@ impl Node {
                 let is_read = attempt.request.as_ref().is_some_and(|it| !it.action.writes());
                 let failure = if is_read { Failure::Unavailable } else { Failure::Unknown };
                 self.answer(tag, Reply::Outcome(Err(failure)), out);
-            } else if is_retry(age)
-                && attempt.coordinator.0 != self.me
-                && (attempt.held.is_some() || !self.is_followed(attempt))
-            {
+            } else if is_retry(age) && attempt.coordinator.0 != self.me {
                 self.forward(tag, out);
             }
         }
@@ -171,15 +185,18 @@ impl Node {
         let gone = self.attempts.iter().filter(|(_, attempt)| is_gone(attempt));
         for tag in Vec::from_iter(gone.map(|(tag, _)| *tag)) {
             let Some(mut attempt) = self.attempts.remove(&tag) else { continue };
+            if attempt.request.is_none()
+                && let Some(write) = attempt.held.take()
+            {
+                self.begin(attempt, write, out);
+                continue;
+            }
             attempt.earlier.push((tag, self.me));
             match &attempt.request {
                 Some(it) if !it.action.writes() || !attempt.fenced.is_empty() => {
                     attempt.earlier.clear()
                 }
-                Some(it)
-                    if it.action.is_plain_set()
-                        && it.consistency.quorum != Quorum::Linearizable
-                        && !self.is_passed(&attempt) => {}
+                Some(it) if self.may_retry(it, attempt.arrival) => {}
                 _ => {
                     self.conclude(attempt, Reply::Outcome(Err(Failure::Unknown)), out);
                     continue;
@@ -189,19 +206,18 @@ impl Node {
         }
     }
 
-    fn is_followed(&self, attempt: &Attempt) -> bool {
-        let key = attempt.slow_key(self.ticks);
-        key.is_some_and(|key| self.successors.is_followed(key, attempt.arrival))
-    }
-
-    fn is_passed(&self, attempt @ Attempt { arrival, coordinator, .. }: &Attempt) -> bool {
-        let key = attempt.slow_key(self.ticks);
-        key.is_some_and(|key| self.successors.is_passed(key, *arrival, coordinator.0))
+    /// Returns whether a write may go to the next coordinator. It must follow neither a later write
+    /// that is acknowledged, nor an earlier one that still lacks its fence.
+    fn may_retry(&self, request: &Request, arrival: u64) -> bool {
+        request.is_repeatable()
+            && self.unfinished.contains(&request.key, arrival)
+            && self.fences.batch(&request.key, 0, request.consistency).is_none()
     }
 
     /// Sends a request, or first the fences that it must follow.
     fn begin(&mut self, attempt: Attempt, mut request: Arc<Request>, out: &mut Out<Self>) {
         if self.grace.refuses(&request) {
+            let attempt = Attempt { request: Some(request), ..attempt };
             return self.conclude(attempt, Reply::Outcome(Err(Failure::Unavailable)), out);
         }
         match self.fences.batch(&request.key, 0, request.consistency) {
@@ -247,9 +263,7 @@ impl Node {
             ..self.attempt(attempt.call)
         };
         let is_success = matches!(reply, Reply::Outcome(Ok(_)));
-        if is_success && let Some(key) = attempt.written_key() {
-            self.successors.note_acknowledged(key, attempt.arrival);
-        }
+        self.end_write(&attempt, is_success && attempt.fenced.is_empty());
         if !attempt.fenced.is_empty() {
             // A key without room refuses a fence.
             let is_stored = matches!(&reply, Reply::Outcome(Ok(Answer::Replies(all, _)))
@@ -257,9 +271,11 @@ impl Node {
             if is_stored && let Some(request) = &attempt.request {
                 self.fences.confirm(&request.key, &attempt.fenced);
             }
-            let may_begin = is_stored && !self.is_followed(&attempt);
             reply = Reply::Outcome(Err(match attempt.held {
-                Some(request) if may_begin => return self.begin(next, request, out),
+                Some(request) if is_stored => {
+                    self.unfinished.add(&request.key, next.arrival);
+                    return self.begin(next, request, out);
+                }
                 Some(_) => Failure::Unavailable,
                 None => Failure::Unknown,
             }));
@@ -275,6 +291,17 @@ impl Node {
             && attempt.request.is_some_and(|request| self.grace.hold_reply(&request.key, id));
         if !is_held {
             out.indicate(Output::Reply { id, reply });
+        }
+    }
+
+    /// Lets the later writes of a key go on without that of an attempt, if it has one.
+    fn end_write(&mut self, attempt: &Attempt, is_acknowledged: bool) {
+        let held = attempt.held.as_ref().map(|write| &write.key);
+        let Some(key) = held.or_else(|| attempt.written_key()) else { return };
+        if is_acknowledged {
+            self.unfinished.acknowledge(key, attempt.arrival);
+        } else {
+            self.unfinished.remove(key, attempt.arrival);
         }
     }
 
@@ -317,21 +344,30 @@ impl Node {
         let mut list = list.filter(|node| attempt.fenced.is_empty() || !is_outdated(node));
         let Some(node) = list.find(|it| self.can_reach(*it) && !has_refused(*it)) else {
             if failure == Failure::Incomplete && self.ticks - attempt.began < OPERATION_TICKS {
-                // The next tick finds no such coordinator, and begins again.
-                let tag = self.next_number();
-                self.attempts
-                    .insert(tag, Attempt { coordinator: (self.me, !self.boot), ..attempt });
-                return;
+                return self.postpone(attempt);
             }
             return self.conclude(attempt, Reply::Outcome(Err(failure)), out);
         };
         attempt.coordinator = (node, self.boot_of(node));
-        if let Some(key) = attempt.written_key() {
-            self.successors.note_sent(key, attempt.arrival, node);
+        if let Some(key) = attempt.written_key()
+            && !self.unfinished.assign(key, attempt.arrival, attempt.coordinator)
+        {
+            // A write that waited longer could overtake those of a client that has failed over.
+            if attempt.may_have_written() || self.ticks - attempt.began >= SLOW_TICKS {
+                return self.conclude(attempt, Reply::Outcome(Err(failure)), out);
+            }
+            attempt.held = attempt.request.take();
+            return self.postpone(attempt);
         }
         let tag = self.next_number();
         self.attempts.insert(tag, attempt);
         self.forward(tag, out);
+    }
+
+    /// Lets an attempt begin again at the next tick, which finds no such coordinator.
+    fn postpone(&mut self, attempt: Attempt) {
+        let tag = self.next_number();
+        self.attempts.insert(tag, Attempt { coordinator: (self.me, !self.boot), ..attempt });
     }
 
     fn forward(&mut self, tag: u64, out: &mut Out<Self>) {
@@ -355,14 +391,6 @@ impl Attempt {
     fn written_key(&self) -> Option<&Key> {
         let request = self.request.as_ref()?;
         (self.fenced.is_empty() && request.action.writes()).then_some(&request.key)
-    }
-
-    /// Returns the key of its client's write, if the client may have given up by a tick.
-    fn slow_key(&self, tick: u64) -> Option<&Key> {
-        if tick - self.began < SLOW_TICKS {
-            return None;
-        }
-        self.held.as_ref().map(|request| &request.key).or_else(|| self.written_key())
     }
 
     fn may_have_written(&self) -> bool {

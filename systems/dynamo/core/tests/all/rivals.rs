@@ -116,13 +116,13 @@ fn a_reset_lasts_if_the_first_home_still_hears_the_rival() {
     });
 }
 
-/// Lets a deletion race with an increment, and causes a fault that delays its acknowledgements.
+/// Lets a reset race with an increment, and causes a fault that delays its acknowledgements.
 #[track_caller]
-fn assert_that_a_slow_reset_lasts(fault: fn(&mut Cluster, &[NodeId])) {
+fn assert_that_a_slow_reset_lasts(reset: &str, fault: fn(&mut Cluster, &[NodeId])) {
     let (mut cluster, nodes) = with_counter(3);
     end_connections(&mut cluster, nodes[1], &nodes[..1]);
     cluster.delay = |it| Some(if matches!(it, Message::Update { .. }) { 30 } else { 1 });
-    let reset = cluster.send(nodes[0], USUAL, "del k");
+    let reset = cluster.send(nodes[0], USUAL, reset);
     cluster.run(5);
     cluster.send(nodes[1], USUAL, "incr k");
     cluster.run(5);
@@ -131,23 +131,42 @@ fn assert_that_a_slow_reset_lasts(fault: fn(&mut Cluster, &[NodeId])) {
     cluster.announce_connections();
     cluster.heal();
     let value = cluster.ask(nodes[0], USUAL, "get k");
-    assert!(reply == "Err(Unknown)" || value == "nil" || value == "1", "{reply}, then {value}");
+    assert!(
+        reply == "Err(Unknown)" || ["nil", "0", "1"].contains(&&value[..]),
+        "{reply}, then {value}"
+    );
 }
 
 #[test]
 fn a_reset_lasts_if_it_is_repeated_long_after_a_warning() {
-    assert_that_a_slow_reset_lasts(|cluster, nodes| {
+    assert_that_a_slow_reset_lasts("del k", |cluster, nodes| {
         cluster.broken_link = Some([nodes[0], nodes[1]])
     });
 }
 
 #[test]
 fn a_reset_lasts_if_it_first_arrives_long_after_the_rival_has_died() {
-    assert_that_a_slow_reset_lasts(|cluster, nodes| {
+    assert_that_a_slow_reset_lasts("del k", |cluster, nodes| {
         cluster.isolated = Some(nodes[1]);
         cluster.lost_direction = Some([nodes[0], nodes[2]]);
         cluster.run(1_200);
         cluster.lost_direction = None;
+        cluster.run(CALM);
+        cluster.restart(nodes[1]);
+        cluster.isolated = None;
+    });
+}
+
+#[test]
+fn a_reset_lasts_if_its_coordinator_pauses_until_the_replicas_have_forgotten_the_rival() {
+    assert_that_a_slow_reset_lasts("set k 0", |cluster, nodes| {
+        cluster.isolated = Some(nodes[1]);
+        cluster.lost_direction = Some([nodes[0], nodes[2]]);
+        cluster.run(50);
+        cluster.paused = Some(nodes[0]);
+        cluster.run(2 * CALM);
+        cluster.lost_direction = None;
+        cluster.paused = None;
         cluster.run(CALM);
         cluster.restart(nodes[1]);
         cluster.isolated = None;

@@ -72,10 +72,9 @@ pub fn must_wait(commands: &[Vec<Bytes>], object: &Object, now: u64) -> bool {
         && !commands.iter().any(|words| words.first().is_some_and(|name| name == DELETE_COPIED))
 }
 
-/// Returns whether a write may pass earlier ones: those wait for it, or it fences them.
+/// Returns whether a write may pass earlier ones, because it may fence them.
 pub fn skips_queue(commands: &[Vec<Bytes>]) -> bool {
-    let mut names = commands.iter().filter_map(|words| words.first());
-    names.any(|name| name == DELETE_COPIED || name == fence::NAME)
+    commands.iter().any(|words| words.first().is_some_and(|name| name == fence::NAME))
 }
 
 /// Returns whether a key exists, and has more than claimed elements.

@@ -69,8 +69,8 @@ struct Trial<'a> {
     reply: Option<Reply>,
     /// The number of its writes, if the client has failed over. Only stamps order those.
     unfenced_writes: Option<usize>,
-    /// Whether the client has given up on the write while its node still ran it.
-    is_impatient: bool,
+    /// Whether the client has given up on a sloppy write that its node may have acknowledged.
+    may_be_missed: bool,
 }
 
 pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), String> {
@@ -81,7 +81,7 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
         let key = format!("{name}-{count}");
         let story = pick(STORIES, random);
         let mut trial =
-            Trial { port, key, story, reply: None, unfenced_writes: None, is_impatient: false };
+            Trial { port, key, story, reply: None, unfenced_writes: None, may_be_missed: false };
         if trial.play(random).await.is_some() {
             trials.push(trial);
         }
@@ -100,8 +100,8 @@ impl Trial<'_> {
         let port = self.port;
         let mut link = Link::new(port, port.choose_server(random).await, Quorum::Strict);
         self.write(&link, first).await?;
-        if random.chance(1, 6) {
-            return self.give_up_early(&link, random).await;
+        if random.chance(1, 3) {
+            return self.give_up_early(&mut link, random).await;
         }
         port.strand_next_write(&self.key);
         if abandoned.starts_with("lset") || random.chance(2, 3) {
@@ -132,20 +132,43 @@ impl Trial<'_> {
         (!link.has_missed.get()).then_some(())
     }
 
-    /// Gives up on a write that waits, as for a rename, and goes on at the same node.
-    async fn give_up_early(&mut self, link: &Link<'_>, random: &mut Random) -> Option<()> {
+    /// Gives up on a write after any time, and goes on at the same node.
+    async fn give_up_early(&mut self, link: &mut Link<'_>, random: &mut Random) -> Option<()> {
         let [_, abandoned, later, _] = *self.story;
-        self.is_impatient = true;
-        if random.chance(1, 2) {
-            let key = Key::new(0, self.key.clone().into());
-            let hold = vec!["delete copied".into(), key.name.clone(), "outdated".into()];
-            link.execute(key, vec![hold]).await.ok()?;
+        let port = self.port;
+        match random.below(4) {
+            0 => {
+                // The write waits for a rename.
+                let key = Key::new(0, self.key.clone().into());
+                let hold = vec!["delete copied".into(), key.name.clone(), "outdated".into()];
+                link.execute(key, vec![hold]).await.ok()?;
+            }
+            1 | 2 => {
+                // The usual coordinator may return between the two writes.
+                let (usual, _) = *self.stamps().first()?;
+                let others = port.others(usual);
+                let is_remote = others.contains(&link.server.node);
+                for node in others.into_iter().filter(|it| !is_remote || *it == link.server.node) {
+                    port.end_connection(usual, node, random.below(200));
+                }
+                port.sleep(random.below(300 * MILLIS)).await;
+            }
+            _ => {}
         }
-        let timeout = self.port.sleep(NOTICE_NANOS + random.below(4 * NOTICE_NANOS));
+        if random.chance(1, 3) {
+            port.strand_next_write(&self.key);
+        }
+        if random.chance(1, 3) {
+            link.consistency.quorum = Quorum::Sloppy;
+            self.may_be_missed = true;
+        }
+        let longest = *pick(&[MILLIS, 20 * MILLIS, 300 * MILLIS, 5 * NOTICE_NANOS], random);
+        let timeout = port.sleep(random.below(longest));
         if within(timeout, link.send(&self.commands(abandoned)[0])).await.is_some() {
             return None;
         }
-        self.write(link, later).await
+        self.write(link, later).await?;
+        (!link.has_missed.get()).then_some(())
     }
 
     /// Sends some writes, and returns nothing unless all succeed.
@@ -174,8 +197,8 @@ impl Trial<'_> {
         if self.unfenced_writes.is_some_and(|count| stamps.len() != count || !stamps.is_sorted()) {
             return Ok(());
         }
-        // Without a fence, only stamps order the writes of two coordinators.
-        if self.is_impatient && self.stamps().windows(2).any(|pair| pair[0].0 != pair[1].0) {
+        // The sloppy quorum of another coordinator can miss an acknowledged write.
+        if self.may_be_missed && self.stamps().windows(2).any(|pair| pair[0].0 != pair[1].0) {
             return Ok(());
         }
         let [first, abandoned, later, read] = *self.story;
