@@ -19,6 +19,7 @@ use tokio::sync::oneshot;
 
 use super::decoder::Words;
 use super::front::Front;
+use super::patience::Patience;
 use super::waiting::Waiter;
 
 /// The longest name of a key in bytes. Every message about the key carries it.
@@ -27,11 +28,15 @@ pub const MAX_NAME_BYTES: usize = 64 << 10;
 /// The requests that one command has in flight. A node queues 16,384, so 512 such commands fit.
 pub const CONCURRENCY: usize = 32;
 
+const OVERTAKEN: &str = "TRYAGAIN This connection has ended before its writes have run, and \
+    another one has written one of their keys since. This write has not run: send it again.";
+
 /// The session of a connection. Its requests may run concurrently.
 pub struct Caller<'a> {
     pub front: &'a Front,
     pub session: RefCell<Session>,
     pub database: u8,
+    pub patience: Rc<Patience>,
     /// The lowest W of its writes so far.
     pub least_write: Cell<Option<u8>>,
     /// Its place among the blocked clients, while it has one.
@@ -41,12 +46,13 @@ pub struct Caller<'a> {
 }
 
 impl<'a> Caller<'a> {
-    pub fn new(front: &'a Front, consistency: Consistency) -> Caller<'a> {
+    pub fn new(front: &'a Front, consistency: Consistency, patience: Rc<Patience>) -> Caller<'a> {
         let session = RefCell::new(Session::new(Layout::SERVED, consistency));
         Caller {
             front,
             session,
             database: 0,
+            patience,
             least_write: Cell::new(None),
             waiter: RefCell::default(),
             pushes: RefCell::default(),
@@ -71,6 +77,9 @@ impl<'a> Caller<'a> {
             return Err(no_room(why));
         }
         let (bytes, writes) = (action.bytes(), action.writes());
+        if writes && !self.patience.admit(&key, &self.front.last_writes) {
+            return Err(Reply::Error(OVERTAKEN.into()));
+        }
         let request = Box::new(self.session.borrow().request(key, action));
         if writes {
             let Consistency { write, quorum, .. } = request.consistency;

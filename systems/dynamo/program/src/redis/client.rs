@@ -14,6 +14,7 @@ use super::caller::Caller;
 use super::decoder::Words;
 use super::encoder::Version;
 use super::front::{Front, Registration};
+use super::patience::Patience;
 use super::table::{Known, quote};
 
 /// The version of Redis whose commands the server has. Libraries choose their commands by it.
@@ -48,13 +49,14 @@ pub struct Transaction {
 
 impl<'a> Client<'a> {
     pub fn new(front: &'a Front, flags: &'a Flags, usual: Consistency, from: SocketAddr) -> Self {
+        let id = front.register(from);
         Client {
-            caller: Caller::new(front, usual),
+            caller: Caller::new(front, usual, Patience::new(id).into()),
             version: Version::Resp2,
             is_authenticated: !flags.has_password(),
             overlaps: false,
             transaction: None,
-            id: front.register(from),
+            id,
             flags,
             usual,
         }
@@ -62,7 +64,7 @@ impl<'a> Client<'a> {
 
     pub fn reset(&mut self) -> Reply {
         self.registration().name.clear();
-        self.caller = Caller::new(self.caller.front, self.usual);
+        self.caller = Caller::new(self.caller.front, self.usual, self.caller.patience.clone());
         (self.version, self.overlaps, self.transaction) = (Version::Resp2, false, None);
         self.is_authenticated = !self.flags.has_password();
         Reply::Status("RESET".into())

@@ -2,7 +2,10 @@
 //! client lets them overlap, and writes many replies at once.
 
 use std::io::{self, ErrorKind};
-use std::time::Duration;
+use std::mem::take;
+use std::pin::pin;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use dynamo_types::Reply;
@@ -16,6 +19,7 @@ use super::client::Client;
 use super::decoder::{Decoder, MAX_ANONYMOUS_BYTES, MAX_COMMAND_BYTES};
 use super::dispatch::{Next, dispatch};
 use super::encoder::encode;
+use super::patience::Patience;
 
 /// The room that a read has at least.
 const READ_BYTES: usize = 4 << 10;
@@ -23,6 +27,10 @@ const READ_BYTES: usize = 4 << 10;
 /// The size of the replies that are written even if more commands wait. A buffer that has grown
 /// beyond twice this size is freed when it is empty.
 const BATCH_BYTES: usize = 64 << 10;
+
+/// The bytes that it reads during a command to find the end of the input. Redis reads as many at
+/// once, and serves other clients before it reads more.
+const AHEAD_BYTES: usize = 16 << 10;
 
 /// The time for which a client may neither read nor have room to send. It would wait for ever.
 const STALL: Duration = Duration::from_secs(30);
@@ -38,6 +46,11 @@ struct Input<R> {
     limit: usize,
     /// Whether the buffer has been large since it was created.
     has_grown: bool,
+    /// The bytes that have arrived during a command. They do not delay the earlier replies.
+    ahead: Vec<u8>,
+    /// The time of the last read, until the input ends.
+    last_read: Option<Instant>,
+    patience: Rc<Patience>,
 }
 
 /// Serves a client until it leaves.
@@ -46,7 +59,15 @@ pub async fn serve(
     reader: impl AsyncRead + Unpin,
     mut writer: impl AsyncWrite + Unpin,
 ) -> io::Result<()> {
-    let mut input = Input { reader, buffer: BytesMut::new(), limit: 0, has_grown: false };
+    let mut input = Input {
+        reader,
+        buffer: BytesMut::new(),
+        limit: 0,
+        has_grown: false,
+        ahead: Vec::new(),
+        last_read: Some(Instant::now()),
+        patience: client.caller.patience.clone(),
+    };
     let (mut decoder, mut output) = (Decoder::default(), Vec::new());
     let last = loop {
         input.limit = if client.is_authenticated { MAX_COMMAND_BYTES } else { MAX_ANONYMOUS_BYTES };
@@ -66,7 +87,7 @@ pub async fn serve(
             }
         }
         let next = match decoded {
-            Ok(Some(words)) => dispatch(&mut client, words).await,
+            Ok(Some(words)) => input.watch(dispatch(&mut client, words)).await,
             Ok(None) if !output.is_empty() => {
                 flush(&mut writer, &mut output, &mut input).await?;
                 continue;
@@ -119,7 +140,7 @@ async fn overlap(
 ) -> io::Result<()> {
     client.caller.settle().await;
     let mut replies = batch.run(&client.caller);
-    while let Some(reply) = replies.next().await {
+    while let Some(reply) = input.watch(replies.next()).await {
         encode(&reply, client.version, output);
         if output.len() >= BATCH_BYTES {
             flush(writer, output, input).await?;
@@ -164,7 +185,35 @@ impl<R: AsyncRead + Unpin> Input<R> {
         }
         self.buffer.reserve(READ_BYTES);
         self.has_grown |= self.buffer.capacity() > 2 * BATCH_BYTES;
-        Ok(self.reader.read_buf(&mut self.buffer).await? > 0)
+        let result = if self.ahead.is_empty() {
+            self.reader.read_buf(&mut self.buffer).await
+        } else {
+            self.buffer.extend_from_slice(&self.ahead);
+            Ok(take(&mut self.ahead).len())
+        };
+        self.note_read(&result);
+        Ok(result? > 0)
+    }
+
+    /// Runs a command, and notices meanwhile if the client gives up.
+    async fn watch<T>(&mut self, command: impl Future<Output = T>) -> T {
+        let mut command = pin!(command);
+        while self.last_read.is_some() && self.ahead.len() < AHEAD_BYTES {
+            tokio::select! {
+                biased;
+                result = self.reader.read_buf(&mut self.ahead) => self.note_read(&result),
+                value = &mut command => return value,
+            }
+        }
+        command.await
+    }
+
+    fn note_read(&mut self, result: &io::Result<usize>) {
+        match (self.last_read.take(), result) {
+            (Some(_), Ok(1..)) => self.last_read = Some(Instant::now()),
+            (Some(sent), _) => self.patience.note_close(sent),
+            (None, _) => {}
+        }
     }
 
     /// Reads until the client has left, or the buffer is full.

@@ -10,6 +10,7 @@ use dynamo_types::Reply;
 use node::Handle;
 use tokio::sync::oneshot;
 
+use super::patience::LastWrites;
 use super::pauses::Pauses;
 use super::waiting::Waiting;
 
@@ -23,6 +24,7 @@ pub struct Front {
     pub(super) connections: Cell<u64>,
     pub(super) commands: Cell<u64>,
     pub(super) waiting: Waiting,
+    pub(super) last_writes: LastWrites,
     /// It starts with the first connection, which has a runtime.
     pub(super) pauses: LazyCell<Pauses>,
     last_refusal: Cell<Option<Instant>>,
@@ -49,6 +51,7 @@ impl Front {
             connections: Cell::new(0),
             commands: Cell::new(0),
             waiting: Waiting::default(),
+            last_writes: LastWrites::default(),
             pauses: LazyCell::new(Pauses::watch),
             last_refusal: Cell::new(None),
         }

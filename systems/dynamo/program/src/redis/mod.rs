@@ -16,6 +16,7 @@ mod extensions;
 mod front;
 pub mod fuzzing;
 mod keyspace;
+mod patience;
 mod pauses;
 mod server;
 mod table;

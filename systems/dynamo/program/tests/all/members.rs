@@ -4,6 +4,7 @@ use std::fs;
 use std::net::Shutdown;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
 
 use testkit::Cluster;
 
@@ -203,4 +204,25 @@ fn a_node_that_resumes_drops_the_commands_of_a_client_that_has_given_up() {
     let reply = client.receive();
     assert!(reply.starts_with("TRYAGAIN"), "{reply}");
     Connection::new(&cluster, 1).wait_for("get session", "nil");
+}
+
+#[test]
+fn the_rest_of_a_pipeline_does_not_overtake_the_next_write_of_a_client_that_has_given_up() {
+    let mut cluster = cluster(3, &[]);
+    cluster.kill(2);
+    wait_for_gauges(&ports(&cluster)[..1], &[("suspected_members", 1)]);
+    let mut first = Connection::new(&cluster, 0);
+    let mut second = Connection::new(&cluster, 0);
+    // The write with W = 3 waits for a second.
+    first.send(
+        "client setname impatient\r\ndynamo.consistency w 3\r\nset slow 1\r\n\
+         dynamo.consistency w 2\r\nset other first\r\nset shared first",
+    );
+    second.wait_for("client list", "impatient");
+    let timeout = Duration::from_millis(50);
+    std::thread::sleep(timeout);
+    first.0.get_ref().shutdown(Shutdown::Write).unwrap();
+    assert_eq!(second.ask("set shared later"), "OK");
+    while first.receive() != "closed" {}
+    assert_eq!(second.ask("mget other shared"), "[first later]");
 }
