@@ -44,10 +44,19 @@ pub(crate) fn of_other_types(object: &Object) -> Vec<(Field, Dot)> {
     found
 }
 
-/// Returns whether a marker is later than a version. The stamp of an abandoned one proves nothing.
+/// Returns whether a marker is later than a version.
 pub(crate) fn applies(object: &Object, marker: &Version, version: &Version) -> bool {
-    (precedes(version.stamp, marker.stamp) && !object.is_void(marker.stamp.request()))
+    (precedes(version.stamp, marker.stamp) && !may_follow_abandoned(object, version, marker))
         || is_fenced_before(object, version, marker.dot)
+}
+
+/// Returns whether a version may follow the abandoned write of a marker, whatever their stamps say.
+/// One that is older than the fence has not seen it. The marker acts on that, because it may have
+/// replaced the marker of an acknowledged write.
+fn may_follow_abandoned(object: &Object, version: &Version, marker: &Version) -> bool {
+    let tag = marker.stamp.request();
+    let fences = object.versions(&markers::fence(tag));
+    object.has(&markers::void(tag)) || fences.iter().any(|it| it.stamp.time <= version.stamp.time)
 }
 
 /// Iterates over the markers of the writes that have removed a subject, or the whole key.

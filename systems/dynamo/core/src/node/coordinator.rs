@@ -231,8 +231,8 @@ impl Node {
         self.drive(id, operation, out);
     }
 
-    /// Begins a plain `SET` again, unless it could overtake a later write. If it is slow, its client
-    /// may have changed the key through another coordinator.
+    /// Begins a plain `SET` again, unless it could overtake a later write. If it is slow, its
+    /// client may have changed the key through another coordinator.
     pub(super) fn rewrite(&mut self, operation: Box<Operation>, out: &mut Out<Self>) {
         let has_changed = operation.set_digest != Some(self.digest(&operation.request.key));
         if !self.may_write_again(&operation) || (has_changed && self.is_slow(&operation)) {

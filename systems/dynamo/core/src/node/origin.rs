@@ -115,8 +115,8 @@ impl Node {
         self.conclude(attempt, reply, out);
     }
 
-    /// Takes a request as its coordinator, unless it is a write that it has taken before. It refuses
-    /// a write that arrives after a later one of its origin and key.
+    /// Takes a request as its coordinator, unless it is a write that it has taken before. It
+    /// refuses a write that arrives after a later one of its origin and key.
     pub(super) fn accept(&mut self, from: NodeId, forward: Forward, out: &mut Out<Self>) {
         let Forward { tag, oldest, boots: (boot, own), request, earlier } = forward;
         let origin = Origin { node: from, boot, tag };

@@ -163,3 +163,25 @@ fn a_node_of_format_1_does_not_coordinate_a_fence() {
     assert_eq!(cluster.ask(homes[2], USUAL, "sadd k a"), "Err(Unknown)");
     assert!(cluster.stores(homes[1], "k") && cluster.stores(homes[2], "k"));
 }
+
+#[test]
+fn a_write_without_a_fence_stays_removed_if_the_removal_is_repeated_and_abandoned() {
+    for removal in ["del k", "srem k x"] {
+        let mut cluster = Cluster::new(3, Settings::default(), None);
+        let homes = cluster.preference("k");
+        cluster.delay = loses_updates;
+        cluster.send(homes[2], USUAL, "sadd k x");
+        cluster.run(3);
+        cluster.paused = Some(homes[0]);
+        cluster.delay = |_| Some(1);
+        cluster.restart(homes[2]);
+        cluster.run(1_500);
+        assert_eq!(cluster.ask(homes[2], USUAL, removal), "0");
+        cluster.delay = |it| (!matches!(it, Message::Result(..))).then_some(1);
+        assert_eq!(cluster.ask(homes[2], USUAL, removal), "Err(Unknown)");
+        cluster.delay = |_| Some(1);
+        cluster.run(1_000);
+        cluster.heal();
+        assert_eq!(cluster.ask(homes[0], USUAL, "exists k"), "0", "{removal}");
+    }
+}

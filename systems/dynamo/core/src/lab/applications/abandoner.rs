@@ -11,7 +11,7 @@ use simulator::timed::MILLIS;
 use super::link::{Link, Words, flatten, words};
 use super::pick;
 use super::port::{Port, until};
-use super::tasks::within;
+use super::tasks::{beside, within};
 use crate::connection::errors::is_refusal;
 use crate::key::Key;
 use crate::request::{Consistency, Quorum};
@@ -129,7 +129,23 @@ impl Trial<'_> {
         if later == RESET && self.unfenced_writes.is_none() {
             self.increment_at_stranded_node().await;
         }
+        if later == "del K" && random.chance(1, 2) {
+            self.repeat_without_reply(&link).await;
+        }
         (!link.has_missed.get()).then_some(())
+    }
+
+    /// Deletes the key once more, and lets the origin abandon that deletion after it has run.
+    async fn repeat_without_reply(&mut self, link: &Link<'_>) {
+        let Some(count) = self.unfenced_writes else { return };
+        self.unfenced_writes = Some(count + 1);
+        let fault = async {
+            within(self.port.sleep(NOTICE_NANOS), until(|| self.stamps().len() > count)).await;
+            if let Some((node, _)) = self.stamps().get(count) {
+                self.port.end_connection(link.server.node, *node, 100);
+            }
+        };
+        beside(fault, self.write(link, "del K")).await;
     }
 
     /// Gives up on a write after any time, and goes on at the same node.
