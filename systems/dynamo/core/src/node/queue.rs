@@ -105,9 +105,12 @@ impl Node {
     }
 
     /// Takes the `SET`s that must write again after one, which this node is driving.
-    pub(super) fn take_later_sets(&mut self, operation: &Operation) -> Vec<Box<Operation>> {
+    pub(super) fn take_later_sets(
+        &mut self,
+        operation: &Operation,
+    ) -> impl Iterator<Item = Box<Operation>> + use<> {
         let ids = self.take_repeatable(&operation.request.key, operation.arrival..=u64::MAX);
-        ids.iter().filter_map(|id| self.operations.remove(id)).collect()
+        Vec::from_iter(ids.iter().filter_map(|id| self.operations.remove(id))).into_iter()
     }
 
     fn take_repeatable(&mut self, key: &Key, arrivals: RangeInclusive<u64>) -> Vec<u64> {

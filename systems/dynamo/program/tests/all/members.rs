@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use testkit::Cluster;
+use testkit::{Cluster, DEADLINE};
 
 use crate::connection::Connection;
 use crate::gauges::{gauge, ports, wait_for_gauges, wait_until_whole};
@@ -219,8 +219,9 @@ fn the_rest_of_a_pipeline_does_not_overtake_the_next_write_of_a_client_that_has_
          dynamo.consistency w 2\r\nset other first\r\nset shared first",
     );
     second.wait_for("client list", "impatient");
-    let timeout = Duration::from_millis(50);
-    std::thread::sleep(timeout);
+    first.0.get_ref().set_read_timeout(Some(Duration::from_millis(50))).unwrap();
+    first.receive();
+    first.0.get_ref().set_read_timeout(Some(DEADLINE)).unwrap();
     first.0.get_ref().shutdown(Shutdown::Write).unwrap();
     assert_eq!(second.ask("set shared later"), "OK");
     while first.receive() != "closed" {}
