@@ -92,6 +92,10 @@ impl Gateway {
             Action::Change { change: Change::Concat, .. } => {
                 self.create(request, &temporary_path(request.id), Step::CreatingSource)
             }
+            // An older primary cannot refuse a stalled attempt, which may then follow its retry.
+            Action::Change { change: Change::WriteOnce(_), .. } if !state.table.is_upgraded() => {
+                self.respond(request, Answer::Refused("the cluster is not upgraded".into()))
+            }
             Action::Change { file, .. }
             | Action::Read { file, .. }
             | Action::Resize { file, .. } => self.find(request, file),

@@ -25,8 +25,8 @@ pub(crate) struct Contract {
     /// The stream of each file, with the time of its last command and its allowed silence.
     streams: BTreeMap<FileId, (StreamId, u64, u64)>,
     last_stream: StreamId,
-    /// The offset in each chunk up to which a resize or a far write has added zeros.
-    holes: BTreeMap<ChunkId, u64>,
+    /// The offset in each chunk of a file up to which a resize or a far write has added zeros.
+    holes: BTreeMap<(FileId, ChunkId), u64>,
 }
 
 /// A command that has been applied.
@@ -166,7 +166,8 @@ impl Contract {
                 self.commit(before, commit, &mut view)?;
             }
             Command::Appended(at, _, commit) => {
-                require!(Some(&at) >= self.holes.get(&commit.chunk), "a record lies in a hole");
+                let hole_end = self.holes.get(&(file, commit.chunk));
+                require!(Some(&at) >= hole_end, "a record lies in a hole");
                 self.commit(before, commit, &mut view)?;
             }
             Command::Extend { length, .. } => {
@@ -250,7 +251,7 @@ impl Contract {
             && let Some((_, new)) = it.after.table.extent(file, start)
             && new.length > old.length
         {
-            self.holes.insert(old.chunk, new.length);
+            self.holes.insert((file, old.chunk), new.length);
         }
     }
 
