@@ -1,6 +1,6 @@
 //! Resets at the first home of a counter, while a coordinator that it has not noticed increments.
 
-use dynamo::node::{Message, Settings};
+use dynamo::node::{Call, Message, Settings};
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -182,4 +182,18 @@ fn a_reset_without_a_rival_is_acknowledged_after_a_short_pause() {
     cluster.run(350);
     cluster.paused = None;
     assert_eq!(cluster.reply(reset), "1");
+}
+
+#[test]
+fn a_node_that_has_just_joined_warns_because_it_knows_no_earlier_rivals() {
+    let mut cluster = Cluster::with_sole_founder(2);
+    let (founder, joiner) = (NodeId(0), NodeId(1));
+    cluster.call(founder, Call::Invite(format!("http://{joiner}"), joiner));
+    cluster.run(1_500);
+    let mut keys = (0..).map(|number| format!("k{number}"));
+    let key = keys.find(|key| cluster.preference(key)[0] == founder).unwrap();
+    assert_eq!(cluster.ask(founder, USUAL, &format!("incr {key}")), "1");
+    cluster.sent.clear();
+    assert_eq!(cluster.ask(founder, USUAL, &format!("del {key}")), "1");
+    assert!(cluster.sent.iter().any(|it| matches!(it, Message::AfterRival(_))));
 }
