@@ -4,7 +4,7 @@
 //! row that has the key now, so the replica refuses that write. The list differs between replicas,
 //! and is therefore stored beside the log.
 
-use bayou::{Session, VersionVector};
+use bayou::{Session, State, VersionVector};
 use rusqlite::{Connection, Row};
 
 use super::connection::own;
@@ -15,6 +15,7 @@ use super::lost_keys::{KEPT_ENTRIES, LostKeys, value_key};
 use super::named_rows::NamedRows;
 use super::reader::Columns;
 use super::renames::{self, Rename};
+use super::roaming;
 use super::table::Table;
 use super::value::Value;
 use crate::error::{Result, invalid};
@@ -153,6 +154,7 @@ impl MovedKeys<'_> {
         &self,
         premises: &[&Premise],
         mut named: Keys,
+        state: &State,
         session: &Session,
     ) -> Result<()> {
         let has_lost_keys = self.lost_keys().exists()?;
@@ -175,6 +177,7 @@ impl MovedKeys<'_> {
                     && let Some(rowid) = rowid_of(&row)
                 {
                     self.check_rowid(&name, rowid, session)?;
+                    self.check_arrival(&name, rowid, state, session)?;
                 }
                 if has_lost_keys
                     && let Some(key) = table.primary_key_of(self.tentative, &row)?
@@ -223,6 +226,31 @@ impl MovedKeys<'_> {
             if may_mean_former && origin != Some(former) {
                 return refuse(table, &[Value::Integer(rowid)]);
             }
+        }
+        Ok(())
+    }
+
+    /// Refuses a rowid to which a row has moved since the session saw that row. Its predecessor may
+    /// be a committed row, which has no entry.
+    fn check_arrival(
+        &self,
+        table: &str,
+        rowid: i64,
+        state: &State,
+        session: &Session,
+    ) -> Result<()> {
+        if !self.exists()? || !history::exists(self.tentative)? {
+            return Ok(());
+        }
+        let Some(origin) = history::origin(self.tentative, table, rowid)? else { return Ok(()) };
+        let overtaken = roaming::overtaken(self.tentative, state, session)?;
+        if !overtaken.iter().any(|write| write.to_string() == origin.write) {
+            return Ok(());
+        }
+        let query = "SELECT 1 FROM moved_keys
+            WHERE name = ? AND write = ? AND first != ? AND state != 'undone'";
+        if own(self.log, query)?.exists((table, &origin.write, origin.first))? {
+            return refuse(table, &[Value::Integer(rowid)]);
         }
         Ok(())
     }

@@ -35,7 +35,7 @@ pub fn check_write(
         if sight.is_behind(&state.known.vector) {
             reused_keys::check_write(connection, &premises, &named, sight)?;
         }
-        moved.check_write(&premises, named, sight.session)?;
+        moved.check_write(&premises, named, state, sight.session)?;
     }
     Ok(())
 }

@@ -135,6 +135,19 @@ fn a_rowid_is_refused_after_a_rebuild_has_renumbered_the_rows() {
 }
 
 #[test]
+fn a_rowid_is_refused_after_a_row_that_the_session_knows_has_moved_there() {
+    let it = Workspace::with_writes(&[USERS]);
+    it.write("a", &["INSERT INTO t (name) VALUES ('eve')"]);
+    it.ok("a", &["read", ALL, SESSION]);
+    it.write("p", &["DELETE FROM t WHERE id = 2"]);
+    it.send("p", "a");
+    it.refuses("a", &["write", BY_ID, SESSION], STALE);
+    it.ok("a", &["write", "UPDATE t SET note = 'hit' WHERE id = 1", SESSION]);
+    assert_eq!(it.rows("a", &["SELECT id, name FROM t ORDER BY id", SESSION]), "1:ann 2:eve");
+    it.ok("a", &["write", BY_ID, SESSION]);
+}
+
+#[test]
 fn a_key_is_refused_after_the_replacement_of_its_table_has_failed() {
     let other = "CREATE TABLE other (id INTEGER PRIMARY KEY); INSERT INTO other VALUES (2)";
     let it = Workspace::with_writes(&[USERS, other]);
