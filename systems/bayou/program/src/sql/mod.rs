@@ -1,5 +1,6 @@
 //! Writes in SQL, and databases that execute them alike on every replica.
 
+mod arrivals;
 mod computed_values;
 pub mod connection;
 pub mod database;

@@ -4,7 +4,7 @@
 //! row that has the key now, so the replica refuses that write. The list differs between replicas,
 //! and is therefore stored beside the log.
 
-use bayou::{Session, State, VersionVector};
+use bayou::{Session, VersionVector};
 use rusqlite::{Connection, Row};
 
 use super::connection::own;
@@ -15,7 +15,6 @@ use super::lost_keys::{KEPT_ENTRIES, LostKeys, value_key};
 use super::named_rows::NamedRows;
 use super::reader::Columns;
 use super::renames::{self, Rename};
-use super::roaming;
 use super::table::Table;
 use super::value::Value;
 use crate::error::{Result, invalid};
@@ -154,7 +153,6 @@ impl MovedKeys<'_> {
         &self,
         premises: &[&Premise],
         mut named: Keys,
-        state: &State,
         session: &Session,
     ) -> Result<()> {
         let has_lost_keys = self.lost_keys().exists()?;
@@ -177,7 +175,6 @@ impl MovedKeys<'_> {
                     && let Some(rowid) = rowid_of(&row)
                 {
                     self.check_rowid(&name, rowid, session)?;
-                    self.check_arrival(&name, rowid, state, session)?;
                 }
                 if has_lost_keys
                     && let Some(key) = table.primary_key_of(self.tentative, &row)?
@@ -230,29 +227,11 @@ impl MovedKeys<'_> {
         Ok(())
     }
 
-    /// Refuses a rowid to which a row has moved since the session saw that row. Its predecessor may
-    /// be a committed row, which has no entry.
-    fn check_arrival(
-        &self,
-        table: &str,
-        rowid: i64,
-        state: &State,
-        session: &Session,
-    ) -> Result<()> {
-        if !self.exists()? || !history::exists(self.tentative)? {
-            return Ok(());
-        }
-        let Some(origin) = history::origin(self.tentative, table, rowid)? else { return Ok(()) };
-        let overtaken = roaming::overtaken(self.tentative, state, session)?;
-        if !overtaken.iter().any(|write| write.to_string() == origin.write) {
-            return Ok(());
-        }
+    /// Returns whether this replica has shown the rows of a write under other rowids.
+    pub fn has_had_other_rowids(&self, table: &str, origin: &Origin) -> Result<bool> {
         let query = "SELECT 1 FROM moved_keys
             WHERE name = ? AND write = ? AND first != ? AND state != 'undone'";
-        if own(self.log, query)?.exists((table, &origin.write, origin.first))? {
-            return refuse(table, &[Value::Integer(rowid)]);
-        }
-        Ok(())
+        Ok(self.exists()? && own(self.log, query)?.exists((table, &origin.write, origin.first))?)
     }
 
     /// Returns the number of the latest move.
@@ -297,7 +276,7 @@ impl MovedKeys<'_> {
     }
 }
 
-fn refuse(table: &str, key: &[Value]) -> Result<()> {
+pub fn refuse(table: &str, key: &[Value]) -> Result<()> {
     let key = Vec::from_iter(key.iter().map(Value::to_string)).join(", ");
     Err(invalid(format!(
         "a synchronisation has taken the key {key:.60} of {table:.60} from its row: read the key \

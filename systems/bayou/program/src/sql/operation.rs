@@ -80,6 +80,11 @@ impl Operation {
         self.alternatives.iter().flat_map(|it| &it.statements).map(String::as_str)
     }
 
+    /// Returns whether a statement has this keyword.
+    pub fn has_word(&self, word: &str) -> bool {
+        self.statements().any(|sql| lexer::tokens(sql).iter().any(|token| token.is(word)))
+    }
+
     pub fn without_intent(&self) -> Operation {
         let mut operation = self.clone();
         operation.parameters.remove(INTENT);

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bayou::{Action, Write, WriteId};
 use rusqlite::Connection;
 
+use super::connection::write_ids;
 use super::given_rows::key_digest;
 use super::history::{self, Replaced};
 use super::intent::{Intent, Note, Premise};
@@ -24,7 +25,7 @@ use super::tentative::{self, Source, TentativeIndex};
 use super::trial::{Observer, Trial};
 use super::unique_key::KeyKind;
 use super::value::Value;
-use super::{implied_lookups, key_inference, origin_inference};
+use super::{implied_lookups, key_inference, lexer, origin_inference};
 use crate::error::{Result, invalid};
 
 /// Reads a tentative write from the log.
@@ -134,6 +135,7 @@ impl Pinning<'_> {
             origin_inference::keys(connection, tables, index, alternative, computed)?;
         for rows in [computed, found] {
             premises.extend(self.former_givers(connection, tables, rows)?);
+            premises.extend(self.givers_before_renames(connection, tables, rows)?);
         }
         for rows in [named, found] {
             premises.extend(key_inference::named_rows(connection, index, alternative, rows)?);
@@ -200,13 +202,7 @@ impl Pinning<'_> {
         if self.index.deviating.is_empty() || rows.values().all(BTreeSet::is_empty) {
             return Ok(premises);
         }
-        let mut keys = BTreeSet::new();
-        for (name, rows) in rows {
-            let Some(table) = tables.get(name) else { continue };
-            for row in rows {
-                keys.extend(table.primary_key_of(connection, row)?.as_deref().map(key_digest));
-            }
-        }
+        let keys = key_digests(connection, tables, rows)?;
         for write in &self.index.deviating {
             let Some(intent) = self.intent_of(write)? else { continue };
             let outcome = history::deviation(connection, write)?;
@@ -232,6 +228,63 @@ impl Pinning<'_> {
             }
         }
         Ok(premises)
+    }
+
+    /// Returns the premises that no query gives the key of one of these rows to another row, under a
+    /// former name of its table. A redo looks for that only under the present name, and would take
+    /// the new row for one that an upsert has brought back.
+    fn givers_before_renames(
+        &self,
+        connection: &Connection,
+        tables: &Tables,
+        rows: &Keys,
+    ) -> Result<Vec<Premise>> {
+        let mut premises = Vec::new();
+        if self.index.renames.is_empty() || rows.values().all(BTreeSet::is_empty) {
+            return Ok(premises);
+        }
+        let keys = key_digests(connection, tables, rows)?;
+        for Source { write, table } in self.queries_before_renames(connection)?.iter().cloned() {
+            let outcome = history::deviation(connection, &write)?;
+            if outcome.as_ref().is_some_and(Outcome::is_failure) {
+                premises.push(Premise::SameOutcome(write, outcome));
+                continue;
+            }
+            let mut states = BTreeMap::new();
+            for key in &keys {
+                let state = history::replacement(connection, &write, &table, Replaced::Key(*key))?;
+                states.insert(*key, state);
+            }
+            let alternative = self.alternative;
+            premises.push(Premise::SameGivenRows { alternative, write, table, states });
+        }
+        Ok(premises)
+    }
+
+    /// Returns the tentative writes that insert the rows of a query, and name a table that a later
+    /// one renames.
+    fn queries_before_renames(&self, connection: &Connection) -> Result<&[Source]> {
+        if let Some(known) = self.index.queries_before_renames.get() {
+            return Ok(known);
+        }
+        let mut queries = Vec::new();
+        for write in write_ids(connection, "SELECT stamp, replica FROM bayou_tentative")? {
+            let renames = Vec::from_iter(self.index.renames.iter().filter(|it| write < it.write));
+            if renames.is_empty() {
+                break;
+            }
+            let Action::Update(operation) = (self.earlier)(&write)?.action else { continue };
+            if !operation.has_word("INTO") || !operation.has_word("SELECT") {
+                continue;
+            }
+            let tokens = Vec::from_iter(operation.statements().flat_map(lexer::tokens));
+            for Source { table, .. } in renames {
+                if tokens.iter().any(|token| token.name() == *table) {
+                    queries.push(Source { write: write.clone(), table: table.clone() });
+                }
+            }
+        }
+        Ok(self.index.queries_before_renames.get_or_init(|| queries))
     }
 
     /// Adds the lookups of the statements after a failure. A redo may reach them.
@@ -363,6 +416,18 @@ impl Pinning<'_> {
             Action::Create | Action::Retire => Ok(None),
         }
     }
+}
+
+/// Returns the digests of the primary keys of some rows.
+fn key_digests(connection: &Connection, tables: &Tables, rows: &Keys) -> Result<BTreeSet<u32>> {
+    let mut keys = BTreeSet::new();
+    for (name, rows) in rows {
+        let Some(table) = tables.get(name) else { continue };
+        for row in rows {
+            keys.extend(table.primary_key_of(connection, row)?.as_deref().map(key_digest));
+        }
+    }
+    Ok(keys)
 }
 
 /// Returns the named rows without those that lookups have `found` in tables without a primary key.

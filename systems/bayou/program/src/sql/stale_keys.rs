@@ -7,7 +7,7 @@ use super::journal::Keys;
 use super::moved_keys::MovedKeys;
 use super::operation::Operation;
 use super::sight::Sight;
-use super::{reused_keys, roaming};
+use super::{arrivals, reused_keys, roaming};
 use crate::error::Result;
 
 /// Checks each key of a write against the reads from which its client may hold it. The write has
@@ -35,7 +35,8 @@ pub fn check_write(
         if sight.is_behind(&state.known.vector) {
             reused_keys::check_write(connection, &premises, &named, sight)?;
         }
-        moved.check_write(&premises, named, state, sight.session)?;
+        arrivals::check_write(moved, state, &premises, &named, sight.session, &logged)?;
+        moved.check_write(&premises, named, sight.session)?;
     }
     Ok(())
 }

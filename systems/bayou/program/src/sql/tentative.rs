@@ -1,5 +1,6 @@
 //! What the tentative writes of a database have done, as its column `touched` records it.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bayou::WriteId;
@@ -45,6 +46,10 @@ pub struct TentativeIndex {
     pub deviating: Vec<WriteId>,
     /// The tables in which they have touched rows.
     pub tables: BTreeSet<String>,
+    /// Those that have renamed a table, each with its former name.
+    pub renames: Vec<Source>,
+    /// The writes before those whose queries may give keys under such a name, once they are known.
+    pub queries_before_renames: OnceCell<Vec<Source>>,
     last: Option<WriteId>,
 }
 
@@ -112,6 +117,8 @@ impl TentativeIndex {
             }
             for (from, to) in renames {
                 self.rename(&from, &to);
+                self.renames.push(Source { write: id.clone(), table: from });
+                self.queries_before_renames.take();
             }
             for (table, keys) in footprint.inserted {
                 let rows = self.rows.entry(table.clone()).or_default();

@@ -215,6 +215,19 @@ fn upserts_apply_whether_they_insert_or_update() {
 }
 
 #[test]
+fn a_row_that_an_earlier_query_now_inserts_is_another_one_also_in_a_renamed_table() {
+    let schema = "CREATE TABLE t (id PRIMARY KEY, text); INSERT INTO t VALUES (1, 'old');
+        CREATE TABLE more (id, text); INSERT INTO more VALUES (1, 'new')";
+    let offline = [
+        "INSERT OR IGNORE INTO t SELECT * FROM more",
+        "ALTER TABLE t RENAME TO u",
+        "UPDATE u SET text = 'hit' WHERE id = 1",
+    ];
+    expect(&meet(schema, &["DELETE FROM t"], &offline), "SELECT * FROM u", "1:new", 1);
+    expect(&meet(schema, &["DELETE FROM more"], &offline), "SELECT * FROM u", "1:hit", 0);
+}
+
+#[test]
 fn a_summary_with_other_values_fails_no_later_write() {
     let schema = "CREATE TABLE shops (id INTEGER PRIMARY KEY); INSERT INTO shops VALUES (1), (2);
         CREATE TABLE sales (day, shop REFERENCES shops); CREATE TABLE days (day PRIMARY KEY, n);

@@ -148,6 +148,16 @@ fn a_rowid_is_refused_after_a_row_that_the_session_knows_has_moved_there() {
 }
 
 #[test]
+fn a_rowid_is_refused_after_an_insertion_that_was_ignored_has_taken_it() {
+    let it = Workspace::with_writes(&[USERS]);
+    it.write("a", &["INSERT OR IGNORE INTO t (name) VALUES ('bob')"]);
+    it.ok("a", &["read", ALL, SESSION]);
+    it.write("p", &["DELETE FROM t WHERE id = 2"]);
+    it.send("p", "a");
+    it.refuses("a", &["write", BY_ID, SESSION], STALE);
+}
+
+#[test]
 fn a_key_is_refused_after_the_replacement_of_its_table_has_failed() {
     let other = "CREATE TABLE other (id INTEGER PRIMARY KEY); INSERT INTO other VALUES (2)";
     let it = Workspace::with_writes(&[USERS, other]);
