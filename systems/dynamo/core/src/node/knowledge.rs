@@ -84,6 +84,15 @@ impl Node {
         if self.votes(operation) >= needed || homes.iter().all(has_stored) {
             return true;
         }
+        // A predecessor that is given up may still run. With a home that has not heard of that, it
+        // would delete the key at its old time.
+        let mut stages = self.store.roster().0.values().map(|member| member.stage);
+        if self.homes_to_store(&operation.request) > 0
+            && homes.iter().any(|home| *home != self.me && !self.can_reach(*home))
+            && stages.any(|stage| stage == Stage::Removed)
+        {
+            return false;
+        }
         // A home that still fetches counts if its predecessors have the change too. Those are
         // stand-ins now, or they leave.
         let preference = self.ring.preference(self.partition(operation.request.place()));

@@ -336,8 +336,8 @@ impl Node {
     /// Saves a roster, and takes the part of the ring that follows from it.
     fn set_roster(&mut self, roster: Roster, out: &mut Out<Self>) {
         let old = core::mem::replace(&mut self.ring, Ring::new(&roster, self.settings.layout));
-        // An empty node is no exception: it may join, or have lost its disk.
-        if self.ring.view() != old.view() {
+        let is_new_founder = !self.settings.has_joined && self.store.replicas().is_empty();
+        if self.ring.view() != old.view() && !is_new_founder {
             self.doubt_first_homes();
         }
         // With fewer homes, quorums are smaller, and those that remain may lack a write. A founder

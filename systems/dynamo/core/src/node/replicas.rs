@@ -197,6 +197,9 @@ impl Node {
         self.swept.remove(&update.key);
         self.note_rival(&update);
         self.note_late_versions(&update, source);
+        if source.is_some() {
+            self.note_fetched(&update.key);
+        }
         self.wake(&update.key, out);
     }
 }

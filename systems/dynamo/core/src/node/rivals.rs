@@ -59,6 +59,13 @@ impl Node {
         self.rivals.since = Some(self.ticks);
     }
 
+    /// Notes that it has fetched a key. A founder that lacks keys may have lost its disk.
+    pub(super) fn note_fetched(&mut self, key: &Key) {
+        if self.rivals.since.is_none() && self.standing(key.place()).is_none() {
+            self.doubt_first_homes();
+        }
+    }
+
     pub(super) fn tick_rivals(&mut self) {
         self.rivals.reads.retain(|_, tick| self.ticks < *tick + MEMORY_TICKS);
     }

@@ -322,3 +322,18 @@ fn a_node_that_has_left_stops_only_once_an_active_member_knows_that() {
     cluster.split(&[]);
     assert!(cluster.exited.contains(&one));
 }
+
+#[test]
+fn no_renewal_misses_a_home_that_can_form_a_quorum_with_one_that_is_given_up() {
+    let mut cluster = Cluster::new(5, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "set k v ex 100"), "OK");
+    cluster.split(&nodes[1..3]);
+    assert!(gives_up(&mut cluster, nodes[0], nodes[2]));
+    cluster.run(CALM);
+    let reply = cluster.ask(nodes[0], USUAL, "persist k");
+    assert!(reply.starts_with("Err"), "{reply}");
+    cluster.isolated = Some(nodes[2]);
+    cluster.heal();
+    assert!(!cluster.ask(nodes[0], USUAL, "persist k").starts_with("Err"));
+}
