@@ -230,9 +230,9 @@ impl Pinning<'_> {
         Ok(premises)
     }
 
-    /// Returns the premises that no query gives the key of one of these rows to another row, under a
-    /// former name of its table. A redo looks for that only under the present name, and would take
-    /// the new row for one that an upsert has brought back.
+    /// Returns the premises that no query gives the key of one of these rows to another row, under
+    /// a former name of its table. A redo looks for that only under the present name, and would
+    /// take the new row for one that an upsert has brought back.
     fn givers_before_renames(
         &self,
         connection: &Connection,

@@ -164,7 +164,8 @@ fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
     }
     cluster.restart(1).unwrap();
     wait_for_gauges(&ports(&cluster), &[("suspected_members", 0)]);
-    client.expect(&[("flushall", "OK")]);
+    // A deletion is `UNKNOWN` if its node suspects the coordinator, or hears late of its restart.
+    testkit::wait_until("an acknowledged flush", || client.ask("flushall") == "OK");
     fill(&mut client);
     cluster.kill(1);
     fs::remove_dir_all(cluster.node_data(1)).unwrap();

@@ -22,6 +22,7 @@ use model::NodeId;
 use replica::Machine;
 use serde::{Deserialize, Serialize};
 
+use crate::chunk::ChunkId;
 use crate::task::Failure;
 pub use command::{Applied, Command, Commit, Query, Slot};
 pub(crate) use table::{Chunk, Table};
@@ -80,6 +81,24 @@ impl Metadata {
         self.table.is_draining(server)
     }
 
+    fn elect(&mut self, base: ChunkId) -> Applied {
+        let totals = &mut self.table.totals;
+        if totals.last_chunk == 0 {
+            totals.base = base;
+            totals.last_chunk = base;
+        }
+        totals.epoch += 1;
+        Applied::Elected(totals.epoch)
+    }
+
+    fn drain(&mut self, server: NodeId, drains: bool) -> Applied {
+        if !drains && self.table.is_being_removed(server) {
+            return Applied::BeingRemoved;
+        }
+        self.table.set_draining(server, drains);
+        Applied::Done
+    }
+
     /// Applies a command to the namespace, and takes it back if it shares too many chunks.
     fn change_names(&mut self, command: gfs_names::Command, time: u64) -> Result<Applied, Failure> {
         let shares = matches!(
@@ -117,24 +136,11 @@ impl Machine for Metadata {
         self.table.totals.time = time;
         let result = match command {
             Command::Names(command) => self.change_names(command, time),
-            Command::Elect(base) => {
-                let totals = &mut self.table.totals;
-                if totals.last_chunk == 0 {
-                    (totals.base, totals.last_chunk) = (base, base);
-                }
-                totals.epoch += 1;
-                Ok(Applied::Elected(totals.epoch))
-            }
+            Command::Elect(base) => Ok(self.elect(base)),
             Command::Advance(chunk, version, owner) => {
                 Ok(Applied::Advanced(self.table.advance(chunk, version, owner)))
             }
-            Command::Drain(server, false) if self.table.is_being_removed(server) => {
-                Ok(Applied::BeingRemoved)
-            }
-            Command::Drain(server, drains) => {
-                self.table.set_draining(server, drains);
-                Ok(Applied::Done)
-            }
+            Command::Drain(server, drains) => Ok(self.drain(server, drains)),
             Command::Open { file, idle } => self.open(file, idle),
             Command::Prepare { file, target, full } => self.prepare(file, target, full),
             Command::Commit(commit) => self.commit(commit),
