@@ -165,7 +165,7 @@ fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
     cluster.restart(1).unwrap();
     wait_for_gauges(&ports(&cluster), &[("suspected_members", 0)]);
     // A deletion is `UNKNOWN` if its node suspects the coordinator, or hears late of its restart.
-    testkit::wait_until("an acknowledged flush", || client.ask("flushall") == "OK");
+    testkit::wait_for("an acknowledged flush", || (client.ask("flushall") == "OK").then_some(()));
     fill(&mut client);
     cluster.kill(1);
     fs::remove_dir_all(cluster.node_data(1)).unwrap();
