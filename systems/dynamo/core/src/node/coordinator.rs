@@ -314,16 +314,14 @@ impl Node {
         // A node that leaves is no stand-in: the others may give it up with all that it has.
         let is_stand_in = is_sloppy && self.ring.preference(partition).contains(&self.me);
         let reachable = usual + usize::from(is_home || is_stand_in);
+        let copies = if is_sloppy { self.lasting_copies(operation) } else { votes };
         match phase {
             Phase::Waiting => Step::Stall,
             // A node that has just started does not know yet whom it can reach.
             _ if !self.is_ready => Step::Stall,
             // Every replica gets the change, even if fewer must acknowledge it.
             Phase::Writing { .. } if asked.is_empty() && usual > 0 => ask(usual),
-            Phase::Writing { .. }
-                if (if is_sloppy { answers } else { votes }) >= write
-                    && self.is_on_enough_homes(operation) =>
-            {
+            Phase::Writing { .. } if copies >= write && self.is_on_enough_homes(operation) => {
                 Step::Proceed
             }
             Phase::Writing { .. } if reachable < write => Step::Stall,
@@ -358,6 +356,12 @@ impl Node {
                 }
             }
         }
+    }
+
+    /// Returns the number of nodes that have the change of an operation, and do not leave.
+    fn lasting_copies(&self, operation: &Operation) -> usize {
+        let active = self.ring.preference(self.partition(operation.request.place()));
+        active.iter().filter(|node| **node == self.me || operation.has_answer(**node)).count()
     }
 
     /// Returns whether an operation has a phase that writes. A linearizable read has one, so that
@@ -427,9 +431,9 @@ impl Node {
         if let Phase::Writing { answer, after, .. } =
             core::mem::replace(&mut operation.phase, Phase::Waiting)
         {
-            let copies = 1 + operation.asked.iter().filter(|(_, vote)| vote.is_some()).count();
+            let copies = self.lasting_copies(&operation);
             let (_, write) = self.quorums(operation.request.consistency);
-            assert!(copies >= write, "An acknowledged write is on W disks.");
+            assert!(copies >= write, "An acknowledged write is on W active members.");
             // The replicas of a blind write have shown that they had no other increments.
             let may_be_superseded = after.is_none() && self.may_be_superseded(&operation, out);
             if may_be_superseded || self.has_outlasted_warnings(&operation, out) {

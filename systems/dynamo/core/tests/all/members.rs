@@ -178,6 +178,28 @@ fn an_empty_disk_and_a_stale_home_do_not_take_a_key_for_absent() {
 }
 
 #[test]
+fn fallback_nodes_do_not_make_up_for_a_lost_disk_while_the_other_copy_is_down() {
+    for is_given_up in [true, false] {
+        let mut cluster = Cluster::new(5, Settings::default(), None);
+        let nodes = cluster.preference("k");
+        let [lost, down, stale] = [nodes[0], nodes[1], nodes[2]];
+        cluster.isolated = Some(stale);
+        assert_eq!(cluster.ask(lost, USUAL, "set k 1000"), "OK");
+        cluster.side = vec![lost, down];
+        cluster.isolated = None;
+        cluster.run(FAILURE);
+        if is_given_up {
+            assert!(gives_up(&mut cluster, stale, lost));
+        } else {
+            cluster.wipe(lost);
+            cluster.side = vec![down];
+        }
+        cluster.run(CALM);
+        assert_eq!(cluster.ask(stale, USUAL, "get k"), "Err(Unavailable)", "{is_given_up}");
+    }
+}
+
+#[test]
 fn logs_and_checkpoints_begin_with_a_record_that_earlier_formats_lack() {
     let cluster = Cluster::new(1, Settings::default(), None);
     assert_eq!(cluster.frames[0].1[0], Record::Format6);
@@ -305,6 +327,23 @@ fn a_leaving_node_that_reaches_nobody_acknowledges_no_write() {
     cluster.run(5);
     cluster.call(NodeId(1), Call::Remove(NodeId(1)));
     assert_eq!(cluster.reply(write), "Err(Unavailable)");
+}
+
+#[test]
+fn a_leaving_node_does_not_count_its_own_copy_of_a_write() {
+    let [active, leaving] = [0, 1].map(NodeId);
+    let mut cluster = Cluster::new(2, Settings::default(), None);
+    let mut names = (0..).map(|number| format!("k{number}"));
+    let name = names.find(|name| cluster.preference(name)[0] == leaving).unwrap();
+    cluster.delay = |it| {
+        let has_write = matches!(it, Message::Update { .. } | Message::Page { .. });
+        (!has_write).then_some(1)
+    };
+    let write = cluster.send(leaving, USUAL, &format!("rpush {name} a"));
+    cluster.call(leaving, Call::Remove(leaving));
+    let reply = cluster.reply(write);
+    assert!(!cluster.stores(active, &name));
+    assert_eq!(reply, "Err(Unknown)");
 }
 
 #[test]
