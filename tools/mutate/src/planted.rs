@@ -89,12 +89,16 @@ impl<'a> Bug<'a> {
     fn plant(&self, text: &str, number: u32, target: &str) -> Result<Mutant, String> {
         let Bug { file, old, new, .. } = *self;
         let line_of = |start: usize| text[..start].matches('\n').count() + 1;
-        let starts = text.match_indices(old).map(|(start, _)| start);
-        let mut starts = starts.filter(|start| Some(line_of(*start)) >= self.line);
-        let start = starts.next().ok_or_else(|| format!("`{old}` is not found in {file}"))?;
-        if self.line.is_none() && starts.next().is_some() {
-            return Err(format!("{file} has `{old}` several times; write `FILE:LINE: TITLE`"));
-        }
+        let starts = Vec::from_iter(text.match_indices(old).map(|(start, _)| start));
+        let start = match (&starts[..], self.line) {
+            ([], _) => None,
+            ([only], _) => Some(*only),
+            (_, Some(line)) => starts.iter().copied().find(|start| line_of(*start) >= line),
+            (_, None) => {
+                return Err(format!("{file} has `{old}` several times; write `FILE:LINE: TITLE`"));
+            }
+        };
+        let start = start.ok_or_else(|| format!("`{old}` is not found in {file}"))?;
         let change = format!("{old} → {}", new.unwrap_or("removed"));
         Ok(Mutant {
             number,
@@ -126,6 +130,12 @@ mod tests {
             let found = mutants.iter().map(|m| (m.line, &CODE[m.site.clone()], m.with.as_deref()));
             assert_eq!(Vec::from_iter(found), [(2, "b + 1", Some("b")), (3, "save();", None)]);
         }
+    }
+
+    #[test]
+    fn code_that_a_file_has_once_is_found_after_it_has_moved_up() {
+        let mutants = plant("f.rs:4: too early\n- b + 1\n+ b").expect("The list is valid.");
+        assert_eq!(mutants[0].line, 2);
     }
 
     #[test]
