@@ -515,6 +515,7 @@ impl Node {
     /// Lets the replicas at this home count, once it has fetched from all members.
     fn complete_replicas(&mut self, out: &mut Out<Self>) {
         if self.exchanges.values().all(|exchange| exchange.is_drained) {
+            self.losses.note_fetched(self.store.roster());
             let filling = self.store.replicas().iter().filter(|(_, it)| !it.header().is_complete);
             let own = filling.map(|(at, _)| *at).filter(|at| self.ring.is_home(self.me, *at));
             for partition in Vec::from_iter(own) {

@@ -68,7 +68,7 @@ impl Node {
             && read > 1
             && self.is_in_minority();
         (self.votes(operation) >= needed && !may_be_bypassed)
-            || self.has_heard_enough_members(operation, needed)
+            || self.has_heard_enough_members(operation)
             || matches!(self.mutant, Some(Mutant::InventsAbsence | Mutant::CountsStandIns))
     }
 
@@ -168,9 +168,8 @@ impl Node {
             + usize::from(self.standing(operation.request.place()).is_some())
     }
 
-    /// Returns whether the members that have not answered are too few to hide a write, and whether
-    /// so many of the others have a whole copy of its partition.
-    fn has_heard_enough_members(&self, operation: &Operation, copies: usize) -> bool {
+    /// Returns whether the members that have not answered are too few to hide a write.
+    fn has_heard_enough_members(&self, operation: &Operation) -> bool {
         let mut silent = self.exchanges.keys().filter(|node| !operation.has_answer(**node));
         let answers = self.exchanges.len() + 1 - silent.clone().count();
         if answers > self.exchanges.len() {
@@ -183,11 +182,7 @@ impl Node {
         if self.settings.has_joined && !operation.has_met_complete && self.votes(operation) == 0 {
             return false;
         }
-        // The second copy of a silent member's write may have been on a disk that is lost.
-        let partition = self.partition(operation.request.place());
-        let others = self.exchanges.keys().copied().filter(|node| operation.has_answer(*node));
-        let whole = others.chain([self.me]).filter(|node| self.has_copy(*node, partition));
-        answers >= self.ring.replicas() && whole.count() >= copies
+        answers >= self.ring.replicas() && !self.may_have_lost_disk()
     }
 
     /// Returns whether this node reaches a majority of any N members.

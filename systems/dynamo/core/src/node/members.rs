@@ -137,6 +137,7 @@ impl Node {
         out: &mut Out<Self>,
     ) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
+        self.losses.note_boot(from, boot);
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
         peer.is_outdated = boot & FORMAT_3_BOOT == 0;
@@ -306,11 +307,14 @@ impl Node {
     }
 
     /// Puts this node's settings into a roster. One that joins waits until it knows the ring.
-    fn describe(&self, roster: &mut Roster) {
+    fn describe(&mut self, roster: &mut Roster) {
         let (knows_ring, wanted) = (roster.holders().next().is_some(), &self.settings.description);
         if let Some(own) = roster.0.get_mut(&self.me).filter(|_| knows_ring)
             && (own.stage == Stage::Invited || own.description != *wanted)
         {
+            if own.stage == Stage::Invited {
+                self.losses.note_join(self.me);
+            }
             let (stage, version) = (own.stage.max(Stage::Active), own.version.saturating_add(1));
             *own = Member { stage, version, description: wanted.clone() };
         }
@@ -336,6 +340,7 @@ impl Node {
     /// Saves a roster, and takes the part of the ring that follows from it.
     fn set_roster(&mut self, roster: Roster, out: &mut Out<Self>) {
         let old = core::mem::replace(&mut self.ring, Ring::new(&roster, self.settings.layout));
+        self.note_joins(&roster);
         let is_new_founder = !self.settings.has_joined && self.store.replicas().is_empty();
         if self.ring.view() != old.view() && !is_new_founder {
             self.doubt_first_homes();

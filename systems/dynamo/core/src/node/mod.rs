@@ -37,6 +37,7 @@ mod inspection;
 mod interface;
 mod knowledge;
 mod listings;
+mod losses;
 mod members;
 mod message;
 mod operation;
@@ -150,6 +151,7 @@ pub struct Node {
     peers: BTreeMap<NodeId, members::Peer>,
     /// The partitions whose replicas were complete since its start, until the ring changed.
     former_copies: BTreeSet<Partition>,
+    losses: losses::Losses,
     /// The roster with which it was created. If all founders have moved, only that has their URLs.
     given: Roster,
     /// The nodes to which it has a connection, if its driver has connections.
@@ -215,6 +217,7 @@ impl Node {
             is_new_and_alone: false,
             peers: BTreeMap::new(),
             former_copies: BTreeSet::new(),
+            losses: losses::Losses::default(),
             connected: None,
             accrual,
             swim,

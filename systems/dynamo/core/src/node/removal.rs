@@ -3,8 +3,8 @@
 //! That loses the writes which only it has, but it must never lose a whole partition. A reachable
 //! home proves nothing: it may have joined, or lost its disk. So during an outage all nodes report
 //! their *whole copies*: the replicas that are complete, or were so until the ring changed.
-//! These reports also tell a coordinator whose answers are evidence about a key.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -73,30 +73,25 @@ impl Node {
 
     /// Iterates over the partitions of which this node has a whole copy.
     pub(super) fn copies(&self) -> impl Iterator<Item = Partition> {
-        self.store.replicas().keys().copied().filter(|partition| self.has_own_copy(*partition))
-    }
-
-    /// Returns whether a node has a whole copy of a partition, as far as it has reported that.
-    pub(super) fn has_copy(&self, node: NodeId, partition: Partition) -> bool {
-        match self.peers.get(&node) {
-            Some(peer) if peer.knows_probes => peer.copies.contains(&partition),
-            // An earlier program reports nothing.
-            Some(_) => self.ring.is_home(node, partition),
-            None => node == self.me && self.has_own_copy(partition),
-        }
-    }
-
-    fn has_own_copy(&self, partition: Partition) -> bool {
-        let Some(replica) = self.store.replicas().get(&partition) else { return false };
-        replica.header().is_complete || self.former_copies.contains(&partition)
+        let replicas = self.store.replicas().iter();
+        replicas
+            .filter(|(at, it)| it.header().is_complete || self.former_copies.contains(at))
+            .map(|(partition, _)| *partition)
     }
 
     /// Returns whether each partition has a whole copy at a node that can be reached.
     fn reaches_all_copies(&self) -> bool {
-        let others = self.peers.keys().copied().filter(|node| self.can_reach(*node));
-        let nodes = Vec::from_iter(others.chain([self.me]));
-        let mut partitions = self.settings.layout.partitions();
-        partitions.all(|partition| nodes.iter().any(|node| self.has_copy(*node, partition)))
+        let partitions = || self.settings.layout.partitions();
+        let mut copies = BTreeSet::from_iter(self.copies());
+        for (node, peer) in self.peers.iter().filter(|(_, peer)| peer.is_reachable) {
+            if peer.knows_probes {
+                copies.extend(&peer.copies);
+            } else {
+                // An earlier program reports nothing.
+                copies.extend(partitions().filter(|it| self.ring.is_home(*node, *it)));
+            }
+        }
+        partitions().all(|partition| copies.contains(&partition))
     }
 
     /// Returns whether a member has a partition of which no home can be reached.

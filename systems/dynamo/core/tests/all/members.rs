@@ -168,6 +168,24 @@ fn a_key_is_served_while_one_home_is_down_and_another_is_new() {
 }
 
 #[test]
+fn a_key_is_served_while_one_home_is_down_and_another_has_just_joined() {
+    let founder = NodeId(0);
+    let mut cluster = Cluster::with_sole_founder(4);
+    let invite = |node: NodeId| Call::Invite(format!("http://{node}"), node);
+    let [down, other, joiner] = [1, 2, 3].map(NodeId);
+    cluster.call(founder, invite(down));
+    cluster.call(founder, invite(other));
+    cluster.run(2 * CALM);
+    cluster.split(&[down]);
+    cluster.call(founder, invite(joiner));
+    cluster.run(CALM);
+    assert_eq!(cluster.node(founder).store().roster().stage(joiner), Some(Stage::Active));
+    for number in 0..50 {
+        assert_eq!(cluster.ask(founder, USUAL, &format!("get k{number}")), "nil");
+    }
+}
+
+#[test]
 fn an_empty_disk_and_a_stale_home_do_not_take_a_key_for_absent() {
     let mut cluster = Cluster::new(3, Settings::default(), None);
     cluster.split(&[NodeId(2)]);
@@ -179,8 +197,19 @@ fn an_empty_disk_and_a_stale_home_do_not_take_a_key_for_absent() {
 
 #[test]
 fn fallback_nodes_do_not_make_up_for_a_lost_disk_while_the_other_copy_is_down() {
-    for is_given_up in [true, false] {
+    for (is_given_up, has_predecessor) in
+        [(true, true), (false, true), (true, false), (false, false)]
+    {
         let mut cluster = Cluster::new(5, Settings::default(), None);
+        if has_predecessor {
+            // It keeps its copy, which lacks the write, because its receipts are lost.
+            cluster.delay = |it| match it {
+                Message::Survey { receipts, .. } if !receipts.is_empty() => None,
+                _ => Some(1),
+            };
+            cluster.call(NodeId(0), Call::Remove(cluster.preference("k")[0]));
+            cluster.run(CALM);
+        }
         let nodes = cluster.preference("k");
         let [lost, down, stale] = [nodes[0], nodes[1], nodes[2]];
         cluster.isolated = Some(stale);
@@ -195,7 +224,7 @@ fn fallback_nodes_do_not_make_up_for_a_lost_disk_while_the_other_copy_is_down() 
             cluster.side = vec![down];
         }
         cluster.run(CALM);
-        assert_eq!(cluster.ask(stale, USUAL, "get k"), "Err(Unavailable)", "{is_given_up}");
+        assert_eq!(cluster.ask(stale, USUAL, "get k"), "Err(Unavailable)");
     }
 }
 
