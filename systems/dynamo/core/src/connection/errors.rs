@@ -30,6 +30,18 @@ pub fn after_writes(reply: Reply) -> Reply {
     }
 }
 
+/// Returns the error of a request that can have changed nothing, whether or not it has run.
+pub(super) fn without_effect(error: Reply) -> Reply {
+    match error {
+        Reply::Error(text) if text.starts_with("UNKNOWN") => Reply::Error(
+            "TRYAGAIN Too few nodes have answered. Nothing has changed. Try again, or use another \
+             node."
+                .into(),
+        ),
+        other => other,
+    }
+}
+
 /// Returns whether a reply is an error of the cluster that has had no effect.
 pub fn is_refusal(reply: &Reply) -> bool {
     let codes = ["NOREPLICAS", "TRYAGAIN", "OOM", "NOTLINEARIZABLE"];

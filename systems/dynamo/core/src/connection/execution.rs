@@ -5,10 +5,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::mem::take;
 
+use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::commands::{self, Plan, Step};
 
-use super::errors::{MAX_REPLY_BYTES, after_writes, is_refusal, reply_too_large};
+use super::errors::{MAX_REPLY_BYTES, after_writes, is_refusal, reply_too_large, without_effect};
 
 /// A plan in progress. Its error promises that nothing has changed only if no request has written.
 pub struct Execution<'a> {
@@ -22,7 +23,7 @@ pub struct Execution<'a> {
 
 struct AwaitedCall {
     commands: usize,
-    writes: bool,
+    may_change: bool,
 }
 
 impl<'a> Execution<'a> {
@@ -45,7 +46,7 @@ impl<'a> Execution<'a> {
                 self.replies = Some(Vec::new());
                 self.awaited.extend(calls.iter().map(|call| AwaitedCall {
                     commands: call.commands.len(),
-                    writes: call.commands.iter().any(|words| commands::writes(words)),
+                    may_change: call.commands.iter().any(|words| may_change(words)),
                 }));
                 Step::Ask(calls)
             }
@@ -58,7 +59,8 @@ impl<'a> Execution<'a> {
     /// The command has read too much, and ends with this reply.
     pub fn record(&mut self, result: Result<Vec<Reply>, Reply>) -> Result<(), Reply> {
         let call = self.awaited.pop_front().expect("Each result belongs to a call.");
-        self.has_written |= call.writes && !result.as_ref().is_err_and(is_refusal);
+        let result = if call.may_change { result } else { result.map_err(without_effect) };
+        self.has_written |= call.may_change && !result.as_ref().is_err_and(is_refusal);
         let replies = result.unwrap_or_else(|error| vec![error; call.commands]);
         self.bytes += replies.iter().map(Reply::bytes).sum::<usize>();
         if self.bytes > MAX_REPLY_BYTES {
@@ -67,4 +69,8 @@ impl<'a> Execution<'a> {
         self.replies.get_or_insert_default().extend(replies);
         Ok(())
     }
+}
+
+fn may_change(words: &[Bytes]) -> bool {
+    commands::writes(words) && !commands::is_barrier(words)
 }

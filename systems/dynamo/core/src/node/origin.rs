@@ -13,6 +13,7 @@ use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use dynamo_types::commands::passes_hold;
 use model::{NodeId, Out};
 use served::Output;
 
@@ -210,7 +211,7 @@ impl Node {
     /// that is acknowledged, nor an earlier one that still lacks its fence.
     fn may_retry(&self, request: &Request, arrival: u64) -> bool {
         request.is_repeatable()
-            && self.unfinished.contains(&request.key, arrival)
+            && self.unfinished.may_repeat(&request.key, arrival)
             && self.fences.batch(&request.key, 0, request.consistency).is_none()
     }
 
@@ -298,10 +299,12 @@ impl Node {
     fn end_write(&mut self, attempt: &Attempt, is_acknowledged: bool) {
         let held = attempt.held.as_ref().map(|write| &write.key);
         let Some(key) = held.or_else(|| attempt.written_key()) else { return };
-        if is_acknowledged {
-            self.unfinished.acknowledge(key, attempt.arrival);
-        } else {
+        if !is_acknowledged {
             self.unfinished.remove(key, attempt.arrival);
+        } else if attempt.request.as_ref().is_some_and(|it| passes_hold(it.action.commands())) {
+            self.unfinished.pass(key, attempt.arrival);
+        } else {
+            self.unfinished.acknowledge(key, attempt.arrival);
         }
     }
 

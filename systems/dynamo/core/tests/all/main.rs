@@ -8,6 +8,7 @@ mod fences;
 mod limits;
 mod listings;
 mod members;
+mod moves;
 mod mutants;
 mod order;
 mod outages;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::arguments::{
     at_least, error, integer, is, keyword, syntax_error, type_error, unknown_command,
 };
-use super::claims::token_of;
+use super::claims::{token_of, with_barrier};
 use super::command::Access::{Grow, Read};
 use super::command::{Command, Keys};
 use super::dump::Value;
@@ -138,7 +138,7 @@ fn move_member(steps: &mut Steps, arguments: &[Bytes]) -> Result<Reply, Stop> {
     let (from, to, member) = (&arguments[0], &arguments[1], &arguments[2..]);
     let source =
         steps.call("exists", from, &[]).and("sismember", member).and("member token", member);
-    let replies = steps.attempt([source, steps.call("scard", to, &[])])?;
+    let replies = steps.attempt([with_barrier(source), steps.call("scard", to, &[])])?;
     if replies[0] == false.into() {
         return Ok(false.into());
     } else if let Some(error) = replies.iter().find(|it| it.is_error() && **it != unknown_command())

@@ -3,6 +3,10 @@
 //! A move copies first, so a failure leaves the data in the source, or in both keys. Two leases
 //! keep other clients away in between: a *claim* on an element, and a *hold* on a key. A lease
 //! that ends too early can cause a duplicate or a retry, but no loss.
+//!
+//! A move begins with a write of its source, so it follows the writes that its client has abandoned
+//! there. That is its claim, or else a *barrier*, which changes nothing. The deletion of a rename
+//! may then pass the writes that wait for a hold, because they have arrived after its barrier.
 
 use alloc::vec::Vec;
 use core::hash::Hasher;
@@ -10,14 +14,15 @@ use core::hash::Hasher;
 use bytes::Bytes;
 use model::Fingerprint;
 
-use super::arguments::Outcome;
+use super::arguments::{Outcome, error};
 use super::command::Access::{Read, Write};
 use super::command::Command;
 use super::fence;
 use super::fields::{field, length};
 use super::position::End;
+use super::steps::Call;
 use crate::edit::Edit;
-use crate::entry::{Field, Kind};
+use crate::entry::{Field, Kind, Version};
 use crate::markers;
 use crate::object::Object;
 use crate::reply::Reply;
@@ -29,19 +34,19 @@ const CLAIM_MILLIS: u64 = 15_000;
 const HOLD_MILLIS: u64 = 2_000;
 
 const DELETE_COPIED: &str = "delete copied";
+const RELEASE_CLAIM: &str = "release claim";
 
 pub(super) const INTERNAL: &[Command] = &[
     Command::key("claim left", 2, Write, |edit, _| claim(edit, End::Left)),
     Command::key("claim right", 2, Write, |edit, _| claim(edit, End::Right)),
-    Command::key("release claim", 3, Write, |edit, it| {
+    Command::key(RELEASE_CLAIM, 3, Write, |edit, it| {
         Ok(edit.remove(&markers::claim(&it[0])).into())
     }),
     Command::key("remove claimed", 4, Write, |edit, it| {
         let element = Field { kind: Kind::List, name: it[0].clone() };
-        if field_token(edit.object(), &element) == it[1] {
-            edit.remove(&element);
-        }
-        Ok(edit.remove(&markers::claim(&it[0])).into())
+        let removal = remove_copied(edit, &element, &it[1]);
+        let was_claimed = edit.remove(&markers::claim(&it[0]));
+        removal.map(|()| was_claimed.into())
     }),
     Command::key("member token", 3, Read, |edit, it| {
         Ok(Reply::Bulk(field_token(edit.object(), &field(Kind::Set, &it[0]))))
@@ -49,9 +54,7 @@ pub(super) const INTERNAL: &[Command] = &[
     Command::key("remove copied", 4, Write, |edit, it| {
         let member = field(Kind::Set, &it[0]);
         let is_member = edit.object().has(&member);
-        if field_token(edit.object(), &member) == it[1] {
-            edit.remove(&member);
-        }
+        remove_copied(edit, &member, &it[1])?;
         Ok(is_member.into())
     }),
     Command::key("key token", 2, Read, |edit, _| Ok(Reply::Bulk(key_token(edit.object())))),
@@ -68,8 +71,17 @@ pub(super) const INTERNAL: &[Command] = &[
 
 /// Returns whether a write must wait for a rename, at a time in milliseconds since 1970.
 pub fn must_wait(commands: &[Vec<Bytes>], object: &Object, now: u64) -> bool {
-    is_leased(object, &markers::hold(), HOLD_MILLIS, now)
-        && !commands.iter().any(|words| words.first().is_some_and(|name| name == DELETE_COPIED))
+    is_leased(object, &markers::hold(), HOLD_MILLIS, now) && !passes_hold(commands)
+}
+
+/// Returns whether a write is the deletion of a rename, which passes the writes that wait.
+pub fn passes_hold(commands: &[Vec<Bytes>]) -> bool {
+    commands.iter().any(|words| words.first().is_some_and(|name| name == DELETE_COPIED))
+}
+
+/// Returns whether a command is a write that changes nothing, and only follows the earlier ones.
+pub fn is_barrier(words: &[Bytes]) -> bool {
+    matches!(words, [name, _, position] if name == RELEASE_CLAIM && position.is_empty())
 }
 
 /// Returns whether a write may pass earlier ones, because it may fence them.
@@ -112,6 +124,28 @@ pub(super) fn token_of(reply: &Reply) -> Result<&Bytes, Reply> {
                 .into(),
         )),
     }
+}
+
+/// Appends a barrier to a call. It releases a position that no element has, because every
+/// coordinator that has tokens knows that command.
+pub(super) fn with_barrier(call: Call) -> Call {
+    call.and(RELEASE_CLAIM, &[Bytes::new()])
+}
+
+/// Removes a field, unless it was written again after a move has read its token.
+///
+/// # Errors
+/// An abandoned write has done so. It would overtake the move if that were acknowledged. Its
+/// version must stay, because it may have replaced the copy of an opposite move.
+fn remove_copied(edit: &mut Edit, field: &Field, token: &Bytes) -> Result<(), Reply> {
+    let object = edit.object();
+    let is_abandoned = |it: &Version| object.has(&markers::fence(it.stamp.request()));
+    if field_token(object, field) == token {
+        edit.remove(field);
+    } else if object.versions(field).iter().any(is_abandoned) {
+        return Err(error("An abandoned write has changed the source. Read both keys."));
+    }
+    Ok(())
 }
 
 /// Claims an element. Replies with its value, its position and its token.

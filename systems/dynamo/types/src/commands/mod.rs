@@ -31,7 +31,7 @@ mod transfers;
 pub use arguments::{
     arity_error, error, fits_arity, integer, is, keyword, syntax_error, type_error,
 };
-pub use claims::{has_unclaimed, must_wait, skips_queue};
+pub use claims::{has_unclaimed, is_barrier, must_wait, passes_hold, skips_queue};
 pub use command::{Access, Command, Keys};
 pub use dump::dump;
 pub use evidence::{Evidence, evidence, overwrites, renews};

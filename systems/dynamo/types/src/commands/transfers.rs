@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::arguments::{arity_error, error, integer, keyword, syntax_error, type_error};
-use super::claims::token_of;
+use super::claims::{token_of, with_barrier};
 use super::command::Access::{Grow, Read};
 use super::command::{Command, Keys};
 use super::steps::{Call, Steps, Stop};
@@ -142,7 +142,7 @@ impl<'a> Target<'a> {
 
     /// Copies a key and then deletes it, so a failure in between leaves both.
     fn take(&self, steps: &mut Steps, source: &Bytes) -> Result<Option<bool>, Stop> {
-        let state = steps.attempt([read(steps, source).and("key token", &[])])?;
+        let state = steps.attempt([with_barrier(read(steps, source).and("key token", &[]))])?;
         if state[0].is_error() {
             return Err(state[0].clone().into());
         }

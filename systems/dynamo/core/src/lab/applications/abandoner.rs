@@ -52,7 +52,12 @@ const STORIES: &[[&str; 4]] = &[
     ["rpush K a b", "lset K 0 x", "lpop K", "lrange K 0 -1"],
     ["del K", "sadd K x", "rpush K a", "type K"],
     ["del K", "set K x pxat T", "sadd K a", "pexpiretime K"],
+    ["set K a", "set K b", RENAME, "get K"],
+    ["sadd K a", "sadd K a", SMOVE, "smembers K"],
 ];
+
+const RENAME: &str = "rename K K-moved";
+const SMOVE: &str = "smove K K-moved a";
 
 /// The reset after which the stranded coordinator takes an increment of another client.
 const RESET: &str = "set K 50";
@@ -237,7 +242,8 @@ impl Trial<'_> {
     fn result_of(&self, lines: &[&str]) -> Option<String> {
         let mut object = Arc::default();
         let mut reply = Reply::Null;
-        let all = lines.iter().flat_map(|it| it.split("; ")).flat_map(|it| self.commands(it));
+        let all = lines.iter().flat_map(|it| it.split("; "));
+        let all = all.flat_map(|line| self.commands(effect_on_key(line)));
         for (count, words) in (1..).zip(all) {
             let dot = Dot { count, ..Dot::default() };
             let author = Author { dot, stamp: Stamp { time: count, tag: count }, now: 0 };
@@ -257,5 +263,14 @@ impl Trial<'_> {
 
     fn commands(&self, line: &str) -> Vec<Words> {
         line.replace('K', &self.key).replace('T', "9999999999").split(" & ").map(words).collect()
+    }
+}
+
+/// Returns a command on `K` alone that changes it as a line does.
+fn effect_on_key(line: &str) -> &str {
+    match line {
+        RENAME => "del K",
+        SMOVE => "srem K a",
+        _ => line,
     }
 }
