@@ -2,12 +2,11 @@
 //! client lets them overlap, and writes many replies at once.
 
 use std::io::{self, ErrorKind};
-use std::mem::take;
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use bytes::BytesMut;
+use bytes::{Buf, BufMut, BytesMut};
 use dynamo_types::Reply;
 use dynamo_types::commands::error;
 use futures_util::{FutureExt, StreamExt};
@@ -28,9 +27,13 @@ const READ_BYTES: usize = 4 << 10;
 /// beyond twice this size is freed when it is empty.
 const BATCH_BYTES: usize = 64 << 10;
 
-/// The bytes that it reads during a command to find the end of the input. Redis reads as many at
-/// once, and serves other clients before it reads more.
-const AHEAD_BYTES: usize = 16 << 10;
+/// The bytes that it reads during a command to find the end of the input: 10,000 commands of 100
+/// bytes. TCP delivers that end after all data, so only unlimited memory would always find it.
+const AHEAD_BYTES: usize = 1 << 20;
+
+/// The most of those bytes that are decoded before their replies are written. Redis reads as many
+/// at once.
+const PORTION_BYTES: usize = 16 << 10;
 
 /// The time for which a client may neither read nor have room to send. It would wait for ever.
 const STALL: Duration = Duration::from_secs(30);
@@ -47,7 +50,7 @@ struct Input<R> {
     /// Whether the buffer has been large since it was created.
     has_grown: bool,
     /// The bytes that have arrived during a command. They do not delay the earlier replies.
-    ahead: Vec<u8>,
+    ahead: BytesMut,
     /// The time of the last read, until the input ends.
     last_read: Option<Instant>,
     patience: Rc<Patience>,
@@ -64,7 +67,7 @@ pub async fn serve(
         buffer: BytesMut::new(),
         limit: 0,
         has_grown: false,
-        ahead: Vec::new(),
+        ahead: BytesMut::new(),
         last_read: Some(Instant::now()),
         patience: client.caller.patience.clone(),
     };
@@ -185,23 +188,37 @@ impl<R: AsyncRead + Unpin> Input<R> {
         }
         self.buffer.reserve(READ_BYTES);
         self.has_grown |= self.buffer.capacity() > 2 * BATCH_BYTES;
-        let result = if self.ahead.is_empty() {
-            self.reader.read_buf(&mut self.buffer).await
-        } else {
-            self.buffer.extend_from_slice(&self.ahead);
-            Ok(take(&mut self.ahead).len())
-        };
+        if !self.ahead.is_empty() {
+            self.take_portion();
+            return Ok(true);
+        }
+        let result = self.reader.read_buf(&mut self.buffer).await;
         self.note_read(&result);
         Ok(result? > 0)
+    }
+
+    /// Moves the next bytes that have arrived during a command into the buffer.
+    fn take_portion(&mut self) {
+        let count = self.ahead.len().min(PORTION_BYTES);
+        self.buffer.extend_from_slice(&self.ahead[..count]);
+        self.ahead.advance(count);
+        if self.ahead.is_empty() {
+            self.ahead = BytesMut::new();
+        }
     }
 
     /// Runs a command, and notices meanwhile if the client gives up.
     async fn watch<T>(&mut self, command: impl Future<Output = T>) -> T {
         let mut command = pin!(command);
-        while self.last_read.is_some() && self.ahead.len() < AHEAD_BYTES {
+        let limit = AHEAD_BYTES.min(self.limit);
+        while self.last_read.is_some() && self.ahead.len() < limit {
+            // A read that passed the limit could be the last one. The end of the input would then
+            // be read much later, as if the client had waited.
+            let room = limit - self.ahead.len();
+            let mut ahead = (&mut self.ahead).limit(room);
             tokio::select! {
                 biased;
-                result = self.reader.read_buf(&mut self.ahead) => self.note_read(&result),
+                result = self.reader.read_buf(&mut ahead) => self.note_read(&result),
                 value = &mut command => return value,
             }
         }

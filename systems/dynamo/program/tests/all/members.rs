@@ -214,11 +214,12 @@ fn the_rest_of_a_pipeline_does_not_overtake_the_next_write_of_a_client_that_has_
     wait_for_gauges(&ports(&cluster)[..1], &[("suspected_members", 1)]);
     let mut first = Connection::new(&cluster, 0);
     let mut second = Connection::new(&cluster, 0);
-    // The write with W = 3 waits for a second.
-    first.send(
+    // The write with W = 3 waits for a second. The end of the input follows 500 kB of commands.
+    let rest = format!("\r\nping {}", "x".repeat(10_000)).repeat(50);
+    first.send(&format!(
         "client setname impatient\r\ndynamo.consistency w 3\r\nset slow 1\r\n\
-         dynamo.consistency w 2\r\nset other first\r\nset shared first",
-    );
+         dynamo.consistency w 2\r\nset other first\r\nset shared first{rest}",
+    ));
     second.wait_for("client list", "impatient");
     first.0.get_ref().set_read_timeout(Some(Duration::from_millis(50))).unwrap();
     first.receive();
