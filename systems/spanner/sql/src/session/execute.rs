@@ -390,6 +390,7 @@ impl Session {
         }
         self.begin_frame(&compiled, parameters).await?;
         let reads = self.context.transaction.reads;
+        let mark = self.context.transaction.buffer.mark();
         output.describe(&compiled);
         let running = self.start(statement, &compiled, output, is_single).await?;
         let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
@@ -400,7 +401,7 @@ impl Session {
         if transaction.reads == reads
             && !compiled.relations.is_empty()
             && !compiled.reads_catalog
-            && (is_query || transaction.buffer.is_empty())
+            && (is_query || transaction.buffer.mark() == mark)
         {
             transaction.refresh(Timestamp::default()).await?;
         }

@@ -74,8 +74,8 @@ pub struct Pending {
     must_be_new: bool,
 }
 
-/// A state to which a buffer can return.
-#[derive(Clone, Copy, Default)]
+/// A state to which a buffer can return. Every write leads to another mark.
+#[derive(Clone, Copy, PartialEq, Default)]
 pub struct Mark {
     undo: usize,
     cleared: usize,

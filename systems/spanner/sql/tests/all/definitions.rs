@@ -44,6 +44,17 @@ fn a_statement_sees_the_definitions_that_no_fence_tells_it_of() {
 }
 
 #[test]
+fn a_change_that_touches_no_row_sees_a_drop_even_after_other_writes() {
+    for change in ["update u set k = 0 where k = null", "delete from u where k between 4 and 2"] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut b, "create table u (k int primary key)");
+        run(&mut a, "drop table u");
+        assert_eq!(run(&mut b, "begin; update t set v = 0 where k = 1"), "BEGIN\nUPDATE 1");
+        assert_eq!(run(&mut b, change), "ERROR:  42P01", "{change}");
+    }
+}
+
+#[test]
 fn the_literals_of_a_view_are_read_once() {
     let (_, mut a, mut b) = two_nodes();
     run(&mut a, "set timezone = 'Asia/Tokyo'; create table sale (at timestamptz, day date)");
