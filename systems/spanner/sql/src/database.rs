@@ -31,6 +31,10 @@ const CATALOG_LEASE: Duration = Duration::from_millis(5);
 /// it have ended. The margin is for the drift of clocks.
 pub(crate) const CATALOG_WAIT: Duration = CATALOG_LEASE.saturating_add(Duration::from_millis(1));
 
+/// The most microseconds by which ages run ahead of the node's clock in order to differ. After a
+/// longer jump back they follow the clock, or the node's transactions would lose every conflict.
+const MAX_AGE_LEAD: u64 = 1_000_000;
+
 /// The sizes of batches and caches. They change no result, so the simulator draws small ones.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
@@ -74,6 +78,7 @@ pub struct Shared {
     /// The statement of each template, or `None` if its literals cannot be parameters.
     templates: Mutex<HashMap<String, Option<Arc<Prepared>>>>,
     transactions: AtomicU64,
+    last_age: Mutex<Timestamp>,
     memory: Arc<AtomicUsize>,
     last_row: AtomicU64,
     /// Tells this process's row identifiers from those of any other.
@@ -98,6 +103,7 @@ impl Database {
             catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
             transactions: AtomicU64::new(1),
+            last_age: Mutex::default(),
             memory: Arc::default(),
             last_row: AtomicU64::new(0),
         }))
@@ -112,7 +118,7 @@ impl Database {
     pub fn begin(&self) -> spanner_keys::Transaction {
         spanner_keys::Transaction {
             number: self.transactions.fetch_add(1, Relaxed),
-            age: self.map.now(),
+            age: self.new_age(),
         }
     }
 
@@ -143,6 +149,16 @@ impl Database {
             }
             _ => format!("{name}/{}", hex(&rest[1..])),
         }
+    }
+
+    /// Returns an age that no other transaction of the node has. Numbers would break a tie, but a
+    /// step of a sequence has its caller's age and a later number. A rival between the two would
+    /// wait for the caller while the step waits for that rival.
+    pub(crate) fn new_age(&self) -> Timestamp {
+        let now = self.map.now().0;
+        let mut last = lock(&self.last_age);
+        last.0 = if (now..now + MAX_AGE_LEAD).contains(&last.0) { last.0 + 1 } else { now };
+        *last
     }
 
     pub(crate) fn snapshot(&self) -> Snapshot {

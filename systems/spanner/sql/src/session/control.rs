@@ -58,7 +58,7 @@ impl Session {
             let is_unused = !context.transaction.has_locks && context.transaction.buffer.is_empty();
             assert!(is_unused, "A transaction inherits no locks and no writes.");
             context.transaction.id.age =
-                self.inherited_age.take().unwrap_or(self.database.map.now());
+                self.inherited_age.take().unwrap_or_else(|| self.database.new_age());
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
             self.block = Block::Fresh;

@@ -20,11 +20,16 @@ pub struct TestMap {
     pub spared: AtomicUsize,
     /// The answer to the next commit.
     pub refusal: Mutex<Option<Refusal>>,
+    /// The age in each commit.
+    pub ages: Mutex<Vec<Timestamp>>,
 }
 
 impl Map for TestMap {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         self.calls.fetch_add(1, SeqCst);
+        if let Request::Commit { transaction, .. } = &request {
+            self.ages.lock().unwrap().push(transaction.age);
+        }
         let is_refused = matches!(request, Request::Commit { .. })
             && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();
         match self.refusal.lock().unwrap().take_if(|_| is_refused) {
@@ -92,12 +97,16 @@ impl Client for Lines {
 /// Connects to a new node, which has its own caches.
 pub fn node(map: &Arc<TestMap>) -> Session {
     let limits = Limits { statement_bytes: 2 << 20, ..Limits::default() };
-    let parameters = ["user", "database"].map(|name| (name.into(), "postgres".into()));
     let database = Database::new(map.clone(), limits);
     // The map knows a transaction only by its number, so each node begins with another.
     for _ in 0..1000 * map.nodes.fetch_add(1, SeqCst) {
         database.begin();
     }
+    connect(&database)
+}
+
+pub fn connect(database: &Database) -> Session {
+    let parameters = ["user", "database"].map(|name| (name.into(), "postgres".into()));
     database.connect(&parameters).unwrap()
 }
 

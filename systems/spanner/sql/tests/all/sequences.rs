@@ -1,10 +1,12 @@
 //! No value of a sequence is used twice.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
 use spanner_keys::Refusal;
+use spanner_sql::{Database, Limits};
 
-use crate::client::run;
+use crate::client::{TestMap, connect, run};
 use crate::transactions::two_nodes;
 
 const INSERT: &str = "insert into n default values returning id";
@@ -57,6 +59,27 @@ fn a_restart_ends_the_caches_of_other_nodes_and_wastes_no_value() {
         assert_eq!(run(&mut b, INSERT), "2\nINSERT 0 1");
         assert_eq!(run(&mut a, "select nextval('n_id_seq')"), (cache.max(2) + 1).to_string());
     }
+}
+
+/// Otherwise a step could wait for a restart of the same age, which waits for the step's caller.
+#[test]
+fn a_step_shares_its_age_only_with_its_caller() {
+    let map = Arc::<TestMap>::default();
+    let database = Database::new(map.clone(), Limits::default());
+    let mut sessions = [connect(&database), connect(&database)];
+    run(&mut sessions[0], "create table n (id serial)");
+    map.ages.lock().unwrap().clear();
+    // The clock stands still between these two.
+    for session in &mut sessions {
+        run(session, "begin");
+    }
+    for session in &mut sessions {
+        run(session, &format!("{INSERT}; commit"));
+    }
+    let ages = map.ages.lock().unwrap();
+    let [first_step, first, second_step, second] = ages[..] else { panic!("{ages:?}") };
+    assert_eq!((first_step, second_step), (first, second));
+    assert!(first < second, "{ages:?}");
 }
 
 #[test]
