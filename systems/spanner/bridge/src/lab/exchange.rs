@@ -17,6 +17,8 @@ const MAX_COPY_PAUSE: u64 = 3 * MILLIS;
 pub struct Exchange {
     link: Link,
     pub rows: Rows,
+    /// The number of columns that the session has described.
+    pub columns: usize,
     pub tag: String,
     /// The rows of each statement that has ended, if the text has several.
     pub completed: Option<Vec<Rows>>,
@@ -33,6 +35,7 @@ impl Exchange {
         Exchange {
             link: link.clone(),
             rows: Rows::new(),
+            columns: 0,
             tag: String::new(),
             completed: None,
             parameters: Vec::new(),
@@ -50,6 +53,7 @@ impl Exchange {
 impl Client for Exchange {
     fn send(&mut self, message: Message<'_>) {
         match message {
+            Message::Columns(columns) => self.columns = columns.len(),
             Message::Row([_, _, fields @ ..]) => self.rows.push(parse_row(fields)),
             Message::Complete(tag) => {
                 self.tag = tag.into();

@@ -69,6 +69,7 @@ pub enum Kind {
     Define,
     List,
     Describe,
+    Probe,
     NextValue,
     Call,
     Scratch,
@@ -214,8 +215,10 @@ fn draw_kinds(random: &mut Random) -> Vec<Kind> {
     for kind in [Copy, InsertFrom, List, Describe, NextValue, Call] {
         kinds.extend(std::iter::repeat_n(kind, pick(random, &[0, 0, 0, 0, 1, 4])));
     }
-    if random.chance(1, 8) {
-        kinds.push(Scratch);
+    for kind in [Scratch, Probe] {
+        if random.chance(1, 8) {
+            kinds.push(kind);
+        }
     }
     kinds
 }

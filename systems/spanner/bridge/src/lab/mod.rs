@@ -9,9 +9,11 @@
 //! |---|---|
 //! | in the order of the commits, the reference model gives the same answers | `replay.rs` |
 //! | a transaction that does not commit has read one current state | `replay.rs` |
+//! | a statement that needs no row sees every acknowledged change of the schema | `replay.rs` |
 //! | a short history leaves as many keys as its rows and indexes need | `replay.rs` |
 //! | a transaction commits at most once, and as its client is told | `history.rs` |
 //! | no value of a sequence is returned twice, or after a later `setval` | `draws.rs` |
+//! | no sequence without a cache returns a value during an open restart | `restarts.rs` |
 //! | a block's status, savepoints, cursor and settings follow its statements | `expectation.rs` |
 //! | a cancelled statement ends, and no transaction keeps its locks | `connection/` |
 //! | after the faults, clients read the tables and indexes, and leave no memory | `sessions.rs` |
@@ -30,9 +32,11 @@ mod link;
 mod map;
 mod mix;
 mod parameters;
+mod probe;
 mod reference;
 mod replay;
 mod report;
+mod restarts;
 mod script;
 mod sessions;
 mod short;

@@ -17,6 +17,7 @@ use super::definition::Definition;
 use super::draws::Tick;
 use super::history::{Answer, Commit, Fate, History, Step, Told, Transaction};
 use super::reference::{Model, Rejection, State};
+use super::restarts;
 use super::statement::{Change, Control, Statement, Value};
 
 /// The most states that a search visits. A history without unknown outcomes has one for each
@@ -185,6 +186,8 @@ impl<'a> Replay<'a> {
         let claim = Claim { transaction, scope: Scope::Commit, first: 0, last: 0 };
         let state = self.run(&claim, &prefix.state).map_err(|why| (transaction, why))?;
         self.check_table_locks(prefix, &state).map_err(|why| (transaction, why))?;
+        restarts::check(self.history, &self.known[prefix.length], &prefix.state)
+            .map_err(|why| (transaction, why))?;
         let length = prefix.length + 1;
         let open = prefix.open.iter().copied().chain(self.claims_from(length)).collect();
         Ok(Prefix { state, length, unused: prefix.unused.clone(), open })
@@ -270,7 +273,7 @@ impl<'a> Replay<'a> {
                 _,
             ) => true,
             (_, Answer::Error(code::CHECK | code::NOT_NULL)) => false,
-            (Statement::Declare(..) | Statement::Describe(_), _) => false,
+            (Statement::Declare(..) | Statement::Describe(_) | Statement::Probe(..), _) => false,
             (Statement::NextValue(_), _) => is_fenced(),
             (Statement::Change(..), _) if !self.history.has_primary_keys => is_fenced(),
             (Statement::Change(_, Change::Insert(rows, _)), _)

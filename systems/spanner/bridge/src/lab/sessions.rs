@@ -15,6 +15,7 @@ use super::history::{Answer, Step, Told};
 use super::host::Request;
 use super::link::{Link, Shared};
 use super::mix::{Mix, Subject, pick};
+use super::reference::State;
 use super::script::{Block, Script};
 use super::statement::Statement;
 
@@ -150,11 +151,13 @@ async fn run_client(client: usize, mut connection: Connection, link: Link, mix: 
         let script = Script::plain(Block::Single, vec![Statement::CreateCounter(cache)]);
         insist(&mut connection, &link, &script).await;
     }
+    let mut seen = State::default();
     while !link.world.lock().has_healed {
         let number = link.world.lock().history.transactions.len();
         if number < MAX_TRANSACTIONS {
             let state = link.world.lock().history.recent.clone();
-            let script = Author::new(&mix, &mut random, number, state).script();
+            let script = Author::new(&mix, &mut random, number, state.clone()).script(&seen);
+            seen = state;
             connection.run(&script).await;
         }
         // A client that goes on at once finds the caches as its last transaction has left them.

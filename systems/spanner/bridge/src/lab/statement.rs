@@ -3,6 +3,7 @@
 use std::fmt::{self, Display};
 
 use super::definition::Definition;
+use super::probe::Probe;
 use super::report::Report;
 use super::terms::{
     Assignment, Column, Filter, HIGH_KEY, KEYS, Literal, SCRATCH_MAX, SERIES, TABLES,
@@ -21,6 +22,7 @@ pub enum Statement {
     List(usize, Option<usize>),
     /// Prepares a query of a table, and counts its columns. It does not run it.
     Describe(usize),
+    Probe(usize, Probe),
     /// Advances the sequence that was named after a table.
     NextValue(usize),
     /// Creates the sequence `counter` with this cache. It is never dropped or restarted.
@@ -136,6 +138,7 @@ impl Statement {
     pub fn is_write(&self) -> bool {
         match self {
             Statement::Query(_, query) => matches!(query, Query::ForUpdate(_)),
+            Statement::Probe(_, probe) => Probe::CHANGES.contains(probe),
             Statement::Call(_, call) => *call != Call::IncrementSetting,
             Statement::List(..) | Statement::Declare(..) | Statement::Fetch => false,
             Statement::Describe(_) | Statement::Control(_) => false,
@@ -151,6 +154,16 @@ impl Statement {
                 | Statement::Change(_, Change::InsertFrom(..))
                 | Statement::Change(_, Change::Insert(_, None | Some(Conflict::Skip)))
         )
+    }
+
+    pub fn restarts_sequences(&self) -> bool {
+        use Definition::{Restart, Truncate};
+        matches!(self, Statement::Define(_, Restart(_) | Truncate { restarts: true, .. }))
+    }
+
+    /// Returns whether a client can prepare it, and send its numbers as parameters.
+    pub fn can_be_prepared(&self) -> bool {
+        matches!(self, Statement::Query(..) | Statement::Change(..) | Statement::Probe(..))
     }
 
     pub fn orders_rows(&self) -> bool {
@@ -175,6 +188,7 @@ impl Display for Statement {
                 )
             }
             Statement::Describe(table) => write!(f, "describe table {}", TABLES[*table]),
+            Statement::Probe(table, probe) => f.write_str(&probe.text(TABLES[*table])),
             Statement::NextValue(table) => write!(f, "select {}", Value::Next(*table)),
             Statement::CreateCounter(cache) => {
                 write!(f, "create sequence if not exists counter start {SERIES} cache {cache}")

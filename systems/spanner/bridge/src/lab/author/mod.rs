@@ -11,6 +11,7 @@ use spanner_sql::code;
 
 use super::definition::Shape;
 use super::mix::{Extra, Kind, Mix, Subject, pick};
+use super::probe::Probe;
 use super::reference::{Model, Rejection, State};
 use super::report::Report;
 use super::script::{Block, Ending, Interruption, Protocol, Script};
@@ -63,19 +64,36 @@ impl<'a> Author<'a> {
         Script::plain(Block::Explicit, statements)
     }
 
-    pub fn script(&mut self) -> Script {
+    /// Returns the next script of a client, whose last one was drawn for the state `seen`.
+    pub fn script(&mut self, seen: &State) -> Script {
+        // The client's node may not know of a change that another node has just acknowledged.
+        if let Some(table) = seen.find_reshaped_table(&self.model.state)
+            && self.random.chance(1, 2)
+        {
+            return self.inspection(table);
+        }
         let missing = self.mix.tables.iter().find(|it| !self.model.state.has_table(**it));
         if let Some(&table) = missing
             && self.random.chance(1, 2)
         {
             return self.creation(table);
         }
+        let has_restarts = self.mix.subjects.contains(&Subject::Sequence);
         match pick(self.random, &self.mix.kinds) {
-            Kind::Define if self.random.chance(1, 4) => return self.migration(),
-            Kind::List if self.random.chance(1, 2) => return self.reflection(),
-            Kind::Scratch => return self.scratch(),
-            _ => {}
+            Kind::Define if self.random.chance(1, 4) => self.migration(),
+            Kind::Define if has_restarts && self.random.chance(1, 4) => {
+                stay_open(Statement::Define(self.favourite, self.restart()), self.long_pause())
+            }
+            Kind::Define if self.random.chance(1, 8) => {
+                stay_open(self.useful(Self::definition), self.long_pause())
+            }
+            Kind::List if self.random.chance(1, 2) => self.reflection(),
+            Kind::Scratch => self.scratch(),
+            _ => self.random_script(),
         }
+    }
+
+    fn random_script(&mut self) -> Script {
         let mut script = Script::plain(pick(self.random, &self.mix.blocks), Vec::new());
         if self.percent(self.mix.percent.past) {
             script.reads_past = true;
@@ -195,6 +213,21 @@ impl<'a> Author<'a> {
         Script { pause: self.long_pause(), ..Script::plain(Block::Explicit, statements) }
     }
 
+    /// Returns a transaction that probes a table. It may first write another one, whose fences say
+    /// nothing about the probed table.
+    fn inspection(&mut self, table: usize) -> Script {
+        let mut statements = Vec::new();
+        let other = pick(self.random, &self.mix.tables);
+        if other != table && self.model.state.has_table(other) {
+            let update =
+                Change::Update(Filter::default(), Assignment::Set(Column::V, self.value()));
+            statements.push(Statement::Change(other, update));
+        }
+        statements.push(Statement::Probe(table, self.probe(false)));
+        let is_single = statements.len() == 1 && self.random.chance(2, 3);
+        Script::plain(if is_single { Block::Single } else { Block::Explicit }, statements)
+    }
+
     fn scratch(&mut self) -> Script {
         let increment = pick(self.random, &[1, 2, -1, -3]);
         let cache = pick(self.random, &[1, 1, 3]);
@@ -250,6 +283,7 @@ impl<'a> Author<'a> {
         let change = match pick(self.random, &self.mix.kinds) {
             Kind::List => return self.listing(),
             Kind::Describe => return Statement::Describe(table),
+            Kind::Probe => return Statement::Probe(table, self.probe(is_reader)),
             _ if is_reader && self.random.chance(9, 10) => {
                 return Statement::Query(table, self.query());
             }
@@ -276,6 +310,11 @@ impl<'a> Author<'a> {
             Kind::Delete => Change::Delete(self.filter()),
         };
         Statement::Change(table, change)
+    }
+
+    fn probe(&mut self, is_reader: bool) -> Probe {
+        let is_query = is_reader || self.random.chance(1, 2);
+        pick(self.random, if is_query { &Probe::QUERIES } else { &Probe::CHANGES })
     }
 
     fn call(&mut self) -> Call {
@@ -418,6 +457,11 @@ impl<'a> Author<'a> {
     fn percent(&mut self, percent: u64) -> bool {
         self.random.chance(percent, 100)
     }
+}
+
+/// Returns a transaction that holds the locks of one statement while other clients go on.
+fn stay_open(statement: Statement, pause: u64) -> Script {
+    Script { pause, ..Script::plain(Block::Explicit, vec![statement]) }
 }
 
 /// Returns whether the history can do without the answer to a statement until its text has ended.

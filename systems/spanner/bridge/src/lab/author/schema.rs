@@ -112,7 +112,7 @@ impl Author<'_> {
                 let add = self.foreign_key(reference, other);
                 vec![add, add, Definition::DropForeignKey(reference)]
             }
-            Subject::Sequence => vec![Definition::Restart(self.value() * SERIES)],
+            Subject::Sequence => vec![self.restart()],
             Subject::View => {
                 let create = Definition::CreateView(self.key());
                 let outer = Definition::CreateOuterView(self.key());
@@ -120,6 +120,10 @@ impl Author<'_> {
             }
         };
         Statement::Define(table, pick(self.random, &choices))
+    }
+
+    pub(super) fn restart(&mut self) -> Definition {
+        Definition::Restart(self.value() * SERIES)
     }
 
     fn check(&mut self, column: Column, other: usize) -> Definition {

@@ -64,15 +64,14 @@ impl Connection {
             (Statement::Change(_, change @ Change::Copy(_)), _) => {
                 exchange.copy_data = change.copy_data().unwrap_or_default().into();
             }
-            (Statement::Query(..) | Statement::Change(..), Protocol::Simple) if script.prepares => {
+            (_, Protocol::Simple) if script.prepares && statement.can_be_prepared() => {
                 self.session.close_statement("p");
                 self.ask(&format!("prepare p as {text}"), exchange, script).await?;
                 return self.ask("execute p", exchange, script).await;
             }
-            (
-                Statement::Query(..) | Statement::Change(..),
-                Protocol::Unnamed | Protocol::Prepared,
-            ) if script.binds => {
+            (_, Protocol::Unnamed | Protocol::Prepared)
+                if script.binds && statement.can_be_prepared() =>
+            {
                 self.trace(|| format!("{text}, with parameters"));
                 (text, exchange.parameters) = parameters::extract(&text);
             }
@@ -139,9 +138,9 @@ impl Connection {
         }
         self.bind("", name, &exchange.parameters).await?;
         let syncs = script.block != Block::Pipeline;
-        let columns = self.session.describe_portal("")?.unwrap_or_default();
+        exchange.columns = self.session.describe_portal("")?.unwrap_or_default().len();
         self.session.execute("", 0, syncs, exchange).await?;
-        if exchange.rows.iter().any(|row| row.len() != columns.len()) {
+        if exchange.rows.iter().any(|row| row.len() != exchange.columns) {
             self.report(&format!("`{text}` returns other columns than it has described"));
         }
         self.prepared.insert(name.into());

@@ -17,7 +17,10 @@ impl Connection {
         let unanswered = refusal.map_or(Answer::Unknown, Answer::Failure);
         let asked = self.link.world.lock().history.ask(self.number, statement, unanswered);
         let mut exchange = Exchange::new(&self.link);
-        let result = self.send(statement, &mut exchange, script).await;
+        let mut result = self.send(statement, &mut exchange, script).await;
+        if let (Statement::Probe(..), Ok(rows)) = (statement, &mut result) {
+            rows.push(vec![exchange.columns as i64]);
+        }
         let answer = match (self.classify(result, script), refusal) {
             (Answer::Rows(rows), None) => Answer::Rows(self.accept(statement, rows, asked, script)),
             (answer, None) => self.excuse(statement, answer),
@@ -62,6 +65,7 @@ impl Connection {
             }
             (Statement::Change(_, Change::Copy(rows)), Answer::Rows(_)) => rows.len(),
             (Statement::Query(..) | Statement::Change(..), Answer::Rows(rows)) => rows.len(),
+            (Statement::Probe(..), Answer::Rows(_)) => 0,
             _ => return,
         };
         if sent.count() != Some(count) {

@@ -65,6 +65,7 @@ impl Model {
             }
             Statement::NextValue(table) => rows.push(vec![state.sequence(table)?.0.series]),
             Statement::Describe(table) => rows.push(vec![state.table(table)?.columns.len() as i64]),
+            Statement::Probe(table, probe) => rows.push(vec![state.probe(table, probe)? as i64]),
             Statement::CreateCounter(_) => {}
             Statement::Call(table, _) => rows.push(vec![state.table(table)?.rows.len() as i64]),
             Statement::Scratch(scratch) => rows = self.scratch.run(scratch)?,

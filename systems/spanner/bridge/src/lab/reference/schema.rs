@@ -12,8 +12,8 @@ impl State {
         let exists = self.table(name).is_ok();
         match definition {
             Definition::Create { .. } | Definition::CreateAs(_) if exists => {}
-            Definition::Create { start, has_key, has_w, .. } => {
-                self.create(name, start, has_key, has_w);
+            Definition::Create { start, cache, has_key, has_w } => {
+                self.create(name, start, cache, has_key, has_w);
             }
             Definition::CreateAs(other) => {
                 let mut table = Table::new(name);
@@ -29,8 +29,9 @@ impl State {
                 }
             }
             Definition::Restart(series) => {
-                let (sequence, owner) = self.sequence(name)?;
-                self.edit(owner)?.sequence = Some(Sequence { series, ..sequence });
+                let (mut sequence, owner) = self.sequence(name)?;
+                sequence.restart(series);
+                self.edit(owner)?.sequence = Some(sequence);
             }
             Definition::DropView { .. } if !exists => {}
             _ => self.alter(&self.table(name)?.clone(), definition)?,
@@ -99,10 +100,16 @@ impl State {
         Ok(())
     }
 
-    fn create(&mut self, name: usize, start: i64, has_key: bool, has_w: bool) {
+    fn create(&mut self, name: usize, start: i64, cache: u64, has_key: bool, has_w: bool) {
         let mut table = Table::new(name);
         let sequence_name = self.sequence(name).is_err().then_some(name);
-        table.sequence = Some(Sequence { name: sequence_name, start, series: start });
+        table.sequence = Some(Sequence {
+            name: sequence_name,
+            start,
+            series: start,
+            restarts: 0,
+            is_cached: cache > 1,
+        });
         if has_key {
             let key_name = self.index((name, None)).is_none().then_some((name, None));
             table.indexes.push(Index::new(key_name, Shape::K, IndexKind::Primary));
@@ -141,7 +148,7 @@ impl State {
             let table = self.edit(name)?;
             table.rows.clear();
             if restarts && let Some(sequence) = &mut table.sequence {
-                sequence.series = sequence.start;
+                sequence.restart(sequence.start);
             }
         }
         Ok(())

@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use spanner_sql::code;
 
-use super::table::{Expected, ForeignKey, Rejection, Sequence, Table};
+use super::table::{Expected, ForeignKey, Rejection, Sequence, Table, require};
+use crate::lab::probe::Probe;
 use crate::lab::statement::{Query, Rows};
 use crate::lab::terms::{Column, KEYS, NULL};
+
+const VIEW_COLUMNS: [Column; 3] = [Column::K, Column::U, Column::V];
 
 /// The tables that exist, in the order of their creation.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]
@@ -29,6 +32,28 @@ impl State {
     /// Returns whether a table has the same rows in another state.
     pub fn has_same_rows(&self, other: &State, name: usize) -> bool {
         self.table(name).map(|it| &it.rows) == other.table(name).map(|it| &it.rows)
+    }
+
+    /// Returns a table that a later state lacks, or has with other columns or without its view.
+    pub fn find_reshaped_table(&self, later: &State) -> Option<usize> {
+        let is_kept = |old: &Table| {
+            let Ok(new) = later.table(old.name) else { return false };
+            new.columns == old.columns && (new.view.is_some() || old.view.is_none())
+        };
+        self.0.iter().find(|it| !is_kept(it)).map(|it| it.name)
+    }
+
+    /// Returns the series of its sequences without a cache that a later state has restarted.
+    pub fn uncached_series_ended_in(&self, later: &State) -> Vec<i64> {
+        let is_restarted = |old: &Sequence| {
+            later.sequences().any(|new| new.start == old.start && new.restarts > old.restarts)
+        };
+        let ended = self.sequences().filter(|it| !it.is_cached && is_restarted(it));
+        ended.map(|it| it.series).collect()
+    }
+
+    fn sequences(&self) -> impl Iterator<Item = Sequence> {
+        self.0.iter().filter_map(|table| table.sequence)
     }
 
     pub(super) fn table(&self, name: usize) -> Expected<&Arc<Table>> {
@@ -69,6 +94,16 @@ impl State {
         self.table(name).map_or(vec![0, 0], counts)
     }
 
+    /// Returns the number of columns of a probe.
+    pub(super) fn probe(&self, name: usize, probe: Probe) -> Expected<usize> {
+        let table = self.table(name)?;
+        match probe {
+            Probe::Column => require(table.has(Column::W)).map(|()| 1),
+            Probe::View => require(table.view.is_some()).map(|()| VIEW_COLUMNS.len()),
+            _ => Ok(table.columns.len()),
+        }
+    }
+
     pub(super) fn query(&self, name: usize, query: &Query) -> Expected<Rows> {
         use Column::{K, U, V};
         let table = self.table(name)?;
@@ -106,7 +141,7 @@ impl State {
                     if *query == Query::View { Some(i64::MAX) } else { table.outer_view };
                 let (least, greatest) = table.view.zip(greatest).ok_or(Rejection::Definition)?;
                 let shown = rows.filter(|row| (least..=greatest).contains(&row[K]));
-                shown.map(|row| row.pick(&[K, U, V])).collect()
+                shown.map(|row| row.pick(&VIEW_COLUMNS)).collect()
             }
             Query::Divisors if table.rows.iter().any(|row| row[K] == 0) => {
                 return Err(Rejection::Values(vec![code::DIVISION_BY_ZERO]));

@@ -42,9 +42,12 @@ pub struct Table {
 pub struct Sequence {
     /// The table after which it is named, unless that name was taken.
     pub name: Option<usize>,
+    /// No other sequence has it.
     pub start: i64,
     /// The value of its last restart.
     pub series: i64,
+    pub restarts: usize,
+    pub is_cached: bool,
 }
 
 /// The table after which an index is named, and its shape unless it is a primary key.
@@ -142,6 +145,13 @@ impl Table {
             codes.push(code::CHECK);
         }
         codes
+    }
+}
+
+impl Sequence {
+    pub fn restart(&mut self, series: i64) {
+        self.series = series;
+        self.restarts += 1;
     }
 }
 
