@@ -182,7 +182,8 @@ impl Node {
         if self.settings.has_joined && !operation.has_met_complete && self.votes(operation) == 0 {
             return false;
         }
-        answers >= self.ring.replicas() && !self.may_have_lost_disk()
+        let partition = self.partition(operation.request.place());
+        answers >= self.ring.replicas() && !self.may_have_lost_disk(partition)
     }
 
     /// Returns whether this node reaches a majority of any N members.

@@ -8,6 +8,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use model::NodeId;
 
 use super::Node;
+use crate::key::Partition;
 use crate::roster::{Roster, Stage};
 
 /// What a node has seen of the members since its start.
@@ -17,7 +18,7 @@ pub(super) struct Losses {
     newcomers: BTreeSet<NodeId>,
     /// The last start of each member.
     boots: BTreeMap<NodeId, u64>,
-    /// The number of removed members when it last had fetched from all others.
+    /// The number of removed members when it last had fetched its partitions from all others.
     fetched_removals: usize,
 }
 
@@ -51,10 +52,12 @@ impl Node {
         }
     }
 
-    /// Returns whether the members that can be reached may have lost a copy of some write.
-    pub(super) fn may_have_lost_disk(&self) -> bool {
+    /// Returns whether the members that can be reached may have lost a copy of a partition.
+    pub(super) fn may_have_lost_disk(&self, partition: Partition) -> bool {
         // The roster does not say whether a removed member has handed its data over.
-        if removals(self.store.roster()) > self.losses.fetched_removals {
+        let is_home = self.ring.is_home(self.me, partition);
+        let fetched_removals = if is_home { self.losses.fetched_removals } else { 0 };
+        if removals(self.store.roster()) > fetched_removals {
             return true;
         }
         let others = self.exchanges.keys().copied().filter(|node| self.can_reach(*node));

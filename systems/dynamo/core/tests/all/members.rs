@@ -172,7 +172,7 @@ fn a_key_is_served_while_one_home_is_down_and_another_has_just_joined() {
     let founder = NodeId(0);
     let mut cluster = Cluster::with_sole_founder(4);
     let invite = |node: NodeId| Call::Invite(format!("http://{node}"), node);
-    let [down, other, joiner] = [1, 2, 3].map(NodeId);
+    let [other, down, joiner] = [1, 2, 3].map(NodeId);
     cluster.call(founder, invite(down));
     cluster.call(founder, invite(other));
     cluster.run(2 * CALM);
@@ -226,6 +226,27 @@ fn fallback_nodes_do_not_make_up_for_a_lost_disk_while_the_other_copy_is_down() 
         cluster.run(CALM);
         assert_eq!(cluster.ask(stale, USUAL, "get k"), "Err(Unavailable)");
     }
+}
+
+#[test]
+fn a_fallback_node_that_has_fetched_its_own_keys_does_not_make_up_for_a_lost_disk() {
+    let mut cluster = Cluster::new(5, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    let [lost, down, stale, fallback] = [nodes[0], nodes[1], nodes[2], nodes[4]];
+    cluster.isolated = Some(stale);
+    assert_eq!(cluster.ask(lost, USUAL, "set k 1000"), "OK");
+    cluster.delay = loses_pages;
+    cluster.side = vec![lost];
+    cluster.isolated = None;
+    cluster.run(FAILURE);
+    assert!(gives_up(&mut cluster, stale, lost));
+    cluster.run(CALM);
+    // It coordinates the read because it reaches nobody at first.
+    cluster.isolated = Some(fallback);
+    cluster.split(&[lost, down]);
+    let read = cluster.send(fallback, USUAL, "get k");
+    cluster.isolated = None;
+    assert_eq!(cluster.reply(read), "Err(Unavailable)");
 }
 
 #[test]

@@ -166,3 +166,12 @@ fn a_move_that_fails_before_its_copy_promises_that_nothing_has_changed() {
         assert!(reply.starts_with("NOREPLICAS"), "{reply}");
     }
 }
+
+#[test]
+fn a_rename_that_has_changed_nothing_does_not_stop_increments() {
+    let (mut cluster, homes) = three_nodes("hset k a 10 b 7");
+    cluster.paused = Some(homes[0]);
+    let reply = follow(&mut cluster, homes[2], "rename k m", |_, _| {});
+    assert!(reply.starts_with("TRYAGAIN"), "{reply}");
+    assert_eq!(cluster.ask(homes[2], USUAL, "hincrby k a 1"), "11");
+}

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::arguments::{is, syntax_error};
+use super::claims::is_barrier;
 use super::command::{Access, Command};
 use super::fields::{ELEMENT_BYTES, check_marker_room, field};
 use super::table::writes;
@@ -46,7 +47,9 @@ pub(super) const INTERNAL: &[Command] = &[Command::key(NAME, 4, Access::Write, |
 /// write, it also lets later writes void its versions.
 pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Bytes> {
     let mut subjects = BTreeSet::new();
-    if let Some(commands) = commands {
+    if let Some(commands) = commands
+        && !is_only_barrier(commands)
+    {
         let arguments = commands.iter().flat_map(|words| words.iter().skip(2));
         subjects.extend(arguments.take(MAX_ARGUMENTS).map(|word| subject_of_word(word)));
         let unnamed = [Kind::String, Kind::Expiry].map(Field::first);
@@ -58,6 +61,12 @@ pub fn fence(key: &Bytes, tag: u64, commands: Option<&[Vec<Bytes>]>) -> Vec<Byte
     }
     let tag = Bytes::copy_from_slice(&tag.to_be_bytes());
     Vec::from([NAME.into(), key.clone(), tag, subjects.into_iter().flatten().collect()])
+}
+
+/// Returns whether a request is the first step of a move, which leaves no versions.
+fn is_only_barrier(commands: &[Vec<Bytes>]) -> bool {
+    commands.iter().any(|words| is_barrier(words))
+        && commands.iter().all(|words| is_barrier(words) || !writes(words))
 }
 
 /// Returns the subjects that say which fields of a hash some commands may replace.
