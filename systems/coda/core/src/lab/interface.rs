@@ -115,6 +115,14 @@ pub enum Request {
     Rot(u64),
     /// Another program appends to a file, and the editor then saves it in one of four ways.
     AppendAndSave(String, u64),
+    /// Another program reads a file and closes it, and the editor then saves it in those ways.
+    ReadAndSave(String, u64),
+    /// Writes, shortens and extends a file through one handle. The number also chooses the calls.
+    Rework(String, u64),
+    /// Makes the missing directories of a path, and writes the file.
+    Unpack(String, u64),
+    /// Removes an object with everything below it.
+    RemoveTree(String),
 }
 
 impl Request {
@@ -124,6 +132,8 @@ impl Request {
         match self {
             Append(path, _)
             | AppendAndSave(path, _)
+            | ReadAndSave(path, _)
+            | Rework(path, _)
             | Patch(path, ..)
             | Resize(path, _)
             | Edit(path, _) => Some(path),
@@ -228,6 +238,10 @@ impl Display for Request {
             Request::Install(path, number) => write!(f, "install {path} {number}"),
             Request::Modify(path, way) => write!(f, "modify {path} way={way}"),
             Request::AppendAndSave(path, number) => write!(f, "append-and-save {path} {number}"),
+            Request::ReadAndSave(path, number) => write!(f, "read-and-save {path} {number}"),
+            Request::Rework(path, number) => write!(f, "rework {path} {number}"),
+            Request::Unpack(path, number) => write!(f, "unpack {path} {number}"),
+            Request::RemoveTree(path) => write!(f, "remove-tree {path}"),
             Request::Unmount => f.write_str("unmount"),
             Request::MkdirAs(path, Access { mode, owner, group }) => {
                 write!(f, "mkdir {path} {mode:o} {owner}:{group}")

@@ -103,6 +103,9 @@ impl<'a> Merged<'a> {
             if !is_heir && !self.has_cause(flag, before, after, &result) {
                 return Err("flags a conflict that has not happened");
             }
+            if self.displaces_later_side(flag, &result) {
+                return Err("gives a contested name to the earlier side");
+            }
             if self.could_unite(flag, &result) {
                 return Err("keeps apart what both sides have made alike");
             }
@@ -240,6 +243,20 @@ impl<'a> Merged<'a> {
             }
         };
         is_right && flag.later == self.client
+    }
+
+    /// Returns whether an object of the client has made way for one that the client has not sent.
+    /// A repair takes the holder of the name for the later side.
+    fn displaces_later_side(&self, flag: &Conflict, result: &Object) -> bool {
+        let ConflictKind::Displaced(link) = &flag.kind else { return false };
+        let is_sent = |id| self.changes.get(&id).is_some_and(|it| it.after.is_some());
+        // An heir has the flags of its twin, and the earlier sides have some of their own.
+        let is_old = |object: Object| object.conflicts.contains(flag);
+        flag.later == self.client
+            && is_sent(result.id)
+            && self.new.lookup(link).is_some_and(|holder| !is_sent(holder))
+            && flag.name_in(result).is_some()
+            && !self.old.in_conflict().any(is_old)
     }
 
     /// Returns whether an object was displaced by an equal file, or by a directory of its kind.

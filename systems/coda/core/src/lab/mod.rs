@@ -80,7 +80,7 @@ parameters! {
         tick: u32 = 0 => [1],
         /// The kind of requests that random runs make most.
         focus: Focus = Focus::Everything =>
-            [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins],
+            [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins, Focus::Trees],
     }
 }
 

@@ -26,6 +26,8 @@ named! {
         Hoard,
         /// Clients make equal files, and give them further names.
         Twins,
+        /// Trees of several levels are written, and removed as a whole.
+        Trees,
     }
 }
 
@@ -48,6 +50,7 @@ pub fn draw(focus: Focus, number: u64, random: &mut Random) -> Request {
         Focus::Handles => draw_for_handle(number, random),
         Focus::Hoard => draw_for_hoard(number, random),
         Focus::Twins => draw_twin(random),
+        Focus::Trees => draw_for_tree(number, random),
     }
 }
 
@@ -128,7 +131,7 @@ fn draw_for_directory(random: &mut Random) -> Request {
 
 fn draw_for_handle(number: u64, random: &mut Random) -> Request {
     let file = if random.chance(3, 4) { "f".into() } else { path(FILES, random) };
-    match random.below(51) {
+    match random.below(56) {
         0..4 => Request::Open(file),
         32 | 33 => Request::Modify(file, random.below(3)),
         34 | 35 => Request::Install(file, number),
@@ -140,6 +143,8 @@ fn draw_for_handle(number: u64, random: &mut Random) -> Request {
         43 | 44 => Request::Read("f".into()),
         45 | 46 => Request::Append("!".into(), number),
         47 | 50 => Request::AppendAndSave("!".into(), number),
+        51..54 => Request::ReadAndSave("!".into(), number),
+        54 | 55 => Request::Rework(file, number),
         48 => Request::Save("!".into(), number),
         49 => Request::Patch("!".into(), 0, number),
         4..6 => Request::Redirect(file),
@@ -180,6 +185,15 @@ fn draw_twin(random: &mut Random) -> Request {
         13 => Request::Chmod(file, pick(MODES, random)),
         4..7 => Request::Link(file, other),
         _ => Request::Remove(file),
+    }
+}
+
+fn draw_for_tree(number: u64, random: &mut Random) -> Request {
+    match random.below(12) {
+        0..7 => Request::Unpack(path(&["d/e/f", "d/e/f", "d/e/g", "d/e/d/f"], random), number),
+        7..10 => Request::RemoveTree(path(&["d", "d", "d", "d/e"], random)),
+        10 => Request::Move("f".into(), "d/e/f".into()),
+        _ => Request::Disconnect,
     }
 }
 

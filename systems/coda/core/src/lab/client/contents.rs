@@ -3,6 +3,8 @@
 //! The ledger gets every version that a program has closed, and every version that it may replace.
 //! It may not replace one that has arrived unseen, so the invariants notice if that is lost.
 
+use model::Random;
+
 use super::reference::NameCall;
 use super::{ACCESS, Client, EDITOR, OTHER, grow, violation};
 use crate::lab::interface::{COLLIDING, COMMON, Request};
@@ -17,6 +19,10 @@ const REPLACE: OpenFlags = OpenFlags { mode: OpenMode::Truncate, ..IN_PLACE };
 
 /// The name under which programs write a file before they rename it.
 const TEMPORARY: &str = "t";
+
+/// The calls with which a program reworks a file, and the limit of their offsets and sizes.
+const REWORK_CALLS: usize = 4;
+const REWORK_BYTES: u64 = 8;
 
 /// What all handles of one file must see.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -65,6 +71,12 @@ impl Client {
                 self.write_and_close(id, None, *number)?;
             }
             Request::AppendAndSave(path, number) => self.append_and_save(path, *number)?,
+            Request::ReadAndSave(path, number) => self.read_and_save(path, *number)?,
+            Request::Rework(path, number) => self.rework(path, *number)?,
+            Request::Unpack(path, number) => {
+                self.make_parents(path)?;
+                self.replace(path, *number, OTHER)?;
+            }
             Request::Patch(path, offset, number) => {
                 let id = self.open(path, IN_PLACE, EDITOR)?;
                 self.write_and_close(id, Some(*offset), *number)?;
@@ -113,6 +125,13 @@ impl Client {
     pub(super) fn is_unseen(&self, file: &Object, process: u32) -> bool {
         self.is_foreign(file)
             && (self.missed.contains(&file.id) || process == EDITOR && self.is_unread(file))
+    }
+
+    /// Returns whether a process must not take the last name from a version unnoticed. The editor
+    /// goes by its own reading, and the rename of another program by the last reading of all.
+    pub(super) fn is_unseen_by_remover(&self, file: &Object, process: u32) -> bool {
+        let is_read = file.links.iter().any(|link| self.read_by_others.contains(link));
+        self.is_unseen(file, if is_read { process } else { EDITOR })
     }
 
     /// Returns whether another client has written the bytes of a file.
@@ -190,6 +209,28 @@ impl Client {
         self.replace(TEMPORARY, number, process)?;
         let (from, to) = (self.link(TEMPORARY)?, self.link(path)?);
         self.call_as(NameCall::Rename(from, to, Replacement::Replace), process)
+    }
+
+    fn read_and_save(&mut self, path: &str, number: u64) -> Result<(), Error> {
+        let path = self.expand(path)?;
+        let id = self.open(&path, READ, OTHER)?;
+        self.close(id, OpenMode::Read)?;
+        self.save_somehow(path, number)
+    }
+
+    /// Changes one draft several times, so that each call meets what the earlier ones have left.
+    fn rework(&mut self, path: &str, number: u64) -> Result<(), Error> {
+        let id = self.open(path, IN_PLACE, OTHER)?;
+        let mut random = Random::new(number);
+        let changed = (0..REWORK_CALLS).try_for_each(|_| {
+            let position = random.below(REWORK_BYTES);
+            if random.chance(1, 2) {
+                self.write(id, Some(position), number)
+            } else {
+                self.truncate(id, position)
+            }
+        });
+        self.close(id, OpenMode::Write).and(changed)
     }
 
     /// Reads a file and saves it. Checks that the save is based on what was read, so that it
@@ -284,11 +325,11 @@ impl Client {
         }
         let version = view.version;
         for link in file.links {
-            // A rename is judged by the last reading of any process.
-            match (flags.reads, process) {
-                (true, EDITOR) => _ = self.last_read.insert(link, version),
-                (true, _) => _ = self.last_read.remove(&link),
-                (false, _) => {}
+            if flags.reads && process == EDITOR {
+                self.read_by_others.remove(&link);
+                self.last_read.insert(link, version);
+            } else if flags.reads {
+                self.read_by_others.insert(link);
             }
         }
         self.check_views().map(|()| id)

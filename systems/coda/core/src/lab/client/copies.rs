@@ -13,6 +13,11 @@ impl Client {
     pub(super) fn append_and_save(&mut self, path: &str, number: u64) -> Result<(), Error> {
         let path = self.expand(path)?;
         self.use_contents(&Request::Append(path.clone(), number))?;
+        self.save_somehow(path, number)
+    }
+
+    /// Lets the editor save a file in the way that the number chooses.
+    pub(super) fn save_somehow(&mut self, path: String, number: u64) -> Result<(), Error> {
         let save = match number % 4 {
             0 => Request::Save(path, number),
             1 => Request::Patch(path, 0, number),

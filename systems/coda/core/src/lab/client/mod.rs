@@ -65,6 +65,8 @@ pub struct Client {
     views: BTreeMap<Id, View>,
     /// The checksum that the editor has last read under each name.
     last_read: BTreeMap<Link, u32>,
+    /// The names that another program has read since then.
+    read_by_others: BTreeSet<Link>,
     /// The names under which a program has appended to a version that the editor has missed.
     inherited: BTreeSet<Link>,
     /// Whether a file that was opened to write in place may still be open.
@@ -99,6 +101,7 @@ impl Client {
             reader: None,
             views: BTreeMap::new(),
             last_read: BTreeMap::new(),
+            read_by_others: BTreeSet::new(),
             inherited: BTreeSet::new(),
             may_write_blindly: false,
             missed: BTreeSet::new(),

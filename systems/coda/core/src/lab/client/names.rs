@@ -28,6 +28,7 @@ impl Client {
                 let object = self.names()?.get(self.find(path)?);
                 NameCall::Remove(self.link(path)?, object.is_some_and(|it| it.is_folder()))
             }
+            Request::RemoveTree(path) => return self.remove_tree(self.link(path)?),
             Request::RemoveOutdated => NameCall::Remove(self.outdated_name()?, false),
             Request::Move(from, to) => rename(from, to, Replacement::Replace)?,
             Request::MoveOut(from, to) => {
@@ -59,6 +60,27 @@ impl Client {
         self.call(call)
     }
 
+    /// Makes the directories that a path lacks, as `mkdir -p` does.
+    pub(super) fn make_parents(&mut self, path: &str) -> Result<(), Error> {
+        for (end, _) in path.match_indices('/') {
+            if self.find(&path[..end]).is_err() {
+                self.change_names(&Request::Mkdir(path[..end].into()))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes a name and all names below it, as `rm -r` does.
+    fn remove_tree(&mut self, link: Link) -> Result<(), Error> {
+        let names = self.names()?;
+        let object = names.lookup(&link).and_then(|id| names.get(id)).ok_or(Error::NotFound)?;
+        let below = names.entries(object.id).map(|(name, _)| Link::new(object.id, name));
+        for entry in Vec::from_iter(below) {
+            self.remove_tree(entry)?;
+        }
+        self.call(NameCall::Remove(link, object.is_folder()))
+    }
+
     /// Makes a call of the editor.
     pub(super) fn call(&mut self, call: NameCall) -> Result<(), Error> {
         self.call_as(call, EDITOR)
@@ -69,7 +91,7 @@ impl Client {
         self.announce(&call, process)?;
         let (before, now) = (self.names()?.clone(), self.now);
         let unseen = BTreeSet::from_iter(
-            before.objects().filter(|it| self.is_unseen(it, EDITOR)).map(|it| it.id),
+            before.objects().filter(|it| self.is_unseen_by_remover(it, process)).map(|it| it.id),
         );
         let mut changed = Invalidations::default();
         let result = self.attempt(|venus| match &call {
