@@ -45,6 +45,14 @@ pub enum Command {
         /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
         comparisons: Vec<(BlobPair, bool)>,
     },
+    /// Does what [`Command::Merge`] does, by the rules of format 4: a file whose hard links both
+    /// sides have removed returns beside a new file of its name.
+    MergeFormat4 {
+        /// The transaction.
+        id: TransactionId,
+        /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
+        comparisons: Vec<(BlobPair, bool)>,
+    },
     /// Merges a transaction whose parts are staged and whose blobs are in GFS.
     Merge {
         /// The transaction.
@@ -178,6 +186,7 @@ impl Display for Command {
             Command::Commit(id)
             | Command::Reintegrate { id, .. }
             | Command::MergeFormat3 { id, .. }
+            | Command::MergeFormat4 { id, .. }
             | Command::Merge { id, .. } => {
                 write!(f, "Commit #{}", id.number)
             }

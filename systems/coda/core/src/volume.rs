@@ -21,7 +21,7 @@ use crate::transaction::{Change, Identity, PART_BYTES, TransactionId};
 use crate::version::{ClientId, Id};
 
 /// The version of the commands and the checkpoints.
-pub const FORMAT: u64 = 4;
+pub const FORMAT: u64 = 5;
 
 /// The number of objects beyond which a client creates none. Every client keeps all names, in
 /// about 200 bytes of memory each.
@@ -399,6 +399,9 @@ impl Machine for Volume {
             Command::MergeFormat3 { id, comparisons } => {
                 self.commit(id, Rules::Format3, &comparisons, time)
             }
+            Command::MergeFormat4 { id, comparisons } => {
+                self.commit(id, Rules::Format4, &comparisons, time)
+            }
             Command::Merge { id, comparisons } => {
                 self.commit(id, Rules::Current, &comparisons, time)
             }
@@ -473,6 +476,7 @@ impl Machine for Volume {
             Command::Commit(id)
             | Command::Reintegrate { id, .. }
             | Command::MergeFormat3 { id, .. }
+            | Command::MergeFormat4 { id, .. }
             | Command::Merge { id, .. } => id.parts > 1,
             _ => false,
         }
@@ -489,6 +493,7 @@ impl Machine for Volume {
             Command::Stage { changes, .. } => encode(changes).len(),
             Command::Reintegrate { comparisons, .. }
             | Command::MergeFormat3 { comparisons, .. }
+            | Command::MergeFormat4 { comparisons, .. }
             | Command::Merge { comparisons, .. } => 32 + encode(comparisons).len(),
             _ => 32,
         }

@@ -61,6 +61,8 @@ pub enum Rules {
     Format2,
     /// A repaired flag stays if it mentions a directory that has joined another.
     Format3,
+    /// A file whose hard links both sides have removed does not claim the name that it gets back.
+    Format4,
     Current,
 }
 
@@ -106,7 +108,9 @@ pub fn merge(
 ) -> Outcome {
     let changes = changes.map(|change| match rules {
         Rules::Format1 => change,
-        Rules::Format2 | Rules::Format3 | Rules::Current => follow_joins(names, change),
+        Rules::Format2 | Rules::Format3 | Rules::Format4 | Rules::Current => {
+            follow_joins(names, change)
+        }
     });
     let changes = BTreeMap::from_iter(changes.filter_map(|change| Some((change.id()?, change))));
     let mut merge = Merge {
@@ -223,6 +227,10 @@ impl Merge<'_> {
                 }
             };
             merged.links = links.clone();
+            // The earlier side may have given these names to other files.
+            if remover == Side::Earlier && self.rules == Rules::Current {
+                self.claims.extend(links.iter().map(|link| (id, link.clone())));
+            }
             self.flag(id, self.conflict(ConflictKind::Removed(remover), earlier));
         }
         if after.access != before.access {
@@ -236,7 +244,7 @@ impl Merge<'_> {
         merged.modified = choose(before.modified, after.modified, current.modified);
         merged.changed = choose(before.changed, after.changed, current.changed);
         merged.conflicts = combine_sets(&before.conflicts, &after.conflicts, &current.conflicts);
-        if self.rules == Rules::Current {
+        if matches!(self.rules, Rules::Format4 | Rules::Current) {
             // The change was restated, but a flag may mention a directory that has joined another.
             let repaired = &before.conflicts - &after.conflicts;
             let restate = |it: &Conflict| it.clone().with_parent(|id| follow_join(self.names, id));

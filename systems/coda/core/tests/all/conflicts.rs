@@ -1,7 +1,9 @@
 //! The results of merges and of repairs.
 
 use coda::conflict::Side;
+use coda::interface::{Command, Reply};
 use coda::venus::{Error, Keep, OpenMode};
+use replica::Machine;
 
 use crate::support::{Client, Servers, id, run, two_clients};
 
@@ -158,4 +160,34 @@ fn a_repair_merges_two_folders_and_flags_the_files_that_both_have() {
     assert_eq!(repair(&mut later, "n/s/c", Keep::Merged), Err(Error::NotFolder));
     repair(&mut later, "n/s/c", Keep::Only(Side::Earlier)).and(servers.sync(&mut later)).unwrap();
     assert!(servers.describe().contains("n/s/c.conflict-1=3 n/s/c=1 "));
+}
+
+/// Returns the servers and a client that has yet to send its write of f. Each side has removed one
+/// of the file's two names, and the earlier side has made a new f.
+fn before_a_return_to_a_taken_name() -> (Servers, Client) {
+    let (mut servers, mut earlier, mut later) = two_clients();
+    run(&mut earlier, "ln f h").unwrap();
+    servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+    run(&mut earlier, "rm f; write f 1").and(run(&mut later, "rm h; write f 2")).unwrap();
+    servers.sync(&mut earlier).unwrap();
+    (servers, later)
+}
+
+#[test]
+fn the_later_writer_has_the_name_if_both_sides_have_removed_a_hard_link() {
+    let (mut servers, mut later) = before_a_return_to_a_taken_name();
+    servers.sync(&mut later).unwrap();
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f.conflict-1=1! f=2");
+    repair(&mut later, "f.conflict-1", Keep::Only(Side::Later)).unwrap();
+    servers.sync(&mut later).unwrap();
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f=2");
+}
+
+#[test]
+fn a_commit_of_format_4_replays_by_its_own_rules() {
+    let (mut servers, mut later) = before_a_return_to_a_taken_name();
+    let (id, comparisons) = servers.stage(&mut later);
+    let commit = Command::MergeFormat4 { id, comparisons };
+    assert_eq!(servers.volume.apply(commit, 0), Reply::Committed);
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f.conflict-1=2! f=1");
 }

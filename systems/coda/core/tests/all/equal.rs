@@ -1,8 +1,8 @@
 //! Changes that two clients both make: new directories of one name, and equal contents.
 
 use coda::interface::{Command, Reply};
-use coda::venus::{Keep, Step};
-use replica::{Machine, Operation};
+use coda::venus::Keep;
+use replica::Machine;
 
 use crate::support::{Client, Servers, run, two_clients};
 
@@ -111,14 +111,7 @@ fn a_repair_lasts_if_its_flag_mentions_a_directory_that_has_joined_another() {
 #[test]
 fn a_commit_of_format_3_replays_by_its_own_rules() {
     let (mut servers, mut client) = repair_after_a_join();
-    let (id, comparisons) = loop {
-        match client.clone().step(true).unwrap() {
-            Step::Call(Operation::Update(Command::Merge { id, comparisons })) => {
-                break (id, comparisons);
-            }
-            _ => assert!(servers.step(&mut client).unwrap()),
-        }
-    };
+    let (id, comparisons) = servers.stage(&mut client);
     let commit = Command::MergeFormat3 { id, comparisons };
     assert_eq!(servers.volume.apply(commit, 0), Reply::Committed);
     assert_eq!(servers.describe(), "e/! e/d/ e/d/x=x f=f");

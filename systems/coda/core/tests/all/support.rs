@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use coda::interface::{Command, Founding};
+use coda::interface::{BlobPair, Command, Founding};
 use coda::object::{Access, Blob, Kind, Link, Piece};
+use coda::transaction::TransactionId;
 use coda::venus::{AttributeChange, Error, OpenMode, Replacement, Settings, Step};
 use coda::version::Id;
 use coda::{Venus, Volume};
@@ -39,6 +40,18 @@ impl Servers {
         client.doubt();
         while self.step(client)? {}
         Ok(())
+    }
+
+    /// Takes the steps of a client before its merge. Returns the fields of that command.
+    pub fn stage(&mut self, client: &mut Client) -> (TransactionId, Vec<(BlobPair, bool)>) {
+        loop {
+            match client.clone().step(true).unwrap() {
+                Step::Call(Operation::Update(Command::Merge { id, comparisons })) => {
+                    return (id, comparisons);
+                }
+                _ => assert!(self.step(client).unwrap()),
+            }
+        }
     }
 
     /// Takes one step of a client. Returns whether there was one.

@@ -72,6 +72,19 @@ fn the_kept_log_of_format_4_has_a_repair_after_a_join() {
 }
 
 #[test]
+fn the_kept_log_of_format_5_has_a_file_that_returned_to_a_taken_name() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::prepared(1, &[], |data| {
+        let copied = Command::new("cp").arg("-r").arg(sample("../v5/servers/.")).arg(data).status();
+        assert!(copied.unwrap().success());
+    });
+    let _mount = site.mount("a", &[]);
+    assert_eq!(site.shell("cd a; stat -c '%n %s' *"), "f 6\nf.conflict-1 8");
+}
+
+#[test]
 fn the_kept_backup_is_restored_whole_or_not_at_all() {
     let mut site = Site::new(1);
     let mut bytes = fs::read(sample("backup")).unwrap();
