@@ -193,7 +193,19 @@ impl Object {
         }
         let mut has_counter = false;
         bases.retain(|it| !is_shared(it) || !core::mem::replace(&mut has_counter, true));
-        bases.into_iter().map(|base| self.joined_value(field, base, versions)).collect()
+        bases.into_iter().map(|base| self.own_value(field, base, versions)).collect()
+    }
+
+    /// Returns the value of a base. A counter lacks the concurrent number, which is a sibling too.
+    fn own_value(&self, field: &Field, base: &Version, versions: &[Version]) -> Bytes {
+        let value = self.joined_value(field, base, versions);
+        if !is_shared(base) {
+            return value;
+        }
+        let added = concurrent_number(versions).unwrap_or(0);
+        let resolved = best_resolution(versions).and_then(|it| number(it.bytes())).unwrap_or(0);
+        let sum = number(&value).unwrap_or(0);
+        sum.wrapping_sub(added).wrapping_add(resolved).to_string().into()
     }
 
     /// Returns the number of fields of a kind whose names precede this one.

@@ -419,3 +419,11 @@ fn faults_refuse_no_increment_while_only_one_member_is_down() {
     let object = cluster.node(nodes[0]).store().get(&Key::new(0, "k".into())).0.unwrap();
     assert!(object.iter().count() < 24);
 }
+
+#[test]
+fn a_counter_that_began_with_an_increment_does_not_include_its_sibling() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    assert_eq!(cluster.ask(NodeId(0), USUAL, "incr k"), "1");
+    act(&mut cluster, Action::Put(VersionVector::default(), "50".into()));
+    assert_eq!(siblings(&mut cluster).0, ["50", "1"]);
+}
