@@ -343,15 +343,10 @@ impl Session {
         let compiled = self.compile_portal(portal)?;
         let transaction = &mut self.context.transaction;
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);
-        let is_insert =
-            matches!(&compiled.work, Work::Change(it) if matches!(it.action, Action::Insert(..)));
         if compiled.reads_catalog || (has_no_catalog && !compiled.relations.is_empty()) {
             transaction.refresh(Timestamp::default()).await?;
-        } else if compiled.relations.len() > 1
-            || (is_insert && !is_single)
-            || transaction.listing.is_some()
-        {
-            // A join may skip a table, an INSERT may read nothing, and system tables have no fence.
+        } else if may_miss_fence(&compiled, is_single) || transaction.listing.is_some() {
+            // System tables have no fence.
             transaction.revalidate().await?;
         }
         if Arc::ptr_eq(&compiled.catalog, &transaction.snapshot.catalog) {
@@ -404,6 +399,13 @@ impl Session {
             && (is_query || transaction.buffer.mark() == mark)
         {
             transaction.refresh(Timestamp::default()).await?;
+        } else if transaction.reads != reads
+            && transaction.mode == Mode::Locking
+            && !is_single
+            && may_miss_fence(&compiled, is_single)
+        {
+            // Its reads may be newer than the definition of a table that it has not read.
+            transaction.revalidate().await?;
         }
         if is_single && (compiled.takes_locks || tag.is_some()) {
             self.commit().await?;
@@ -580,4 +582,12 @@ impl Session {
         }
         Ok(())
     }
+}
+
+/// Returns whether a statement may end without a request to one of its tables. A join may skip a
+/// table, and an INSERT may read nothing.
+fn may_miss_fence(compiled: &Compiled, is_single: bool) -> bool {
+    let is_insert =
+        matches!(&compiled.work, Work::Change(it) if matches!(it.action, Action::Insert(..)));
+    compiled.relations.len() > 1 || (is_insert && !is_single)
 }

@@ -22,6 +22,8 @@ pub struct TestMap {
     pub refusal: Mutex<Option<Refusal>>,
     /// The age in each commit.
     pub ages: Mutex<Vec<Timestamp>>,
+    /// What happens while the next read waits for its locks.
+    pub during_wait: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
 
 impl Map for TestMap {
@@ -29,6 +31,10 @@ impl Map for TestMap {
         self.calls.fetch_add(1, SeqCst);
         if let Request::Commit { transaction, .. } = &request {
             self.ages.lock().unwrap().push(transaction.age);
+        }
+        if let Request::Read { view: spanner_keys::View::Locked(..), .. } = &request {
+            let action = self.during_wait.lock().unwrap().take();
+            action.into_iter().for_each(|action| action());
         }
         let is_refused = matches!(request, Request::Commit { .. })
             && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();

@@ -55,6 +55,17 @@ fn a_change_that_touches_no_row_sees_a_drop_even_after_other_writes() {
 }
 
 #[test]
+fn an_insert_that_has_waited_for_a_parent_obeys_the_constraints_of_that_time() {
+    let (map, mut a, mut b) = two_nodes();
+    run(&mut b, "create table child (k int references t)");
+    *map.during_wait.lock().unwrap() = Some(Box::new(move || {
+        run(&mut a, "alter table child add check (k <> 999)");
+        run(&mut a, "insert into t values (999, 0)");
+    }));
+    assert_eq!(run(&mut b, "begin; insert into child values (999)"), "BEGIN\nERROR:  23514");
+}
+
+#[test]
 fn the_literals_of_a_view_are_read_once() {
     let (_, mut a, mut b) = two_nodes();
     run(&mut a, "set timezone = 'Asia/Tokyo'; create table sale (at timestamptz, day date)");
