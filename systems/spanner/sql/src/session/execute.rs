@@ -395,10 +395,12 @@ impl Session {
         let transaction = &mut self.context.transaction;
         if transaction.reads == reads
             && !compiled.relations.is_empty()
-            && !compiled.reads_catalog
             && (is_query || transaction.buffer.mark() == mark)
         {
-            transaction.refresh(Timestamp::default()).await?;
+            if !compiled.reads_catalog {
+                transaction.refresh(Timestamp::default()).await?;
+            }
+            transaction.confirm_locks().await?;
         } else if transaction.reads != reads
             && transaction.mode == Mode::Locking
             && !is_single

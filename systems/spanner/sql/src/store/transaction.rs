@@ -149,6 +149,16 @@ impl Transaction {
         if is_current { self.catch_up() } else { self.refresh(Timestamp::default()).await }
     }
 
+    /// Fails if it has lost a lock, because its earlier reads may then be older than its catalog.
+    pub async fn confirm_locks(&mut self) -> Result<()> {
+        if self.has_locks && self.mode == Mode::Locking {
+            // A call without reads does nothing else.
+            let view = View::Locked(self.id, Lock::Shared);
+            self.call_read(view, self.snapshot.known, Vec::new()).await?.map_err(refusal_error)?;
+        }
+        Ok(())
+    }
+
     /// Returns the latest catalog that the transaction knows, without its own changes.
     pub fn committed_catalog(&self) -> &Arc<Catalog> {
         self.base.as_ref().unwrap_or(&self.snapshot.catalog)
@@ -164,11 +174,7 @@ impl Transaction {
             Mode::At(_) => {}
             Mode::Locking => {
                 self.listing = Some(Listing { catalog, time, is_fixed: false });
-                if self.has_locks {
-                    // A call without reads confirms the locks.
-                    let view = View::Locked(self.id, Lock::Shared);
-                    self.call_read(view, time, Vec::new()).await?.map_err(refusal_error)?;
-                }
+                self.confirm_locks().await?;
             }
         }
         Ok(())

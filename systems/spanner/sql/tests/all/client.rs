@@ -22,6 +22,8 @@ pub struct TestMap {
     pub refusal: Mutex<Option<Refusal>>,
     /// The age in each commit.
     pub ages: Mutex<Vec<Timestamp>>,
+    /// The answer to the next read with locks.
+    pub read_refusal: Mutex<Option<Refusal>>,
     /// What happens while the next read waits for its locks.
     pub during_wait: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
@@ -35,6 +37,9 @@ impl Map for TestMap {
         if let Request::Read { view: spanner_keys::View::Locked(..), .. } = &request {
             let action = self.during_wait.lock().unwrap().take();
             action.into_iter().for_each(|action| action());
+            if let Some(refusal) = self.read_refusal.lock().unwrap().take() {
+                return Box::pin(async { Err(refusal) });
+            }
         }
         let is_refused = matches!(request, Request::Commit { .. })
             && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();

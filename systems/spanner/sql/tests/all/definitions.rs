@@ -1,5 +1,7 @@
 //! Definitions mean the same on all nodes, and under all settings.
 
+use spanner_keys::Refusal;
+
 use crate::client::{run, wait};
 use crate::transactions::two_nodes;
 
@@ -63,6 +65,15 @@ fn an_insert_that_has_waited_for_a_parent_obeys_the_constraints_of_that_time() {
         run(&mut a, "insert into t values (999, 0)");
     }));
     assert_eq!(run(&mut b, "begin; insert into child values (999)"), "BEGIN\nERROR:  23514");
+}
+
+#[test]
+fn a_query_without_reads_shows_no_definition_from_after_a_lost_lock() {
+    let (map, mut a, mut b) = two_nodes();
+    assert_eq!(run(&mut b, "begin; select v from t where k = 1"), "BEGIN\n1");
+    run(&mut a, "create view later as select k from t");
+    *map.read_refusal.lock().unwrap() = Some(Refusal::Aborted("It has lost its locks.".into()));
+    assert_eq!(run(&mut b, "select * from later limit 0"), "ERROR:  40001");
 }
 
 #[test]
