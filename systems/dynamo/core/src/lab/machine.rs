@@ -87,7 +87,7 @@ impl Machine {
     /// Reports a write at a node that is alone. That leaves no operation for the witness to see.
     fn report_lone_write(&self, request: &Request, out: &mut Out<Self>) {
         if self.node.ring().replicas() < 2
-            && let Some(report) = ExecutedWrite::report(&self.node, request)
+            && let Some(report) = ExecutedWrite::report(&self.node, request, out.time_of_day())
         {
             out.indicate(report);
         }
@@ -120,7 +120,7 @@ impl Machine {
             run(&mut self.node, out);
             self.audit.check_step(&self.node, out);
         });
-        self.witness.note_step(&self.node, &mut outputs);
+        self.witness.note_step(&self.node, out.time_of_day(), &mut outputs);
         if self.node.ring().replicas() < replicas {
             self.node.unexecuted().for_each(|request| self.report_lone_write(request, out));
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_types::{Text, VersionVector, commands};
-use model::NodeId;
+use model::{Moment, NodeId};
 use served::Output;
 
 use crate::Node;
@@ -40,6 +40,8 @@ pub struct ExecutedWrite {
     pub key: String,
     pub verb: String,
     pub stamp: u64,
+    /// The coordinator's time of day in milliseconds.
+    pub millis: u64,
 }
 
 impl Witness {
@@ -52,7 +54,7 @@ impl Witness {
     }
 
     /// Notes a step, and adds the reports of its writes to its outputs.
-    pub fn note_step(&mut self, node: &Node, outputs: &mut Vec<Output<Reply>>) {
+    pub fn note_step(&mut self, node: &Node, time: Moment, outputs: &mut Vec<Output<Reply>>) {
         for output in &*outputs {
             if let Output::Reply { id, reply } = output
                 && let Some(key) = self.calls.remove(id)
@@ -63,7 +65,7 @@ impl Witness {
         }
         for (id, request) in node.writes_after(self.last_operation) {
             self.last_operation = id;
-            outputs.extend(ExecutedWrite::report(node, request));
+            outputs.extend(ExecutedWrite::report(node, request, time));
             if request.key.name == LINEARIZABLE_KEY && request.action.is_plain_set() {
                 let text = Text(&request.action.commands()[0][2]).to_string();
                 outputs.push(Output::Warning { event: VALUE_EVENT.into(), text });
@@ -92,12 +94,17 @@ pub fn written_value(output: &Output<Reply>) -> Option<&str> {
 
 impl ExecutedWrite {
     /// Returns the output that reports a request, if it is a client's write of a watched key.
-    pub fn report(node: &Node, Request { key, action, .. }: &Request) -> Option<Output<Reply>> {
+    pub fn report(
+        node: &Node,
+        Request { key, action, .. }: &Request,
+        time_of_day: Moment,
+    ) -> Option<Output<Reply>> {
         let verb = action.commands().first()?.first()?;
         if !key.name.starts_with(WATCHED_PREFIX.as_bytes()) || verb.starts_with(b"fence") {
             return None;
         }
-        let text = format!("{key} {} {}", node.store().clock(), Text(verb));
+        let millis = time_of_day.0 / 1_000_000;
+        let text = format!("{key} {} {millis} {}", node.store().clock(), Text(verb));
         action.writes().then(|| Output::Warning { event: EVENT.into(), text })
     }
 
@@ -106,7 +113,14 @@ impl ExecutedWrite {
             Output::Warning { event, text } if event == EVENT => text.split_once(' ')?,
             _ => return None,
         };
-        let (stamp, verb) = rest.split_once(' ')?;
-        Some(ExecutedWrite { node, key: key.into(), verb: verb.into(), stamp: stamp.parse().ok()? })
+        let (stamp, rest) = rest.split_once(' ')?;
+        let (millis, verb) = rest.split_once(' ')?;
+        Some(ExecutedWrite {
+            node,
+            key: key.into(),
+            verb: verb.into(),
+            stamp: stamp.parse().ok()?,
+            millis: millis.parse().ok()?,
+        })
     }
 }

@@ -16,6 +16,12 @@ impl Node {
         writing.map(|(id, operation)| (*id, &*operation.request))
     }
 
+    /// Returns the request that this node coordinates under the tag of its origin.
+    pub(crate) fn tagged(&self, tag: u64) -> Option<&Request> {
+        let mut all = self.operations.values();
+        all.find(|it| it.origin.is_some_and(|origin| origin.tag == tag)).map(|it| &*it.request)
+    }
+
     /// Iterates over the requests that still wait for their execution.
     pub(crate) fn unexecuted(&self) -> impl Iterator<Item = &Request> {
         let reading = self.operations.values().filter(|it| it.phase == Phase::Reading);

@@ -27,6 +27,9 @@ use crate::store::Record;
 /// The ticks after which a node serves although it has not heard from all members.
 pub(super) const START_TICKS: u64 = 10;
 
+/// The ticks for which a node that has left waits for the last active members to confirm that.
+const FAREWELL_TICKS: u64 = 300;
+
 /// The bit in the number of a start by which a node announces format 3. No earlier one sets it.
 pub(super) const FORMAT_3_BOOT: u64 = 1 << 62;
 
@@ -58,6 +61,8 @@ pub(super) struct Peer {
     pub knows_rivals: bool,
     /// The partitions of which it has reported a whole copy during this outage.
     pub copies: Vec<Partition>,
+    /// The tick at which it has first said that this node is removed.
+    pub has_dismissed_at: Option<u64>,
 }
 
 /// Returns the failure detectors of a node.
@@ -95,8 +100,10 @@ impl Node {
         }
         let is_idle = self.store.replicas().is_empty() && self.attempts.is_empty();
         if is_idle && self.store.roster().stage(self.me) == Some(Stage::Leaving) {
-            // The node stops once an active one has heard of this, and says so.
             self.set_stage(self.me, Stage::Removed, out);
+        }
+        if self.has_said_farewell() {
+            out.indicate(Output::Exit(Exit::Removed));
         }
     }
 
@@ -179,18 +186,33 @@ impl Node {
         out.send_durable(to, Message::Members(self.store.roster().clone()));
     }
 
-    /// Returns whether this node may stop once a node of some stage knows that it is removed. One
-    /// that leaves too may stop before any active member has heard that this node has left.
-    pub(super) fn may_stop_after(&self, informed: Option<Stage>) -> bool {
-        self.store.roster().stage(self.me) != Some(Stage::Removed)
-            || !matches!(informed, Some(Stage::Leaving | Stage::Removed))
+    /// Notes that a member takes this node for removed. Returns whether the node may stop.
+    pub(super) fn note_dismissal(&mut self, by: NodeId) -> bool {
+        if self.store.roster().stage(self.me) != Some(Stage::Removed) {
+            return true;
+        }
+        if let Some(peer) = self.peers.get_mut(&by) {
+            peer.has_dismissed_at.get_or_insert(self.ticks);
+        }
+        self.has_said_farewell()
+    }
+
+    /// Returns whether the active members know that this node has left. One alone may leave too, or
+    /// be given up, before it has told the others. One that is down delays the stop only a while.
+    fn has_said_farewell(&self) -> bool {
+        let active = self.store.roster().active();
+        let answers =
+            Vec::from_iter(active.map(|(node, _)| self.peers.get(&node)?.has_dismissed_at));
+        let Some(first) = answers.iter().flatten().min() else { return false };
+        answers.iter().all(Option::is_some) || self.ticks - first >= FAREWELL_TICKS
     }
 
     pub(super) fn merge_roster(&mut self, from: NodeId, other: Roster, out: &mut Out<Self>) {
+        let is_dismissed = other.stage(self.me) == Some(Stage::Removed);
+        if is_dismissed && self.store.roster().stage(self.me) != Some(Stage::Removed) {
+            return out.indicate(Output::Exit(Exit::Removed));
+        }
         match (other.stage(self.me), self.store.roster().stage(self.me)) {
-            (Some(Stage::Removed), _) if self.may_stop_after(other.stage(from)) => {
-                return out.indicate(Output::Exit(Exit::Removed));
-            }
             (None, Some(Stage::Invited)) => return,
             // The sender does not know this node, so it sends no heartbeats with its view.
             (None, _) if self.peers.contains_key(&from) => self.send_roster(from, out),
@@ -209,6 +231,9 @@ impl Node {
         self.describe(&mut roster);
         if roster != *self.store.roster() {
             self.set_roster(roster, out);
+        }
+        if is_dismissed && self.note_dismissal(from) {
+            out.indicate(Output::Exit(Exit::Removed));
         }
     }
 

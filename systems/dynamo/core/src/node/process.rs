@@ -46,7 +46,7 @@ impl Process for Node {
             Input::Forget { before } => self.forget(before),
             Input::Connection(Connection::Connected(nodes)) => self.set_connected(nodes, out),
             Input::Connection(Connection::RemovedBy(node)) => {
-                if self.may_stop_after(self.store.roster().stage(node)) {
+                if self.note_dismissal(node) {
                     out.indicate(Output::Exit(Exit::Removed));
                 }
             }

@@ -426,3 +426,23 @@ fn no_renewal_misses_a_home_that_can_form_a_quorum_with_one_that_is_given_up() {
     cluster.heal();
     assert!(!cluster.ask(nodes[0], USUAL, "persist k").starts_with("Err"));
 }
+
+#[test]
+fn a_node_that_has_left_waits_a_while_for_each_active_member() {
+    let mut start = Cluster::new(3, Settings::default(), None);
+    let [active, leaving, _] = [0, 1, 2].map(NodeId);
+    start.call(active, Call::Remove(leaving));
+    while start.node(leaving).store().roster().stage(leaving) != Some(Stage::Removed) {
+        start.run(1);
+    }
+    // The one that hears of it may be given up before it has told anybody.
+    start.split(&[active]);
+    assert!(!start.exited.contains(&leaving));
+
+    let mut cluster = start.clone();
+    cluster.split(&[]);
+    assert!(cluster.exited.contains(&leaving));
+
+    start.run(30_000);
+    assert!(start.exited.contains(&leaving));
+}

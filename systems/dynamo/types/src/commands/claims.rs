@@ -33,6 +33,9 @@ const CLAIM_MILLIS: u64 = 15_000;
 /// The lease of a hold: half of the time for which a coordinator lets a write wait by default.
 const HOLD_MILLIS: u64 = 2_000;
 
+/// The command that replies with the time by which a coordinator measures leases.
+pub(super) const LEASE_CLOCK: &str = "lease clock";
+
 const DELETE_COPIED: &str = "delete copied";
 const RELEASE_CLAIM: &str = "release claim";
 
@@ -48,6 +51,7 @@ pub(super) const INTERNAL: &[Command] = &[
         let was_claimed = edit.remove(&markers::claim(&it[0]));
         removal.map(|()| was_claimed.into())
     }),
+    Command::key(LEASE_CLOCK, 2, Read, |edit, _| Ok(Reply::Integer(edit.author().now as i64))),
     Command::key("member token", 3, Read, |edit, it| {
         Ok(Reply::Bulk(field_token(edit.object(), &field(Kind::Set, &it[0]))))
     }),
@@ -111,6 +115,20 @@ pub(super) fn unclaimed(
 
 pub(super) fn is_claimed(object: &Object, position: &[u8], now: u64) -> bool {
     is_leased(object, &markers::claim(position), CLAIM_MILLIS, now)
+}
+
+/// Checks that a claim has lasted from one reply of [`LEASE_CLOCK`] to another. An earlier program
+/// does not know that command.
+///
+/// # Errors
+/// The mover has paused, or the clock has jumped. Other clients no longer had to skip the element.
+pub(super) fn check_claim(start: &Reply, end: &Reply) -> Result<(), Reply> {
+    match (start, end) {
+        (Reply::Integer(start), Reply::Integer(end)) if start.abs_diff(*end) >= CLAIM_MILLIS => {
+            Err(error("The move has outlasted its claim, so another client may have the element."))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Returns the token in a reply. A coordinator of format 1 or 2 has none, and could not remove only

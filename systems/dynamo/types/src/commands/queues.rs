@@ -8,6 +8,7 @@ use core::slice::from_ref;
 use bytes::Bytes;
 
 use super::arguments::{at_least, error, is, keyword, syntax_error, unknown_command};
+use super::claims::{LEASE_CLOCK, check_claim};
 use super::command::Access::{Grow, Write};
 use super::command::{Command, Keys};
 use super::float::milliseconds;
@@ -155,7 +156,8 @@ fn move_one(
         [error @ Reply::Error(_), _] | [_, error @ Reply::Error(_)] => return Ok(error.clone()),
         _ => {}
     }
-    let claimed = match &steps.attempt([steps.call(source.claim, from, &[])])?[0] {
+    let start = steps.attempt([steps.call(source.claim, from, &[]).and(LEASE_CLOCK, &[])])?;
+    let claimed = match &start[0] {
         Reply::Array(claimed) => claimed,
         reply if *reply == unknown_command() => {
             return move_without_claim(steps, (from, &source), (to, &target));
@@ -167,9 +169,12 @@ fn move_one(
     };
     let undo = steps.call("release claim", from, from_ref(position));
     push_or_undo(steps, steps.call(target.push, to, from_ref(value)), undo)?;
-    steps
-        .run("remove claimed", from, &[position.clone(), token.clone()])
-        .map_err(Stop::after_copy)?;
+    let removal = steps.call("remove claimed", from, &[position.clone(), token.clone()]);
+    let end = steps.attempt([removal.and(LEASE_CLOCK, &[])])?;
+    if end[0].is_error() {
+        return Err(Stop::from(end[0].clone()).after_copy());
+    }
+    check_claim(&start[1], &end[1]).map_err(|error| Stop::from(error).after_copy())?;
     Ok(Reply::Bulk(value.clone()))
 }
 

@@ -193,3 +193,19 @@ fn other_moves_are_refused_at_a_coordinator_of_an_earlier_format() {
         assert_eq!([keys.run("exists a"), keys.run("exists b")], ["1", "0"]);
     }
 }
+
+#[test]
+fn a_move_that_outlasts_its_claim_says_that_another_client_may_have_the_element() {
+    for (rival, moment) in [("lpop a", 3), ("lpop a", 4), ("lmove a c left left", 4)] {
+        let mut keys = Keys::default();
+        keys.run("rpush a x");
+        let reply = keys.run_with("lmove a b left left", |keys, step, call| {
+            if step == moment {
+                keys.0.values_mut().for_each(|key| key.time += 15_000_000);
+                assert_eq!(keys.run(rival), "x");
+            }
+            keys.answer(call)
+        });
+        assert!(reply.starts_with("UNKNOWN"), "{rival}, step {moment}: {reply}");
+    }
+}

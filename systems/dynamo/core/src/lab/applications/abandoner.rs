@@ -54,6 +54,13 @@ const STORIES: &[[&str; 4]] = &[
     ["del K", "set K x pxat T", "sadd K a", "pexpiretime K"],
     ["set K a", "set K b", RENAME, "get K"],
     ["sadd K a", "sadd K a", SMOVE, "smembers K"],
+    // The later write seems to change nothing.
+    ["set K a", "set K b", "set K a", "get K"],
+    ["set K a", "del K", "set K a", "get K"],
+    ["sadd K a b", "srem K a", "sadd K a", "smembers K"],
+    ["hset K a 1 b 1", "hdel K a", "hset K a 1", "hgetall K"],
+    ["zadd K 1 a 1 b", "zrem K a", "zadd K 1 a", "zcard K"],
+    ["set K a pxat T", "persist K", "pexpireat K T", "pexpiretime K"],
 ];
 
 const RENAME: &str = "rename K K-moved";

@@ -6,15 +6,12 @@ use std::time::Duration;
 
 use model::{Moment, NodeId, NodeSet};
 
-use super::Step;
+use super::{REQUEST_BITS, Step};
 use crate::Node;
 use crate::node::Message;
 
 /// A pause after which the others have surely given up on a simulated node.
 const PAUSE: Duration = Duration::from_millis(500);
-
-/// The bits of a version's tag that are those of its request.
-const REQUEST_BITS: u64 = (1 << 60) - 1;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Freshness {

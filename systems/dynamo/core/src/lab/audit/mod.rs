@@ -10,6 +10,7 @@ mod catch_up;
 mod durability;
 mod freshness;
 mod quorums;
+mod repetitions;
 mod stamps;
 
 use model::{Effect, Moment, NodeId, NodeSet, Out};
@@ -17,6 +18,9 @@ use model::{Effect, Moment, NodeId, NodeSet, Out};
 use crate::Node;
 use crate::node::Message;
 use crate::store::{Record, Update};
+
+/// The bits of a version's tag that are those of its request.
+const REQUEST_BITS: u64 = (1 << 60) - 1;
 
 /// The account of one node since its start.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -29,6 +33,7 @@ pub struct Audit {
     durability: durability::Durability,
     freshness: freshness::Freshness,
     quorums: quorums::Quorums,
+    repetitions: repetitions::Repetitions,
     stamps: stamps::Stamps,
 }
 
@@ -73,6 +78,7 @@ impl Audit {
             self.durability.check(&step),
             self.freshness.check(&step),
             self.quorums.check(&step),
+            self.repetitions.check(&step),
             self.stamps.check(&step),
         ];
         results.into_iter().for_each(|result| self.report(node, result));
@@ -93,6 +99,7 @@ impl Audit {
         self.durability.forget_ended(node);
         self.freshness.forget_ended(node);
         self.quorums.forget_ended(node);
+        self.repetitions.forget_ended(node);
         let result = self.catch_up.check_beliefs(node);
         self.report(node, result);
     }
