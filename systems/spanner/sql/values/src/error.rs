@@ -111,6 +111,7 @@ impl std::error::Error for Error {}
 #[expect(missing_docs, reason = "the appendix explains them")]
 pub mod code {
     pub const SUCCESS: &str = "00000";
+    pub const WARNING: &str = "01000";
     pub const CONNECTION_FAILURE: &str = "08006";
     pub const PROTOCOL_VIOLATION: &str = "08P01";
     pub const UNSUPPORTED: &str = "0A000";
@@ -153,6 +154,7 @@ pub mod code {
     pub const UNDEFINED_SCHEMA: &str = "3F000";
     pub const SERIALIZATION: &str = "40001";
     pub const COMPLETION_UNKNOWN: &str = "40003";
+    pub const DEADLOCK: &str = "40P01";
     pub const PRIVILEGE: &str = "42501";
     pub const SYNTAX: &str = "42601";
     pub const DUPLICATE_COLUMN: &str = "42701";
@@ -187,8 +189,11 @@ pub mod code {
     pub const TOO_COMPLEX: &str = "54001";
     pub const TOO_MANY_COLUMNS: &str = "54011";
     pub const PREREQUISITE: &str = "55000";
+    pub const OBJECT_IN_USE: &str = "55006";
     pub const FIXED_SETTING: &str = "55P02";
+    pub const LOCK_NOT_AVAILABLE: &str = "55P03";
     pub const CANCELED: &str = "57014";
+    pub const TERMINATED: &str = "57P01";
     pub const CANNOT_CONNECT: &str = "57P03";
     pub const SNAPSHOT_TOO_OLD: &str = "72000";
     pub const INTERNAL: &str = "XX000";
