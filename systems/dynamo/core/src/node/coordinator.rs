@@ -21,7 +21,7 @@ use super::members::START_TICKS;
 use super::message::Message;
 use super::operation::{Operation, Origin, Phase, Step, Turn};
 use super::queue::SLOW_TICKS;
-use super::{Mutant, Node, is_retry};
+use super::{Mutant, Node, is_retry, micros};
 use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
 use crate::store::Update;
@@ -54,6 +54,7 @@ impl Node {
             arrival: self.next_number(),
             turn: Turn::Free,
             stale_after: Some(out.now() + FRESH_TICKS * self.settings.tick),
+            read_at: micros(out) / 1_000,
             has_written: false,
             written_at: None,
             set_digest: None,
@@ -224,7 +225,10 @@ impl Node {
         operation.asked.clear();
         let id = self.next_number();
         match operation.phase {
-            Phase::Reading => self.enqueue(id, &operation),
+            Phase::Reading => {
+                operation.read_at = micros(out) / 1_000;
+                self.enqueue(id, &operation);
+            }
             Phase::Waiting => _ = self.waiting.insert((operation.request.key.clone(), id)),
             Phase::Writing { .. } => self.note_written(id, &operation),
         }
@@ -460,6 +464,10 @@ impl Node {
             if self.is_rival_increment(&operation) {
                 operation.stale_after = Some(out.now() + FRESH_TICKS * self.settings.tick);
             }
+            return self.begin_phase(operation, out);
+        }
+        if self.has_expired_since_reading(&operation, out) {
+            operation.phase = Phase::Reading;
             return self.begin_phase(operation, out);
         }
         operation.is_majority = self.is_majority_write(&operation, is_blind);

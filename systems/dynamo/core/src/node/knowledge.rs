@@ -51,6 +51,17 @@ impl Node {
         Step::Ask(wanted)
     }
 
+    /// Returns whether a write would end its key, although its answers are from before the expiry.
+    /// Another coordinator may have renewed the key since, and still in time.
+    pub(super) fn has_expired_since_reading(&self, operation: &Operation, out: &Out<Self>) -> bool {
+        if operation.origin.is_some() && !operation.request.action.writes() {
+            return false;
+        }
+        let since_reading = operation.read_at..micros(out) / 1_000;
+        let expiry = self.store.get(&operation.request.key).0.and_then(|it| it.expiry());
+        expiry.is_some_and(|time| since_reading.contains(&time))
+    }
+
     /// Returns whether enough homes have answered an operation. While the ring changes, too few
     /// may be complete; the answers of the other members then do as well.
     pub(super) fn has_evidence(&self, operation: &Operation, evidence: Evidence) -> bool {

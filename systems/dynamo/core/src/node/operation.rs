@@ -24,6 +24,8 @@ pub(super) struct Operation {
     pub turn: Turn,
     /// The time after which it reads once more before it writes. Ticks do not show a pause.
     pub stale_after: Option<Moment>,
+    /// The time of day in milliseconds at which it has last begun to read.
+    pub read_at: u64,
     /// Whether it has changed the key.
     pub has_written: bool,
     /// The tick at which it has sent its change.

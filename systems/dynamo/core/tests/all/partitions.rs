@@ -193,3 +193,21 @@ fn an_expiry_ends_only_the_additions_before_its_time() {
     assert_eq!(cluster.ask(nodes[0], USUAL, "smembers k"), "[late]");
     assert_eq!(cluster.ask(nodes[0], USUAL, "ttl k"), "-1");
 }
+
+#[test]
+fn a_write_does_not_end_a_key_on_the_strength_of_answers_from_before_its_expiry() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let homes = cluster.preference("k");
+    cluster.broken_link = Some([homes[0], homes[1]]);
+    cluster.run(CALM);
+    assert_eq!(cluster.ask(homes[0], USUAL, "set k v px 60"), "OK");
+    cluster.delay = |it| match it {
+        Message::Checked { .. } | Message::BesideRival(_) => Some(90),
+        _ => Some(1),
+    };
+    let append = cluster.send(homes[0], USUAL, "append k +");
+    cluster.run(5);
+    cluster.delay = |it| (!matches!(it, Message::Page { .. })).then_some(1);
+    assert_eq!(cluster.ask(homes[1], USUAL, "persist k"), "1");
+    assert_eq!(cluster.reply(append), "2");
+}

@@ -33,8 +33,11 @@ const CLAIM_MILLIS: u64 = 15_000;
 /// The lease of a hold: half of the time for which a coordinator lets a write wait by default.
 const HOLD_MILLIS: u64 = 2_000;
 
-/// The command that replies with the time by which a coordinator measures leases.
+/// The command that replies with the start of a lease that begins now.
 pub(super) const LEASE_CLOCK: &str = "lease clock";
+
+/// The command that tells whether another client may have an element, given its claim's start.
+pub(super) const IS_TAKEN: &str = "is taken";
 
 const DELETE_COPIED: &str = "delete copied";
 const RELEASE_CLAIM: &str = "release claim";
@@ -51,7 +54,8 @@ pub(super) const INTERNAL: &[Command] = &[
         let was_claimed = edit.remove(&markers::claim(&it[0]));
         removal.map(|()| was_claimed.into())
     }),
-    Command::key(LEASE_CLOCK, 2, Read, |edit, _| Ok(Reply::Integer(edit.author().now as i64))),
+    Command::key(LEASE_CLOCK, 2, Read, |edit, _| Ok(Reply::Bulk(lease_start(edit)))),
+    Command::key(IS_TAKEN, 4, Read, |edit, it| Ok(is_taken(edit, &it[0], &it[1]).into())),
     Command::key("member token", 3, Read, |edit, it| {
         Ok(Reply::Bulk(field_token(edit.object(), &field(Kind::Set, &it[0]))))
     }),
@@ -117,20 +121,6 @@ pub(super) fn is_claimed(object: &Object, position: &[u8], now: u64) -> bool {
     is_leased(object, &markers::claim(position), CLAIM_MILLIS, now)
 }
 
-/// Checks that a claim has lasted from one reply of [`LEASE_CLOCK`] to another. An earlier program
-/// does not know that command.
-///
-/// # Errors
-/// The mover has paused, or the clock has jumped. Other clients no longer had to skip the element.
-pub(super) fn check_claim(start: &Reply, end: &Reply) -> Result<(), Reply> {
-    match (start, end) {
-        (Reply::Integer(start), Reply::Integer(end)) if start.abs_diff(*end) >= CLAIM_MILLIS => {
-            Err(error("The move has outlasted its claim, so another client may have the element."))
-        }
-        _ => Ok(()),
-    }
-}
-
 /// Returns the token in a reply. A coordinator of format 1 or 2 has none, and could not remove only
 /// what was copied.
 pub(super) fn token_of(reply: &Reply) -> Result<&Bytes, Reply> {
@@ -184,13 +174,30 @@ fn claim(edit: &mut Edit, end: End) -> Outcome {
 }
 
 fn begin_lease(edit: &mut Edit, marker: Field) {
-    edit.set(marker, Bytes::copy_from_slice(&edit.author().now.to_be_bytes()));
+    edit.set(marker, lease_start(edit));
+}
+
+fn lease_start(edit: &Edit) -> Bytes {
+    Bytes::copy_from_slice(&edit.author().now.to_be_bytes())
+}
+
+/// Returns whether a claim has ended before its move, and its element is gone or claimed again.
+/// The mover has then paused, or the clock has jumped.
+fn is_taken(edit: &Edit, position: &Bytes, start: &Bytes) -> bool {
+    let object = edit.object();
+    let element = Field { kind: Kind::List, name: position.clone() };
+    let claims = object.versions(&markers::claim(position));
+    let is_untouched = object.has(&element) && matches!(claims, [own] if own.bytes() == start);
+    !is_untouched && !is_running(start, CLAIM_MILLIS, edit.author().now)
+}
+
+fn is_leased(object: &Object, marker: &Field, millis: u64, now: u64) -> bool {
+    object.versions(marker).iter().any(|it| is_running(it.bytes(), millis, now))
 }
 
 /// Returns whether a lease runs. One from a clock that is far ahead does not.
-fn is_leased(object: &Object, marker: &Field, millis: u64, now: u64) -> bool {
-    let starts = object.versions(marker).iter().filter_map(|it| it.bytes().try_into().ok());
-    starts.map(u64::from_be_bytes).any(|start| start.abs_diff(now) < millis)
+fn is_running(start: &[u8], millis: u64, now: u64) -> bool {
+    start.try_into().is_ok_and(|start| u64::from_be_bytes(start).abs_diff(now) < millis)
 }
 
 /// Returns bytes that change with every write of a field, even one of the same value.

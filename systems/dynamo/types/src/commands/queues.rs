@@ -8,7 +8,7 @@ use core::slice::from_ref;
 use bytes::Bytes;
 
 use super::arguments::{at_least, error, is, keyword, syntax_error, unknown_command};
-use super::claims::{LEASE_CLOCK, check_claim};
+use super::claims::{IS_TAKEN, LEASE_CLOCK};
 use super::command::Access::{Grow, Write};
 use super::command::{Command, Keys};
 use super::float::milliseconds;
@@ -169,13 +169,31 @@ fn move_one(
     };
     let undo = steps.call("release claim", from, from_ref(position));
     push_or_undo(steps, steps.call(target.push, to, from_ref(value)), undo)?;
-    let removal = steps.call("remove claimed", from, &[position.clone(), token.clone()]);
-    let end = steps.attempt([removal.and(LEASE_CLOCK, &[])])?;
-    if end[0].is_error() {
-        return Err(Stop::from(end[0].clone()).after_copy());
-    }
-    check_claim(&start[1], &end[1]).map_err(|error| Stop::from(error).after_copy())?;
+    remove_claimed(steps, from, [position, token], &start[1]).map_err(Stop::after_copy)?;
     Ok(Reply::Bulk(value.clone()))
+}
+
+/// Removes an element that its destination has, and fails if another client may have it too. A
+/// coordinator of an earlier release cannot tell that.
+fn remove_claimed(
+    steps: &mut Steps,
+    key: &Bytes,
+    [position, token]: [&Bytes; 2],
+    start: &Reply,
+) -> Result<(), Stop> {
+    let removal = [position.clone(), token.clone()];
+    let Reply::Bulk(start) = start else {
+        return steps.run("remove claimed", key, &removal).map(drop);
+    };
+    let question = steps.call(IS_TAKEN, key, &[position.clone(), start.clone()]);
+    match steps.attempt([question.and("remove claimed", &removal)])? {
+        [_, failure @ Reply::Error(_)] => Err(failure.clone().into()),
+        [Reply::Integer(1), _] => {
+            Err(error("The move has outlasted its claim. Another client may have the element.")
+                .into())
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Moves an element from a coordinator of format 1 or 2. The removal decides who gets it, and the

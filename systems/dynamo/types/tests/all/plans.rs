@@ -209,3 +209,14 @@ fn a_move_that_outlasts_its_claim_says_that_another_client_may_have_the_element(
         assert!(reply.starts_with("UNKNOWN"), "{rival}, step {moment}: {reply}");
     }
 }
+
+#[test]
+fn a_move_that_outlasts_its_claim_succeeds_if_nobody_has_taken_the_element() {
+    let mut keys = Keys::default();
+    keys.run("rpush a x");
+    let reply = keys.run_with("lmove a b left left", |keys, _, call| {
+        keys.0.values_mut().for_each(|key| key.time += 15_000_000);
+        keys.answer(call)
+    });
+    assert_eq!([reply, keys.run("exists a")], ["x", "0"]);
+}

@@ -44,7 +44,10 @@ pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), Str
         let clients = all((0..CLIENTS).map(|_| consume(port, &link, &queues, &pop)));
         let Some(replies) = within(produce_and_wait, clients).await else { continue };
         let is_in_order = |(rank, reply)| flatten(reply).contains(&format!("job{rank}"));
-        if !link.has_failed.get() && !replies.iter().enumerate().all(is_in_order) {
+        let has_lost_claim =
+            replies.iter().any(Reply::is_error) && port.may_have_lost_claim(&prefix);
+        if !link.has_failed.get() && !has_lost_claim && !replies.iter().enumerate().all(is_in_order)
+        {
             return Err(format!("The blocked clients of {prefix} get {}.", Reply::Array(replies)));
         }
     }

@@ -19,6 +19,9 @@ use crate::request::{Failure, Outcome, Request};
 /// The id of the first call. Other clients have lower ones, or those from [`FINAL`] on.
 const FIRST_CALL: u64 = FINAL / 2;
 
+/// The time for which the manual lets a claim last.
+const CLAIM_MILLIS: u64 = 15_000;
+
 /// A node, from the time at which it has become ready until it stops.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Server {
@@ -107,6 +110,14 @@ impl Port {
     /// Mutes the coordinator of a key's next write, before that is replicated.
     pub fn strand_next_write(&self, key: &str) {
         self.doomed.borrow_mut().insert(key.into());
+    }
+
+    /// Returns whether the writes of the keys with a prefix span more time than a claim lasts, by
+    /// the clocks of their coordinators.
+    pub fn may_have_lost_claim(&self, prefix: &str) -> bool {
+        let writes = self.writes.borrow();
+        let times = writes.iter().filter(|it| it.key.starts_with(prefix)).map(|it| it.millis);
+        times.clone().max().unwrap_or(0) - times.min().unwrap_or(0) >= CLAIM_MILLIS
     }
 
     pub fn is_up(&self, server: Server) -> bool {

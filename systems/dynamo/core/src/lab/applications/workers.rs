@@ -33,9 +33,6 @@ const QUEUES: &[Queue] = &[
 
 const RENAME: &str = "rename A C";
 
-/// The time for which the manual lets a claim last.
-const CLAIM_MILLIS: u64 = 15_000;
-
 pub async fn run(port: &Port, name: &str, random: &mut Random) -> Result<(), String> {
     let mut generation = 0;
     while port.think(random).await {
@@ -89,7 +86,7 @@ async fn compete(port: &Port, prefix: &str, random: &mut Random) -> Result<bool,
     let found = flatten(&Reply::Array(found));
     let may_duplicate = link.has_failed.get()
         || has_two_coordinators(port, first_write, prefix)
-        || (replies.iter().any(Reply::is_error) && has_outlasted_claim(port, first_write, prefix))
+        || (replies.iter().any(Reply::is_error) && port.may_have_lost_claim(prefix))
         || lines.iter().any(|line| *line == RENAME || line.starts_with("smove"));
     for (job, (line, reply)) in results.enumerate() {
         let count = found.matches(&format!("job{job}")).count();
@@ -109,11 +106,4 @@ fn has_two_coordinators(port: &Port, first_write: usize, prefix: &str) -> bool {
     let mut coordinators = BTreeMap::new();
     let mut own = writes[first_write..].iter().filter(|write| write.key.starts_with(prefix));
     own.any(|write| *coordinators.entry(&write.key).or_insert(write.node) != write.node)
-}
-
-fn has_outlasted_claim(port: &Port, first_write: usize, prefix: &str) -> bool {
-    let writes = port.writes.borrow();
-    let own = writes[first_write..].iter().filter(|write| write.key.starts_with(prefix));
-    let times = own.map(|write| write.millis);
-    times.clone().max().zip(times.min()).is_some_and(|(last, first)| last - first >= CLAIM_MILLIS)
 }

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::commands;
+
 use super::{REQUEST_BITS, Step};
 use crate::Node;
 use crate::key::Key;
@@ -25,6 +27,10 @@ impl Repetitions {
                 continue;
             };
             let key = &update.key;
+            if commands::skips_queue(request.action.commands()) {
+                // A fence reads no value.
+                continue;
+            }
             if !request.action.is_plain_set() {
                 let earlier = self.sets.range_mut((key.clone(), 0)..=(key.clone(), u64::MAX));
                 earlier.for_each(|(_, is_built_on)| *is_built_on = true);
