@@ -1,4 +1,4 @@
-//! The invariants of Coda. They compare checksums and names, and never look at a version vector.
+//! The invariants of Coda. They compare checksums and names.
 
 use std::collections::BTreeSet;
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::merges::has_twin;
+use super::merges::{has_seen, has_twin};
 use crate::conflict::{Conflict, ConflictKind, Side};
 use crate::merge::{MAX_CONFLICTS, follow_join, follow_joins};
 use crate::object::{Access, Blob, Link, Object};
@@ -69,7 +69,7 @@ impl<'a> Merged<'a> {
         let (current, result) = (self.old.get(id), self.new.get(id));
         let sent = self.changes.get(&id);
         if let Some(current) = &current {
-            self.check_unseen_version(current)?;
+            self.check_foreign_version(current)?;
         }
         let (before, after) = match sent {
             Some(Change { before, after }) if before != after || current.is_none() => {
@@ -113,14 +113,23 @@ impl<'a> Merged<'a> {
         Ok(())
     }
 
-    /// Checks that the bytes of another client's write stay, unless this client has seen them.
-    fn check_unseen_version(&self, current: &Object) -> Result<(), &'static str> {
-        let before = self.changes.get(&current.id).and_then(|it| it.before.as_ref());
-        let is_seen = before.is_some_and(|it| it.contents == current.contents);
-        let is_foreign = current.contents.blob().is_some_and(|it| it.id.client() != self.client);
+    /// Checks that the bytes of another client's write stay if this client has not seen them, and
+    /// get no conflict copy if it has.
+    fn check_foreign_version(&self, current: &Object) -> Result<(), &'static str> {
+        if current.contents.blob().is_none_or(|it| it.id.client() == self.client) {
+            return Ok(());
+        }
+        let change = self.changes.get(&current.id);
+        if change.is_some_and(|it| has_seen(self.client, it, current)) {
+            let is_copy = |it: Object| it.id != current.id && it.contents == current.contents;
+            if self.new.objects().any(is_copy) {
+                return Err("copies a version that its client has seen");
+            }
+            return Ok(());
+        }
         let stays =
             |it: Object| it.contents == current.contents || self.have_same_bytes(&it, current);
-        if is_foreign && !is_seen && !self.new.objects().any(stays) {
+        if !self.new.objects().any(stays) {
             return Err("loses a version that its client has not seen");
         }
         Ok(())

@@ -1,10 +1,11 @@
-//! The reference for merges. It compares checksums and names, and never looks at a version vector.
+//! The reference for merges. It compares checksums and names. Only [`has_seen`] looks at a version
+//! vector, and it does not use the merge's comparison of two.
 
 use std::collections::BTreeSet;
 
 use super::client::check_indexes;
-use crate::merge::follow_joins;
-use crate::object::{Kind, Object};
+use crate::merge::{follow_join, follow_joins};
+use crate::object::{Contents, Kind, Link, Object};
 use crate::transaction::{Change, Transaction, TransactionId};
 use crate::version::{ClientId, Id};
 use crate::{Namespace, Volume};
@@ -65,30 +66,39 @@ fn check_flags(volume: &Volume, client: ClientId, merged: &Namespace) -> Result<
             .chain(merged.objects())
             .chain(restated.iter().filter_map(|it| it.after.clone())),
     );
-    for change @ Change { before, after } in &restated {
-        let Some(id) = change.id() else { continue };
+    for change in &restated {
+        let Some(mut before) = change.before.clone() else { continue };
+        let id = before.id;
+        let current = names.get(id);
+        if let Some(current) = &current
+            && has_seen(client, change, current)
+        {
+            before.contents = current.contents.clone();
+        }
         if !has_flag(id)
             && !has_twin(id, &sides)
-            && before
-                .as_ref()
-                .is_some_and(|it| contradicts(it, after.as_ref(), names.get(id).as_ref()))
+            && contradicts(&before, change.after.as_ref(), current.as_ref())
         {
             return Err(format!("Two changes of {id} contradict each other, but no flag says so."));
         }
     }
-    for gone in restated.iter().filter(|it| it.after.is_none()).flat_map(|it| &it.before) {
+    // A file replaces another only in the same directory. The joins of this merge do not count:
+    // one side has then removed the directory, and has made a new one with new files.
+    let sent = Vec::from_iter(changes.iter().map(|it| follow_joins(names, it.clone())));
+    for gone in sent.iter().filter(|it| it.after.is_none()).flat_map(|it| &it.before) {
         if gone.kind != Kind::File || names.get(gone.id).is_some() {
             continue;
         }
         for link in &gone.links {
             let theirs = names.lookup(link);
-            let mut mine = restated.iter().flat_map(|it| &it.after);
+            let mut mine = sent.iter().flat_map(|it| &it.after);
             let mine = mine.find(|it| it.links.contains(link)).map(|it| it.id);
+            let joined = Link { parent: follow_join(merged, link.parent), ..link.clone() };
             // One side has saved another file under the name, and the other has left it empty.
             if let (Some(id), None) | (None, Some(id)) = (theirs, mine)
                 && let Some(saved) = merged.get(id)
                 && saved.kind == Kind::File
-                && saved.links.contains(link)
+                && saved.links.contains(&joined)
                 && saved.conflicts.is_empty()
                 && !has_flag(id)
                 && !has_twin(id, &sides)
@@ -103,6 +113,30 @@ fn check_flags(volume: &Volume, client: ClientId, merged: &Namespace) -> Result<
         true => Err(format!("Nothing contradicts the log of {client}, but it has another effect.")),
         false => Ok(()),
     }
+}
+
+/// Returns whether a change is based on the version that the volume has.
+///
+/// The former state in a change usually says so. But a handle outlives the removal of its file, and
+/// another client may bring that back. The next write through the handle then has no former state,
+/// or that of an earlier write which the removal took from the log. Only its vector says from which
+/// version the handle began.
+pub fn has_seen(client: ClientId, Change { before, after }: &Change, current: &Object) -> bool {
+    let base = before.as_ref().map(|it| &it.contents);
+    if base == Some(&current.contents) {
+        return true;
+    }
+    let (Some(after), Some(present)) = (after, current.contents.version.latest()) else {
+        return false;
+    };
+    // A vector has the client's last write first, and then the last one of any other client.
+    let continues = |contents: &Contents| match contents.version.0[..] {
+        [own, ..] if own.client() != client => false,
+        [own, ..] if present.client() == client => own > present,
+        [_, other, ..] => other == present,
+        _ => false,
+    };
+    base != Some(&after.contents) && base.is_none_or(continues) && continues(&after.contents)
 }
 
 /// Returns whether another file has had the name and the contents of this one, and stands for it.

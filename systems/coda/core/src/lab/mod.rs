@@ -15,6 +15,7 @@ mod server;
 #[doc(hidden)] // The tests of the server use it too.
 pub mod storage;
 
+use bytes::Bytes;
 use checker::{Bounds, Flushing};
 use exhibit::{Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, state_space};
 use model::{NodeId, Random, named};
@@ -22,11 +23,14 @@ use monitors::Monitor;
 use simulator::{Probes, Scale, SystemModel};
 
 use crate::conflict::Side;
-use crate::transaction::PART_BYTES;
+use crate::object::Blob;
+use crate::transaction::{PART_BYTES, TransactionId};
 use crate::venus::Settings;
 use crate::volume::Policy;
+use crate::{Namespace, Volume};
 use client::Client;
 use interface::{COMMON, Request};
+use merge_effects::Merged;
 use node::{Node, SERVER};
 use requests::Focus;
 use server::{Server, TICK};
@@ -41,6 +45,21 @@ const LARGE_FILES: u64 = 4_000;
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
     const { &[exhibit::<Node>()] }
+}
+
+/// Checks one merge as a simulation does. `read` returns the bytes of a blob.
+///
+/// # Errors
+/// Returns the first difference from the table of conflicts.
+#[doc(hidden)] // Only the tests of these checks use it.
+pub fn check_merge(
+    before: &Volume,
+    id: TransactionId,
+    merged: &Namespace,
+    read: &dyn Fn(Blob) -> Option<Bytes>,
+) -> Result<(), String> {
+    merges::check(before, id, merged)?;
+    Merged::new(before, id.identity.client, merged, read).check()
 }
 
 named! {

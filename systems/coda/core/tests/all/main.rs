@@ -5,6 +5,7 @@ mod conflicts;
 mod equal;
 mod handles;
 mod hoard;
+mod merge_checks;
 mod readers;
 mod server;
 mod support;
