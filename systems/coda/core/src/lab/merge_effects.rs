@@ -97,7 +97,7 @@ impl<'a> Merged<'a> {
             self.check_old_flags(before, after, current, &result)?;
         }
         let is_known =
-            |flag| after.into_iter().chain(&current).any(|it| it.conflicts.contains(flag));
+            |flag| after.into_iter().chain(&current).any(|it| self.has_same_flag(it, flag));
         let is_heir = self.is_host(id) || has_twin(id, &self.states);
         for flag in result.conflicts.iter().filter(|it| !is_known(it)) {
             if !is_heir && !self.has_cause(flag, before, after, &result) {
@@ -184,7 +184,7 @@ impl<'a> Merged<'a> {
     ) -> Result<(), &'static str> {
         let after = after.unwrap_or(before);
         for flag in &current.conflicts {
-            let known = flag.clone().with_parent(|id| follow_join(self.new, id));
+            let known = self.restate(flag);
             let is_repaired =
                 before.conflicts.contains(&known) && !after.conflicts.contains(&known);
             // A concurrent repair may have moved the flag into the directory that this one joins.
@@ -216,7 +216,7 @@ impl<'a> Merged<'a> {
         result: &Object,
     ) -> bool {
         let current = self.old.get(result.id);
-        let flag = &flag.clone().with_parent(|id| follow_join(self.new, id));
+        let flag = &self.restate(flag);
         let has =
             |object: Option<&Object>, link: &Link| object.is_some_and(|it| it.links.contains(link));
         let lacks_name = |side| before.is_some_and(|it| it.links.iter().any(|it| !has(side, it)));
@@ -260,7 +260,7 @@ impl<'a> Merged<'a> {
         let ConflictKind::Displaced(link) = &flag.kind else { return false };
         let is_sent = |id| self.changes.get(&id).is_some_and(|it| it.after.is_some());
         // An heir has the flags of its twin, and the earlier sides have some of their own.
-        let is_old = |object: Object| object.conflicts.contains(flag);
+        let is_old = |object: Object| self.has_same_flag(&object, flag);
         flag.later == self.client
             && is_sent(result.id)
             && self.new.lookup(link).is_some_and(|holder| !is_sent(holder))
@@ -322,6 +322,16 @@ impl<'a> Merged<'a> {
             || self.new.in_conflict().any(displaces)
             || self.is_host(object.id)
             || has_twin(object.id, &self.states)
+    }
+
+    /// Returns a flag with the directory that stands for the one which it mentions.
+    fn restate(&self, flag: &Conflict) -> Conflict {
+        flag.clone().with_parent(|id| follow_join(self.new, id))
+    }
+
+    /// Returns whether an object has a flag. A join restates some flags, and leaves others alone.
+    fn has_same_flag(&self, object: &Object, flag: &Conflict) -> bool {
+        object.conflicts.iter().any(|it| self.restate(it) == self.restate(flag))
     }
 
     fn is_host(&self, id: Id) -> bool {

@@ -154,3 +154,25 @@ fn a_save_that_meets_a_removal_needs_a_flag_although_its_directory_joins_another
         assert!(verdict.contains("replaces the removed"), "{verdict}");
     }
 }
+
+#[test]
+fn an_old_flag_is_not_new_when_the_directory_that_it_mentions_joins_another() {
+    // The join restates the flag of an entry that has moved, but not that of a returning object.
+    for (has_pulled, first, second, expected) in [
+        (false, "", "mv d e/y", "e/ e/y/!! e/y/g=g f=f"),
+        (true, "rm x/g; rmdir x", "chmod x 700; write e/n 1", "e/ e/n=1 f=f x/!!"),
+    ] {
+        let (mut servers, mut earlier, mut other) = two_clients();
+        let mut later = servers.client();
+        run(&mut earlier, "mv d e/d").and(run(&mut other, "mv d x")).unwrap();
+        servers.sync(&mut earlier).and(servers.sync(&mut other)).unwrap();
+        servers.sync(&mut earlier).unwrap();
+        if has_pulled {
+            servers.sync(&mut later).unwrap();
+        }
+        run(&mut earlier, "rmdir e; mkdir e").and(run(&mut earlier, first)).unwrap();
+        servers.sync(&mut earlier).and(run(&mut later, second)).unwrap();
+        assert_eq!(merge(&mut servers, &mut later), Ok(()), "{second}");
+        assert_eq!(servers.describe(), expected);
+    }
+}
