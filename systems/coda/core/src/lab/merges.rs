@@ -67,17 +67,15 @@ fn check_flags(volume: &Volume, client: ClientId, merged: &Namespace) -> Result<
             .chain(restated.iter().filter_map(|it| it.after.clone())),
     );
     for change in &restated {
-        let Some(mut before) = change.before.clone() else { continue };
-        let id = before.id;
-        let current = names.get(id);
-        if let Some(current) = &current
-            && has_seen(client, change, current)
-        {
-            before.contents = current.contents.clone();
-        }
+        let Some(id) = change.id() else { continue };
+        // The client has removed a directory, and its new one has joined that. Both sides thus want
+        // a directory of this name. `Past` checks that no rename has given the name to the old one.
+        let is_made_again = change.after.is_none()
+            && restated.iter().flat_map(|it| &it.after).any(|it| it.id == id);
         if !has_flag(id)
             && !has_twin(id, &sides)
-            && contradicts(&before, change.after.as_ref(), current.as_ref())
+            && !is_made_again
+            && contradicts(client, change, names.get(id).as_ref())
         {
             return Err(format!("Two changes of {id} contradict each other, but no flag says so."));
         }
@@ -153,11 +151,13 @@ pub fn has_twin(id: Id, states: &[Object]) -> bool {
     })
 }
 
-/// Returns whether two results of changing one object exclude each other.
-fn contradicts(before: &Object, one: Option<&Object>, other: Option<&Object>) -> bool {
-    let is_written = |it: &Object| it.contents.checksum != before.contents.checksum;
+/// Returns whether a change and the state of its object in the volume exclude each other.
+fn contradicts(client: ClientId, change: &Change, current: Option<&Object>) -> bool {
+    let Some(before) = &change.before else { return false };
+    let base = current.filter(|it| has_seen(client, change, it)).unwrap_or(before);
+    let is_written = |it: &Object| it.contents.checksum != base.contents.checksum;
     let is_moved = |it: &Object| it.links.is_disjoint(&before.links) && !it.links.is_empty();
-    match (one, other) {
+    match (change.after.as_ref(), current) {
         (Some(one), Some(other)) => {
             (is_written(one)
                 && is_written(other)

@@ -176,3 +176,15 @@ fn an_old_flag_is_not_new_when_the_directory_that_it_mentions_joins_another() {
         assert_eq!(servers.describe(), expected);
     }
 }
+
+#[test]
+fn a_directory_that_is_made_again_where_a_forgotten_join_has_moved_it_needs_no_flag() {
+    let (mut servers, mut later) = before_second("mkdir n", "mkdir n; mkdir n/s");
+    assert_eq!(merge(&mut servers, &mut later), Ok(()));
+    // The client hears of its commit, but not of the join, which the volume then forgets.
+    servers.step(&mut later).unwrap();
+    servers.volume.apply(Command::Expire, Policy::default().retention);
+    run(&mut later, "rmdir n/s; rmdir n; mkdir n; mkdir n/s").unwrap();
+    assert_eq!(merge(&mut servers, &mut later), Ok(()));
+    assert_eq!(servers.describe(), "d/ d/g=g e/ f=f n/ n/s/");
+}
