@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::merges::has_twin;
+use super::merges::{has_seen, has_twin};
 use crate::conflict::{Conflict, ConflictKind, Side};
 use crate::merge::{MAX_CONFLICTS, follow_join, follow_joins};
 use crate::object::{Access, Blob, Link, Object};
@@ -69,7 +69,7 @@ impl<'a> Merged<'a> {
         let (current, result) = (self.old.get(id), self.new.get(id));
         let sent = self.changes.get(&id);
         if let Some(current) = &current {
-            self.check_unseen_version(current)?;
+            self.check_foreign_version(current)?;
         }
         let (before, after) = match sent {
             Some(Change { before, after }) if before != after || current.is_none() => {
@@ -97,7 +97,7 @@ impl<'a> Merged<'a> {
             self.check_old_flags(before, after, current, &result)?;
         }
         let is_known =
-            |flag| after.into_iter().chain(&current).any(|it| it.conflicts.contains(flag));
+            |flag| after.into_iter().chain(&current).any(|it| self.has_same_flag(it, flag));
         let is_heir = self.is_host(id) || has_twin(id, &self.states);
         for flag in result.conflicts.iter().filter(|it| !is_known(it)) {
             if !is_heir && !self.has_cause(flag, before, after, &result) {
@@ -113,14 +113,23 @@ impl<'a> Merged<'a> {
         Ok(())
     }
 
-    /// Checks that the bytes of another client's write stay, unless this client has seen them.
-    fn check_unseen_version(&self, current: &Object) -> Result<(), &'static str> {
-        let before = self.changes.get(&current.id).and_then(|it| it.before.as_ref());
-        let is_seen = before.is_some_and(|it| it.contents == current.contents);
-        let is_foreign = current.contents.blob().is_some_and(|it| it.id.client() != self.client);
+    /// Checks that the bytes of another client's write stay if this client has not seen them, and
+    /// get no conflict copy if it has.
+    fn check_foreign_version(&self, current: &Object) -> Result<(), &'static str> {
+        if current.contents.blob().is_none_or(|it| it.id.client() == self.client) {
+            return Ok(());
+        }
+        let change = self.changes.get(&current.id);
+        if change.is_some_and(|it| has_seen(self.client, it, current)) {
+            let is_copy = |it: Object| it.id != current.id && it.contents == current.contents;
+            if self.new.objects().any(is_copy) {
+                return Err("copies a version that its client has seen");
+            }
+            return Ok(());
+        }
         let stays =
             |it: Object| it.contents == current.contents || self.have_same_bytes(&it, current);
-        if is_foreign && !is_seen && !self.new.objects().any(stays) {
+        if !self.new.objects().any(stays) {
             return Err("loses a version that its client has not seen");
         }
         Ok(())
@@ -175,7 +184,7 @@ impl<'a> Merged<'a> {
     ) -> Result<(), &'static str> {
         let after = after.unwrap_or(before);
         for flag in &current.conflicts {
-            let known = flag.clone().with_parent(|id| follow_join(self.new, id));
+            let known = self.restate(flag);
             let is_repaired =
                 before.conflicts.contains(&known) && !after.conflicts.contains(&known);
             // A concurrent repair may have moved the flag into the directory that this one joins.
@@ -207,7 +216,7 @@ impl<'a> Merged<'a> {
         result: &Object,
     ) -> bool {
         let current = self.old.get(result.id);
-        let flag = &flag.clone().with_parent(|id| follow_join(self.new, id));
+        let flag = &self.restate(flag);
         let has =
             |object: Option<&Object>, link: &Link| object.is_some_and(|it| it.links.contains(link));
         let lacks_name = |side| before.is_some_and(|it| it.links.iter().any(|it| !has(side, it)));
@@ -251,7 +260,7 @@ impl<'a> Merged<'a> {
         let ConflictKind::Displaced(link) = &flag.kind else { return false };
         let is_sent = |id| self.changes.get(&id).is_some_and(|it| it.after.is_some());
         // An heir has the flags of its twin, and the earlier sides have some of their own.
-        let is_old = |object: Object| object.conflicts.contains(flag);
+        let is_old = |object: Object| self.has_same_flag(&object, flag);
         flag.later == self.client
             && is_sent(result.id)
             && self.new.lookup(link).is_some_and(|holder| !is_sent(holder))
@@ -313,6 +322,16 @@ impl<'a> Merged<'a> {
             || self.new.in_conflict().any(displaces)
             || self.is_host(object.id)
             || has_twin(object.id, &self.states)
+    }
+
+    /// Returns a flag with the directory that stands for the one which it mentions.
+    fn restate(&self, flag: &Conflict) -> Conflict {
+        flag.clone().with_parent(|id| follow_join(self.new, id))
+    }
+
+    /// Returns whether an object has a flag. A join restates some flags, and leaves others alone.
+    fn has_same_flag(&self, object: &Object, flag: &Conflict) -> bool {
+        object.conflicts.iter().any(|it| self.restate(it) == self.restate(flag))
     }
 
     fn is_host(&self, id: Id) -> bool {
