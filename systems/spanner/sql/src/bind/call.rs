@@ -2,15 +2,19 @@
 
 use spanner_syntax::ast;
 use spanner_values::{
-    AggregateKind, Body, Comparison, Error, Expr, Function, Result, Type, fail, overloads,
+    AggregateKind, Body, Comparison, Error, Expr, Function, Origin, Result, Type, fail, overloads,
 };
 
+use super::expression::record;
 use super::types::choose;
 use super::{Binder, Typed};
 use crate::plan::{Aggregate, SortKey};
 
 /// Until a query is complete, its calls that return rows have column numbers from here.
 pub const FIRST_SET: usize = usize::MAX / 2;
+
+/// The parameters of `make_interval`, each of which is 0 by default.
+const INTERVAL_PARTS: [&str; 7] = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
 
 impl Binder<'_> {
     pub(super) fn call(&mut self, call: &ast::Call) -> Result<Typed> {
@@ -32,7 +36,7 @@ impl Binder<'_> {
         {
             fail!(WRONG_OBJECT, "{name} is not an aggregate function");
         }
-        let typed = self.scalar_call(call).map_err(|it| it.at(call.name.position))?;
+        let typed = self.plain_call(call).map_err(|it| it.at(call.name.position))?;
         if let Some(Body::Set(_)) = body {
             let is_nested = typed.expr.columns().iter().any(|it| *it >= FIRST_SET);
             let Some(sets) = self.level().sets.as_mut().filter(|_| !is_nested) else {
@@ -45,8 +49,27 @@ impl Binder<'_> {
         Ok(typed)
     }
 
+    /// Binds a call in FROM, whose only column has the name of its alias.
     pub(super) fn scalar_call(&mut self, call: &ast::Call) -> Result<Typed> {
-        let (name, mut arguments) = (call.name.name.as_str(), self.exprs(&call.arguments)?);
+        let typed = self.plain_call(call)?;
+        let has_column = matches!(typed.expr, Expr::Call(Function { column: Some(_), .. }, _));
+        if has_column || typed.ty.is_record() {
+            return Err(Error::unsupported(format!("{} in FROM", call.name.name))
+                .with_hint("Call it in the select list of a subquery."));
+        }
+        Ok(typed)
+    }
+
+    /// Binds a call that is neither an aggregate nor a window function.
+    fn plain_call(&mut self, call: &ast::Call) -> Result<Typed> {
+        let name = call.name.name.as_str();
+        if name.contains('/') {
+            fail!(UNDEFINED_FUNCTION, "function {name} does not exist");
+        }
+        let mut arguments = match name {
+            "make_interval" => self.named_arguments(&call.arguments, &INTERVAL_PARTS)?,
+            _ => self.exprs(&call.arguments)?,
+        };
         self.reads_catalog |= name.starts_with("pg_get_") || name == "to_regclass";
         match (name, &mut arguments[..]) {
             ("unnest", [_, _, ..]) => return Err(Error::unsupported("unnest of several arrays")),
@@ -74,27 +97,14 @@ impl Binder<'_> {
                     *argument = self.printed(argument.clone(), name.starts_with("quote"))?;
                 }
             }
-            // A cast would drop the padding.
-            ("array_to_string", [array, _]) if array.ty.element() == Some(Type::Bpchar) => {
-                array.ty = Type::Array(&Type::Text);
-            }
-            ("array_to_string", [array, _])
-                if array.ty.element().is_some_and(|it| it != Type::Bool) =>
-            {
-                *array = self.cast(array.clone(), (Type::Array(&Type::Text), -1))?;
-            }
-            ("json_build_object", _) => {
-                let is_plain = |ty: Type| {
-                    ty.is_integer() || ty.is_string() || ty == Type::Bool || ty == Type::Unknown
-                };
-                if let Some(other) = arguments.iter().find(|it| !is_plain(it.ty)) {
-                    return Err(Error::unsupported(format!("{} in json_build_object", other.ty)));
-                }
-                let values = arguments
-                    .into_iter()
-                    .map(|it| Ok(self.settle(it)?.expr))
-                    .collect::<Result<_>>()?;
-                return Ok(Typed::new(Expr::Call(&overloads(name)[0], values), Type::Json));
+            ("array_to_string", [array, ..]) => match array.ty.element() {
+                // A cast would drop the padding.
+                Some(Type::Bpchar) => array.ty = Type::Array(&Type::Text),
+                Some(Type::Bool | Type::Inet) | None => {}
+                Some(_) => *array = self.cast(array.clone(), (Type::Array(&Type::Text), -1))?,
+            },
+            ("to_json" | "to_jsonb", [Typed { ty: Type::Unknown, .. }]) => {
+                fail!(TYPE_MISMATCH, "could not determine polymorphic type of an unknown input")
             }
             (_, [only]) if overloads(name).is_empty() => {
                 if let Some(ty) = Type::from_name(name) {
@@ -113,17 +123,64 @@ impl Binder<'_> {
         if let Body::Window = function.body {
             fail!(WRONG_OBJECT, "window function {name} requires an OVER clause");
         }
-        let arguments = arguments.into_iter().zip(types).map(|(it, ty)| self.convert(it, ty));
-        let arguments = arguments.collect::<Result<Vec<_>>>()?;
+        let arguments = self.inputs(function, arguments, types)?;
         self.sequence_calls.note(name, &arguments);
         let call = Expr::Call(function, arguments);
         Ok(Typed::new(self.fold(call, result), result))
+    }
+
+    /// Converts the arguments of a call to the form in which its function takes them.
+    fn inputs(
+        &mut self,
+        function: &Function,
+        arguments: Vec<Typed>,
+        types: Vec<Type>,
+    ) -> Result<Vec<Expr>> {
+        let mut converted = Vec::new();
+        for (argument, ty) in arguments.into_iter().zip(types) {
+            converted.push(Typed::new(self.convert(argument, ty)?, ty));
+        }
+        if !function.takes_types {
+            return Ok(converted.into_iter().map(|it| it.expr).collect());
+        }
+        let fields = converted.into_iter().map(|it| (String::new(), it)).collect();
+        let all = record(Origin::Arguments, fields).expr;
+        Ok(match overloads(&format!("{}/input", function.name)) {
+            [prepare] => vec![Expr::Call(prepare, vec![all])],
+            _ => vec![all],
+        })
+    }
+
+    /// Binds arguments that may have names, and puts them in order. Those left out are 0.
+    fn named_arguments(&mut self, given: &[ast::Expr], names: &[&str]) -> Result<Vec<Typed>> {
+        let mut values = vec![None; names.len()];
+        let mut has_name = false;
+        for (index, argument) in given.iter().enumerate() {
+            let (place, value) = match argument {
+                ast::Expr::Operator(symbol, pair, _)
+                    if symbol == "=>"
+                        && let [ast::Expr::String(name), value] = &pair[..] =>
+                {
+                    has_name = true;
+                    (names.iter().position(|it| it == name), value)
+                }
+                _ if has_name => fail!(SYNTAX, "positional argument cannot follow named argument"),
+                _ => (Some(index), argument),
+            };
+            match place.and_then(|place| values.get_mut(place)) {
+                Some(free @ None) => *free = Some(self.expr(value)?),
+                Some(_) => fail!(SYNTAX, "an argument is given more than once"),
+                None => fail!(UNDEFINED_FUNCTION, "the function has no such argument"),
+            }
+        }
+        Ok(values.into_iter().map(|it| it.unwrap_or(Typed::constant(0, Type::Int4))).collect())
     }
 
     /// Converts a value to the text of its output function, which a cast does not always use.
     fn printed(&mut self, typed: Typed, is_cast: bool) -> Result<Typed> {
         Ok(match typed.ty {
             Type::Bpchar if !is_cast => Typed::new(typed.expr, Type::Text),
+            Type::Inet if !is_cast => self.apply("abbrev", vec![typed])?,
             Type::Bool if !is_cast => {
                 let word = self.cast(typed, (Type::Text, -1))?;
                 self.apply("left", vec![word, Typed::constant(1, Type::Int4)])?
@@ -141,8 +198,7 @@ impl Binder<'_> {
         let arguments = if is_star { Vec::new() } else { self.exprs(&call.arguments)? };
         let (function, types, result) =
             choose(&call.name.name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
-        let arguments = arguments.into_iter().zip(types).map(|(it, ty)| self.convert(it, ty));
-        Ok((function, arguments.collect::<Result<_>>()?, result))
+        Ok((function, self.inputs(function, arguments, types)?, result))
     }
 
     /// Returns the number of references to enclosing queries.

@@ -1,8 +1,11 @@
 //! Expressions other than calls.
 
+mod records;
+
 use spanner_syntax::ast::{self, Expr as Syntax};
 use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error, fail};
 
+pub(super) use self::records::record;
 use super::call::without_sets;
 use super::types::{common_type, comparison, comparison_type};
 use super::{Binder, Field, Typed};
@@ -59,11 +62,12 @@ impl Binder<'_> {
                 Typed::new(Expr::Parameter(*index), self.parameters[*index])
             }
             Syntax::Default => fail!(SYNTAX, "DEFAULT is not allowed in this context"),
-            Syntax::Star(..) | Syntax::Row(_) => {
-                return Err(Error::unsupported("a row as a value"));
-            }
+            Syntax::Star(None, _) => fail!(SYNTAX, "syntax error at or near \"*\""),
+            Syntax::Star(Some(table), _) => self.whole_row(table)?,
+            Syntax::Row(items) => self.row_constructor(items)?,
             Syntax::Column(table, name, position) => {
-                self.column(table.as_deref(), name, *position).map_err(|it| it.at(*position))?.value
+                let field = self.column_or_row(table.as_deref(), name, *position);
+                field.map_err(|it| it.at(*position))?.value
             }
             Syntax::Operator(symbol, operands, position) => {
                 self.operator(symbol, operands).map_err(|it| it.at(*position))?
@@ -72,7 +76,7 @@ impl Binder<'_> {
                 self.case(operand.as_deref(), branches, otherwise)?
             }
             Syntax::Cast(inner, name) => match (&**inner, name.0.element()) {
-                (Syntax::Array(elements), Some(ty)) => {
+                (Syntax::Array(elements), Some(ty)) if matches!(name.0, Type::Array(_)) => {
                     let cast =
                         |it| Ok(self.expr(it).and_then(|it| self.cast(it, (ty, name.1)))?.expr);
                     let array = Expr::Array(ty, elements.iter().map(cast).collect::<Result<_>>()?);
@@ -89,24 +93,12 @@ impl Binder<'_> {
                     self.exprs(elements).and_then(|all| self.unify(all, "ARRAY"))?;
                 Typed::new(self.fold(Expr::Array(ty, elements), array_of(ty)?), array_of(ty)?)
             }
-            Syntax::Subscript(pair) => {
-                let (array, index) = (self.expr(&pair[0])?, self.expr(&pair[1])?);
-                let index = Typed::new(self.require(index, Type::Int4, "a subscript")?, Type::Int4);
-                self.apply("array_element", vec![array, index])?
-            }
+            Syntax::Subscript(pair) => self.subscript(&pair[0], &pair[1])?,
             Syntax::Field(inner, name) => self.field(inner, name)?,
             Syntax::Subquery(query) => self.column_query(query, SubqueryKind::Scalar)?,
             Syntax::ArrayOf(query) => self.column_query(query, SubqueryKind::Array)?,
             _ => Typed::new(self.predicate(expr).map(|it| self.fold(it, Type::Bool))?, Type::Bool),
         })
-    }
-
-    fn field(&mut self, record: &Syntax, name: &str) -> Result<Typed> {
-        let record = self.expr(record)?;
-        if record.ty != Type::Record || !matches!(name, "x" | "n") {
-            return Err(Error::unsupported("a field of a composite value"));
-        }
-        self.apply(&format!("field_{name}"), vec![record])
     }
 
     fn predicate(&mut self, expr: &Syntax) -> Result<Expr> {
@@ -117,11 +109,7 @@ impl Binder<'_> {
             Syntax::And(terms) => Expr::And(conditions(terms, "AND")?),
             Syntax::Or(terms) => Expr::Or(conditions(terms, "OR")?),
             Syntax::Not(inner) => not(self.condition(inner, "NOT")?),
-            Syntax::IsNull(inner, is_negated) => {
-                let tests =
-                    self.exprs(row(inner))?.into_iter().map(|it| Expr::IsNull(it.expr.into()));
-                all_of(tests.map(|test| if *is_negated { not(test) } else { test }).collect())
-            }
+            Syntax::IsNull(inner, is_negated) => self.null_test(inner, *is_negated)?,
             Syntax::Is(inner, truth) => {
                 let pair =
                     [self.condition(inner, "IS")?, Expr::Constant((*truth).into(), Type::Bool)];
@@ -144,8 +132,9 @@ impl Binder<'_> {
             }
             Syntax::In(left, list) => self.membership(left, list)?,
             Syntax::Quantified(symbol, is_all, pair) => {
-                let how = comparison(symbol)
-                    .ok_or_else(|| Error::unsupported(format!("{symbol} with ANY or ALL")))?;
+                let Some(how) = comparison(symbol) else {
+                    return self.like_any(symbol, *is_all, pair);
+                };
                 let any = self.any(if *is_all { how.negate() } else { how }, &pair[0], &pair[1])?;
                 if *is_all { not(any) } else { any }
             }
@@ -156,13 +145,51 @@ impl Binder<'_> {
         })
     }
 
+    /// Binds IS NULL or IS NOT NULL, which test each field of a record.
+    fn null_test(&mut self, tested: &Syntax, is_negated: bool) -> Result<Expr> {
+        let values = match tested {
+            Syntax::Row(items) => self.row_items(items)?,
+            _ => match self.expr(tested)? {
+                record if record.ty.is_record() => {
+                    let name = if is_negated { "record/is_not_null" } else { "record/is_null" };
+                    return Ok(self.apply(name, vec![record])?.expr);
+                }
+                value => vec![value],
+            },
+        };
+        let tests = values.into_iter().map(|it| Expr::IsNull(it.expr.into()));
+        Ok(all_of(tests.map(|test| if is_negated { not(test) } else { test }).collect()))
+    }
+
+    /// Binds LIKE or ILIKE with ANY or ALL of an array.
+    fn like_any(&mut self, symbol: &str, is_all: bool, pair: &[Syntax; 2]) -> Result<Expr> {
+        let refusal = || Error::unsupported(format!("{symbol} with ANY or ALL in this form"));
+        // All patterns pass a test if none passes the opposite one.
+        let name = match (symbol.trim_start_matches('!'), symbol.starts_with('!') != is_all) {
+            _ if matches!(pair[1], Syntax::Subquery(_)) => return Err(refusal()),
+            ("~~", false) => "like/any",
+            ("~~", true) => "not_like/any",
+            ("~~*", false) => "ilike/any",
+            ("~~*", true) => "not_ilike/any",
+            _ => return Err(refusal()),
+        };
+        let operands = self.exprs(pair)?;
+        let any = self.apply(name, operands).map_err(|_| refusal())?.expr;
+        Ok(if is_all { not(any) } else { any })
+    }
+
     fn operator(&mut self, symbol: &str, operands: &[Syntax]) -> Result<Typed> {
         if let (Some(how), [left, right]) = (comparison(symbol), operands) {
             return Ok(Typed::new(self.comparison(how, left, right)?, Type::Bool));
+        } else if symbol == "=>" {
+            return Err(Error::unsupported("a named argument of this function"));
         }
         let mut operands = self.exprs(operands)?;
         let is_text = |it: &Typed| it.ty.is_string() || it.ty == Type::Unknown;
-        let is_other = |it: &Typed| it.ty.element().is_some() || it.ty == Type::Bytea;
+        let has_literal = operands.iter().any(|it| it.ty == Type::Unknown);
+        let is_other = |it: &Typed| {
+            it.ty.element().is_some() || it.ty == Type::Bytea || it.ty == Type::Jsonb && has_literal
+        };
         if symbol == "||" && operands.iter().any(is_text) && !operands.iter().any(is_other) {
             operands = operands
                 .into_iter()
@@ -174,24 +201,29 @@ impl Binder<'_> {
 
     /// Binds two values or rows, and converts each pair of columns to one type.
     fn pairs(&mut self, left: &Syntax, right: &Syntax) -> Result<Vec<[Expr; 2]>> {
-        if row(left).len() != row(right).len() {
-            let is_query = matches!(right, Syntax::Subquery(_));
-            return Err(if is_query {
-                Error::unsupported("a subquery as a row")
-            } else {
-                error!(SYNTAX, "unequal number of entries in row expressions")
-            });
+        let (left, right) = match (left, right) {
+            (Syntax::Row(left), Syntax::Row(right)) => {
+                (self.row_items(left)?, self.row_items(right)?)
+            }
+            (Syntax::Row(_), Syntax::Subquery(_)) => {
+                return Err(Error::unsupported("a subquery as a row"));
+            }
+            _ => (vec![self.expr(left)?], vec![self.expr(right)?]),
+        };
+        if left.len() != right.len() {
+            fail!(SYNTAX, "unequal number of entries in row expressions");
+        } else if left.is_empty() {
+            fail!(UNSUPPORTED, "cannot compare rows of zero length");
         }
-        let pair = |(left, right)| {
-            let (left, right) = (self.expr(left)?, self.expr(right)?);
+        let pair = |(left, right): (Typed, Typed)| {
             let ty = comparison_type(left.ty, "=", right.ty)?;
             Ok([self.comparable(left, ty)?, self.comparable(right, ty)?])
         };
-        row(left).iter().zip(row(right)).map(pair).collect()
+        left.into_iter().zip(right).map(pair).collect()
     }
 
     fn comparison(&mut self, how: Comparison, left: &Syntax, right: &Syntax) -> Result<Expr> {
-        if !matches!(left, Syntax::Row(_)) {
+        if !matches!((left, right), (Syntax::Row(_), Syntax::Row(_) | Syntax::Subquery(_))) {
             let (left, right) = (self.expr(left)?, self.expr(right)?);
             return self.compare(how, left, right);
         }
@@ -233,6 +265,7 @@ impl Binder<'_> {
         let common = common_type([left.ty].into_iter().chain(items.iter().map(|it| it.ty)), "IN");
         let is_simple = |ty: &Type| {
             items.len() > 1
+                && !ty.is_record()
                 && ty.array().is_some()
                 && items.iter().all(|it| it.expr.columns().is_empty())
         };
@@ -260,7 +293,10 @@ impl Binder<'_> {
     }
 
     fn any(&mut self, how: Comparison, left: &Syntax, right: &Syntax) -> Result<Expr> {
-        let mut left = self.exprs(row(left))?;
+        let mut left = match left {
+            Syntax::Row(items) if !items.is_empty() => self.row_items(items)?,
+            _ => vec![self.expr(left)?],
+        };
         let Syntax::Subquery(query) = right else {
             if left.len() != 1 {
                 return Err(Error::unsupported("the comparison of a row with an array"));
@@ -362,10 +398,6 @@ impl Binder<'_> {
 }
 
 type ChooseTypes<'a> = &'a mut dyn FnMut(&[Field]) -> Result<Option<Vec<Type>>>;
-
-fn row(expr: &Syntax) -> &[Syntax] {
-    if let Syntax::Row(columns) = expr { columns } else { std::slice::from_ref(expr) }
-}
 
 fn not(expr: Expr) -> Expr {
     Expr::Not(expr.into())

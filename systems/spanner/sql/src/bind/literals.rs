@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Environment, Error, Names, Result, Type, Value, Zone, error, quote_literal};
+use spanner_values::{
+    Environment, Error, Names, Result, Styles, Type, Value, Zone, error, quote_literal,
+};
 
 /// The strings of one text.
 #[derive(Default)]
@@ -40,9 +42,10 @@ impl Literals {
         }
     }
 
-    /// Returns the text with each date and time in a form that all sessions read alike.
+    /// Returns the text with each date, time and signed interval in a form that all sessions read alike.
     pub fn freeze(&self, text: &str, environment: &Environment) -> Result<String> {
-        self.rewrite(text, environment, |ty, _| is_time(ty))
+        let environment = Environment { styles: Styles::default(), ..environment.clone() };
+        self.rewrite(text, &environment, |ty, value| is_time(ty) || has_negative_interval(value))
     }
 
     /// Returns whether a string names the relation or index with this OID.
@@ -85,7 +88,21 @@ impl Literals {
 
 /// Returns the environment of no session: the default time zone, and a time long ago.
 pub fn neutral_environment(names: Arc<dyn Names>) -> Environment {
-    Environment { zone: Zone::default(), transaction_start: 0, names }
+    Environment { zone: Zone::default(), transaction_start: 0, names, styles: Styles::default() }
+}
+
+/// Returns whether the time, the time zone or the styles of a session can change the value that a
+/// string has as a type, or as an array of that type.
+pub fn depends_on_session(string: &str, ty: Type) -> bool {
+    let has_word = string.contains(char::is_alphabetic);
+    let is_year_first = string.bytes().take_while(u8::is_ascii_digit).count() > 2;
+    match ty {
+        Type::TimestampTz | Type::TimeTz => true,
+        Type::Date | Type::Timestamp => has_word || !is_year_first,
+        Type::Time => has_word,
+        Type::Interval => string.contains('-'),
+        _ => false,
+    }
 }
 
 /// Fails if a string in a view has its value only in this session. An earlier version stored such
@@ -113,6 +130,15 @@ fn is_name_of(oid: u32, ty: Type, value: &Value) -> bool {
         (Type::Array(Type::Regclass), Value::Array(elements)) => elements.contains(&wanted),
         _ => false,
     }
+}
+
+/// Returns whether the input of a value can have a sign whose reach depends on `IntervalStyle`.
+fn has_negative_interval(value: &Value) -> bool {
+    let interval = value.interval();
+    interval.months < 0
+        || interval.days < 0
+        || interval.micros < 0
+        || value.elements().iter().any(has_negative_interval)
 }
 
 fn address(string: &Value) -> usize {

@@ -5,25 +5,25 @@ use spanner_values::{
     error, fail,
 };
 
-use super::literals::check_frozen;
+use super::literals::{check_frozen, depends_on_session};
 use super::{Binder, Typed};
 use crate::catalog::Column;
 
 impl Binder<'_> {
     /// Converts an expression to a type for which it has a cast.
     pub fn convert(&mut self, typed: Typed, to: Type) -> Result<Expr> {
+        let base = to.element().unwrap_or(to);
+        if base.is_oid_alias() && !self.environment.names.has_names_of(base) {
+            return Err(Error::unsupported(format!("the type {base}")));
+        }
         Ok(match (typed.expr, typed.ty) {
-            (expr, from) if from == to => expr,
+            (expr, from) if from == to || from.is_record() && to.is_record() => expr,
             (Expr::Constant(value, _), Type::Unknown) if value.is_null() => {
                 Expr::Constant(value, to)
             }
             (Expr::Constant(value, _), Type::Unknown) => {
-                let is_named = value.text().contains(char::is_alphabetic);
-                let base = to.element().unwrap_or(to);
-                self.is_transient |=
-                    base == Type::TimestampTz || base.category().0 == 'D' && is_named;
-                self.reads_catalog |=
-                    base == Type::Regclass && value.text().parse::<u32>().is_err();
+                self.is_transient |= depends_on_session(value.text(), base);
+                self.reads_catalog |= is_in_catalog(base) && value.text().parse::<u32>().is_err();
                 let parsed = to.parse(value.text(), self.environment)?;
                 if let Some(view) = &self.view {
                     check_frozen(view, value.text(), to, self.environment)?;
@@ -46,7 +46,7 @@ impl Binder<'_> {
                 Expr::Parameter(index)
             }
             (expr, from) => {
-                self.reads_catalog |= to.element().unwrap_or(to) == Type::Regclass;
+                self.reads_catalog |= is_in_catalog(base);
                 self.fold(Expr::Cast(from, to, expr.into()), to)
             }
         })
@@ -108,6 +108,10 @@ impl Binder<'_> {
         // As in PostgreSQL, a constant that decides the result spares the other arguments.
         let decisive = match &expr {
             Expr::Call(function, _) if !matches!(function.body, Body::Scalar(_)) => return expr,
+            // Sessions with other styles share the plan.
+            Expr::Cast(from, ..) if from.is_styled() && ty.element().unwrap_or(ty).is_string() => {
+                return expr;
+            }
             Expr::Call(function, _) => function.is_strict.then_some(Value::Null),
             Expr::Compare(..) => Some(Value::Null),
             Expr::And(_) => Some(false.into()),
@@ -143,7 +147,12 @@ impl Binder<'_> {
 
     /// Converts an operand of a comparison. A column stays bare if it can, so its index applies.
     pub(super) fn comparable(&mut self, typed: Typed, ty: Type) -> Result<Expr> {
-        if typed.ty.is_stored_as(ty) { Ok(typed.expr) } else { self.convert(typed, ty) }
+        let is_number_of_xid = ty == Type::Xid && typed.ty.is_integer();
+        if typed.ty.is_stored_as(ty) || is_number_of_xid {
+            Ok(typed.expr)
+        } else {
+            self.convert(typed, ty)
+        }
     }
 
     pub(super) fn compare(&mut self, how: Comparison, left: Typed, right: Typed) -> Result<Expr> {
@@ -153,12 +162,22 @@ impl Binder<'_> {
     }
 }
 
+/// Returns whether the text of a type's values is a name that users define.
+fn is_in_catalog(ty: Type) -> bool {
+    matches!(ty, Type::Enum(_))
+        || ty.is_oid_alias() && !matches!(ty, Type::Regtype | Type::Regnamespace)
+}
+
 /// Returns the type in which two values are compared.
 pub fn comparison_type(left: Type, symbol: &str, right: Type) -> Result<Type> {
     use Type::*;
     let is_number = |ty: Type| ty.category().0 == 'N' && !ty.is_oid();
     let found = match (left, right) {
         (Unknown | Varchar, Unknown | Varchar) => Some(Text),
+        (Unknown, Cidr) | (Cidr, Unknown) => Some(Inet),
+        (Xid, Int2 | Int4) => Some(Xid),
+        (NodeTree, Unknown | Text | NodeTree) | (Unknown | Text, NodeTree) => Some(Text),
+        _ if left.is_record() && right.is_record() => Some(Record),
         (Unknown, known) | (known, Unknown) => Some(if known.is_oid() { Oid } else { known }),
         _ if left == right => Some(left),
         (Bpchar, Varchar) | (Varchar, Bpchar) => Some(Bpchar),
@@ -168,7 +187,13 @@ pub fn comparison_type(left: Type, symbol: &str, right: Type) -> Result<Type> {
         _ if left.converts(right, Coercion::Implicit) => Some(right),
         _ => right.converts(left, Coercion::Implicit).then_some(left),
     };
-    found.filter(|ty| ty.is_ordered()).ok_or_else(|| undefined(symbol, &[left, right]))
+    match found {
+        Some(ty) if ty.is_comparable() => Ok(ty),
+        Some(Xid) if matches!(symbol, "=" | "<>") => Ok(Xid),
+        Some(Aclitem) if symbol == "=" => Ok(Aclitem),
+        Some(ty @ Array(Xid | Aclitem)) if matches!(symbol, "=" | "<>") => Ok(ty),
+        _ => Err(undefined(symbol, &[left, right])),
+    }
 }
 
 /// Returns the type of a UNION, a CASE or the like (section 10.5).
@@ -241,22 +266,28 @@ fn instantiate(function: &'static Function, given: &[Type]) -> Option<Overload> 
     let mut elements = Vec::new();
     for (index, ty) in given.iter().enumerate().filter(|it| *it.1 != Type::Unknown) {
         match declared(index) {
+            Type::Any if function.takes_types => {}
             Type::Any => elements.push(*ty),
+            Type::ANY_ENUM if matches!(ty, Type::Enum(_)) => elements.push(*ty),
             Type::Array(Type::Any) => elements.push(ty.element()?),
             _ => {}
         }
     }
-    if elements.is_empty() && function.arguments.contains(&Type::Array(&Type::Any)) {
+    let needs_type = |ty: &Type| matches!(*ty, Type::Array(Type::Any) | Type::ANY_ENUM);
+    if elements.is_empty() && function.arguments.iter().any(needs_type) {
         return None;
     }
     let element = common_type(elements.into_iter(), "").ok()?;
     let resolve = |ty| match ty {
-        Type::Any => Some(element),
+        Type::Any | Type::ANY_ENUM => Some(element),
         Type::Array(Type::Any) => element.array(),
         ty => Some(ty),
     };
-    let types =
-        (0..given.len()).map(|index| resolve(declared(index))).collect::<Option<Vec<_>>>()?;
+    let argument = |(index, ty): (usize, &Type)| match declared(index) {
+        Type::Any if function.takes_types && *ty != Type::Unknown => Some(*ty),
+        declared => resolve(declared),
+    };
+    let types = given.iter().enumerate().map(argument).collect::<Option<Vec<_>>>()?;
     let fits = given.iter().zip(&types).all(|(from, to)| from.converts(*to, Coercion::Implicit));
     fits.then_some((function, types, resolve(function.result)?))
 }

@@ -1,6 +1,6 @@
 //! Expressions, with the precedence of table 4.2 of PostgreSQL's manual.
 
-use spanner_values::{Result, Type};
+use spanner_values::{Result, Type, fail};
 
 use crate::ast::{Call, Expr, FrameEnd, Name, Order, Window};
 use crate::lexer::Token;
@@ -20,8 +20,8 @@ const AT: u8 = 11;
 const SIGN: u8 = 12;
 const CAST: u8 = 13;
 
-const WITHOUT_PARENTHESES: &str = "current_timestamp current_date localtimestamp localtime \
-    current_user session_user user current_role current_catalog current_schema";
+const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
+    localtime current_user session_user user current_role current_catalog current_schema";
 
 impl Parser<'_> {
     pub fn expr(&mut self) -> Result<Expr> {
@@ -80,6 +80,7 @@ impl Parser<'_> {
                 LIKE
             }
             _ if self.is("operator (") => OTHER,
+            _ if self.is("overlaps") => CAST,
             _ if self.is("at time zone") || self.is("collate") => AT,
             _ => return None,
         })
@@ -103,14 +104,8 @@ impl Parser<'_> {
                 Expr::Cast(Expr::String("array_in".into()).into(), (Type::Text, -1))
             }
             CAST if self.eat("::") => Expr::Cast(left.into(), self.type_name()?),
-            CAST if self.is("[ :") => return Err(self.refuse("a slice of an array")),
-            CAST => {
-                let index = self.expect("[").and_then(|()| self.expr())?;
-                if self.is(":") {
-                    return Err(self.refuse("a slice of an array"));
-                }
-                self.expect("]").map(|()| Expr::Subscript([left, index].into()))?
-            }
+            CAST if self.is("overlaps") => self.overlaps(left)?,
+            CAST => Expr::Subscript([left, self.subscript()?].into()),
             _ => {
                 let is_qualified = self.eat("operator ( pg_catalog .");
                 let &Token::Operator(symbol) = self.peek() else { return Err(self.unexpected()) };
@@ -121,6 +116,32 @@ impl Parser<'_> {
                 self.operand(if symbol == "!=" { "<>" } else { symbol }, left, level, position)?
             }
         })
+    }
+
+    /// Parses `[index]`, or a slice as the operator `:` with both its bounds.
+    fn subscript(&mut self) -> Result<Expr> {
+        let position = self.position();
+        self.expect("[")?;
+        let low = if self.is(":") { Expr::Number("1".into()) } else { self.expr()? };
+        if !self.eat(":") {
+            return self.expect("]").map(|()| low);
+        }
+        let high = if self.is("]") { Expr::Number(i32::MAX.to_string()) } else { self.expr()? };
+        self.expect("]")?;
+        if self.is("[") {
+            return Err(self.refuse("a slice of several dimensions"));
+        }
+        Ok(Expr::Operator(":".into(), vec![low, high], position))
+    }
+
+    fn overlaps(&mut self, left: Expr) -> Result<Expr> {
+        self.expect("overlaps")?;
+        match (left, self.above(CAST)?) {
+            (Expr::Row(first), Expr::Row(second)) if first.len() == 2 && second.len() == 2 => {
+                Ok(call("overlaps", first.into_iter().chain(second).collect()))
+            }
+            _ => fail!(SYNTAX, "each side of OVERLAPS must be a row of two values"),
+        }
     }
 
     /// Accepts the collations that order by code points, as every comparison does.
@@ -175,6 +196,15 @@ impl Parser<'_> {
                 Ok(query) => Expr::Quantified("=".into(), false, [left, query].into()),
                 Err(list) => Expr::In(left.into(), list),
             }
+        } else if self.eat("similar to") {
+            let mut arguments = vec![self.above(LIKE)?];
+            arguments.extend(self.after("escape", Self::restricted_expr)?);
+            let operands = vec![left, call("similar_to_escape", arguments)];
+            return Ok(Expr::Operator(
+                if is_negated { "!~" } else { "~" }.into(),
+                operands,
+                position,
+            ));
         } else {
             let symbol = self
                 .choose(&[("like", "!~~"), ("ilike", "!~~*")])
@@ -266,6 +296,8 @@ impl Parser<'_> {
             })?
         } else if self.is("exists (") && self.eat("exists") {
             Expr::Exists(self.enclosed(Self::query)?.into())
+        } else if self.eat("row ( )") {
+            Expr::Row(Vec::new())
         } else if self.is("row (") && self.eat("row") {
             Expr::Row(self.enclosed(Self::exprs)?)
         } else if self.is("array [ [") {
@@ -290,10 +322,12 @@ impl Parser<'_> {
             match (self.type_name(), self.peek().clone()) {
                 (Ok((ty, modifier)), Token::String(text)) => {
                     let modifier = if is_near { -1 } else { modifier };
-                    let literal = Expr::Literal(text, self.tokens[self.next].1.clone());
+                    let mut literal = Expr::Literal(text.clone(), self.tokens[self.next].1.clone());
                     self.next += 1;
-                    if ty == Type::Interval {
-                        self.refuse_interval_fields()?;
+                    if ty == Type::Interval
+                        && let Some(whole) = self.interval_with_field(&text)?
+                    {
+                        literal = Expr::String(whole);
                     }
                     return Ok(Some(Expr::Cast(literal.into(), (ty, modifier))));
                 }
@@ -306,17 +340,18 @@ impl Parser<'_> {
 
     fn named(&mut self) -> Result<Expr> {
         let position = self.position();
-        if self.is("current_time") {
-            return Err(self.refuse("the type time with time zone"));
-        } else if let Some(name) = WITHOUT_PARENTHESES.split(' ').find(|name| self.eat(name)) {
+        if let Some(name) = WITHOUT_PARENTHESES.split(' ').find(|name| self.eat(name)) {
             let digits = if self.eat("( )") || !self.is("(") {
                 None
             } else {
                 Some(self.enclosed(Self::integer)?)
             };
-            let types =
-                [("current_timestamp", Type::TimestampTz), ("localtimestamp", Type::Timestamp)];
-            let ty = types.iter().find(|it| it.0 == name).map_or(Type::Time, |it| it.1);
+            let ty = match name {
+                "current_timestamp" => Type::TimestampTz,
+                "localtimestamp" => Type::Timestamp,
+                "current_time" => Type::TimeTz,
+                _ => Type::Time,
+            };
             let value = call(name, Vec::new());
             return Ok(match digits {
                 Some(digits) => Expr::Cast(value.into(), (ty, digits.clamp(0, 6) as i32)),
@@ -411,13 +446,31 @@ impl Parser<'_> {
                 arguments.extend(start.or(count.as_ref().map(|_| Expr::Number("1".into()))));
                 Ok(arguments.into_iter().chain(count).collect())
             }
-            _ => self.list(|parser| {
-                if parser.is_at(1, "=>") || parser.is_at(1, ":") && parser.is_at(2, "=") {
-                    return Err(parser.refuse("a named argument"));
+            "overlay" => {
+                let mut arguments = self.exprs()?;
+                if self.eat("placing") {
+                    arguments.push(self.expr()?);
+                    arguments.push(self.expect("from").and_then(|()| self.expr())?);
+                    arguments.extend(self.after("for", Self::expr)?);
                 }
-                parser.expr()
-            }),
+                Ok(arguments)
+            }
+            _ => self.list(Self::argument),
         }
+    }
+
+    /// Parses an argument. One with a name becomes the operator `=>`.
+    fn argument(&mut self) -> Result<Expr> {
+        let has_name = self.is_at(1, "=>") || self.is_at(1, ":") && self.is_at(2, "=");
+        if !has_name {
+            return self.expr();
+        }
+        let position = self.position();
+        let name = Expr::String(self.identifier()?);
+        if !self.eat("=>") {
+            self.expect(": =")?;
+        }
+        Ok(Expr::Operator("=>".into(), vec![name, self.expr()?], position))
     }
 }
 

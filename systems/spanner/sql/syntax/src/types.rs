@@ -24,11 +24,12 @@ const KEYWORDS: &[(&str, Type)] = &[
 
 /// PostgreSQL's other types.
 const MISSING: &str = "\
-    aclitem anyelement bit box cid cidr circle cstring daterange gtsvector inet int4range \
-    int8range jsonb jsonpath line lseg macaddr macaddr8 money numrange path pg_lsn point polygon \
-    record refcursor regcollation regconfig regdictionary regoper regoperator regproc \
-    regprocedure regrole tid timetz tsquery tsrange tstzrange tsvector txid_snapshot unknown \
-    varbit xid xid8 xml";
+    anyelement bit box cid circle cstring daterange gtsvector int4range int8range jsonpath line \
+    lseg macaddr8 money numrange path pg_lsn point polygon record refcursor tid tsquery tsrange \
+    tstzrange tsvector txid_snapshot unknown varbit xid8 xml";
+
+/// The fields that can follow the literal of an interval.
+const INTERVAL_FIELDS: [&str; 6] = ["year", "month", "day", "hour", "minute", "second"];
 
 impl Parser<'_> {
     pub fn type_name(&mut self) -> Result<TypeName> {
@@ -49,9 +50,10 @@ impl Parser<'_> {
             (Type::Numeric, &[precision @ 1..=1000, scale @ -1000..=1000]) => {
                 (precision << 16 | scale & 0x7ff) + 4
             }
-            (Type::Time | Type::Timestamp | Type::TimestampTz, &[digits @ 0..=i64::MAX]) => {
-                digits.min(6)
-            }
+            (
+                Type::Time | Type::TimeTz | Type::Timestamp | Type::TimestampTz,
+                &[digits @ 0..=i64::MAX],
+            ) => digits.min(6),
             (Type::Interval, _) => return Err(self.refuse("the precision of an interval")),
             _ => fail!(INVALID_PARAMETER, "invalid modifier for type {ty}"),
         };
@@ -59,10 +61,7 @@ impl Parser<'_> {
             && !self.eat("without time zone")
             && self.eat("with time zone")
         {
-            if ty == Type::Time {
-                return Err(self.refuse("the type time with time zone"));
-            }
-            ty = Type::TimestampTz;
+            ty = if ty == Type::Time { Type::TimeTz } else { Type::TimestampTz };
         }
         if ty == Type::Interval {
             self.refuse_interval_fields()?;
@@ -77,8 +76,17 @@ impl Parser<'_> {
         Ok((ty, modifier as i32))
     }
 
-    pub fn refuse_interval_fields(&self) -> Result<()> {
-        if ["year", "month", "day", "hour", "minute", "second"].iter().any(|field| self.is(field)) {
+    /// Takes the field after the literal in `interval '3' day`, and returns the text with its unit.
+    pub fn interval_with_field(&mut self, count: &str) -> Result<Option<String>> {
+        let is_plain = count.parse::<i32>().is_ok() && !self.is_at(1, "to") && !self.is_at(1, "(");
+        if is_plain && let Some(field) = INTERVAL_FIELDS.iter().find(|field| self.eat(field)) {
+            return Ok(Some(format!("{count} {field}")));
+        }
+        self.refuse_interval_fields().map(|()| None)
+    }
+
+    fn refuse_interval_fields(&self) -> Result<()> {
+        if INTERVAL_FIELDS.iter().any(|field| self.is(field)) {
             return Err(self
                 .refuse("a field after an interval")
                 .with_hint("Write interval '1 day'."));
@@ -90,7 +98,7 @@ impl Parser<'_> {
         self.eat("pg_catalog .");
         let name = self.identifier()?;
         let element = name.trim_start_matches('_');
-        let is_of_family = element.starts_with("pg_")
+        let is_of_family = element.starts_with("pg_") && element != "pg_node_tree"
             || element.starts_with("any")
             || element.ends_with("multirange");
         if is_of_family || MISSING.split(' ').any(|missing| missing == element) {

@@ -1,7 +1,8 @@
 //! Aggregate functions.
 
 use crate::cast::{checked_float, single};
-use crate::{Numeric, Result, Type, Value};
+use crate::regression::{Moments, Regression};
+use crate::{Jsonb, Numeric, Result, Type, Value};
 
 /// The computation of an aggregate function.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,6 +23,23 @@ pub enum AggregateKind {
     Collect,
     /// The variance, of a sample or not, and whether the result is its square root.
     Spread(bool, bool),
+    /// `bit_and`.
+    BitAnd,
+    /// `bit_or`.
+    BitOr,
+    /// `bit_xor`.
+    BitXor,
+    /// A statistic of pairs of numbers.
+    Pairs(Regression),
+    /// `json_agg`. The input of each aggregate of JSON is an array: the arguments, by which
+    /// DISTINCT compares, and then their converted parts. Here they are a separator and a text.
+    JsonArray,
+    /// `json_object_agg`, whose parts are a separator and the text of a member.
+    JsonObject,
+    /// `jsonb_agg`, whose part is an element.
+    JsonbArray,
+    /// `jsonb_object_agg`, whose parts are a key and a value.
+    JsonbObject,
 }
 
 /// The state of an aggregate function for one group.
@@ -35,6 +53,7 @@ pub struct Accumulator {
     /// For a variance, the sum of squares of numerics, or of squared deviations of floats.
     squares: Value,
     items: Vec<Value>,
+    moments: Option<Box<Moments>>,
 }
 
 impl Accumulator {
@@ -42,7 +61,8 @@ impl Accumulator {
     pub fn add(&mut self, kind: AggregateKind, result: Type, arguments: &[Value]) -> Result<usize> {
         use AggregateKind::*;
         let value = arguments.first().unwrap_or(&Value::Bool(true));
-        if value.is_null() && kind != Collect {
+        let lacks_pair = matches!(kind, Pairs(_)) && arguments.iter().any(Value::is_null);
+        if value.is_null() && kind != Collect || lacks_pair {
             return Ok(0);
         }
         self.count += 1;
@@ -54,6 +74,21 @@ impl Accumulator {
             (Join | Collect, _) => {
                 self.items.extend(arguments.iter().rev().cloned());
                 return Ok(arguments.iter().map(Value::size).sum());
+            }
+            (JsonArray | JsonObject | JsonbArray | JsonbObject, _) => {
+                let parts = value.elements().get(1..).unwrap_or_default();
+                self.items.extend_from_slice(parts);
+                return Ok(parts.iter().map(Value::size).sum());
+            }
+            (BitAnd | BitOr | BitXor, _) if self.count == 1 => self.value = value.clone(),
+            (BitAnd, _) => self.value = (self.value.int() & value.int()).into(),
+            (BitOr, _) => self.value = (self.value.int() | value.int()).into(),
+            (BitXor, _) => self.value = (self.value.int() ^ value.int()).into(),
+            (Pairs(_), _) => {
+                self.moments.get_or_insert_default().add(value.float(), arguments[1].float())?;
+                if self.count == 1 {
+                    return Ok(size_of::<Moments>());
+                }
             }
             (Spread(..), Value::Float(number)) => {
                 // Youngs and Cramer's method, as in `float8_accum`.
@@ -68,13 +103,9 @@ impl Accumulator {
                 } else {
                     value.clone()
                 };
-                let value: &Value = &number;
-                if 2 * value.numeric().scale() > crate::numeric::MAX_SCALE {
-                    return Err(crate::Error::unsupported("the variance of so long a fraction"));
-                }
-                let square = value.numeric().multiply(value.numeric())?.into();
-                (self.value, self.squares) =
-                    (sum(&self.value, value)?, sum(&self.squares, &square)?);
+                let square = number.numeric().exact_product(number.numeric());
+                self.value = exact_sum(&self.value, number.numeric().clone());
+                self.squares = exact_sum(&self.squares, square);
             }
             (_, Value::Int(number)) => self.total += i128::from(*number),
             _ if result == Type::Float4 => self.value = single(sum(&self.value, value)?.float())?,
@@ -88,18 +119,31 @@ impl Accumulator {
         use AggregateKind::*;
         let count = || Numeric::new(self.count.into(), 0);
         Ok(match (kind, &self.value) {
-            (Count, _) => self.count.into(),
+            (Count | Pairs(Regression::Count), _) => self.count.into(),
             _ if self.count == 0 => Value::Null,
             (Sum, Value::Null) if result == Type::Int8 => {
                 i64::try_from(self.total).map_err(|_| result.out_of_range())?.into()
             }
             (Sum, Value::Null) => Numeric::new(self.total, 0).into(),
-            (Sum | Least | Greatest, value) => value.clone(),
+            (Sum | Least | Greatest | BitAnd | BitOr | BitXor, value) => value.clone(),
             (Average, Value::Null) => Numeric::new(self.total, 0).divide(&count())?.into(),
             (Average, Value::Float(sum)) => (sum / self.count as f64).into(),
             (Average, Value::Interval(sum)) => sum.scale(|part| part / self.count as f64)?.into(),
             (Average, sum) => sum.numeric().divide(&count())?.into(),
-            (Join, _) => self.items.iter().skip(1).map(Value::text).collect::<String>().into(),
+            (Join, _) if result == Type::Bytea => {
+                self.items.iter().skip(1).flat_map(Value::bytes).copied().collect::<Vec<_>>().into()
+            }
+            (Join, _) => self.joined().into(),
+            (JsonArray, _) => format!("[{}]", self.joined()).into(),
+            (JsonObject, _) => format!("{{ {} }}", self.joined()).into(),
+            (JsonbArray, _) => {
+                Jsonb::Array(self.items.iter().map(|it| it.jsonb().clone()).collect()).checked()?
+            }
+            (JsonbObject, _) => {
+                let member = |pair: &[Value]| (pair[0].text().into(), pair[1].jsonb().clone());
+                Jsonb::object(self.items.chunks_exact(2).map(member).collect()).checked()?
+            }
+            (Pairs(statistic), _) => self.moments.as_ref().and_then(|it| it.get(statistic)).into(),
             (Collect, _) => self.items.clone().into(),
             (Spread(true, _), _) if self.count == 1 => Value::Null,
             (Spread(is_sample, is_root), Value::Float(_)) => {
@@ -107,8 +151,9 @@ impl Accumulator {
                 if is_root { variance.sqrt() } else { variance }.into()
             }
             (Spread(is_sample, is_root), sum) => {
-                let square = sum.numeric().multiply(sum.numeric())?;
-                let above = self.squares.numeric().multiply(&count())?.add(&square.negate())?;
+                let square = sum.numeric().exact_product(sum.numeric());
+                let above =
+                    self.squares.numeric().exact_product(&count()).exact_sum(&square.negate());
                 if above.sign() <= 0 {
                     return Ok(Numeric::new(0, 0).into());
                 }
@@ -118,6 +163,16 @@ impl Accumulator {
             }
         })
     }
+
+    /// Returns the texts of the items, without the first separator.
+    fn joined(&self) -> String {
+        self.items.iter().skip(1).map(Value::text).collect()
+    }
+}
+
+/// Adds without the limits of `numeric`, which only the result of a variance must keep.
+fn exact_sum(total: &Value, number: Numeric) -> Value {
+    if total.is_null() { number } else { total.numeric().exact_sum(&number) }.into()
 }
 
 fn sum(total: &Value, value: &Value) -> Result<Value> {

@@ -1,7 +1,12 @@
 //! The binary format of values in PostgreSQL's protocol.
 
 use crate::calendar::{self, DAY};
+use crate::network::Inet;
+use crate::zoned_time::ZonedTime;
 use crate::{Environment, Error, Interval, Numeric, Result, Type, Value, error};
+
+/// The binary format of a `jsonb` is this byte and then the text.
+const JSONB_VERSION: u8 = 1;
 
 impl Type {
     /// Checks that bytes are UTF-8 without a zero byte.
@@ -20,7 +25,20 @@ impl Type {
         let value = match self {
             Type::Bool => (int(rest, 1)? != 0).into(),
             Type::Int2 | Type::Int4 | Type::Int8 => int(rest, self.size() as usize)?.into(),
-            _ if self.is_oid() => (int(rest, 4)? as u32).into(),
+            _ if self.is_oid() || self == Type::Xid => (int(rest, 4)? as u32).into(),
+            Type::Jsonb => {
+                let text = bytes.strip_prefix(&[JSONB_VERSION]).ok_or_else(invalid)?;
+                return self.parse(Self::decode_utf8(text)?, environment);
+            }
+            Type::Inet | Type::Cidr => {
+                return Ok(Inet::parse_binary(bytes, self).ok_or_else(invalid)?.into());
+            }
+            Type::Macaddr => Value::Bytes(rest.split_off(..6).ok_or_else(invalid)?.into()),
+            Type::TimeTz => {
+                let time = Type::Time.parse_binary(&int(rest, 8)?.to_be_bytes(), environment)?;
+                let east = calendar::check_offset(-int(rest, 4)?)?;
+                ZonedTime { micros: time.int(), east }.into()
+            }
             Type::Float4 => f64::from(f32::from_bits(int(rest, 4)? as u32)).into(),
             Type::Float8 => f64::from_bits(int(rest, 8)? as u64).into(),
             Type::Numeric => read_numeric(rest)?.into(),
@@ -101,12 +119,16 @@ impl Type {
                 out.extend(interval.micros.to_be_bytes());
                 out.extend([interval.days, interval.months].into_iter().flat_map(i32::to_be_bytes));
             }
-            Value::Array(pair) if self == Type::Record => {
-                out.extend(2u32.to_be_bytes());
-                for (field, ty) in pair.iter().zip([Type::Int2, Type::Int4]) {
+            Value::Record(record) => {
+                out.extend((record.fields().len() as u32).to_be_bytes());
+                for (_, field, ty) in record.columns() {
                     out.extend(ty.oid().to_be_bytes());
                     ty.write_field(field, true, environment, out);
                 }
+            }
+            Value::Jsonb(_) => {
+                out.push(JSONB_VERSION);
+                self.write_text(value, environment, out);
             }
             Value::Array(elements) => {
                 let element = self.element().unwrap_or(Type::Text);
@@ -120,6 +142,19 @@ impl Type {
                     .iter()
                     .for_each(|value| element.write_field(value, true, environment, out));
             }
+            _ => self.write_bytes(value, environment, out),
+        }
+    }
+
+    fn write_bytes(self, value: &Value, environment: &Environment, out: &mut Vec<u8>) {
+        match self {
+            Type::Inet | Type::Cidr => Inet::of(value).write_binary(self, out),
+            Type::TimeTz => {
+                let time = ZonedTime::of(value);
+                out.extend(time.micros.to_be_bytes());
+                out.extend((-time.east as i32).to_be_bytes());
+            }
+            Type::Enum(_) => self.write_text(value, environment, out),
             _ => out.extend_from_slice(value.bytes()),
         }
     }

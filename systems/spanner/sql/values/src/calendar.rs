@@ -4,7 +4,8 @@ use std::fmt::Write;
 
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
-use crate::{Environment, Error, Result, Type, error, fail};
+use crate::zoned_time::ZonedTime;
+use crate::{DateOrder, Environment, Error, Result, Type, error, fail};
 
 pub(crate) const SECOND: i64 = 1_000_000;
 pub(crate) const MINUTE: i64 = 60 * SECOND;
@@ -14,6 +15,7 @@ pub(crate) const DAY: i64 = 24 * HOUR;
 pub const UNIX_EPOCH: i64 = -10_957 * DAY;
 pub(crate) const MONTHS: &str =
     "January February March April May June July August September October November December";
+pub(crate) const WEEKDAYS: &str = "Sunday Monday Tuesday Wednesday Thursday Friday Saturday";
 
 /// The common abbreviations of zones, with their hours east of UTC. PostgreSQL reads each as a
 /// fixed offset, also where IANA has a zone of that name.
@@ -84,6 +86,15 @@ impl Zone {
     /// Returns the seconds east of UTC at an instant.
     pub(crate) fn offset(&self, instant: i64) -> i64 {
         self.rules.to_offset(nearest(instant)).seconds().into()
+    }
+
+    /// Returns the abbreviation at an instant, such as `PST`.
+    pub(crate) fn abbreviation(&self, instant: i64) -> String {
+        // A POSIX offset is named by the letters before it.
+        if self.name.starts_with("UTC") || self.name.starts_with("GMT") {
+            return self.name[..3].into();
+        }
+        self.rules.to_offset_info(nearest(instant)).abbreviation().into()
     }
 
     pub(crate) fn local(&self, instant: i64) -> i64 {
@@ -164,6 +175,28 @@ pub(crate) fn civil_from_days(days: i64) -> (i64, i64, i64) {
 
 pub(crate) fn days_in_month(year: i64, month: i64) -> i64 {
     days_from_civil(year + month / 12, month % 12 + 1, 1) - days_from_civil(year, month, 1)
+}
+
+/// Returns the name of a month from 1 to 12.
+pub(crate) fn month_name(month: i64) -> &'static str {
+    MONTHS.split(' ').nth(month as usize - 1).unwrap_or_default()
+}
+
+/// Returns the day of the week, from 0 for Sunday.
+pub(crate) fn weekday(days: i64) -> i64 {
+    (days + 6).rem_euclid(7)
+}
+
+pub(crate) fn weekday_name(days: i64) -> &'static str {
+    WEEKDAYS.split(' ').nth(weekday(days) as usize).unwrap_or_default()
+}
+
+/// Checks the range of an offset in seconds.
+pub(crate) fn check_offset(east: i64) -> Result<i64> {
+    if east.abs() >= 16 * 3600 {
+        fail!(ZONE_DISPLACEMENT, "time zone displacement out of range: {}", format_offset(east));
+    }
+    Ok(east)
 }
 
 /// Returns the days since 2000 of a date that exists.
@@ -300,16 +333,19 @@ impl<'a> Fields<'a> {
         if end < word.len() { self.add(&word[end..], today) } else { Some(()) }
     }
 
-    /// Returns the year, month and day. Ambiguous numbers are in the order month, day, year.
-    fn civil(&self) -> Option<(i64, i64, i64)> {
+    /// Returns the year, month and day. Ambiguous numbers have the given order.
+    fn civil(&self, order: DateOrder) -> Option<(i64, i64, i64)> {
+        let is_year_first = |first: &str| first.len() > 2 || order == DateOrder::Ymd;
         let (year, month, day) = match (&self.numbers[..], self.month) {
             (&[all], None) if all.len() == 8 && all.is_ascii() => {
                 (&all[..4], number(&all[4..6])?, &all[6..])
             }
             ([_, middle, _], None) if middle.len() > 2 => return None,
-            (&[year, month, day], None) if year.len() > 2 => (year, number(month)?, day),
+            (&[year, month, day], None) if is_year_first(year) => (year, number(month)?, day),
+            (&[day, month, year], None) if order == DateOrder::Dmy => (year, number(month)?, day),
             (&[month, day, year], None) => (year, number(month)?, day),
-            (&[year, day], Some(month)) if year.len() > 2 => (year, month, day),
+            (&[day, year], Some(month)) if day.len() <= 2 && year.len() > 2 => (year, month, day),
+            (&[year, day], Some(month)) if is_year_first(year) => (year, month, day),
             (&[day, year], Some(month)) => (year, month, day),
             _ => return None,
         };
@@ -340,8 +376,6 @@ fn is_universal(word: &str) -> bool {
 
 /// Parses a value of one of the four types.
 pub(crate) fn parse(ty: Type, text: &str, environment: &Environment) -> Result<i64> {
-    let invalid = || invalid_time(ty, text);
-    let range = || error!(DATETIME_OVERFLOW, "date/time field value out of range: \"{text}\"");
     let (lower, zone) = (text.trim_ascii().to_ascii_lowercase(), &environment.zone);
     let now = || zone.local(environment.transaction_start);
     match (lower.as_str(), ty) {
@@ -355,34 +389,66 @@ pub(crate) fn parse(ty: Type, text: &str, environment: &Environment) -> Result<i
         ("epoch", _) => return Ok(if ty == Type::Date { UNIX_EPOCH / DAY } else { UNIX_EPOCH }),
         _ => {}
     }
-    let (mut fields, today) = (Fields::default(), day_of(now()));
-    for word in lower.split([' ', ',', '\t']).filter(|word| !word.is_empty()) {
-        fields.add(word, today).ok_or_else(invalid)?;
-    }
-    let needs_date = fields.zone.as_ref().is_some_and(|it| it.name.contains('/'));
-    if ty == Type::Time && (fields.clock.is_none() || needs_date && fields.numbers.is_empty()) {
-        return Err(invalid());
-    }
-    let micros = fields.micros().ok_or_else(range)?;
-    if fields.offset.is_some_and(|offset| offset.abs() >= 16 * 3600) {
-        fail!(ZONE_DISPLACEMENT, "time zone displacement out of range: \"{text}\"");
-    }
-    let days = match fields.days {
-        Some(days) if fields.numbers.is_empty() => days,
-        None if ty == Type::Time && fields.numbers.is_empty() => 0,
-        _ => {
-            let (year, month, day) = fields.civil().ok_or_else(invalid)?;
-            checked_days(year, month, day).ok_or_else(range)?
-        }
-    };
+    let Reading { days, micros, offset, zone: named } = read(ty, text, environment)?;
     let local = i128::from(days) * i128::from(DAY) + i128::from(micros);
-    match (ty, fields.offset) {
+    match (ty, offset) {
         (Type::Time, _) => Ok(micros),
         (Type::Date, _) => date(days),
         (Type::Timestamp, _) => timestamp(local),
         (_, Some(offset)) => timestamp(local - i128::from(offset * SECOND)),
-        (_, None) => fields.zone.as_ref().unwrap_or(zone).instant(timestamp(local)?),
+        (_, None) => {
+            // A local time may lie outside the range while its instant lies within.
+            timestamp(local - local.signum() * i128::from(DAY))?;
+            named.as_ref().unwrap_or(zone).instant(local as i64)
+        }
     }
+}
+
+/// Parses a `time with time zone`.
+pub(crate) fn parse_zoned_time(text: &str, environment: &Environment) -> Result<ZonedTime> {
+    if text.trim_ascii().eq_ignore_ascii_case("now") {
+        return Ok(ZonedTime::at(environment.transaction_start, &environment.zone));
+    }
+    let Reading { days, micros, offset, zone } = read(Type::TimeTz, text, environment)?;
+    match offset {
+        Some(east) => Ok(ZonedTime { micros, east }),
+        None => ZonedTime::on_day(days, micros, zone.as_ref().unwrap_or(&environment.zone)),
+    }
+}
+
+/// The meaning of a text. A time without a date is of today.
+struct Reading {
+    days: i64,
+    micros: i64,
+    offset: Option<i64>,
+    zone: Option<Zone>,
+}
+
+fn read(ty: Type, text: &str, environment: &Environment) -> Result<Reading> {
+    let invalid = || invalid_time(ty, text);
+    let range = || error!(DATETIME_OVERFLOW, "date/time field value out of range: \"{text}\"");
+    let lower = text.trim_ascii().to_ascii_lowercase();
+    let today = day_of(environment.zone.local(environment.transaction_start));
+    let mut fields = Fields::default();
+    for word in lower.split([' ', ',', '\t']).filter(|word| !word.is_empty()) {
+        fields.add(word, today).ok_or_else(invalid)?;
+    }
+    let is_time = matches!(ty, Type::Time | Type::TimeTz);
+    let needs_date = fields.zone.as_ref().is_some_and(|it| it.name.contains('/'));
+    if is_time && (fields.clock.is_none() || needs_date && fields.numbers.is_empty()) {
+        return Err(invalid());
+    }
+    let micros = fields.micros().ok_or_else(range)?;
+    let offset = fields.offset.map(check_offset).transpose()?;
+    let days = match fields.days {
+        Some(days) if fields.numbers.is_empty() => days,
+        None if is_time && fields.numbers.is_empty() => today,
+        _ => {
+            let (year, month, day) = fields.civil(environment.styles.order).ok_or_else(invalid)?;
+            checked_days(year, month, day).ok_or_else(range)?
+        }
+    };
+    Ok(Reading { days, micros, offset, zone: fields.zone })
 }
 
 /// PostgreSQL reads many more formats, so a text counts as wrong only if it cannot be one of them.

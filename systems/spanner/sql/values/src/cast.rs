@@ -1,7 +1,9 @@
 //! Conversions between types, as in `pg_cast`.
 
 use crate::calendar::{self, DAY};
-use crate::{Environment, Error, Interval, Numeric, Result, Type, Value, error, fail};
+use crate::network::Inet;
+use crate::zoned_time::ZonedTime;
+use crate::{Environment, Error, Interval, Jsonb, Numeric, Result, Type, Value, error, fail};
 
 /// The places in which a cast applies. Each includes those after it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -26,18 +28,20 @@ impl Type {
         self == to
             || matches!((self, to), (Int2, Int4 | Int8) | (Int4, Int8) | (Float4, Float8))
             || matches!((self, to), (Text | Varchar | Name | Letter, Text | Varchar))
+            || matches!((self, to), (Cidr, Inet) | (NodeTree, Text) | (Composite(_), Record))
             || self.is_oid() && to.is_oid()
     }
 
     /// Checks the range of an integer.
     pub fn check_int(self, number: i64) -> Result<Value> {
+        let is_unsigned = self.is_oid() || self == Type::Xid;
         let fits = match self {
             Type::Int2 => i16::try_from(number).is_ok(),
             Type::Int4 => i32::try_from(number).is_ok(),
-            _ if self.is_oid() && i32::try_from(number).is_ok() => {
+            _ if is_unsigned && i32::try_from(number).is_ok() => {
                 return Ok((number as u32).into());
             }
-            _ => !self.is_oid() || u32::try_from(number).is_ok(),
+            _ => !is_unsigned || u32::try_from(number).is_ok(),
         };
         if fits { Ok(Value::Int(number)) } else { Err(self.out_of_range()) }
     }
@@ -61,6 +65,12 @@ impl Type {
                 Implicit
             }
             (Timestamp | TimestampTz, Date | Time | Timestamp) | (Interval, Time) => Assignment,
+            (Cidr, Inet) | (Time, TimeTz) | (NodeTree, Text) | (Composite(_), Record) => Implicit,
+            (Regproc, Regprocedure) | (Regprocedure, Regproc) => Implicit,
+            (Regoper, Regoperator) | (Regoperator, Regoper) => Implicit,
+            (Inet, Cidr) | (TimeTz, Time) | (TimestampTz, TimeTz) => Assignment,
+            (Json, Jsonb) | (Jsonb, Json) => Assignment,
+            (Jsonb, Bool | Int2 | Int4 | Int8 | Numeric | Float4 | Float8) => Explicit,
             (Int4, Bool) | (Bool, Int4) => Explicit,
             (Int2 | Int4 | Int8 | Oid, _) if to.is_oid() => Implicit,
             (_, Oid) if self.is_oid() => Implicit,
@@ -86,7 +96,19 @@ pub fn cast(value: &Value, from: Type, to: Type, environment: &Environment) -> R
         (Value::Text(text) | Value::Padded(text), ..) => to.parse(text, environment)?,
         (Value::Bool(truth), _, T::Int4) => i64::from(*truth).into(),
         (Value::Bool(truth), ..) => to.parse(&truth.to_string(), environment)?,
+        (_, T::Inet, T::Cidr) => Inet::of(value).network().into(),
+        (_, T::Inet, T::Text | T::Varchar | T::Bpchar) => {
+            to.parse(&Inet::of(value).to_string(), environment)?
+        }
         _ if to.is_string() => to.parse(&from.output(value, environment), environment)?,
+        (Value::Jsonb(document), ..) => cast_jsonb(document, to, environment)?,
+        (_, T::TimeTz, _) => ZonedTime::of(value).micros.into(),
+        (Value::Int(micros), T::Time, T::TimeTz) => {
+            let today = calendar::day_of(zone.local(environment.transaction_start));
+            ZonedTime::on_day(today, *micros, zone)?.into()
+        }
+        (Value::Int(time), _, T::TimeTz) if calendar::is_infinite(*time) => Value::Null,
+        (Value::Int(time), _, T::TimeTz) => ZonedTime::at(*time, zone).into(),
         (Value::Int(days), T::Date, T::Timestamp) => calendar::midnight(*days)?.into(),
         (Value::Int(days), T::Date, _) => zone.instant(calendar::midnight(*days)?)?.into(),
         (Value::Int(time), T::Timestamp | T::TimestampTz, _) => {
@@ -107,6 +129,17 @@ pub fn cast(value: &Value, from: Type, to: Type, environment: &Environment) -> R
         }
         _ => cast_number(value, from, to, environment)?,
     })
+}
+
+fn cast_jsonb(document: &Jsonb, to: Type, environment: &Environment) -> Result<Value> {
+    match (document, to) {
+        (_, Type::Json) => Ok(document.to_string().into()),
+        (Jsonb::Bool(truth), Type::Bool) => Ok((*truth).into()),
+        (Jsonb::Number(number), _) if to != Type::Bool => {
+            cast(&Value::Numeric(number.clone()), Type::Numeric, to, environment)
+        }
+        _ => fail!(INVALID_PARAMETER, "cannot cast jsonb {} to type {to}", document.kind()),
+    }
 }
 
 fn cast_number(value: &Value, from: Type, to: Type, environment: &Environment) -> Result<Value> {
@@ -179,6 +212,11 @@ pub fn fit(value: Value, ty: Type, modifier: i32, is_explicit: bool) -> Result<V
         (Value::Int(micros), _) if !calendar::is_infinite(*micros) => {
             let unit = 10i64.pow(6 - modifier.min(6) as u32);
             ((micros + micros.signum() * unit / 2) / unit * unit).into()
+        }
+        (Value::Bytes(_), Type::TimeTz) => {
+            let time = ZonedTime::of(&value);
+            let micros = fit(time.micros.into(), Type::Time, modifier, is_explicit)?.int();
+            ZonedTime { micros, ..time }.into()
         }
         (Value::Array(elements), Type::Array(element)) => {
             let fitted = elements.iter().map(|it| fit(it.clone(), *element, modifier, is_explicit));

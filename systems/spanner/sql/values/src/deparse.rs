@@ -1,6 +1,6 @@
 //! Prints expressions as SQL. The catalog stores this text, so it must parse back.
 
-use crate::{Environment, Expr, Type, Value};
+use crate::{Environment, Expr, Origin, Styles, Type, Value};
 
 /// The keywords that cannot name a column.
 const RESERVED: &str = " all analyse analyze and any array as asc asymmetric authorization binary \
@@ -65,14 +65,13 @@ impl Deparser<'_> {
             Expr::Column(index) => self.columns.get(*index).cloned().unwrap_or(format!("#{index}")),
             Expr::Parameter(index) => format!("${}", index + 1),
             Expr::Outer(slot) => format!("outer{slot}"),
-            Expr::Call(function, arguments) => match (function.name, arguments.len()) {
-                (name @ ("current_timestamp" | "current_date" | "localtimestamp"), 0)
-                | (name @ ("localtime" | "current_user"), 0) => name.to_uppercase(),
-                (name, _) if name.starts_with(char::is_alphabetic) => {
-                    format!("{}({})", quote_name(name), list(", "))
-                }
-                (name, 1) => format!("({name} {})", list("")),
-                (name, _) => format!("({})", list(&format!(" {name} "))),
+            Expr::Call(function, arguments) => self.call(function.name, arguments),
+            Expr::Record(shape, _) => match shape.origin {
+                Origin::Arguments => list(", "),
+                Origin::Constructor => format!("ROW({})", list(", ")),
+                // The text lacks the names of the fields. The parser refuses this form, so no
+                // definition can hold it.
+                _ => format!("(ROW({})).*", list(", ")),
             },
             Expr::Compare(how, _) => format!("({})", list(&format!(" {} ", how.symbol()))),
             Expr::Any(how, ..) => format!("({}))", list(&format!(" {} ANY (", how.symbol()))),
@@ -94,26 +93,52 @@ impl Deparser<'_> {
                 format!("CASE{} END", parts.chunks(2).map(part).collect::<String>())
             }
             Expr::Coalesce(_) => format!("COALESCE({})", list(", ")),
-            Expr::Array(ty, none) if none.is_empty() => format!("'{{}}'::{}[]", ty.format(-1)),
+            Expr::Array(ty, none) if none.is_empty() => format!("'{{}}'::{}[]", self.name(*ty)),
             Expr::Array(..) => format!("ARRAY[{}]", list(", ")),
-            Expr::Cast(_, ty, _) => format!("({})::{}", list(""), ty.format(-1)),
+            Expr::Cast(_, ty, _) => format!("({})::{}", list(""), self.name(*ty)),
             Expr::Fit(ty, modifier, true, _) => format!("({})::{}", list(""), ty.format(*modifier)),
             Expr::Fit(..) => list(""),
             Expr::Subquery(number, _) => format!("(SubPlan {})", number + 1),
         }
     }
 
+    fn call(&self, name: &str, arguments: &[Expr]) -> String {
+        let texts: Vec<String> = arguments.iter().map(|it| self.text(it)).collect();
+        match (name, &texts[..]) {
+            ("current_timestamp" | "current_date" | "current_time", [])
+            | ("localtimestamp" | "localtime" | "current_user", []) => name.to_uppercase(),
+            ("array_element", [array, index]) => format!("({array})[{index}]"),
+            ("array/slice", [array, low, high]) => format!("({array})[{low}:{high}]"),
+            ("record/is_null", [record]) => format!("({record} IS NULL)"),
+            ("record/is_not_null", [record]) => format!("({record} IS NOT NULL)"),
+            (_, [left, right]) if let Some(words) = name.strip_suffix("/any") => {
+                format!("({left} {} ANY ({right}))", words.replace('_', " ").to_uppercase())
+            }
+            _ if name.starts_with(char::is_alphabetic) => {
+                format!("{}({})", quote_name(name), texts.join(", "))
+            }
+            (_, [only]) => format!("({name} {only})"),
+            _ => format!("({})", texts.join(&format!(" {name} "))),
+        }
+    }
+
+    fn name(&self, ty: Type) -> String {
+        ty.format_in(-1, self.environment)
+    }
+
+    /// Returns a constant in the default styles, which every session reads alike.
     fn constant(&self, value: &Value, ty: Type) -> String {
-        let text = ty.output(value, self.environment);
+        let environment = Environment { styles: Styles::default(), ..self.environment.clone() };
+        let text = ty.output(value, &environment);
         let is_unsigned = text.starts_with(|first: char| first.is_ascii_digit());
         match (value, ty) {
             (Value::Null, Type::Unknown) => "NULL".into(),
-            (Value::Null, _) => format!("NULL::{}", ty.format(-1)),
+            (Value::Null, _) => format!("NULL::{}", self.name(ty)),
             (Value::Bool(truth), _) => truth.to_string(),
             (_, Type::Int4) if is_unsigned => text,
             (_, Type::Numeric) if is_unsigned && text.contains('.') => text,
             (_, Type::Unknown) => quote_literal(&text),
-            _ => format!("{}::{}", quote_literal(&text), ty.format(-1)),
+            _ => format!("{}::{}", quote_literal(&text), self.name(ty)),
         }
     }
 }

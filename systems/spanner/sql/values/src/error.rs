@@ -130,14 +130,17 @@ pub mod code {
     pub const REGULAR_EXPRESSION: &str = "2201B";
     pub const LOGARITHM: &str = "2201E";
     pub const POWER: &str = "2201F";
+    pub const WIDTH_BUCKET: &str = "2201G";
     pub const INVALID_LIMIT: &str = "2201W";
     pub const INVALID_OFFSET: &str = "2201X";
     pub const ENCODING: &str = "22021";
     pub const INVALID_PARAMETER: &str = "22023";
     pub const ESCAPE_SEQUENCE: &str = "22025";
+    pub const ARRAY_SUBSCRIPT: &str = "2202E";
     pub const INVALID_TEXT: &str = "22P02";
     pub const INVALID_BINARY: &str = "22P03";
     pub const COPY_FORMAT: &str = "22P04";
+    pub const UNTRANSLATABLE: &str = "22P05";
     pub const NOT_NULL: &str = "23502";
     pub const FOREIGN_KEY: &str = "23503";
     pub const UNIQUE: &str = "23505";
@@ -157,6 +160,7 @@ pub mod code {
     pub const DEADLOCK: &str = "40P01";
     pub const PRIVILEGE: &str = "42501";
     pub const SYNTAX: &str = "42601";
+    pub const INVALID_NAME: &str = "42602";
     pub const DUPLICATE_COLUMN: &str = "42701";
     pub const AMBIGUOUS_COLUMN: &str = "42702";
     pub const UNDEFINED_COLUMN: &str = "42703";

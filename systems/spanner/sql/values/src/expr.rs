@@ -8,7 +8,9 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use crate::functions::{Body, Function, Volatility, check_size};
-use crate::{Error, Result, Type, Value, Zone, cast, fit};
+use crate::{
+    Enumeration, Error, Record, Result, Shape, Styles, Type, Value, Zone, cast, code, fit,
+};
 
 /// An operation and its arguments.
 #[derive(Clone, Debug)]
@@ -49,6 +51,8 @@ pub enum Expr {
     Fit(Type, i32, bool, Box<Expr>),
     /// The subquery with this number, and the values that it takes from the current row.
     Subquery(usize, Vec<Expr>),
+    /// A record.
+    Record(Arc<Shape>, Vec<Expr>),
 }
 
 /// Equal expressions can replace each other, so their constants must be identical.
@@ -65,6 +69,7 @@ impl PartialEq for Expr {
             (Compare(a, _), Compare(b, _)) => a == b,
             (Any(a, s, _), Any(b, t, _)) => (a, s) == (b, t),
             (Array(a, _), Array(b, _)) => a == b,
+            (Record(a, _), Record(b, _)) => a == b,
             (Cast(a, s, _), Cast(b, t, _)) => (a, s) == (b, t),
             (Fit(a, m, s, _), Fit(b, n, t, _)) => (a, m, s) == (b, n, t),
             (Distinct(_), Distinct(_))
@@ -135,12 +140,22 @@ impl Comparison {
     }
 }
 
-/// The names that the types `regclass`, `regtype` and `regnamespace` stand for.
+/// The catalog, as values need it: the names that types such as `regclass` stand for, and enums.
 pub trait Names: Send + Sync {
     /// Returns the OID of a name.
     fn find(&self, ty: Type, name: &str) -> Result<u32>;
     /// Returns the name of an OID.
     fn name(&self, ty: Type, oid: u32) -> Option<String>;
+
+    /// Returns whether `find` and `name` know a type. The other aliases of `oid` are refused.
+    fn has_names_of(&self, ty: Type) -> bool {
+        matches!(ty, Type::Regclass | Type::Regtype | Type::Regnamespace)
+    }
+
+    /// Returns the enum with an OID.
+    fn enumeration(&self, _oid: u32) -> Option<&Enumeration> {
+        None
+    }
 }
 
 /// The facts that stay the same during a statement.
@@ -152,6 +167,8 @@ pub struct Environment {
     pub transaction_start: i64,
     /// The catalog.
     pub names: Arc<dyn Names>,
+    /// The text formats of values.
+    pub styles: Styles,
 }
 
 /// Work that an expression cannot do by itself.
@@ -209,9 +226,8 @@ impl<'a> Evaluator<'a> {
             Expr::Parameter(index) => get(self.parameters, index),
             Expr::Outer(slot) => get(self.slots, slot),
             Expr::Call(function, arguments) => self.call(function, arguments)?,
-            Expr::Compare(how, pair) => {
-                how.apply(&self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)
-            }
+            Expr::Compare(how, pair) => self.compare(*how, pair)?,
+            Expr::Record(shape, fields) => Record::value(shape, self.all(fields)?)?,
             Expr::Any(how, is_sorted, pair) => {
                 any(*how, *is_sorted, &self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)
             }
@@ -262,6 +278,29 @@ impl<'a> Evaluator<'a> {
             values.push(self.evaluate(expr)?);
         }
         Ok(values)
+    }
+
+    fn compare(&mut self, how: Comparison, pair: &[Expr; 2]) -> Result<Value, Stop> {
+        let (left, right) = (self.operand(&pair[0])?, self.operand(&pair[1])?);
+        if let (Value::Record(left), Value::Record(right)) = (&left, &right) {
+            left.check_comparable(right)?;
+        }
+        Ok(how.apply(&left, &right))
+    }
+
+    /// Evaluates one side of a comparison. A date or a timestamp that is out of range for the type
+    /// of the other side lies between that type's finite values and infinity.
+    fn operand(&mut self, expr: &Expr) -> Result<Value, Stop> {
+        let Expr::Cast(from @ (Type::Date | Type::Timestamp), to, inner) = expr else {
+            return self.evaluate(expr);
+        };
+        let value = self.evaluate(inner)?;
+        match cast(&value, *from, *to, self.environment) {
+            Err(error) if error.code == code::DATETIME_OVERFLOW => {
+                Ok(Value::Int(if value.int() < 0 { i64::MIN + 1 } else { i64::MAX - 1 }))
+            }
+            converted => Ok(converted?),
+        }
     }
 
     fn call(&mut self, function: &'static Function, arguments: &[Expr]) -> Result<Value, Stop> {
@@ -318,6 +357,7 @@ macro_rules! arguments {
             Expr::Parameter(_) | Expr::Outer(_) => $($reference)* [],
             Expr::Call(_, list) | Expr::And(list) | Expr::Or(list) | Expr::Case(list) => list,
             Expr::Coalesce(list) | Expr::Array(_, list) | Expr::Subquery(_, list) => list,
+            Expr::Record(_, list) => list,
             Expr::Compare(_, pair) | Expr::Any(_, _, pair) => $($reference)* pair[..],
             Expr::Distinct(pair) => $($reference)* pair[..],
             Expr::Not(inner) | Expr::IsNull(inner) => $one(inner),
@@ -366,14 +406,23 @@ impl Expr {
     pub fn volatility(&self) -> Volatility {
         let is_fixed = |ty: &Type| {
             let base = ty.element().unwrap_or(*ty);
-            base != Type::TimestampTz && (base == Type::Oid || !base.is_oid())
+            !base.is_oid_alias()
+                && !base.is_record()
+                && !matches!(base, Type::TimestampTz | Type::Enum(_))
         };
         let is_time = |ty: &Type| ty.element().unwrap_or(*ty).category().0 == 'D';
+        let is_calendar = |ty: &Type| {
+            matches!(ty.element().unwrap_or(*ty), Type::Date | Type::Timestamp | Type::Interval)
+        };
+        let is_string = |ty: &Type| ty.element().unwrap_or(*ty).is_string();
         let own = match self {
             Expr::Call(function, _) => function.volatility,
             Expr::Parameter(_) | Expr::Outer(_) | Expr::Subquery(..) => Volatility::Stable,
             Expr::Cast(from, to, _) if !is_fixed(from) || !is_fixed(to) => Volatility::Stable,
             Expr::Cast(from, to, _) if is_time(to) && !is_time(from) => Volatility::Stable,
+            Expr::Cast(from, to, _) if is_calendar(from) && is_string(to) => Volatility::Stable,
+            Expr::Cast(from, to, _) if is_string(from) && is_calendar(to) => Volatility::Stable,
+            Expr::Cast(_, Type::TimeTz | Type::Array(Type::TimeTz), _) => Volatility::Stable,
             _ => Volatility::Immutable,
         };
         self.arguments().iter().map(Expr::volatility).fold(own, Ord::max)

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 
 use crate::calendar::{self, DAY, HOUR, MINUTE, SECOND};
-use crate::{Result, Type, Zone, error};
+use crate::{IntervalStyle, Result, Type, Zone, error};
 
 /// A length of time. Months and days stay apart, because their lengths vary.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -17,7 +17,13 @@ pub struct Interval {
 }
 
 /// The names of each unit, the first of which is canonical, and its months, days and microseconds.
-const UNITS: &[(&str, i64, i64, i64)] = &[
+type Unit = (&'static str, i64, i64, i64);
+
+/// How many of the first units are parts of a second, and how many are parts of a day.
+const FRACTION_UNITS: usize = 2;
+const CLOCK_UNITS: usize = 5;
+
+const UNITS: &[Unit] = &[
     ("microseconds microsecond us usec usecs", 0, 0, 1),
     ("milliseconds millisecond ms msec msecs", 0, 0, 1000),
     ("second seconds s sec secs", 0, 0, SECOND),
@@ -38,7 +44,7 @@ pub(crate) fn canonical_unit(name: &str) -> String {
     find_unit(&name).and_then(|unit| unit.0.split(' ').next()).map_or(name.clone(), String::from)
 }
 
-fn find_unit(name: &str) -> Option<&'static (&'static str, i64, i64, i64)> {
+fn find_unit(name: &str) -> Option<&'static Unit> {
     UNITS.iter().find(|unit| unit.0.split(' ').any(|known| known == name))
 }
 
@@ -104,11 +110,23 @@ impl Interval {
         calendar::timestamp(i128::from(time) + i128::from(self.micros))
     }
 
-    /// Parses PostgreSQL's own format, or ISO 8601 with designators.
+    /// Parses PostgreSQL's own format, that of SQL, or ISO 8601 with designators.
     pub fn parse(text: &str) -> Result<Interval> {
+        Self::parse_in(text, IntervalStyle::Postgres)
+    }
+
+    /// Parses a text. In SQL's style, a leading minus that is the only sign applies to all fields.
+    pub(crate) fn parse_in(text: &str, style: IntervalStyle) -> Result<Interval> {
         let lower = text.trim_ascii().to_ascii_lowercase();
-        let parts =
-            sum_fields(&lower).ok_or_else(|| calendar::invalid_time(Type::Interval, text))?;
+        let invalid = || calendar::invalid_time(Type::Interval, text);
+        let fields = lower.trim_start_matches(['@', ' ']);
+        let has_later_sign = fields.contains('+') || fields.contains(" -");
+        let parts = match fields.strip_prefix('-') {
+            Some(unsigned) if style == IntervalStyle::SqlStandard && !has_later_sign => {
+                sum_fields(unsigned).ok_or_else(invalid)?.map(|part| -part)
+            }
+            _ => sum_fields(&lower).ok_or_else(invalid)?,
+        };
         let interval = Self::new(parts[0], parts[1], parts[2]).map_err(|_| {
             error!(INTERVAL_OVERFLOW, "interval field value out of range: \"{text}\"")
         })?;
@@ -130,7 +148,17 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
         let amount = take(&mut rest, |it| matches!(it, '0'..='9' | '.' | ':'));
         if amount.contains(':') {
             let (hours, minutes, micros) = calendar::parse_clock(amount).filter(|it| it.1 < 60)?;
+            claim(&mut seen, &UNITS[..CLOCK_UNITS])?;
             sum[2] += sign * i128::from(hours * HOUR + minutes * MINUTE + micros);
+            continue;
+        } else if !is_iso && let Some(after) = rest.strip_prefix('-') {
+            // SQL writes years and months as `1-2`.
+            rest = after;
+            let months @ 0..12 = calendar::number(take(&mut rest, |it| it != ' '))? else {
+                return None;
+            };
+            claim(&mut seen, std::slice::from_ref(find_unit("month")?))?;
+            sum[0] += sign * i128::from(calendar::number(amount)? * 12 + months);
             continue;
         }
         rest = rest.trim_start();
@@ -142,13 +170,16 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
             "" if rest.is_empty() => "second",
             name => name,
         })?;
-        if seen.contains(&unit.0) || !amount.contains(|it: char| it.is_ascii_digit()) {
+        if !amount.contains(|it: char| it.is_ascii_digit()) {
             return None;
         }
-        seen.push(unit.0);
+        claim(&mut seen, std::slice::from_ref(unit))?;
         let (whole, fraction) = amount.split_once('.').unwrap_or((amount, ""));
         let whole: i64 = format!("0{whole}").parse().ok()?;
         let fraction: f64 = format!("0.{fraction}").parse().ok()?;
+        if unit.3 == SECOND && fraction != 0.0 {
+            claim(&mut seen, &UNITS[..FRACTION_UNITS])?;
+        }
         let months = if unit.1 > 1 { (fraction * unit.1 as f64).round_ties_even() } else { 0.0 };
         let days = fraction * if unit.1 == 1 { 30.0 } else { unit.2 as f64 };
         let micros = (days.fract() * DAY as f64 + fraction * unit.3 as f64).round_ties_even();
@@ -158,7 +189,16 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
             sum[index] += sign * (i128::from(whole) * i128::from(size) + part as i128);
         }
     }
-    (!seen.is_empty() || text.contains(':')).then_some(sum)
+    (!seen.is_empty()).then_some(sum)
+}
+
+/// Notes the units of a field, unless an earlier field has one of them.
+fn claim(seen: &mut Vec<&'static str>, units: &[Unit]) -> Option<()> {
+    if units.iter().any(|unit| seen.contains(&unit.0)) {
+        return None;
+    }
+    seen.extend(units.iter().map(|unit| unit.0));
+    Some(())
 }
 
 fn take<'a>(rest: &mut &'a str, is_part: impl Fn(char) -> bool) -> &'a str {

@@ -11,8 +11,8 @@ use crate::{Result, error, fail};
 const MAX_WHOLE_DIGITS: i64 = 131_072;
 pub(crate) const MAX_SCALE: i64 = 16_383;
 /// An inexact result has at least this many significant digits, and at most this scale.
-const MIN_DIGITS: i64 = 16;
-const MAX_RESULT_SCALE: i64 = 1000;
+pub(crate) const MIN_DIGITS: i64 = 16;
+pub(crate) const MAX_RESULT_SCALE: i64 = 1000;
 
 /// A `numeric`.
 #[derive(Clone, Debug)]
@@ -126,18 +126,29 @@ impl Numeric {
 
     /// Adds.
     pub fn add(&self, other: &Numeric) -> Result<Numeric> {
-        match self.align(other) {
-            Some((a, b, scale)) => Finite(a + b, scale).checked(),
-            None => Ok(Self::from_float(self.unit() + other.unit(), 1)),
-        }
+        self.exact_sum(other).checked()
     }
 
     /// Multiplies.
     pub fn multiply(&self, other: &Numeric) -> Result<Numeric> {
-        let (Finite(a, s), Finite(b, t)) = (self, other) else {
-            return Ok(Self::from_float(self.unit() * other.unit(), 1));
-        };
-        Finite(a * b, s + t).round((s + t).min(MAX_SCALE)).checked()
+        let product = self.exact_product(other);
+        product.round(product.scale().min(MAX_SCALE)).checked()
+    }
+
+    /// Adds. The result may exceed the limits of the type.
+    pub(crate) fn exact_sum(&self, other: &Numeric) -> Numeric {
+        match self.align(other) {
+            Some((a, b, scale)) => Finite(a + b, scale),
+            None => Self::from_float(self.unit() + other.unit(), 1),
+        }
+    }
+
+    /// Multiplies. The result may exceed the limits of the type.
+    pub(crate) fn exact_product(&self, other: &Numeric) -> Numeric {
+        match (self, other) {
+            (Finite(a, s), Finite(b, t)) => Finite(a * b, s + t),
+            _ => Self::from_float(self.unit() * other.unit(), 1),
+        }
     }
 
     /// Divides, and rounds to the scale of `select_div_scale`.
@@ -313,13 +324,13 @@ impl Display for Numeric {
 }
 
 /// Returns a power of ten, or 1 for a negative exponent.
-fn ten(exponent: i64) -> BigInt {
+pub(crate) fn ten(exponent: i64) -> BigInt {
     match exponent.max(0) as u32 {
         small @ ..=19 => 10u64.pow(small).into(),
         large => BigInt::from(10).pow(large),
     }
 }
 
-fn overflow() -> crate::Error {
+pub(crate) fn overflow() -> crate::Error {
     error!(OUT_OF_RANGE, "value overflows numeric format")
 }

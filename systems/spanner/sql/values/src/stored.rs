@@ -5,10 +5,16 @@
 
 use num_bigint::BigInt;
 
-use crate::{Interval, Numeric, Result, Value, error};
+use crate::varint::{put_escaped, put_number, take_bytes, take_number};
+use crate::{Interval, Numeric, Result, Value, error, json};
 
-/// The version of the format of rows.
+/// The version of a row without a `jsonb`, which every release reads.
 const VERSION: u8 = 1;
+/// The version of any other row. It adds the tag [`JSONB`].
+const VERSION_WITH_JSONB: u8 = 2;
+const JSONB: u8 = 14;
+/// No column holds a record, and nothing reads this tag. So a replica ignores a filter with one.
+const RECORD: u8 = 0xff;
 /// In a key, a value begins with this byte.
 pub const PRESENT: u8 = 1;
 /// In a key, NULL is this byte, so it sorts last.
@@ -18,7 +24,7 @@ pub const ABSENT: u8 = 2;
 pub fn encode_row(row: &[Value]) -> Vec<u8> {
     let size = |value: &Value| 5 + value.bytes().len();
     let mut out = Vec::with_capacity(1 + row.iter().map(size).sum::<usize>());
-    out.push(VERSION);
+    out.push(if row.iter().any(has_jsonb) { VERSION_WITH_JSONB } else { VERSION });
     row.iter().for_each(|value| encode_value(value, &mut out));
     out
 }
@@ -30,7 +36,9 @@ pub fn decode_row(
     row: &mut [Value],
 ) -> Result<()> {
     let corrupt = || error!(DATA_CORRUPTED, "a stored row has an unknown format");
-    let mut rest = bytes.strip_prefix(&[VERSION]).ok_or_else(corrupt)?;
+    let Some((&(VERSION | VERSION_WITH_JSONB), mut rest)) = bytes.split_first() else {
+        return Err(corrupt());
+    };
     for (index, place) in row.iter_mut().enumerate() {
         if rest.is_empty() {
             break;
@@ -47,16 +55,10 @@ pub fn decode_row(
 /// Appends a value, such that keys have the order of their values and none is a prefix of another.
 pub fn encode_key(value: &Value, key: &mut Vec<u8>) {
     key.push(if value.is_null() { ABSENT } else { PRESENT });
-    let mut escaped = |bytes: &[u8]| {
-        for byte in bytes {
-            key.extend_from_slice(if *byte == 0 { &[0, 0xff] } else { std::slice::from_ref(byte) });
-        }
-        key.extend([0, 0]);
-    };
     match value {
         Value::Null => {}
-        Value::Text(_) | Value::Bytes(_) => escaped(value.bytes()),
-        Value::Padded(text) => escaped(text.trim_end_matches(' ').as_bytes()),
+        Value::Text(_) | Value::Bytes(_) => put_escaped(value.bytes(), key),
+        Value::Padded(text) => put_escaped(text.trim_end_matches(' ').as_bytes(), key),
         Value::Bool(truth) => key.push(u8::from(*truth)),
         Value::Int(number) => {
             // The first byte has the sign and the number of bytes that follow.
@@ -71,20 +73,19 @@ pub fn encode_key(value: &Value, key: &mut Vec<u8>) {
             elements.iter().for_each(|element| encode_key(element, key));
             key.push(0);
         }
+        Value::Jsonb(document) => json::stored::encode_key(document, key),
+        Value::Record(record) => record.fields().iter().for_each(|field| encode_key(field, key)),
     }
+}
+
+fn has_jsonb(value: &Value) -> bool {
+    matches!(value, Value::Jsonb(_)) || value.elements().iter().any(has_jsonb)
 }
 
 fn encode_value(value: &Value, out: &mut Vec<u8>) {
     let mut put = |tag: u8, numbers: &[i64], bytes: &[u8]| {
         out.push(tag);
-        for number in numbers {
-            let mut rest = (number << 1 ^ number >> 63) as u64;
-            while rest >= 0x80 {
-                out.push(rest as u8 | 0x80);
-                rest >>= 7;
-            }
-            out.push(rest as u8);
-        }
+        numbers.iter().for_each(|number| put_number(*number, out));
         out.extend_from_slice(bytes);
     };
     match value {
@@ -111,6 +112,12 @@ fn encode_value(value: &Value, out: &mut Vec<u8>) {
             put(13, &[elements.len() as i64], &[]);
             elements.iter().for_each(|element| encode_value(element, out));
         }
+        Value::Jsonb(document) => {
+            let mut bytes = Vec::new();
+            json::stored::encode(document, &mut bytes);
+            put(JSONB, &[bytes.len() as i64], &bytes);
+        }
+        Value::Record(_) => put(RECORD, &[], &[]),
     }
 }
 
@@ -119,12 +126,11 @@ fn decode_value(rest: &mut &[u8], is_needed: bool, may_be_array: bool) -> Option
     Some(match *rest.split_off_first()? {
         0 => Value::Null,
         tag @ (1 | 2) => Value::Bool(tag == 2),
-        3 => Value::Int(number(rest)?),
+        3 => Value::Int(take_number(rest)?),
         4 => Value::Float(f64::from_be_bytes(rest.split_off(..8)?.try_into().ok()?)),
         tag @ (5..=7 | 9) => {
-            let extra = if tag == 6 || tag == 9 { number(rest)? } else { 0 };
-            let size = usize::try_from(number(rest)?).ok()?;
-            let bytes = rest.split_off(..size)?;
+            let extra = if tag == 6 || tag == 9 { take_number(rest)? } else { 0 };
+            let bytes = take_bytes(rest)?;
             match (tag, extra) {
                 _ if !is_needed => Value::Null,
                 (5, _) => str::from_utf8(bytes).ok()?.into(),
@@ -140,27 +146,18 @@ fn decode_value(rest: &mut &[u8], is_needed: bool, may_be_array: bool) -> Option
             }
         }
         8 => {
-            let (months, days, micros) = (number(rest)?, number(rest)?, number(rest)?);
+            let (months, days, micros) =
+                (take_number(rest)?, take_number(rest)?, take_number(rest)?);
             Interval::new(months.into(), days.into(), micros.into()).ok()?.into()
         }
         tag @ (10 | 11) => Numeric::Infinite(tag == 11).into(),
         12 => Numeric::NaN.into(),
         13 if may_be_array => {
-            let elements = (0..number(rest)?).map(|_| decode_value(rest, is_needed, false));
+            let elements = (0..take_number(rest)?).map(|_| decode_value(rest, is_needed, false));
             elements.collect::<Option<Vec<_>>>()?.into()
         }
+        JSONB if is_needed => json::stored::decode(&mut take_bytes(rest)?, 0)?.into(),
+        JSONB => take_bytes(rest).map(|_| Value::Null)?,
         _ => return None,
     })
-}
-
-fn number(rest: &mut &[u8]) -> Option<i64> {
-    let mut bits = 0u64;
-    for shift in (0..64).step_by(7) {
-        let byte = *rest.split_off_first()?;
-        bits |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some((bits >> 1) as i64 ^ -((bits & 1) as i64));
-        }
-    }
-    None
 }

@@ -4,7 +4,13 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 use std::num::IntErrorKind;
 
-use crate::{Environment, Error, Interval, Numeric, Result, Type, Value, calendar, error, fail};
+use crate::json::raw::Raw;
+use crate::network::{Inet, format_macaddr, parse_macaddr};
+use crate::zoned_time::ZonedTime;
+use crate::{
+    Enumeration, Environment, Error, Interval, Jsonb, Numeric, Result, Type, Value, calendar,
+    error, fail, styled,
+};
 
 impl Type {
     /// Parses a value, as the type's input function does.
@@ -12,7 +18,7 @@ impl Type {
         let invalid = || error!(INVALID_TEXT, "invalid input syntax for type {self}: \"{text}\"");
         let trimmed = text.trim_ascii();
         Ok(match self {
-            Type::Int2 | Type::Int4 | Type::Int8 | Type::Oid => {
+            Type::Int2 | Type::Int4 | Type::Int8 | Type::Oid | Type::Xid => {
                 let range =
                     || error!(OUT_OF_RANGE, "value \"{text}\" is out of range for type {self}");
                 match trimmed.parse::<i64>().map_err(|error| *error.kind()) {
@@ -39,20 +45,40 @@ impl Type {
             Type::Date | Type::Time | Type::Timestamp | Type::TimestampTz => {
                 calendar::parse(self, text, environment)?.into()
             }
-            Type::Interval => Interval::parse(text)?.into(),
-            Type::Regclass | Type::Regtype | Type::Regnamespace => match text.parse::<u32>() {
-                Ok(oid) => oid.into(),
-                Err(_) => environment.names.find(self, text)?.into(),
-            },
+            Type::TimeTz => calendar::parse_zoned_time(text, environment)?.into(),
+            Type::Interval => Interval::parse_in(text, environment.styles.interval)?.into(),
+            _ if self.is_oid_alias() => self.parse_name(text, environment)?.into(),
             Type::Int2Vector | Type::OidVector => {
                 let parse = |word| self.element().unwrap_or(self).parse(word, environment);
                 text.split_ascii_whitespace().map(parse).collect::<Result<Vec<_>>>()?.into()
             }
             Type::Array(element) => parse_array(*element, trimmed, environment)?.into(),
-            Type::Json | Type::Record => {
-                return Err(Error::unsupported(format!("input of the type {self}")));
-            }
+            Type::Json => Raw::check(text).map(|_| text.into())?,
+            Type::Jsonb => Jsonb::parse(text)?.into(),
+            Type::Inet | Type::Cidr => Inet::parse(text, self)?.into(),
+            Type::Macaddr => parse_macaddr(text)?.into(),
+            Type::Enum(oid) => Enumeration::find(oid, environment)?.parse(text)?,
+            _ => return Err(Error::unsupported(format!("input of the type {self}"))),
         })
+    }
+
+    /// Returns the name in SQL with a modifier, also for the type of a user.
+    pub fn format_in(self, modifier: i32, environment: &Environment) -> String {
+        match self {
+            Type::Array(element) => format!("{}[]", element.format_in(modifier, environment)),
+            Type::Enum(oid) if let Some(found) = environment.names.enumeration(oid) => {
+                found.name.clone()
+            }
+            _ => self.format(modifier),
+        }
+    }
+
+    /// Returns whether its output depends on the [`crate::Styles`].
+    pub fn is_styled(self) -> bool {
+        use Type::*;
+        let base = self.element().unwrap_or(self);
+        matches!(base, Date | Timestamp | TimestampTz | Interval | Bytea | Float4 | Float8)
+            || base.is_record()
     }
 
     /// Formats a value that is not NULL, as the type's output function does.
@@ -61,22 +87,25 @@ impl Type {
             (Value::Null, _) => "null".into(),
             (Value::Bool(truth), _) => if *truth { "t" } else { "f" }.into(),
             (Value::Int(time), Type::Date | Type::Time | Type::Timestamp | Type::TimestampTz) => {
-                calendar::format(self, *time, &environment.zone)
+                styled::format_time(self, *time, environment)
             }
-            (Value::Int(0), Type::Regclass | Type::Regtype | Type::Regnamespace) => "-".into(),
-            (Value::Int(oid), Type::Regclass | Type::Regtype | Type::Regnamespace) => {
+            (Value::Int(0), Type::Regoper | Type::Regoperator) => "0".into(),
+            (Value::Int(0), _) if self.is_oid_alias() => "-".into(),
+            (Value::Int(oid), _) if self.is_oid_alias() && environment.names.has_names_of(self) => {
                 environment.names.name(self, *oid as u32).unwrap_or_else(|| oid.to_string())
             }
             (Value::Int(number), _) => number.to_string(),
-            (Value::Float(number), _) => format_float(*number, self == Type::Float4),
+            (Value::Float(number), _) => {
+                format_float(*number, self == Type::Float4, environment.styles.extra_float_digits)
+            }
             (Value::Numeric(number), _) => number.to_string(),
             (Value::Text(text) | Value::Padded(text), _) => text.to_string(),
-            (Value::Bytes(bytes), Type::Uuid) if bytes.len() == 16 => {
-                [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex(&bytes[part])).join("-")
+            (Value::Bytes(_), _) => self.output_bytes(value, environment),
+            (Value::Interval(interval), _) => {
+                styled::format_interval(*interval, environment.styles.interval)
             }
-            (Value::Bytes(bytes), _) => format!("\\x{}", hex(bytes)),
-            (Value::Interval(interval), _) => interval.to_string(),
-            (Value::Array(pair), Type::Record) => format!("({},{})", pair[0].int(), pair[1].int()),
+            (Value::Jsonb(document), _) => document.to_string(),
+            (Value::Record(record), _) => record.output(environment),
             (Value::Array(elements), _) => {
                 let element = self.element().unwrap_or(Type::Text);
                 let texts = elements.iter().map(|value| match value {
@@ -102,6 +131,36 @@ impl Type {
         }
     }
 
+    fn output_bytes(self, value: &Value, environment: &Environment) -> String {
+        let bytes = value.bytes();
+        match self {
+            Type::Uuid if bytes.len() == 16 => {
+                [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex(&bytes[part])).join("-")
+            }
+            Type::Inet | Type::Cidr => Inet::of(value).output(self),
+            Type::Macaddr => format_macaddr(bytes),
+            Type::TimeTz => ZonedTime::of(value).to_string(),
+            Type::Enum(oid)
+                if let Some(label) =
+                    environment.names.enumeration(oid).and_then(|it| it.label(value)) =>
+            {
+                label.into()
+            }
+            _ if environment.styles.escapes_bytes => styled::escape_bytes(bytes),
+            _ => format!("\\x{}", hex(bytes)),
+        }
+    }
+
+    /// Returns the OID for a name in the catalog, or for a number.
+    fn parse_name(self, text: &str, environment: &Environment) -> Result<u32> {
+        if !environment.names.has_names_of(self) {
+            return Err(Error::unsupported(format!("the type {self}")));
+        } else if text == "-" && !matches!(self, Type::Regoper | Type::Regoperator) {
+            return Ok(0);
+        }
+        text.parse().or_else(|_| environment.names.find(self, text))
+    }
+
     fn parse_float(self, text: &str) -> Option<Result<f64>> {
         let number: f64 = match self {
             Type::Float4 => text.parse::<f32>().ok()?.into(),
@@ -124,10 +183,13 @@ pub fn parse_bool(text: &str) -> Option<bool> {
     (is_true != is_one_of(["false", "no", "off", "0"])).then_some(is_true)
 }
 
-/// Formats the shortest digits that read back as the same number.
-fn format_float(number: f64, is_single: bool) -> String {
+/// Formats a float. With extra digits, it has the shortest form that reads back as the same number.
+fn format_float(number: f64, is_single: bool, extra_digits: i8) -> String {
     if !number.is_finite() {
         return number.to_string().replace("inf", "Infinity");
+    } else if extra_digits <= 0 {
+        let digits = if is_single { f32::DIGITS } else { f64::DIGITS } as i32;
+        return styled::round_float(number, (digits + i32::from(extra_digits)).max(1));
     }
     let short = if is_single { format!("{:e}", number as f32) } else { format!("{number:e}") };
     let (mantissa, exponent) = short.split_once('e').unwrap_or_default();

@@ -1,6 +1,10 @@
 //! The types, with PostgreSQL's names and OIDs.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
+use std::sync::{Mutex, PoisonError};
+
+use crate::Columns;
 
 /// A type. Its modifier, such as the length of a `varchar`, travels beside it as in PostgreSQL.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -32,9 +36,8 @@ pub enum Type {
     Regnamespace,
     Int2Vector,
     OidVector,
-    /// Only the result of a function has this type.
     Json,
-    /// An element of a vector and its position, which is the only composite value.
+    /// A record whose columns only its value knows.
     Record,
     Void,
     /// A quoted literal or a parameter whose type is not yet known.
@@ -43,6 +46,29 @@ pub enum Type {
     Any,
     /// An array of one dimension.
     Array(&'static Type),
+    Jsonb,
+    Inet,
+    Cidr,
+    Macaddr,
+    TimeTz,
+    Regproc,
+    Regprocedure,
+    Regoper,
+    Regoperator,
+    Regrole,
+    Regconfig,
+    Regdictionary,
+    Regcollation,
+    /// The number of a transaction in the catalog. Its value is an integer.
+    Xid,
+    /// A grant in the catalog. Its value is its text.
+    Aclitem,
+    /// An expression in the catalog, `pg_node_tree`. Its value is its text.
+    NodeTree,
+    /// A record of a function, with the function's columns.
+    Composite(&'static Columns),
+    /// The enum of a user with this OID. The type of its arrays has the next OID.
+    Enum(u32),
 }
 
 /// A group of types that convert to each other.
@@ -79,14 +105,36 @@ static TYPES: &[Entry] = &[
     (Type::Int2Vector, "int2vector", "int2vector", 22, 1006, -1, 'A'),
     (Type::OidVector, "oidvector", "oidvector", 30, 1013, -1, 'A'),
     (Type::Json, "json", "json", 114, 199, -1, 'U'),
-    (Type::Record, "record", "record", 2249, 0, -1, 'P'),
+    (Type::Record, "record", "record", 2249, 2287, -1, 'P'),
     (Type::Void, "void", "void", 2278, 0, 4, 'P'),
     (Type::Unknown, "unknown", "unknown", 705, 0, -2, 'X'),
     (Type::Any, "anyelement", "anyelement", 2283, 2277, 4, 'P'),
+    (Type::Jsonb, "jsonb", "jsonb", 3802, 3807, -1, 'U'),
+    (Type::Inet, "inet", "inet", 869, 1041, -1, 'I'),
+    (Type::Cidr, "cidr", "cidr", 650, 651, -1, 'I'),
+    (Type::Macaddr, "macaddr", "macaddr", 829, 1040, 6, 'U'),
+    (Type::TimeTz, "timetz", "time with time zone", 1266, 1270, 12, 'D'),
+    (Type::Regproc, "regproc", "regproc", 24, 1008, 4, 'N'),
+    (Type::Regprocedure, "regprocedure", "regprocedure", 2202, 2207, 4, 'N'),
+    (Type::Regoper, "regoper", "regoper", 2203, 2208, 4, 'N'),
+    (Type::Regoperator, "regoperator", "regoperator", 2204, 2209, 4, 'N'),
+    (Type::Regrole, "regrole", "regrole", 4096, 4097, 4, 'N'),
+    (Type::Regconfig, "regconfig", "regconfig", 3734, 3735, 4, 'N'),
+    (Type::Regdictionary, "regdictionary", "regdictionary", 3769, 3770, 4, 'N'),
+    (Type::Regcollation, "regcollation", "regcollation", 4191, 4192, 4, 'N'),
+    (Type::Xid, "xid", "xid", 28, 1011, 4, 'U'),
+    (Type::Aclitem, "aclitem", "aclitem", 1033, 1034, 12, 'U'),
+    (Type::NodeTree, "pg_node_tree", "pg_node_tree", 194, 0, -1, 'Z'),
 ];
 
+/// The facts that all enums share. Their names are in the catalog.
+static ENUMS: Entry = (Type::ANY_ENUM, "enum", "enum", 0, 0, 4, 'E');
+
 impl Type {
-    /// Returns every type that is not an array.
+    /// Any enum, in the signature of a function.
+    pub const ANY_ENUM: Type = Type::Enum(3500);
+
+    /// Returns every built-in type that is not an array.
     pub fn all() -> impl Iterator<Item = Type> {
         TYPES.iter().map(|entry| entry.0)
     }
@@ -99,7 +147,7 @@ impl Type {
         }
     }
 
-    /// Finds a type by its OID.
+    /// Finds a built-in type by its OID.
     pub fn from_oid(oid: u32) -> Option<Type> {
         let array = || TYPES.iter().find(|entry| entry.4 == oid)?.0.array();
         TYPES.iter().find(|entry| entry.3 == oid).map(|entry| entry.0).or_else(array)
@@ -107,6 +155,9 @@ impl Type {
 
     /// Returns the type of arrays of this type, if there is one.
     pub fn array(self) -> Option<Type> {
+        if let Type::Enum(oid) = self {
+            return Some(Type::Array(interned_enum(oid)));
+        }
         let entry = self.entry();
         (self.element().is_none() && entry.4 != 0).then_some(Type::Array(&entry.0))
     }
@@ -128,7 +179,12 @@ impl Type {
 
     /// Returns the OID.
     pub fn oid(self) -> u32 {
-        if let Type::Array(_) = self { self.entry().4 } else { self.entry().3 }
+        match self {
+            Type::Enum(oid) => oid,
+            Type::Array(Type::Enum(oid)) => oid + 1,
+            Type::Array(_) => self.entry().4,
+            _ => self.entry().3,
+        }
     }
 
     /// Returns the size in bytes, or a negative number if it varies.
@@ -149,7 +205,7 @@ impl Type {
     /// Returns whether conversions within its category prefer this type.
     pub fn is_preferred(self) -> bool {
         use Type::*;
-        matches!(self, Bool | Float8 | Oid | Text | TimestampTz | Interval)
+        matches!(self, Bool | Float8 | Oid | Text | TimestampTz | Interval | Inet)
     }
 
     /// Returns whether it is `smallint`, `integer` or `bigint`.
@@ -159,7 +215,19 @@ impl Type {
 
     /// Returns whether its values are OIDs.
     pub fn is_oid(self) -> bool {
-        matches!(self, Type::Oid | Type::Regclass | Type::Regtype | Type::Regnamespace)
+        self == Type::Oid || self.is_oid_alias()
+    }
+
+    /// Returns whether its values are OIDs whose text is a name in the catalog.
+    pub fn is_oid_alias(self) -> bool {
+        use Type::*;
+        matches!(self, Regclass | Regtype | Regnamespace | Regproc | Regprocedure | Regoper)
+            || matches!(self, Regoperator | Regrole | Regconfig | Regdictionary | Regcollation)
+    }
+
+    /// Returns whether its values are records.
+    pub fn is_record(self) -> bool {
+        matches!(self, Type::Record | Type::Composite(_))
     }
 
     /// Returns whether it is `text`, `varchar`, `char` or `name`.
@@ -167,9 +235,17 @@ impl Type {
         matches!(self, Type::Text | Type::Varchar | Type::Bpchar | Type::Name)
     }
 
-    /// Returns whether its values can be compared.
+    /// Returns whether its values have a form and an order in which rows and keys can hold them.
     pub fn is_ordered(self) -> bool {
-        !matches!(self.element().unwrap_or(self), Type::Json | Type::Record | Type::Void)
+        use Type::*;
+        let base = self.element().unwrap_or(self);
+        !base.is_record() && !matches!(base, Void | Xid | Aclitem | NodeTree)
+    }
+
+    /// Returns whether SQL has the operators `=` and `<` for it.
+    pub fn is_comparable(self) -> bool {
+        let base = self.element().unwrap_or(self);
+        !matches!(base, Type::Json | Type::Void | Type::Xid | Type::Aclitem)
     }
 
     /// Returns the name in SQL with a modifier, as `format_type` does.
@@ -193,9 +269,21 @@ impl Type {
     }
 
     fn entry(self) -> &'static Entry {
-        let base = if let Type::Array(element) = self { *element } else { self };
-        TYPES.iter().find(|entry| entry.0 == base).expect("Every type is in the table.")
+        match self {
+            Type::Array(element) => element.entry(),
+            Type::Composite(_) => Type::Record.entry(),
+            Type::Enum(_) => &ENUMS,
+            _ => TYPES.iter().find(|entry| entry.0 == self).expect("Every type is in the table."),
+        }
     }
+}
+
+/// Returns an enum's type as the element of an array. A process keeps a few dozen bytes for each
+/// enum whose arrays it has used, so that types can be copied.
+fn interned_enum(oid: u32) -> &'static Type {
+    static ALL: Mutex<BTreeMap<u32, &'static Type>> = Mutex::new(BTreeMap::new());
+    let mut all = ALL.lock().unwrap_or_else(PoisonError::into_inner);
+    all.entry(oid).or_insert_with(|| Box::leak(Box::new(Type::Enum(oid))))
 }
 
 impl Display for Type {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::{Interval, Numeric};
+use crate::{Interval, Jsonb, Numeric, Record};
 
 /// The values of one row.
 pub type Row = Vec<Value>;
@@ -27,13 +27,19 @@ pub enum Value {
     Text(Arc<str>),
     /// A `char(n)`, whose trailing spaces do not count in comparisons.
     Padded(Arc<str>),
-    /// A `bytea` or a `uuid`.
+    /// A `bytea`, a `uuid`, or bytes that have the order of an address, a `timetz` or an enum.
     Bytes(Arc<[u8]>),
     /// An interval.
     Interval(Interval),
     /// An array.
     Array(Arc<[Value]>),
+    /// A `jsonb`.
+    Jsonb(Jsonb),
+    /// A record.
+    Record(Arc<Record>),
 }
+
+const _: () = assert!(size_of::<Value>() <= 24, "Every column of every row has this size.");
 
 /// The accessors return a default for a value of another kind, so a wrong filter cannot panic.
 impl Value {
@@ -83,6 +89,16 @@ impl Value {
         if let Value::Array(elements) = self { elements } else { &[] }
     }
 
+    /// Returns the `jsonb`.
+    pub fn jsonb(&self) -> &Jsonb {
+        if let Value::Jsonb(document) = self { document } else { &Jsonb::Null }
+    }
+
+    /// Returns the fields of a record.
+    pub fn fields(&self) -> &[Value] {
+        if let Value::Record(record) = self { record.fields() } else { &[] }
+    }
+
     /// Estimates the bytes of memory that it holds.
     pub fn size(&self) -> usize {
         size_of::<Value>()
@@ -90,6 +106,8 @@ impl Value {
                 Value::Numeric(number) => 64 + number.size(),
                 Value::Text(_) | Value::Padded(_) | Value::Bytes(_) => 16 + self.bytes().len(),
                 Value::Array(elements) => 16 + elements.iter().map(Value::size).sum::<usize>(),
+                Value::Jsonb(document) => document.size(),
+                Value::Record(record) => record.size(),
                 _ => 0,
             }
     }
@@ -110,6 +128,10 @@ impl Value {
             (Value::Interval(a), Value::Interval(b)) => a == b,
             (Value::Array(a), Value::Array(b)) => {
                 a.iter().zip(b.iter()).all(|(a, b)| a.is_identical(b))
+            }
+            (Value::Jsonb(a), Value::Jsonb(b)) => a.to_string() == b.to_string(),
+            (Value::Record(a), Value::Record(b)) => {
+                a.columns().zip(b.columns()).all(|(a, b)| a.0 == b.0 && a.1.is_identical(b.1))
             }
             _ => true,
         }
@@ -135,6 +157,8 @@ impl Ord for Value {
             (Bytes(a), Bytes(b)) => a.cmp(b),
             (Interval(a), Interval(b)) => a.span().cmp(&b.span()),
             (Array(a), Array(b)) => a.cmp(b),
+            (Jsonb(a), Jsonb(b)) => a.compare(b),
+            (Record(a), Record(b)) => a.compare(b),
             _ => self.is_null().cmp(&other.is_null()),
         }
     }
@@ -167,6 +191,12 @@ impl Hash for Value {
             Value::Bytes(bytes) => bytes.hash(state),
             Value::Interval(interval) => interval.span().hash(state),
             Value::Array(elements) => elements.hash(state),
+            Value::Jsonb(document) => {
+                let mut key = Vec::new();
+                crate::json::stored::encode_key(document, &mut key);
+                key.hash(state);
+            }
+            Value::Record(record) => record.fields().hash(state),
         }
     }
 }
@@ -195,6 +225,7 @@ conversions! {
     bytes: Vec<u8> => Value::Bytes(bytes.into());
     interval: Interval => Value::Interval(interval);
     elements: Vec<Value> => Value::Array(elements.into());
+    document: Jsonb => Value::Jsonb(document);
 }
 
 impl<T: Into<Value>> From<Option<T>> for Value {

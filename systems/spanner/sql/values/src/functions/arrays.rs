@@ -1,7 +1,9 @@
 //! Functions of arrays, and functions that return rows.
 
 use super::{Body, Registry, Series, check_size};
-use crate::{Result, Value, Zone, fail};
+use crate::{Columns, Error, Record, Result, Type, Value, Zone, code, fail};
+
+static ELEMENT_AND_PLACE: Columns = Columns(&[("x", Type::Int2), ("n", Type::Int4)]);
 
 pub(super) fn add(all: &mut Registry) {
     all.add("greatest", "any: any variadic nullable", |a, _| {
@@ -14,8 +16,16 @@ pub(super) fn add(all: &mut Registry) {
     all.add("array_element", "int2vector int4: int2, oidvector int4: oid", |a, _| {
         Ok(element(a, 0))
     });
-    all.add("field_x", "record: int2", |a, _| Ok(a[0].elements()[0].clone()));
-    all.add("field_n", "record: int4", |a, _| Ok(a[0].elements()[1].clone()));
+    all.add("array/slice", "_anyelement int4 int4: _anyelement", |a, _| {
+        let elements = a[0].elements();
+        let end = a[2].int().clamp(0, elements.len() as i64);
+        Ok(elements[(a[1].int() - 1).clamp(0, end) as usize..end as usize].to_vec().into())
+    });
+    all.define(
+        "array/slice",
+        "int2vector int4 int4: _int2, oidvector int4 int4: _oid",
+        Body::Missing,
+    );
     all.add("cardinality", "_anyelement: int4", |a, _| Ok(a[0].elements().len().into()));
     all.add("array_length array_upper", "_anyelement int4: int4", |a, _| Ok(length(a).into()));
     all.add("array_upper", "int2vector int4: int4", |a, _| Ok(length(a).map(|it| it - 1).into()));
@@ -42,13 +52,20 @@ pub(super) fn add(all: &mut Registry) {
     all.add("@>", PAIR, |a, _| Ok(found(&a[1], &a[0]).all(|is_found| is_found).into()));
     all.add("<@", PAIR, |a, _| Ok(found(&a[0], &a[1]).all(|is_found| is_found).into()));
     all.add("&&", PAIR, |a, _| Ok(found(&a[0], &a[1]).any(|is_found| is_found).into()));
-    all.add("array_to_string", "_text text: text", |a, _| {
-        let parts: Vec<_> =
-            a[0].elements().iter().filter(|it| !it.is_null()).map(Value::text).collect();
+    const JOIN: &str = "_text text: text nullable, _text text text: text nullable";
+    all.add("array_to_string", JOIN, |a, _| {
+        if a[0].is_null() || a[1].is_null() {
+            return Ok(Value::Null);
+        }
+        let null = a.get(2).unwrap_or(&Value::Null);
+        let shown = a[0].elements().iter().map(|it| if it.is_null() { null } else { it });
+        let parts: Vec<_> = shown.filter(|it| !it.is_null()).map(Value::text).collect();
+        check_size(parts.iter().map(|it| it.len()).sum())?;
         check_size(parts.len().saturating_mul(a[1].text().len()))?;
         Ok(parts.join(a[1].text()).into())
     });
-    all.add("string_to_array", "text text: _text nullable", |a, _| {
+    const SPLIT: &str = "text text: _text nullable, text text text: _text nullable";
+    all.add("string_to_array", SPLIT, |a, _| {
         check_size(a[0].text().len().saturating_mul(8))?;
         let parts: Vec<Value> = match (a[0].text(), a[1].text()) {
             _ if a[0].is_null() => return Ok(Value::Null),
@@ -57,9 +74,84 @@ pub(super) fn add(all: &mut Registry) {
             (text, "") => vec![text.into()],
             (text, separator) => text.split(separator).map(Value::from).collect(),
         };
-        Ok(parts.into())
+        let or_null = |part| if a.get(2) == Some(&part) { Value::Null } else { part };
+        Ok(parts.into_iter().map(or_null).collect::<Vec<_>>().into())
     });
     add_sets(all);
+    add_shapes(all);
+    add_searches(all);
+}
+
+fn add_shapes(all: &mut Registry) {
+    all.add("array_ndims", "_anyelement: int4", |a, _| {
+        Ok(if a[0].elements().is_empty() { Value::Null } else { 1.into() })
+    });
+    all.add("array_dims", "_anyelement: text", |a, _| Ok(dimensions(&a[0], 1)));
+    all.add("array_dims", "int2vector: text, oidvector: text", |a, _| Ok(dimensions(&a[0], 0)));
+    all.add("array_upper", "oidvector int4: int4", |a, _| Ok(length(a).map(|it| it - 1).into()));
+    all.add("array_lower", "oidvector int4: int4", |a, _| Ok(length(a).map(|_| 0).into()));
+    all.add("trim_array", "_anyelement int4: _anyelement", |a, _| {
+        let count = a[0].elements().len() as i64;
+        if !(0..=count).contains(&a[1].int()) {
+            fail!(ARRAY_SUBSCRIPT, "number of elements to trim must be between 0 and {count}");
+        }
+        Ok(a[0].elements()[..(count - a[1].int()) as usize].to_vec().into())
+    });
+    all.add("array_fill", "any _int4: _anyelement nullable", |a, _| {
+        let count = match a[1].elements() {
+            sizes if a[1].is_null() || sizes.contains(&Value::Null) => {
+                fail!(NULL_NOT_ALLOWED, "the dimensions of an array cannot be null")
+            }
+            [] => 0,
+            [count] => usize::try_from(count.int()).unwrap_or(usize::MAX),
+            _ => return Err(Error::unsupported("an array of several dimensions")),
+        };
+        check_size(count.saturating_mul(a[0].size()))?;
+        Ok(vec![a[0].clone(); count].into())
+    });
+    // JDBC's driver reads the keys of indexes through this function of `information_schema`.
+    let signatures = "int2vector: record, _int2: record";
+    all.add_records("_pg_expandarray", signatures, &ELEMENT_AND_PLACE, |a, _| {
+        let shape = ELEMENT_AND_PLACE.shape();
+        let pairs = a[0].elements().to_vec().into_iter().zip(1i64..);
+        Ok(Box::new(pairs.map(move |(it, place)| Record::value(&shape, vec![it, place.into()]))))
+    });
+}
+
+fn add_searches(all: &mut Registry) {
+    all.add("array_position", "_anyelement any int4: int4 nullable", |a, _| {
+        if a[2].is_null() && !a[0].elements().is_empty() {
+            fail!(NULL_NOT_ALLOWED, "initial position must not be null");
+        }
+        Ok(positions(a).find(|it| *it >= a[2].int()).into())
+    });
+    all.add("array_positions", "_anyelement any: _int4 nullable", |a, _| {
+        let found: Vec<Value> = positions(a).map(Value::Int).collect();
+        Ok(if a[0].is_null() { Value::Null } else { found.into() })
+    });
+    all.add("array_replace", "_anyelement any any: _anyelement nullable", |a, _| {
+        check_size(positions(a).count().saturating_mul(a[2].size()))?;
+        let replaced = a[0].elements().iter().map(|it| if *it == a[1] { &a[2] } else { it });
+        Ok(if a[0].is_null() { Value::Null } else { replaced.cloned().collect::<Vec<_>>().into() })
+    });
+    all.add("width_bucket", "any _anyelement: int4", |a, _| {
+        if a[1].elements().contains(&Value::Null) {
+            fail!(NULL_NOT_ALLOWED, "thresholds array must not contain NULLs");
+        }
+        Ok(a[1].elements().partition_point(|it| *it <= a[0]).into())
+    });
+}
+
+/// Returns the subscripts at which an array has a value.
+fn positions(arguments: &[Value]) -> impl Iterator<Item = i64> {
+    (1..).zip(arguments[0].elements()).filter(|it| *it.1 == arguments[1]).map(|it| it.0)
+}
+
+fn dimensions(array: &Value, first: usize) -> Value {
+    match array.elements().len() {
+        0 if first == 1 => Value::Null,
+        count => format!("[{first}:{}]", (first + count) as i64 - 1).into(),
+    }
 }
 
 fn add_sets(all: &mut Registry) {
@@ -71,13 +163,13 @@ fn add_sets(all: &mut Registry) {
     add("generate_subscripts", "_anyelement int4: int4", |a, _| {
         Ok(Box::new((1..=length(a).unwrap_or(0)).map(|it| Ok(it.into()))))
     });
+    add("generate_subscripts", "_anyelement int4 bool: int4", |a, _| {
+        let (count, is_reversed) = (length(a).unwrap_or(0), a[2].is_true());
+        let subscripts = (1..=count).map(move |it| if is_reversed { count + 1 - it } else { it });
+        Ok(Box::new(subscripts.map(|it| Ok(it.into()))))
+    });
     add("generate_subscripts", "int2vector int4: int4, oidvector int4: int4", |a, _| {
         Ok(Box::new((0..length(a).unwrap_or(0)).map(|it| Ok(it.into()))))
-    });
-    // JDBC's driver reads the keys of indexes through this function of `information_schema`.
-    add("_pg_expandarray", "int2vector: record, _int2: record", |a, _| {
-        let pairs = a[0].elements().to_vec().into_iter().zip(1i64..);
-        Ok(Box::new(pairs.map(|(element, place)| Ok(vec![element, place.into()].into()))))
     });
     let integers = "int4 int4: int4, int4 int4 int4: int4, int8 int8: int8, int8 int8 int8: int8";
     add("generate_series", integers, |a, _| {
@@ -90,7 +182,11 @@ fn add_sets(all: &mut Registry) {
             fail!(INVALID_PARAMETER, "the bounds and the step of a series must be finite");
         }
         let step = a.get(2).map_or(crate::Numeric::new(1, 0), |it| it.numeric().clone());
-        series(a, step.sign(), move |last| Ok(last.numeric().add(&step)?.into()))
+        series(a, step.sign(), move |last| match last.numeric().add(&step) {
+            // A number that is too large for the type is also past the end.
+            Err(error) if error.code == code::OUT_OF_RANGE => Ok(Value::Null),
+            next => Ok(next?.into()),
+        })
     });
     add("generate_series", "timestamp timestamp interval: timestamp", |a, _| times(a, None));
     add("generate_series", "timestamptz timestamptz interval: timestamptz", |a, environment| {

@@ -1,9 +1,15 @@
 //! The functions and operators, by name and signature as in `pg_proc`.
+//!
+//! A name such as `record/field` belongs to a piece of syntax, and users cannot call it.
 
 mod arrays;
+mod json;
+mod jsonb;
 mod math;
 mod missing;
+mod networks;
 mod patterns;
+mod polymorphic;
 mod session;
 mod strings;
 mod times;
@@ -15,7 +21,7 @@ pub use missing::is_in_postgres;
 pub use patterns::like_prefix;
 
 use crate::cast::single;
-use crate::{AggregateKind, Environment, MAX_VALUE_BYTES, Result, Type, Value, fail};
+use crate::{AggregateKind, Columns, Environment, MAX_VALUE_BYTES, Result, Type, Value, fail};
 
 /// One overload of a function or an operator.
 #[derive(Debug)]
@@ -34,6 +40,12 @@ pub struct Function {
     pub volatility: Volatility,
     /// Its code.
     pub body: Body,
+    /// Whether its body needs the types of its arguments, and so gets them as one record. Each
+    /// argument of [`Type::Any`] then keeps its own type.
+    pub takes_types: bool,
+    /// The name of its only column in FROM, if that is not the alias. The names of several columns
+    /// are in a result of [`Type::Composite`].
+    pub column: Option<String>,
 }
 
 /// How much the result of a function can vary for the same arguments.
@@ -48,6 +60,7 @@ pub enum Volatility {
 }
 
 type Scalar = fn(&[Value], &Environment) -> Result<Value>;
+type Set = fn(&[Value], &Environment) -> Result<Series>;
 /// The rows of a function.
 pub type Series = Box<dyn Iterator<Item = Result<Value>> + Send + Sync>;
 
@@ -57,7 +70,7 @@ pub enum Body {
     /// It returns one value.
     Scalar(Scalar),
     /// It returns rows of one column.
-    Set(fn(&[Value], &Environment) -> Result<Series>),
+    Set(Set),
     /// It combines rows.
     Aggregate(AggregateKind),
     /// It reads the other rows of a window.
@@ -92,6 +105,8 @@ pub fn overloads(name: &str) -> &'static [Function] {
         let mut all = Registry::default();
         let parts = [arrays::add, math::add, patterns::add, session::add, strings::add, times::add];
         parts.iter().for_each(|add| add(&mut all));
+        let parts = [json::add, jsonb::add, networks::add, polymorphic::add];
+        parts.iter().for_each(|add| add(&mut all));
         missing::add(&mut all);
         all
     });
@@ -103,9 +118,13 @@ struct Registry(HashMap<&'static str, Vec<Function>>);
 
 impl Registry {
     /// Adds overloads under each of several names. Signatures look like `int4 int4: int4`, and are
-    /// separated by commas. A volatility, `nullable` and `variadic` may follow.
+    /// separated by commas. A volatility, `nullable`, `variadic`, `typed` and `as COLUMN` may follow.
     fn define(&mut self, names: &'static str, signatures: &str, body: Body) {
-        let parse = |name| Type::from_name(if name == "any" { "anyelement" } else { name });
+        let parse = |name| match name {
+            "any" => Some(Type::Any),
+            "anyenum" => Some(Type::ANY_ENUM),
+            _ => Type::from_name(name),
+        };
         for (name, signature) in names
             .split(' ')
             .flat_map(|it| signatures.split(',').map(move |signature| (it, signature)))
@@ -129,6 +148,8 @@ impl Registry {
                 is_strict: !rest.contains("nullable"),
                 volatility,
                 body,
+                takes_types: rest.contains("typed"),
+                column: rest.split_once(" as ").map(|it| it.1.into()),
             });
         }
     }
@@ -136,6 +157,30 @@ impl Registry {
     fn add(&mut self, names: &'static str, signatures: &str, body: Scalar) {
         self.define(names, signatures, Body::Scalar(body));
     }
+
+    fn add_set(&mut self, names: &'static str, signatures: &str, body: Set) {
+        self.define(names, signatures, Body::Set(body));
+    }
+
+    /// Adds a function whose rows are records with these columns.
+    fn add_records(
+        &mut self,
+        name: &'static str,
+        signatures: &str,
+        columns: &'static Columns,
+        body: Set,
+    ) {
+        self.add_set(name, signatures, body);
+        for function in self.0.entry(name).or_default() {
+            function.result = Type::Composite(columns);
+        }
+    }
+}
+
+/// Returns the arguments of a function that takes their types.
+fn typed(arguments: &[Value]) -> Vec<(&Value, Type)> {
+    let [Value::Record(record)] = arguments else { return Vec::new() };
+    record.columns().map(|(_, value, ty)| (value, ty)).collect()
 }
 
 /// Refuses a value of this many bytes if it is too large.

@@ -1,7 +1,7 @@
 //! The signatures of the functions that the session implements, and of aggregates.
 
 use super::{Body, Registry};
-use crate::{AggregateKind, Type, Value};
+use crate::{AggregateKind, Regression, Type, Value};
 
 const SESSION: &[(&str, &str)] = &[
     ("nextval currval", "regclass: int8 volatile"),
@@ -53,9 +53,14 @@ fn add_catalog(all: &mut Registry) {
     all.add("pg_type_is_visible", "oid: bool", |a, _| {
         Ok(Type::from_oid(a[0].int() as u32).map(|_| true).into())
     });
-    all.add("format_type", "oid int4: text nullable", |a, _| {
-        Ok(match Type::from_oid(a[0].int() as u32) {
+    all.add("format_type", "oid int4: text nullable stable", |a, e| {
+        let oid = a[0].int() as u32;
+        Ok(match Type::from_oid(oid) {
             _ if a[0].is_null() => Value::Null,
+            None if let Some(found) = e.names.enumeration(oid) => (&found.name).into(),
+            None if let Some(found) = e.names.enumeration(oid.wrapping_sub(1)) => {
+                format!("{}[]", found.name).into()
+            }
             Some(ty) if a[1].is_null() => ty.to_string().into(),
             Some(ty) => ty.format(a[1].int() as i32).into(),
             None => if a[0].int() == 0 { "-" } else { "???" }.into(),
@@ -89,9 +94,10 @@ fn add_aggregates(all: &mut Registry) {
     use AggregateKind::*;
     let exact = "numeric: numeric, float8: float8, interval: interval, int8: numeric";
     let ordered = "int2 int4 int8 numeric float4 float8 text bpchar date time timestamp \
-        timestamptz interval oid";
+        timestamptz interval oid timetz inet anyenum _anyelement";
     let extremes: Vec<_> = ordered.split(' ').map(|ty| format!("{ty}: {ty}")).collect();
     let spread = "int2: numeric, int4: numeric, int8: numeric, numeric: numeric, float8: float8";
+    let integers = "int2: int2, int4: int4, int8: int8";
     for (names, signatures, kind) in [
         ("count", ": int8, any: int8", Count),
         ("sum", &format!("int2: int8, int4: int8, float4: float4, {exact}"), Sum),
@@ -100,7 +106,11 @@ fn add_aggregates(all: &mut Registry) {
         ("max", &extremes.join(","), Greatest),
         ("bool_and every", "bool: bool", Least),
         ("bool_or", "bool: bool", Greatest),
-        ("string_agg", "text text: text", Join),
+        ("string_agg", "text text: text, bytea bytea: bytea", Join),
+        ("bit_and", integers, BitAnd),
+        ("bit_or", integers, BitOr),
+        ("bit_xor", integers, BitXor),
+        ("regr_count", "float8 float8: int8", Pairs(Regression::Count)),
         ("array_agg", "any: _anyelement", Collect),
         ("variance var_samp", spread, Spread(true, false)),
         ("var_pop", spread, Spread(false, false)),
@@ -108,5 +118,8 @@ fn add_aggregates(all: &mut Registry) {
         ("stddev_pop", spread, Spread(false, true)),
     ] {
         all.define(names, signatures, Body::Aggregate(kind));
+    }
+    for (name, statistic) in Regression::OF_FLOATS {
+        all.define(name, "float8 float8: float8", Body::Aggregate(Pairs(statistic)));
     }
 }

@@ -126,14 +126,6 @@ fn add_formats(all: &mut Registry) {
     all.add("quote_ident", TEXT, |a, _| Ok(quote_name(a[0].text()).into()));
     all.add("quote_literal", TEXT, |a, _| Ok(literal(&a[0]).into()));
     all.add("quote_nullable", "text: text nullable", |a, _| Ok(literal(&a[0]).into()));
-    all.add("json_build_object", "any: json variadic nullable", |a, _| {
-        if a.len() % 2 == 1 || a.iter().step_by(2).any(|key| !matches!(key, Value::Text(_))) {
-            fail!(INVALID_PARAMETER, "the arguments must be pairs of a string and a value");
-        }
-        check_size(a.iter().map(Value::size).sum())?;
-        let member = |pair: &[Value]| format!("{} : {}", json(&pair[0]), json(&pair[1]));
-        Ok(format!("{{{}}}", a.chunks(2).map(member).collect::<Vec<_>>().join(", ")).into())
-    });
 }
 
 fn add_bytes(all: &mut Registry) {
@@ -258,18 +250,4 @@ fn format(template: &str, arguments: &[Value]) -> Result<Value> {
         }
     }
     Ok(text.into())
-}
-
-fn json(value: &Value) -> String {
-    let escape = |it: char| match "\"\\\n\r\t\x08\x0c".find(it) {
-        Some(index) => format!("\\{}", &"\"\\nrtbf"[index..=index]),
-        None if it < ' ' => format!("\\u{:04x}", u32::from(it)),
-        None => it.to_string(),
-    };
-    match value {
-        Value::Null => "null".into(),
-        Value::Bool(truth) => truth.to_string(),
-        Value::Int(number) => number.to_string(),
-        _ => format!("\"{}\"", value.text().chars().map(escape).collect::<String>()),
-    }
 }

@@ -1,0 +1,172 @@
+//! Records: `ROW(...)`, whole rows of tables, their fields, and the subscripts of other values.
+
+use std::sync::Arc;
+
+use spanner_syntax::ast::Expr as Syntax;
+use spanner_values::{Error, Expr, Origin, Result, Shape, Type, code, error, fail, overloads};
+
+use crate::bind::{Binder, Field, Typed};
+
+impl Binder<'_> {
+    /// Binds a name as a column or, if there is none, as the whole row of a table.
+    pub fn column_or_row(
+        &mut self,
+        table: Option<&str>,
+        name: &str,
+        position: u32,
+    ) -> Result<Field> {
+        match self.column(table, name, position) {
+            Err(error)
+                if error.code == code::UNSUPPORTED
+                    && table.is_none()
+                    && self.find_table(name).is_ok() =>
+            {
+                Ok(Field::new(name, self.whole_row(name)?))
+            }
+            found => found,
+        }
+    }
+
+    /// Binds the whole row of a table.
+    pub(super) fn whole_row(&mut self, table: &str) -> Result<Typed> {
+        let (depth, fields) = self.find_table(table)?;
+        if let [Field { origin: (0, _), .. }] = fields[..] {
+            // It could be a function, whose row is its only value and not a record.
+            return Err(Error::unsupported("a whole row of one computed column as a value"));
+        } else if fields.iter().any(|it| self.has_gained_columns(it.origin.0)) {
+            return Err(Error::unsupported("a view with the whole row of an altered table")
+                .with_hint("Create the view again."));
+        }
+        let level = &self.levels[depth];
+        let first = fields.first().and_then(|it| it.value.expr.columns().pop());
+        let has_key = first.is_some_and(|first| level.keys.iter().any(|it| it.1.contains(&first)));
+        let origin = match level.tables.len() {
+            1 => Origin::Table,
+            _ if has_key => Origin::JoinedByKey,
+            _ => Origin::Joined,
+        };
+        let fields = fields.into_iter().map(|it| self.reach(depth, it));
+        Ok(record(origin, fields.map(|it| (it.name, it.value)).collect()))
+    }
+
+    /// Binds `ROW(...)`.
+    pub(super) fn row_constructor(&mut self, items: &[Syntax]) -> Result<Typed> {
+        let mut values = Vec::new();
+        for item in self.row_items(items)? {
+            values.push(self.settle(item)?);
+        }
+        let names = (1..).map(|number| format!("f{number}"));
+        Ok(record(Origin::Constructor, names.zip(values).collect()))
+    }
+
+    /// Binds the items of `ROW(...)`, among which `t.*` stands for the columns of a table.
+    pub(super) fn row_items(&mut self, items: &[Syntax]) -> Result<Vec<Typed>> {
+        let mut values = Vec::new();
+        for item in items {
+            if let Syntax::Star(Some(table), bytes) = item {
+                let (depth, fields) = self.find_table(table)?;
+                self.spell_star(bytes, depth, &fields);
+                values.extend(fields.into_iter().map(|it| self.reach(depth, it).value));
+            } else {
+                values.push(self.expr(item)?);
+            }
+        }
+        Ok(values)
+    }
+
+    /// Binds `(record).name`.
+    pub(super) fn field(&mut self, record: &Syntax, name: &str) -> Result<Typed> {
+        let record = self.expr(record)?;
+        let Some(fields) = fields_of(&record) else {
+            return Err(Error::unsupported(format!("a field of this value of type {}", record.ty)));
+        };
+        let mut found = fields.into_iter().filter(|it| it.name == name);
+        match (found.next(), found.next()) {
+            (Some(field), None) => Ok(field.value),
+            (Some(_), Some(_)) => fail!(AMBIGUOUS_COLUMN, "column \"{name}\" is ambiguous"),
+            (None, _) => fail!(UNDEFINED_COLUMN, "could not identify column \"{name}\" in record"),
+        }
+    }
+
+    /// Binds a subscript or a slice of an array, or a subscript of a `jsonb`.
+    pub(super) fn subscript(&mut self, container: &Syntax, index: &Syntax) -> Result<Typed> {
+        let is_second = matches!(container, Syntax::Subscript(_));
+        let container = self.expr(container)?;
+        let is_element = matches!(container.expr, Expr::Call(it, _) if it.name == "array_element");
+        let (function, bounds) = match index {
+            Syntax::Operator(symbol, bounds, _) if symbol == ":" => ("array/slice", &bounds[..]),
+            _ => ("array_element", std::slice::from_ref(index)),
+        };
+        if is_second && is_element {
+            return Err(Error::unsupported("a subscript of a second dimension"));
+        } else if container.ty == Type::Jsonb && bounds.len() == 1 {
+            return self.json_subscript(container, index);
+        } else if container.ty == Type::Name {
+            return Err(Error::unsupported("a subscript of a name"));
+        } else if container.ty.element().is_none() {
+            fail!(TYPE_MISMATCH, "type {} does not support this subscript", container.ty);
+        }
+        let mut arguments = vec![container];
+        for bound in self.exprs(bounds)? {
+            arguments.push(Typed::new(self.require(bound, Type::Int4, "a subscript")?, Type::Int4));
+        }
+        self.apply(function, arguments)
+    }
+
+    /// Binds a subscript as a path of one step.
+    fn json_subscript(&mut self, document: Typed, index: &Syntax) -> Result<Typed> {
+        const PATH: Type = Type::Array(&Type::Text);
+        let index = self.expr(index)?;
+        if !index.ty.is_string() && !matches!(index.ty, Type::Int2 | Type::Int4 | Type::Unknown) {
+            fail!(TYPE_MISMATCH, "subscript type {} is not supported", index.ty);
+        }
+        let step = self.convert(index, Type::Text)?;
+        let path = self.fold(Expr::Array(Type::Text, vec![step]), PATH);
+        self.apply("#>", vec![document, Typed::new(path, PATH)])
+    }
+
+    /// Returns the depth of the innermost query with a table of this name, and the table's fields.
+    fn find_table(&self, name: &str) -> Result<(usize, Vec<Field>)> {
+        for (depth, level) in self.levels.iter().enumerate().rev() {
+            if let Some((_, fields)) = level.tables.iter().find(|it| it.0 == name) {
+                return Ok((depth, fields.clone()));
+            }
+        }
+        Err(error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{name}\""))
+    }
+
+    /// Returns whether a table has columns that the view which is being bound does not see.
+    fn has_gained_columns(&self, oid: u32) -> bool {
+        let seen = self.widths.iter().find(|it| it.0 == oid);
+        let table = self.catalog.table(oid).ok();
+        seen.zip(table).is_some_and(|(seen, table)| seen.1 < table.columns.len())
+    }
+}
+
+/// Returns the fields of a record, if their types are known before it is computed.
+pub fn fields_of(record: &Typed) -> Option<Vec<Field>> {
+    match (&record.expr, record.ty) {
+        (Expr::Record(shape, values), _) => {
+            let columns = shape.columns.iter().zip(values);
+            let field = |((name, ty), value): (&(String, Type), &Expr)| {
+                Field::new(name, Typed::new(value.clone(), *ty))
+            };
+            Some(columns.map(field).collect())
+        }
+        (_, Type::Composite(columns)) => {
+            let field = |(index, (name, ty)): (usize, &(&str, Type))| {
+                let arguments = vec![record.expr.clone(), Expr::Constant(index.into(), Type::Int4)];
+                let call = Expr::Call(&overloads("record/field")[0], arguments);
+                Field::new(name, Typed::new(call, *ty))
+            };
+            Some(columns.0.iter().enumerate().map(field).collect())
+        }
+        _ => None,
+    }
+}
+
+/// Makes a record of named values.
+pub fn record(origin: Origin, fields: Vec<(String, Typed)>) -> Typed {
+    let (columns, values) = fields.into_iter().map(|(name, it)| ((name, it.ty), it.expr)).unzip();
+    Typed::new(Expr::Record(Arc::new(Shape { columns, origin }), values), Type::Record)
+}
