@@ -100,6 +100,7 @@ impl Context {
                 zone: settings.zone().clone(),
                 transaction_start: 0,
                 names: transaction.snapshot.catalog.clone(),
+                styles: Default::default(),
             },
             frame: Frame::new(&transaction.database, Arc::default(), 0, Vec::new()),
             transaction,

@@ -200,7 +200,8 @@ impl Session {
         let own = &self.context.environment;
         let (zone, transaction_start) =
             literal_context.cloned().unwrap_or_else(|| (own.zone.clone(), own.transaction_start));
-        let environment = Environment { zone, transaction_start, names: catalog.clone() };
+        let names = catalog.clone();
+        let environment = Environment { zone, transaction_start, names, styles: own.styles };
         let mut binder = Binder::new(&catalog, &environment);
         binder.parameters = prepared.declared.clone();
         let (work, fields) = match &prepared.statement {

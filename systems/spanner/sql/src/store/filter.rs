@@ -150,6 +150,7 @@ impl spanner_keys::Filters for RowFilters {
             zone: Zone::default(),
             transaction_start: 0,
             names: Arc::new(Catalog::default()),
+            styles: Default::default(),
         };
         let mut row = vec![Value::Null; needed.len()];
         move |_, value| {
