@@ -106,7 +106,7 @@ impl Binder<'_> {
             ("to_json" | "to_jsonb", [Typed { ty: Type::Unknown, .. }]) => {
                 fail!(TYPE_MISMATCH, "could not determine polymorphic type of an unknown input")
             }
-            (_, [only]) if overloads(name).is_empty() => {
+            (_, [only]) if overloads(name).is_empty() && !only.ty.is_record() => {
                 if let Some(ty) = Type::from_name(name) {
                     return self.cast(only.clone(), (ty, -1));
                 }

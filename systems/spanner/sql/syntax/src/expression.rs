@@ -396,7 +396,17 @@ impl Parser<'_> {
             return Err(self.refuse("an ordered-set aggregate"));
         }
         call.window = self.after("over", Self::window)?;
+        if self.has_column_definitions() {
+            return Err(self.refuse("a list of column definitions"));
+        }
         Ok(call)
+    }
+
+    /// Returns whether `AS name (column type` comes next, which can follow a call in FROM.
+    fn has_column_definitions(&self) -> bool {
+        let open = if self.is("as (") { 1 } else { 2 };
+        let is_name = |distance| matches!(self.ahead(distance), Token::Word(_) | Token::Quoted(_));
+        self.is("as") && self.is_at(open, "(") && is_name(open + 1) && is_name(open + 2)
     }
 
     fn window(&mut self) -> Result<Window> {

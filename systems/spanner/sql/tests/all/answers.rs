@@ -1,11 +1,18 @@
 //! The answers of one session.
 
+mod values;
+
 use std::sync::Arc;
 
 use crate::client::{node, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: [&str; 2] = [include_str!("../transcript.txt"), include_str!("../edges.txt")];
+const TRANSCRIPTS: [&str; 4] = [
+    include_str!("../transcript.txt"),
+    include_str!("../edges.txt"),
+    include_str!("../documents.txt"),
+    include_str!("../functions.txt"),
+];
 
 fn statements() -> impl Iterator<Item = &'static str> {
     TRANSCRIPTS.iter().flat_map(|it| it.lines()).filter(|line| line.ends_with(';'))
@@ -41,8 +48,14 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select substring('ab' from 'a?(ab)?')",
         "select '&' ~ '[a&&b]'",
         "select '\\101'::\"char\"",
-        "select to_char(1, '9')",
-        "select regexp_match('a', 'a')",
+        "select to_char(1, 'RN')",
+        "select to_date('2020--01', 'YYYY-MM')",
+        "select 10::regrole",
+        "select to_json(g) from generate_series(1, 2) g(a)",
+        "select to_json(c) from (values (1)) v left join c on false",
+        "alter table t add check (to_json(t) is not null)",
+        "select (array[1])[1][1]",
+        "select regexp_match('ab', '(a|ab)(b?)')",
         "select date 'J2451187'",
         "set time zone 'UTC+0200'",
         "select timestamp '2024-07-01 12:00' at time zone '+0530'",
@@ -69,7 +82,7 @@ fn missing_features_and_large_statements_are_refused() {
             ("select count(*) over (rows 1 preceding)".into(), "0A000"),
             ("select (1, 2) = any(array[1])".into(), "0A000"),
             ("create temp table t (a int)".into(), "0A000"),
-            ("create table t (a jsonb)".into(), "0A000"),
+            ("create table t (a tsvector)".into(), "0A000"),
             ("create table t (a int unique deferrable)".into(), "0A000"),
             ("select 1 for update skip locked".into(), "0A000"),
             (format!("select {}1", "(".repeat(2000)), "54001"),

@@ -13,6 +13,7 @@ mod expr;
 mod functions;
 mod interval;
 mod json;
+mod logarithms;
 mod network;
 mod numeric;
 mod record;

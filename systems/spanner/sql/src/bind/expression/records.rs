@@ -5,7 +5,7 @@ use std::sync::Arc;
 use spanner_syntax::ast::Expr as Syntax;
 use spanner_values::{Error, Expr, Origin, Result, Shape, Type, code, error, fail, overloads};
 
-use crate::bind::{Binder, Field, Typed};
+use crate::bind::{Binder, Field, Level, Typed};
 
 impl Binder<'_> {
     /// Binds a name as a column or, if there is none, as the whole row of a table.
@@ -38,6 +38,10 @@ impl Binder<'_> {
                 .with_hint("Create the view again."));
         }
         let level = &self.levels[depth];
+        if is_relation(level, &fields) && fields.iter().any(|it| self.is_renamed(it)) {
+            // PostgreSQL would use the names of the table's own columns.
+            return Err(Error::unsupported("the whole row of a table with aliases of columns"));
+        }
         let first = fields.first().and_then(|it| it.value.expr.columns().pop());
         let has_key = first.is_some_and(|first| level.keys.iter().any(|it| it.1.contains(&first)));
         let origin = match level.tables.len() {
@@ -135,12 +139,27 @@ impl Binder<'_> {
         Err(error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{name}\""))
     }
 
+    /// Returns whether a field has another name than the stored column that it comes from.
+    fn is_renamed(&self, field: &Field) -> bool {
+        let (oid, number) = field.origin;
+        let stored =
+            self.catalog.table(oid).ok().and_then(|it| it.columns.get(number as usize - 1));
+        stored.is_some_and(|it| it.name != field.name)
+    }
+
     /// Returns whether a table has columns that the view which is being bound does not see.
     fn has_gained_columns(&self, oid: u32) -> bool {
         let seen = self.widths.iter().find(|it| it.0 == oid);
         let table = self.catalog.table(oid).ok();
         seen.zip(table).is_some_and(|(seen, table)| seen.1 < table.columns.len())
     }
+}
+
+/// Returns whether fields may be those of a stored table, after which a column holds the key.
+fn is_relation(level: &Level, fields: &[Field]) -> bool {
+    let Some(Expr::Column(last)) = fields.last().map(|it| &it.value.expr) else { return false };
+    let mut named = level.tables.iter().flat_map(|it| &it.1);
+    last + 1 < level.used.len() && named.all(|it| it.value.expr != Expr::Column(last + 1))
 }
 
 /// Returns the fields of a record, if their types are known before it is computed.

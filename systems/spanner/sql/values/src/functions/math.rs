@@ -1,8 +1,9 @@
 //! Arithmetic and mathematical functions.
 
 use super::Registry;
+use super::numbers::gcd;
 use crate::cast::checked_float;
-use crate::{Error, Numeric, Result, Type, Value, fail};
+use crate::{Numeric, Result, Type, Value, fail};
 
 const INTEGERS: &str = "int2 int2: int2, int4 int4: int4, int8 int8: int8, int2 int4: int4, \
     int4 int2: int4, int2 int8: int8, int8 int2: int8, int4 int8: int8, int8 int4: int8";
@@ -51,11 +52,7 @@ fn add_integers(all: &mut Registry) {
     });
     all.add(">>", "int8 int4: int8", |a, _| Ok((a[0].int() >> (a[1].int() & 63)).into()));
     all.add("gcd", "int4 int4: int4, int8 int8: int8", |a, _| {
-        let (mut x, mut y) = (a[0].int().unsigned_abs(), a[1].int().unsigned_abs());
-        while y != 0 {
-            (x, y) = (y, x % y);
-        }
-        int(x.try_into().ok())
+        int(gcd(a[0].int().unsigned_abs(), a[1].int().unsigned_abs()).try_into().ok())
     });
 }
 
@@ -138,14 +135,8 @@ fn add_numerics(all: &mut Registry) {
         exponent if exponent.trim().scale() == 0 && exponent.to_int().is_some() => {
             Ok(a[0].numeric().power(exponent.to_int().unwrap_or(0))?.into())
         }
-        _ => Err(only_for_floats("a fractional power")),
+        exponent => Ok(a[0].numeric().real_power(exponent)?.into()),
     });
-    // Without these overloads, a numeric would silently become a float.
-    all.add("exp ln log log10", NUMERIC, |_, _| Err(only_for_floats("a logarithm or exponential")));
-}
-
-fn only_for_floats(what: &str) -> Error {
-    Error::unsupported(format!("{what} of a numeric")).with_hint("Cast it to double precision.")
 }
 
 fn int(result: Option<i64>) -> Result<Value> {

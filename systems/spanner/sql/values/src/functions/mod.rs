@@ -3,15 +3,21 @@
 //! A name such as `record/field` belongs to a piece of syntax, and users cannot call it.
 
 mod arrays;
+mod bytes;
 mod json;
 mod jsonb;
+mod matches;
 mod math;
 mod missing;
 mod networks;
+mod number_templates;
+mod numbers;
 mod patterns;
+mod periods;
 mod polymorphic;
 mod session;
 mod strings;
+mod time_templates;
 mod times;
 
 use std::collections::HashMap;
@@ -99,15 +105,34 @@ impl Function {
     }
 }
 
+/// The modules, each of which adds its functions.
+const PARTS: &[fn(&mut Registry)] = &[
+    arrays::add,
+    bytes::add,
+    json::add,
+    jsonb::add,
+    matches::add,
+    math::add,
+    networks::add,
+    number_templates::add,
+    numbers::add,
+    patterns::add,
+    periods::add,
+    polymorphic::add,
+    session::add,
+    strings::add,
+    time_templates::add,
+    times::add,
+    missing::add,
+];
+
 /// Returns the functions or operators with this name.
 pub fn overloads(name: &str) -> &'static [Function] {
     static ALL: LazyLock<Registry> = LazyLock::new(|| {
         let mut all = Registry::default();
-        let parts = [arrays::add, math::add, patterns::add, session::add, strings::add, times::add];
-        parts.iter().for_each(|add| add(&mut all));
-        let parts = [json::add, jsonb::add, networks::add, polymorphic::add];
-        parts.iter().for_each(|add| add(&mut all));
-        missing::add(&mut all);
+        for add in PARTS {
+            add(&mut all);
+        }
         all
     });
     ALL.0.get(name).map_or(&[], Vec::as_slice)

@@ -1,14 +1,14 @@
 //! LIKE and regular expressions.
 
 use std::cell::RefCell;
+use std::rc::Rc;
 
-use regex_automata::Input;
+use regex_automata::MatchKind;
 use regex_automata::meta::Regex;
-use regex_automata::util::captures::Captures;
 use regex_automata::util::syntax;
 
+use super::Registry;
 use super::strings::lower;
-use super::{Registry, check_size};
 use crate::{Error, Result, Value, error, fail};
 
 const TEST: &str = "text text: bool, bpchar text: bool, name text: bool";
@@ -23,19 +23,30 @@ pub(super) fn add(all: &mut Registry) {
     all.add("!~", TEST, |a, _| Ok((!is_match(a, false)?).into()));
     all.add("~*", TEST, |a, _| Ok(is_match(a, true)?.into()));
     all.add("!~*", TEST, |a, _| Ok((!is_match(a, true)?).into()));
-    all.add("substring", "text text: text", |a, _| {
-        with_regex(without_choice(a[1].text())?, false, |regex| {
-            let found = regex.captures_iter(a[0].text()).next();
-            let span = found.and_then(|it| it.get_group(usize::from(it.group_len() > 1)));
-            Ok(span.map(|span| &a[0].text()[span.range()]).into())
-        })
-    });
-    all.add("regexp_replace", "text text text: text, text text text text: text", |a, _| replace(a));
+    const ANY: &str = "text _text: bool nullable, bpchar _text: bool nullable";
+    all.add("like/any", ANY, |a, _| any(a, |text, pattern| like(text.text(), pattern.text())));
+    all.add("not_like/any", ANY, |a, _| any(a, |text, it| Ok(!like(text.text(), it.text())?)));
+    all.add("ilike/any", ANY, |a, _| any(a, |text, pattern| like(&fold(text), &fold(pattern))));
+    all.add("not_ilike/any", ANY, |a, _| any(a, |text, it| Ok(!like(&fold(text), &fold(it))?)));
 }
 
 /// Returns the text with which every match of a LIKE pattern begins.
 pub fn like_prefix(pattern: &str) -> &str {
     &pattern[..pattern.find(['%', '_', '\\']).unwrap_or(pattern.len())]
+}
+
+/// Returns whether a text passes a test with any pattern of an array.
+fn any(arguments: &[Value], test: fn(&Value, &Value) -> Result<bool>) -> Result<Value> {
+    let (text, patterns) = (&arguments[0], &arguments[1]);
+    let mut result = if patterns.is_null() { Value::Null } else { false.into() };
+    for pattern in patterns.elements() {
+        if text.is_null() || pattern.is_null() {
+            result = Value::Null;
+        } else if test(text, pattern)? {
+            return Ok(true.into());
+        }
+    }
+    Ok(result)
 }
 
 fn fold(value: &Value) -> String {
@@ -91,38 +102,22 @@ fn like_escape(pattern: &str, escape: &str) -> Result<Value> {
 }
 
 fn is_match(arguments: &[Value], ignores_case: bool) -> Result<bool> {
-    with_regex(arguments[1].text(), ignores_case, |regex| Ok(regex.is_match(arguments[0].text())))
+    let regex = compiled(arguments[1].text(), ignores_case, MatchKind::LeftmostFirst)?;
+    Ok(regex.is_match(arguments[0].text()))
 }
 
-/// PostgreSQL takes the longest alternative, and the library the first. So a function that
-/// returns the matched text refuses a pattern in which the two could differ.
-fn without_choice(pattern: &str) -> Result<&str> {
-    let plain = pattern.replace(r"\\", "x").replace(r"\|", "x").replace(r"\)", "x");
-    let has = |parts: &[&str]| parts.iter().any(|part| plain.contains(part));
-    let quantifiers = plain.replace("(?", "").matches(['?', '*', '+', '{']).count();
-    if has(&["|", "*?", "+?", "??", "}?"]) || quantifiers > 1 && has(&[")?", ")*", ")+", "){"]) {
-        return Err(Error::unsupported(
-            "a pattern with an alternative, a lazy quantifier or competing quantifiers in this \
-             function",
-        ));
-    }
-    Ok(pattern)
-}
-
-/// Calls a function with a compiled pattern. Each thread keeps the last few.
-fn with_regex<T>(
-    pattern: &str,
-    ignores_case: bool,
-    apply: impl FnOnce(&Regex) -> Result<T>,
-) -> Result<T> {
-    thread_local!(static RECENT: RefCell<Vec<(String, bool, Regex)>> = RefCell::default());
+/// Returns a compiled pattern. Each thread keeps the last few.
+pub(super) fn compiled(pattern: &str, ignores_case: bool, kind: MatchKind) -> Result<Rc<Regex>> {
+    type Entry = (String, (bool, MatchKind), Rc<Regex>);
+    thread_local!(static RECENT: RefCell<Vec<Entry>> = RefCell::default());
+    let options = (ignores_case, kind);
     RECENT.with_borrow_mut(|recent| {
-        if let Some(found) = recent.iter().find(|it| it.0 == pattern && it.1 == ignores_case) {
-            return apply(&found.2);
+        if let Some(found) = recent.iter().find(|it| it.0 == pattern && it.1 == options) {
+            return Ok(found.2.clone());
         }
         recent.truncate(7);
-        recent.insert(0, (pattern.into(), ignores_case, compile(pattern, ignores_case)?));
-        apply(&recent[0].2)
+        recent.insert(0, (pattern.into(), options, Rc::new(compile(pattern, ignores_case, kind)?)));
+        Ok(recent[0].2.clone())
     })
 }
 
@@ -191,51 +186,18 @@ fn translate(pattern: &str) -> Option<String> {
     Some(text)
 }
 
-fn compile(pattern: &str, ignores_case: bool) -> Result<Regex> {
+fn compile(pattern: &str, ignores_case: bool, kind: MatchKind) -> Result<Regex> {
+    /// PostgreSQL gives up on some patterns with a few thousand repetitions.
+    const MAX_REPETITIONS: usize = 1000;
     let refusal = || Error::unsupported(format!("the regular expression \"{pattern}\""));
+    if pattern.matches('*').count() > MAX_REPETITIONS {
+        return Err(refusal());
+    }
     let translated = translate(pattern).ok_or_else(refusal)?;
     let options = syntax::Config::new().case_insensitive(ignores_case).dot_matches_new_line(true);
-    let built = Regex::builder().syntax(options).build(&translated);
+    let built = Regex::builder()
+        .configure(Regex::config().match_kind(kind))
+        .syntax(options)
+        .build(&translated);
     built.map_err(|_| error!(REGULAR_EXPRESSION, "invalid regular expression: \"{pattern}\""))
-}
-
-/// Returns the matches in a text. Unlike the library, PostgreSQL also finds an empty match right
-/// after another match.
-fn matches(regex: &Regex, text: &str) -> impl Iterator<Item = Captures> {
-    let mut next_start = Some(0);
-    std::iter::from_fn(move || {
-        let mut found = regex.create_captures();
-        regex.search_captures(&Input::new(text).range(next_start?..), &mut found);
-        let whole = found.get_match()?;
-        next_start = match whole.is_empty() {
-            true => text[whole.end()..].chars().next().map(|it| whole.end() + it.len_utf8()),
-            false => Some(whole.end()),
-        };
-        Some(found)
-    })
-}
-
-fn replace(arguments: &[Value]) -> Result<Value> {
-    let (text, flags) = (arguments[0].text(), arguments.get(3).map_or("", Value::text));
-    if flags.contains(|flag| flag != 'g' && flag != 'i') {
-        return Err(Error::unsupported("a flag other than g and i"));
-    }
-    with_regex(without_choice(arguments[1].text())?, flags.contains('i'), |regex| {
-        let (mut result, mut end) = (String::new(), 0);
-        let limit = if flags.contains('g') { usize::MAX } else { 1 };
-        for found in matches(regex, text).take(limit) {
-            let group = |index| found.get_group(index).map_or(0..0, |span| span.range());
-            result += &text[end..group(0).start];
-            end = group(0).end;
-            let mut rest = arguments[2].text().chars().peekable();
-            while let Some(it) = rest.next() {
-                match rest.next_if(|next| it == '\\' && matches!(next, '1'..='9' | '&' | '\\')) {
-                    None | Some('\\') => result.push(it),
-                    Some(digit) => result += &text[group(digit.to_digit(10).unwrap_or(0) as usize)],
-                }
-                check_size(result.len())?;
-            }
-        }
-        Ok((result + &text[end..]).into())
-    })
 }

@@ -93,7 +93,7 @@ fn add_parts(all: &mut Registry) {
         let text = a[0].text();
         Ok(text.find(a[1].text()).map_or(0, |at| text[..at].chars().count() + 1).into())
     });
-    all.add("starts_with", "text text: bool", |a, _| {
+    all.add("starts_with ^@", "text text: bool", |a, _| {
         Ok(a[0].text().starts_with(a[1].text()).into())
     });
     all.add("split_part", "text text int4: text", |a, _| {

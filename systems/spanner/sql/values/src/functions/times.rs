@@ -2,10 +2,11 @@
 
 use super::Registry;
 use super::math::divisor;
-use crate::calendar::{self, DAY, HOUR, MINUTE, MONTHS, SECOND, UNIX_EPOCH};
+use crate::calendar::{self, DAY, HOUR, MINUTE, SECOND, UNIX_EPOCH};
 use crate::calendar::{civil_from_days, day_of, days_from_civil, is_infinite, midnight};
 use crate::interval::canonical_unit;
-use crate::{Error, Interval, Numeric, Result, Value, Zone, error, fail};
+use crate::zoned_time::ZonedTime;
+use crate::{Error, Interval, Numeric, Result, Value, Zone, fail};
 
 pub(super) fn add(all: &mut Registry) {
     all.add("now current_timestamp transaction_timestamp", ": timestamptz", |_, e| {
@@ -37,30 +38,23 @@ pub(super) fn add(all: &mut Registry) {
             Ok(calendar::timestamp(micros as i128)?.into())
         }
     });
-    all.add("make_date", "int4 int4 int4: date", |a, _| {
-        let year = a[0].int() + i64::from(a[0].int() < 0);
-        let days = calendar::checked_days(year, a[1].int(), a[2].int()).filter(|_| a[0].int() != 0);
-        let days =
-            days.ok_or_else(|| error!(DATETIME_OVERFLOW, "date field value out of range"))?;
-        Ok(calendar::date(days)?.into())
-    });
+    all.add("make_date", "int4 int4 int4: date", |a, _| Ok(make_date(a)?.into()));
     all.add("date_trunc", "text timestamp: timestamp", |a, _| {
         Ok(truncate(&a[0], a[1].int())?.into())
     });
-    all.add("date_trunc", "text timestamptz: timestamptz", |a, e| {
-        let local = e.zone.local(a[1].int());
-        let start = truncate(&a[0], local)?;
-        // A unit shorter than a day keeps the offset, also in an hour that occurs twice.
-        let keeps_offset = clock_unit(&canonical_unit(a[0].text())).is_some();
-        Ok(if keeps_offset { a[1].int() - (local - start) } else { e.zone.instant(start)? }.into())
+    all.add("date_trunc", "text timestamptz: timestamptz", |a, e| truncate_in(a, &e.zone));
+    all.add("date_trunc", "text timestamptz text: timestamptz", |a, _| {
+        truncate_in(a, &zone(&a[2])?)
+    });
+    all.add("age", "timestamp: interval stable", |a, e| {
+        age(midnight(day_of(e.zone.local(e.transaction_start)))?, a[0].int())
+    });
+    all.add("age", "timestamptz: interval", |a, e| {
+        age(midnight(day_of(e.zone.local(e.transaction_start)))?, e.zone.local(a[0].int()))
     });
     all.add("age", "timestamp timestamp: interval", |a, _| age(a[0].int(), a[1].int()));
     all.add("age", "timestamptz timestamptz: interval", |a, e| {
         age(e.zone.local(a[0].int()), e.zone.local(a[1].int()))
-    });
-    all.add("to_char", "timestamp text: text", |a, _| to_char(a[0].int(), a[1].text()));
-    all.add("to_char", "timestamptz text: text", |a, e| {
-        to_char(e.zone.local(a[0].int()), a[1].text())
     });
     add_arithmetic(all);
     add_fields(all);
@@ -143,6 +137,8 @@ fn add_fields(all: &mut Registry) {
     all.add("extract", "text timestamptz: numeric", |a, e| field(&a[0], a[1].int(), Some(&e.zone)));
     all.add("extract", "text interval: numeric", |a, _| interval_field(&a[0], a[1].interval()));
     all.add("extract", "text time: numeric", |a, _| time_field(a));
+    all.add("extract", "text timetz: numeric", |a, _| zoned_time_field(a));
+    all.add("date_part", "text timetz: float8", |a, _| zoned_time_field(a).map(float));
     all.add("extract", "text date: numeric", |a, _| {
         if clock_unit(&canonical_unit(a[0].text())).is_some() {
             return Err(unknown_unit(&a[0]));
@@ -165,7 +161,7 @@ fn add_fields(all: &mut Registry) {
     all.add("date_part", "text time: float8", |a, _| time_field(a).map(float));
 }
 
-fn zone(name: &Value) -> Result<Zone> {
+pub(super) fn zone(name: &Value) -> Result<Zone> {
     let name = name.text();
     match Zone::abbreviated(name).or_else(|| Zone::find(name)) {
         Some(zone) => Ok(zone),
@@ -188,12 +184,12 @@ fn difference(pair: &[Value]) -> Result<i128> {
     Ok(i128::from(pair[0].int()) - i128::from(pair[1].int()))
 }
 
-fn unknown_unit(unit: &Value) -> Error {
+pub(super) fn unknown_unit(unit: &Value) -> Error {
     Error::unsupported(format!("the unit \"{}\" for this type", unit.text()))
 }
 
 /// Returns the microseconds of a unit that is shorter than a day.
-fn clock_unit(unit: &str) -> Option<i64> {
+pub(super) fn clock_unit(unit: &str) -> Option<i64> {
     let names = ["microseconds", "milliseconds", "second", "minute", "hour"];
     names.iter().position(|name| *name == unit).map(|it| [1, 1000, SECOND, MINUTE, HOUR][it])
 }
@@ -211,6 +207,25 @@ fn time_field(arguments: &[Value]) -> Result<Value> {
     let (unit, micros) = (canonical_unit(arguments[0].text()), arguments[1].int());
     let epoch = (unit == "epoch").then(|| Numeric::new(micros.into(), 6).into());
     clock_field(&unit, micros).or(epoch).ok_or_else(|| unknown_unit(&arguments[0]))
+}
+
+fn zoned_time_field(arguments: &[Value]) -> Result<Value> {
+    let time = ZonedTime::of(&arguments[1]);
+    let number = match canonical_unit(arguments[0].text()).as_str() {
+        "epoch" => Numeric::new(time.universal().into(), 6),
+        unit if let Some(part) = offset_field(unit, time.east) => Numeric::new(part.into(), 0),
+        _ => return time_field(&[arguments[0].clone(), time.micros.into()]),
+    };
+    Ok(number.into())
+}
+
+fn offset_field(unit: &str, east: i64) -> Option<i64> {
+    match unit {
+        "timezone" => Some(east),
+        "timezone_hour" => Some(east / 3600),
+        "timezone_minute" => Some(east / 60 % 60),
+        _ => None,
+    }
 }
 
 fn interval_field(name: &Value, interval: Interval) -> Result<Value> {
@@ -262,10 +277,23 @@ fn field(name: &Value, time: i64, zone: Option<&Zone>) -> Result<Value> {
         "isodow" => (days + 5).rem_euclid(7) + 1,
         "doy" => days - days_from_civil(year, 1, 0),
         "week" => (thursday - days_from_civil(iso_year, 1, 1)) / 7 + 1,
-        "timezone" if zone.is_some() => (local - time) / SECOND,
+        _ if zone.is_some()
+            && let Some(part) = offset_field(&unit, (local - time) / SECOND) =>
+        {
+            part
+        }
         _ => return clock_field(&unit, local.rem_euclid(DAY)).ok_or_else(|| unknown_unit(name)),
     };
     Ok(Numeric::new(number.into(), 0).into())
+}
+
+fn truncate_in(arguments: &[Value], zone: &Zone) -> Result<Value> {
+    let (unit, time) = (&arguments[0], arguments[1].int());
+    let local = zone.local(time);
+    let start = truncate(unit, local)?;
+    // A unit shorter than a day keeps the offset, also in an hour that occurs twice.
+    let keeps_offset = clock_unit(&canonical_unit(unit.text())).is_some();
+    Ok(if keeps_offset { time - (local - start) } else { zone.instant(start)? }.into())
 }
 
 fn truncate(name: &Value, time: i64) -> Result<i64> {
@@ -304,41 +332,11 @@ fn age(later: i64, earlier: i64) -> Result<Value> {
     Ok(Interval::new(months.into(), days.into(), micros.rem_euclid(DAY).into())?.into())
 }
 
-fn to_char(time: i64, template: &str) -> Result<Value> {
-    if is_infinite(time) || template.is_empty() {
-        return Ok(Value::Null);
+/// Returns the days since 2000 for a year, a month and a day. A negative year is before Christ.
+pub(super) fn make_date(parts: &[Value]) -> Result<i64> {
+    let year = parts[0].int();
+    match calendar::checked_days(year + i64::from(year < 0), parts[1].int(), parts[2].int()) {
+        Some(days) if year != 0 => calendar::date(days),
+        _ => fail!(DATETIME_OVERFLOW, "date field value out of range"),
     }
-    let ((year, month, day), micros) = (civil_from_days(day_of(time)), time.rem_euclid(DAY));
-    let (year, hour) = (if year > 0 { year } else { 1 - year }, micros / HOUR);
-    let name = MONTHS.split(' ').nth(month as usize - 1).unwrap_or_default();
-    let fields = [
-        ("YYYY", format!("{year:04}")),
-        ("Month", format!("{name:9}")),
-        ("Mon", name[..3].into()),
-        ("MM", format!("{month:02}")),
-        ("DD", format!("{day:02}")),
-        ("HH24", format!("{hour:02}")),
-        ("HH12", format!("{:02}", (hour + 11) % 12 + 1)),
-        ("MI", format!("{:02}", micros / MINUTE % 60)),
-        ("SS", format!("{:02}", micros / SECOND % 60)),
-        ("MS", format!("{:03}", micros / 1000 % 1000)),
-        ("US", format!("{:06}", micros % SECOND)),
-        ("AM", if hour < 12 { "AM" } else { "PM" }.into()),
-    ];
-    let (mut text, mut rest) = (String::new(), template);
-    while let Some(first) = rest.chars().next() {
-        let found = fields.iter().find(|it| rest.starts_with(it.0) && !rest.starts_with("SSSS"));
-        let quoted = rest.strip_prefix('"').and_then(|inner| inner.split_once('"'));
-        let (length, part) = match (found, quoted) {
-            (Some((pattern, part)), _) => (pattern.len(), part.as_str()),
-            (_, Some((part, _))) if !part.contains('\\') => (part.len() + 2, part),
-            _ if first.is_ascii_alphabetic() || "\"\\".contains(first) => {
-                return Err(Error::unsupported(format!("the pattern \"{rest}\" of to_char")));
-            }
-            _ => (first.len_utf8(), &rest[..first.len_utf8()]),
-        };
-        text += part;
-        rest = &rest[length..];
-    }
-    Ok(text.into())
 }

@@ -1,0 +1,234 @@
+//! The functions that return the matches of a regular expression, and SIMILAR TO.
+//!
+//! PostgreSQL takes the longest match, and the library the first alternative that fits. Where the
+//! two can differ, a second search finds the longest match. It finds no groups, so they are refused.
+
+use std::ops::Range;
+
+use regex_automata::{Anchored, Input, MatchKind};
+
+use super::patterns::compiled;
+use super::{Registry, check_size};
+use crate::{Error, Result, Value, fail};
+
+/// A search for the longest match can read the whole rest of the text. All searches of one call
+/// may read this many bytes, which takes a few seconds.
+const MAX_SEARCHED_BYTES: usize = 1 << 31;
+
+/// The bytes of a match, and then those of each group that is needed.
+type Match = Vec<Option<Range<usize>>>;
+
+/// A search in a text.
+struct Search<'a> {
+    text: &'a str,
+    pattern: &'a str,
+    ignores_case: bool,
+    is_global: bool,
+    needs_groups: bool,
+}
+
+pub(super) fn add(all: &mut Registry) {
+    const TO_ARRAY: &str = "text text: _text, text text text: _text";
+    all.add("substring", "text text: text", |a, _| {
+        let found = Search::new(a, None)?.run()?.pop();
+        Ok(found.and_then(|it| groups(a[0].text(), &it).into_iter().next()).into())
+    });
+    all.add("regexp_match", TO_ARRAY, |a, _| {
+        let found = Search::single(a)?.run()?.pop();
+        Ok(found.map(|it| groups(a[0].text(), &it)).into())
+    });
+    all.add_set("regexp_matches", TO_ARRAY, |a, _| {
+        let text = a[0].clone();
+        let found = Search::new(a, a.get(2))?.run()?;
+        Ok(Box::new(found.into_iter().map(move |it| Ok(groups(text.text(), &it).into()))))
+    });
+    all.add("regexp_split_to_array", TO_ARRAY, |a, _| Ok(split(a)?.into()));
+    all.add_set("regexp_split_to_table", "text text: text, text text text: text", |a, _| {
+        Ok(Box::new(split(a)?.into_iter().map(Ok)))
+    });
+    all.add("regexp_like", "text text: bool, text text text: bool", |a, _| {
+        let Search { text, pattern, ignores_case, .. } = Search::single(a)?;
+        let regex = compiled(pattern, ignores_case, MatchKind::LeftmostFirst)?;
+        Ok(regex.is_match(text).into())
+    });
+    all.add("regexp_count", "text text: int4", |a, _| {
+        Ok(Search { is_global: true, needs_groups: false, ..Search::single(a)? }
+            .run()?
+            .len()
+            .into())
+    });
+    all.add("regexp_substr", "text text: text", |a, _| {
+        let found = Search { needs_groups: false, ..Search::single(a)? }.run()?.pop();
+        Ok(found.map(|it| &a[0].text()[whole(&it)]).into())
+    });
+    all.add("regexp_replace", "text text text: text, text text text text: text", |a, _| replace(a));
+    all.add("similar_to_escape", "text: text, text text: text", |a, _| {
+        similar_to_regex(a[0].text(), a.get(1).map_or("\\", Value::text))
+    });
+}
+
+impl<'a> Search<'a> {
+    fn new(arguments: &'a [Value], flags: Option<&Value>) -> Result<Search<'a>> {
+        let flags = flags.map_or("", Value::text);
+        if flags.contains(|flag| !"gic".contains(flag)) {
+            return Err(Error::unsupported("a flag other than g, i and c"));
+        }
+        Ok(Search {
+            text: arguments[0].text(),
+            pattern: arguments[1].text(),
+            ignores_case: flags.rfind('i') > flags.rfind('c'),
+            is_global: flags.contains('g'),
+            needs_groups: true,
+        })
+    }
+
+    /// Prepares the search of a function that lacks the flag `g`.
+    fn single(arguments: &'a [Value]) -> Result<Search<'a>> {
+        let search = Search::new(arguments, arguments.get(2))?;
+        if search.is_global {
+            fail!(INVALID_PARAMETER, "this function does not support the \"global\" option");
+        }
+        Ok(search)
+    }
+
+    /// Returns the matches. Unlike the library, PostgreSQL finds an empty one right after another.
+    fn run(&self) -> Result<Vec<Match>> {
+        let regex = compiled(self.pattern, self.ignores_case, MatchKind::LeftmostFirst)?;
+        let longest = match has_choice(self.pattern)? {
+            true if self.needs_groups && regex.captures_len() > 1 => return Err(ambiguous()),
+            true => Some(compiled(self.pattern, self.ignores_case, MatchKind::All)?),
+            false => None,
+        };
+        let count = if self.needs_groups { regex.captures_len() } else { 1 };
+        let mut matches = Vec::new();
+        let mut captures = regex.create_captures();
+        let mut searched = 0;
+        let mut next = Some(0);
+        while let Some(start) = next {
+            regex.search_captures(&Input::new(self.text).range(start..), &mut captures);
+            let Some(mut whole) = captures.get_match().map(|it| it.range()) else { break };
+            if let Some(longest) = &longest {
+                searched += self.text.len() - whole.start;
+                if searched > MAX_SEARCHED_BYTES {
+                    fail!(TOO_COMPLEX, "the text is too long for a pattern with alternatives");
+                }
+                let input = Input::new(self.text).range(whole.start..).anchored(Anchored::Yes);
+                whole.end = longest.search_half(&input).map_or(whole.end, |it| it.offset());
+            }
+            next = match self.text[whole.end..].chars().next() {
+                _ if !self.is_global => None,
+                _ if !whole.is_empty() => Some(whole.end),
+                following => following.map(|it| whole.end + it.len_utf8()),
+            };
+            let groups = (1..count).map(|index| captures.get_group(index).map(|it| it.range()));
+            matches.push([Some(whole)].into_iter().chain(groups).collect());
+            // A match takes a few dozen bytes, and a text may have one for each of its bytes.
+            check_size(matches.len() * count * 8)?;
+        }
+        Ok(matches)
+    }
+}
+
+/// Returns whether the library's match can be shorter than PostgreSQL's. Fails for lazy quantifiers
+/// beside other choices, for which PostgreSQL has rules of its own.
+fn has_choice(pattern: &str) -> Result<bool> {
+    let plain = pattern.replace(r"\\", "x").replace(r"\|", "x").replace(r"\)", "x");
+    let has = |parts: &[&str]| parts.iter().any(|part| plain.contains(part));
+    let quantifiers = plain.replace("(?:", "").matches(['?', '*', '+', '{']).count();
+    let has_choice = has(&["|"]) || quantifiers > 1 && has(&[")?", ")*", ")+", "){"]);
+    // A single lazy quantifier has two of the characters that are counted.
+    if has(&["*?", "+?", "??", "}?"]) && (has_choice || quantifiers > 2) {
+        return Err(ambiguous());
+    }
+    Ok(has_choice)
+}
+
+fn ambiguous() -> Error {
+    Error::unsupported("a group or a lazy quantifier beside competing choices in this function")
+}
+
+fn whole(found: &Match) -> Range<usize> {
+    found[0].clone().unwrap_or_default()
+}
+
+/// Returns the texts of the groups, or that of the match if there is no group.
+fn groups(text: &str, found: &Match) -> Vec<Value> {
+    let spans = &found[usize::from(found.len() > 1)..];
+    spans.iter().map(|span| span.clone().map(|it| &text[it]).into()).collect()
+}
+
+fn split(arguments: &[Value]) -> Result<Vec<Value>> {
+    let search = Search { is_global: true, needs_groups: false, ..Search::single(arguments)? };
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for separator in search.run()?.iter().map(whole) {
+        // An empty match does not separate at either end, nor right after another match.
+        if separator.end > start && separator.start < search.text.len() {
+            parts.push(search.text[start..separator.start].into());
+            start = separator.end;
+        }
+    }
+    parts.push(search.text[start..].into());
+    Ok(parts)
+}
+
+fn replace(arguments: &[Value]) -> Result<Value> {
+    let (text, replacement) = (arguments[0].text(), arguments[2].text());
+    let needs_groups = (1..=9).any(|number| replacement.contains(&format!("\\{number}")));
+    let mut result = String::new();
+    let mut end = 0;
+    for found in (Search { needs_groups, ..Search::new(arguments, arguments.get(3))? }).run()? {
+        let group = |index: usize| found.get(index).cloned().flatten().unwrap_or_default();
+        result += &text[end..group(0).start];
+        end = group(0).end;
+        let mut rest = replacement.chars().peekable();
+        while let Some(it) = rest.next() {
+            match rest.next_if(|next| it == '\\' && matches!(next, '1'..='9' | '&' | '\\')) {
+                None | Some('\\') => result.push(it),
+                Some(digit) => result += &text[group(digit.to_digit(10).unwrap_or(0) as usize)],
+            }
+            check_size(result.len())?;
+        }
+    }
+    Ok((result + &text[end..]).into())
+}
+
+/// Rewrites a pattern of SIMILAR TO as a regular expression.
+fn similar_to_regex(pattern: &str, escape: &str) -> Result<Value> {
+    if escape.chars().count() > 1 {
+        fail!(ESCAPE_SEQUENCE, "invalid escape string");
+    }
+    let mut regex = String::from("^(?:");
+    let mut rest = pattern.chars();
+    // Within brackets: how many are open, and where in the result the outermost one begins.
+    let mut depth = 0;
+    let mut start = 0;
+    while let Some(it) = rest.next() {
+        match it {
+            _ if escape.starts_with(it) => match rest.next() {
+                Some('"') => return Err(Error::unsupported("a separator in SIMILAR TO")),
+                Some(escaped) => regex.extend(['\\', escaped]),
+                None => {}
+            },
+            '\\' => regex += "\\\\",
+            '[' => {
+                if depth == 0 {
+                    start = regex.len();
+                }
+                depth += 1;
+                regex.push(it);
+            }
+            ']' if depth > 0 && !matches!(&regex[start..], "[" | "[^") => {
+                depth -= 1;
+                regex.push(it);
+            }
+            _ if depth > 0 => regex.push(it),
+            '%' => regex += ".*",
+            '_' => regex.push('.'),
+            '(' => regex += "(?:",
+            '.' | '^' | '$' => regex.extend(['\\', it]),
+            _ => regex.push(it),
+        }
+    }
+    Ok((regex + ")$").into())
+}

@@ -1,0 +1,296 @@
+//! The templates of `to_char`, `to_date` and `to_timestamp`.
+
+use super::Registry;
+use crate::calendar::{self, DAY, HOUR, MINUTE, MONTHS, SECOND, WEEKDAYS, days_from_civil};
+use crate::{Error, Interval, Result, Value, Zone, error, fail};
+
+/// PostgreSQL's patterns in upper case. None follows a pattern that is its prefix.
+const PATTERNS: &str = "A.D. A.M. AD AM B.C. BC CC DAY DDD DD DY D FF1 FF2 FF3 FF4 FF5 FF6 FX HH24 \
+    HH12 HH IDDD ID IW IYYY IYY IY I J MI MM MONTH MON MS OF P.M. PM Q RM SSSSS SSSS SS TZH TZM TZ \
+    TH TM SP US WW W Y,YYY YYYY YYY YY Y";
+/// Every pattern becomes at most a few bytes, so this bounds the memory of a call.
+const MAX_TEMPLATE_BYTES: usize = 1 << 16;
+
+/// A part of a template.
+#[derive(Clone, Copy)]
+enum Part<'a> {
+    Literal(char),
+    /// A pattern in upper case, the way it is written, and whether FM precedes it.
+    Pattern(&'static str, &'a str, bool),
+}
+
+pub(super) fn add(all: &mut Registry) {
+    all.add("to_char", "timestamp text: text stable", |a, _| format_time(a, None));
+    all.add("to_char", "timestamptz text: text", |a, e| format_time(a, Some(&e.zone)));
+    all.add("to_char", "interval text: text stable", |a, _| {
+        let Interval { months, days, micros } = a[0].interval();
+        if months < 0 || days < 0 || micros < 0 {
+            return Err(Error::unsupported("to_char of a negative interval"));
+        }
+        format(a[1].text(), |pattern| match pattern {
+            "YYYY" => Some(Shown::Number((months / 12).into(), 4)),
+            "MM" => Some(Shown::Number((months % 12).into(), 2)),
+            "DD" => Some(Shown::Number(days.into(), 2)),
+            _ => clock_field(pattern, micros),
+        })
+    });
+    all.add("to_date", "text text: date stable", |a, _| {
+        Ok(calendar::date(Reading::of(a[0].text(), a[1].text())?.days()?)?.into())
+    });
+    all.add("to_timestamp", "text text: timestamptz", |a, e| {
+        let reading = Reading::of(a[0].text(), a[1].text())?;
+        Ok(e.zone.instant(calendar::midnight(reading.days()?)? + reading.micros()?)?.into())
+    });
+}
+
+fn parts(template: &str) -> Result<Vec<Part<'_>>> {
+    if template.len() > MAX_TEMPLATE_BYTES || template.contains('\\') {
+        return Err(Error::unsupported("a template that is so long or has a backslash"));
+    }
+    let mut parts = Vec::new();
+    let mut rest = template;
+    while !rest.is_empty() {
+        let after_prefix = rest.strip_prefix("FM").or(rest.strip_prefix("fm"));
+        rest = after_prefix.unwrap_or(rest);
+        let is_next = |pattern: &&str| {
+            rest.starts_with(pattern)
+                || rest.starts_with(&pattern.to_lowercase())
+                || matches!(*pattern, "DAY" | "DY" | "MONTH" | "MON")
+                    && rest.starts_with(&(pattern[..1].to_string() + &pattern[1..].to_lowercase()))
+        };
+        if let Some(pattern) = PATTERNS.split(' ').find(is_next) {
+            parts.push(Part::Pattern(pattern, &rest[..pattern.len()], after_prefix.is_some()));
+            rest = &rest[pattern.len()..];
+        } else if let Some(quoted) = rest.strip_prefix('"') {
+            let (text, after) = quoted.split_once('"').unwrap_or((quoted, ""));
+            parts.extend(text.chars().map(Part::Literal));
+            rest = after;
+        } else if let Some(first) = rest.chars().next() {
+            parts.push(Part::Literal(first));
+            rest = &rest[first.len_utf8()..];
+        }
+    }
+    Ok(parts)
+}
+
+fn refusal(pattern: &str) -> Error {
+    Error::unsupported(format!("the pattern {pattern} in this template"))
+}
+
+/// The value of a pattern, and its width without FM.
+enum Shown {
+    Number(i64, usize),
+    /// A word, which takes the case of its pattern.
+    Word(String, usize),
+    Text(String),
+}
+
+fn format(template: &str, field: impl Fn(&str) -> Option<Shown>) -> Result<Value> {
+    let mut text = String::new();
+    for part in parts(template)? {
+        match part {
+            Part::Literal(it) => text.push(it),
+            Part::Pattern(pattern, written, is_compact) => {
+                let padded = |width| if is_compact { 0 } else { width };
+                text += &match field(pattern).ok_or_else(|| refusal(written))? {
+                    Shown::Number(number, width) => format!("{number:00$}", padded(width)),
+                    Shown::Text(text) => text,
+                    Shown::Word(word, width) => {
+                        let word = match written.bytes().filter(u8::is_ascii_uppercase).count() {
+                            0 => word.to_lowercase(),
+                            1 => word,
+                            _ => word.to_uppercase(),
+                        };
+                        format!("{word:0$}", padded(width))
+                    }
+                };
+            }
+        }
+    }
+    Ok(if template.is_empty() { Value::Null } else { text.into() })
+}
+
+fn clock_field(pattern: &str, micros: i64) -> Option<Shown> {
+    let fraction = |digits: usize| Shown::Text(format!("{:06}", micros % SECOND)[..digits].into());
+    let is_morning = micros / HOUR % 24 < 12;
+    Some(match pattern {
+        "HH24" => Shown::Number(micros / HOUR, 2),
+        "HH12" | "HH" => Shown::Number((micros / HOUR + 11) % 12 + 1, 2),
+        "MI" => Shown::Number(micros / MINUTE % 60, 2),
+        "SS" => Shown::Number(micros / SECOND % 60, 2),
+        "SSSS" | "SSSSS" => Shown::Number(micros / SECOND, 0),
+        "MS" => fraction(3),
+        "US" => fraction(6),
+        "AM" | "PM" => Shown::Word(if is_morning { "AM" } else { "PM" }.into(), 0),
+        "A.M." | "P.M." => Shown::Word(if is_morning { "A.M." } else { "P.M." }.into(), 0),
+        _ => fraction(pattern.strip_prefix("FF")?.parse().ok()?),
+    })
+}
+
+fn format_time(arguments: &[Value], zone: Option<&Zone>) -> Result<Value> {
+    let time = arguments[0].int();
+    if calendar::is_infinite(time) {
+        return Ok(Value::Null);
+    }
+    let east = zone.map_or(0, |zone| zone.offset(time));
+    let local = time + east * SECOND;
+    let days = calendar::day_of(local);
+    let (year, month, day) = calendar::civil_from_days(days);
+    let day_of_year = days - days_from_civil(year, 1, 0);
+    let iso_weekday = calendar::weekday(days - 1) + 1;
+    let thursday = days - iso_weekday + 4;
+    let iso_year = calendar::civil_from_days(thursday).0;
+    let last_digits = |year: i64, digits: usize| {
+        let year = if year > 0 { year } else { 1 - year };
+        Shown::Number(if digits < 4 { year % 10i64.pow(digits as u32) } else { year }, digits)
+    };
+    format(arguments[1].text(), |pattern| {
+        Some(match pattern {
+            "YYYY" | "YYY" | "YY" | "Y" => last_digits(year, pattern.len()),
+            "IYYY" | "IYY" | "IY" | "I" => last_digits(iso_year, pattern.len()),
+            "AD" | "BC" => Shown::Word(if year > 0 { "AD" } else { "BC" }.into(), 0),
+            "Q" => Shown::Number((month + 2) / 3, 0),
+            "MONTH" => Shown::Word(calendar::month_name(month).into(), 9),
+            "MON" => Shown::Word(calendar::month_name(month)[..3].into(), 0),
+            "MM" => Shown::Number(month, 2),
+            "WW" => Shown::Number((day_of_year + 6) / 7, 2),
+            "W" => Shown::Number((day + 6) / 7, 0),
+            "IW" => Shown::Number((thursday - days_from_civil(iso_year, 1, 1)) / 7 + 1, 2),
+            "DAY" => Shown::Word(calendar::weekday_name(days).into(), 9),
+            "DY" => Shown::Word(calendar::weekday_name(days)[..3].into(), 0),
+            "DDD" => Shown::Number(day_of_year, 3),
+            "DD" => Shown::Number(day, 2),
+            "D" => Shown::Number(calendar::weekday(days) + 1, 0),
+            "ID" => Shown::Number(iso_weekday, 0),
+            "TZ" => Shown::Word(zone.map(|it| it.abbreviation(time)).unwrap_or_default(), 0),
+            "TZH" => Shown::Text(calendar::format_offset(east)[..3].into()),
+            "TZM" => Shown::Text(format!("{:02}", east.abs() / 60 % 60)),
+            "OF" if !arguments[1].text().to_uppercase().contains("FMOF") => {
+                Shown::Text(calendar::format_offset(east - east % 60))
+            }
+            _ => return clock_field(pattern, local.rem_euclid(DAY)),
+        })
+    })
+}
+
+/// The fields of a text, each with its pattern. PostgreSQL also reads texts that differ from their
+/// templates in many ways. Those are refused.
+struct Reading(Vec<(&'static str, i64)>);
+
+impl Reading {
+    fn of(text: &str, template: &str) -> Result<Reading> {
+        let mismatch = || Error::unsupported(format!("the text \"{text}\" for this template"));
+        let parts = parts(template)?;
+        let mut reading = Reading(Vec::new());
+        let mut rest = text.trim_ascii_start();
+        for (index, part) in parts.iter().enumerate() {
+            match *part {
+                _ if rest.is_empty() => break,
+                Part::Literal(it) if it.is_alphanumeric() => {
+                    rest = rest.strip_prefix(it).ok_or_else(mismatch)?;
+                }
+                Part::Literal(_) => {
+                    let is_separator = |it: char| it == ' ' || it.is_ascii_punctuation();
+                    rest = rest.strip_prefix(is_separator).ok_or_else(mismatch)?;
+                }
+                Part::Pattern(pattern, _, is_compact) => {
+                    let is_adjacent = matches!(parts.get(index + 1), Some(Part::Pattern(..)));
+                    let field = read_field(pattern, is_adjacent && !is_compact, &mut rest)?;
+                    if reading.get(field.0).is_some() {
+                        return Err(refusal(pattern));
+                    }
+                    reading.0.push(field);
+                }
+            }
+        }
+        reading.micros().map(|_| reading)
+    }
+
+    fn get(&self, pattern: &str) -> Option<i64> {
+        self.0.iter().find(|it| it.0 == pattern).map(|it| it.1)
+    }
+
+    fn days(&self) -> Result<i64> {
+        let at_least_one = |pattern| self.get(pattern).unwrap_or(1).max(1);
+        let year = self.get("YYYY").unwrap_or(0);
+        calendar::checked_days(year, at_least_one("MM"), at_least_one("DD")).ok_or_else(overflow)
+    }
+
+    fn micros(&self) -> Result<i64> {
+        let get = |pattern| self.get(pattern).unwrap_or(0);
+        let hours = match (self.get("HH24"), self.get("HH12"), self.get("PM")) {
+            (hours, None, None) => hours.unwrap_or(0),
+            (None, Some(hours @ 1..=12), _) => hours % 12 + 12 * get("PM"),
+            (None, Some(_), _) => fail!(DATETIME_FORMAT, "the hour is invalid for a 12-hour clock"),
+            _ => return Err(refusal("HH24 or AM")),
+        };
+        if hours >= 24 || get("MI") >= 60 || get("SS") >= 60 {
+            return Err(overflow());
+        }
+        Ok(hours * HOUR + get("MI") * MINUTE + get("SS") * SECOND + get("US"))
+    }
+}
+
+/// Reads a field, and names it by one pattern for all its forms.
+fn read_field(
+    pattern: &'static str,
+    has_fixed_width: bool,
+    rest: &mut &str,
+) -> Result<(&'static str, i64)> {
+    let (name, words, length) = match pattern {
+        "MONTH" => ("MM", MONTHS, usize::MAX),
+        "MON" => ("MM", MONTHS, 3),
+        "DAY" => ("D", WEEKDAYS, usize::MAX),
+        "DY" => ("D", WEEKDAYS, 3),
+        "AM" | "PM" => ("PM", "AM PM", 2),
+        _ => return read_number(pattern, has_fixed_width, rest),
+    };
+    for (index, word) in (0..).zip(words.split(' ')) {
+        let word = &word[..length.min(word.len())];
+        if rest.get(..word.len()).is_some_and(|it| it.eq_ignore_ascii_case(word)) {
+            *rest = &rest[word.len()..];
+            return Ok((name, index + i64::from(name == "MM")));
+        }
+    }
+    Err(invalid(pattern, rest))
+}
+
+fn read_number(
+    pattern: &'static str,
+    has_fixed_width: bool,
+    rest: &mut &str,
+) -> Result<(&'static str, i64)> {
+    let width = match pattern {
+        "YYYY" => 4,
+        "YY" | "MM" | "DD" | "HH24" | "HH12" | "HH" | "MI" | "SS" => 2,
+        "MS" => 3,
+        "US" => 6,
+        _ => return Err(refusal(pattern)),
+    };
+    let available = rest.bytes().take_while(u8::is_ascii_digit).count();
+    let count = if has_fixed_width { width } else { available };
+    if available == 0 {
+        return Err(invalid(pattern, rest));
+    } else if count > available || count > width {
+        return Err(Error::unsupported(format!("{available} digits for the pattern {pattern}")));
+    }
+    let number = calendar::number(&rest[..count]).unwrap_or(0);
+    *rest = &rest[count..];
+    Ok(match pattern {
+        "YY" => ("YYYY", number + if number < 70 { 2000 } else { 1900 }),
+        "HH" => ("HH12", number),
+        "MS" | "US" => ("US", number * 10i64.pow(6 - count as u32)),
+        _ => (pattern, number),
+    })
+}
+
+fn invalid(pattern: &str, rest: &str) -> Error {
+    if !rest.starts_with(char::is_alphanumeric) {
+        return Error::unsupported(format!("\"{rest}\" for the pattern {pattern}"));
+    }
+    error!(DATETIME_FORMAT, "invalid value \"{rest}\" for \"{pattern}\"")
+}
+
+fn overflow() -> Error {
+    error!(DATETIME_OVERFLOW, "date/time field value out of range")
+}
