@@ -96,7 +96,12 @@ impl Binder<'_> {
     pub(super) fn subscript(&mut self, container: &Syntax, index: &Syntax) -> Result<Typed> {
         let is_second = matches!(container, Syntax::Subscript(_));
         let container = self.expr(container)?;
-        let is_element = matches!(container.expr, Expr::Call(it, _) if it.name == "array_element");
+        let is_element = match container.ty {
+            Type::Jsonb => {
+                matches!(container.expr, Expr::Call(it, _) if it.name == "array_element")
+            }
+            ty => ty.element().is_none(),
+        };
         let (function, bounds) = match index {
             Syntax::Operator(symbol, bounds, _) if symbol == ":" => ("array/slice", &bounds[..]),
             _ => ("array_element", std::slice::from_ref(index)),

@@ -123,7 +123,7 @@ impl<'a> Search<'a> {
             let groups = (1..count).map(|index| captures.get_group(index).map(|it| it.range()));
             matches.push([Some(whole)].into_iter().chain(groups).collect());
             // A match takes a few dozen bytes, and a text may have one for each of its bytes.
-            check_size(matches.len() * count * 8)?;
+            check_size(matches.len() * count * 32)?;
         }
         Ok(matches)
     }
