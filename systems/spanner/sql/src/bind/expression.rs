@@ -35,7 +35,12 @@ impl Binder<'_> {
     }
 
     pub(super) fn exprs(&mut self, all: &[Syntax]) -> Result<Vec<Typed>> {
-        all.iter().map(|expr| self.expr(expr)).collect()
+        // As an operand, `t.*` is a whole row. In VALUES it would stand for several columns.
+        let bind = |expr: &Syntax| match expr {
+            Syntax::Star(Some(table), _) => self.whole_row(table),
+            _ => self.expr(expr),
+        };
+        all.iter().map(bind).collect()
     }
 
     fn value(&mut self, expr: &Syntax) -> Result<Typed> {
@@ -63,7 +68,7 @@ impl Binder<'_> {
             }
             Syntax::Default => fail!(SYNTAX, "DEFAULT is not allowed in this context"),
             Syntax::Star(None, _) => fail!(SYNTAX, "syntax error at or near \"*\""),
-            Syntax::Star(Some(table), _) => self.whole_row(table)?,
+            Syntax::Star(..) => return Err(Error::unsupported("`.*` in this place")),
             Syntax::Row(items) => self.row_constructor(items)?,
             Syntax::Column(table, name, position) => {
                 let field = self.column_or_row(table.as_deref(), name, *position);
