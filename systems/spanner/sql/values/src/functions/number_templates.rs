@@ -51,7 +51,11 @@ fn format_float(arguments: &[Value], digits: u32) -> Result<Value> {
     let room = (digits as usize).saturating_sub(format!("{:.0}", number.abs()).len());
     let scale = template.scale().min(room);
     let rounded = Numeric::parse(&format!("{number:.scale$}")).unwrap_or(Ok(Numeric::NaN))?;
-    if scale == 0 && template.scale() > 0 || rounded.sign() == 0 && number.is_sign_negative() {
+    // With a shortened fraction, PostgreSQL would also drop what follows it.
+    let has_suffix =
+        !template.after.is_empty() || matches!(template.sign, Sign::Trailing | Sign::TrailingMinus);
+    let loses_parts = scale < template.scale() && (scale == 0 || has_suffix);
+    if loses_parts || rounded.sign() == 0 && number.is_sign_negative() {
         return Err(Error::unsupported("to_char of this float"));
     } else if let Some(fraction) = &mut template.fraction {
         fraction.truncate(scale);
@@ -163,7 +167,9 @@ impl<'a> Template<'a> {
         let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
         let is_digits = |part: &str| part.bytes().all(|it| it.is_ascii_digit());
         let digits = whole.replace(',', "");
-        let is_aligned = whole.replace(char::is_numeric, "9") == self.whole.replace('0', "9");
+        // After FM, PostgreSQL reads a comma as the place of a digit.
+        let is_aligned = whole.replace(char::is_numeric, "9") == self.whole.replace('0', "9")
+            && !(self.is_compact && whole.contains(','));
         let is_plain = is_digits(whole) && whole.len() <= self.whole.replace(',', "").len();
         let fits = is_aligned || is_plain && self.sign != Sign::Trailing;
         if !fits || !is_digits(&digits) || !is_digits(fraction) || fraction.len() > self.scale() {
