@@ -172,6 +172,9 @@ impl Parser<'_> {
         }
         self.expect("is")?;
         let is_negated = self.eat("not");
+        if ["normalized", "nfc", "nfd", "nfkc", "nfkd", "document"].iter().any(|it| self.is(it)) {
+            return Err(self.refuse("this test with IS"));
+        }
         let test =
             match self.choose(&[("true", Some(true)), ("false", Some(false)), ("unknown", None)]) {
                 Some(truth) => Expr::Is(left.into(), truth),
