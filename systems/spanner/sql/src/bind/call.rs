@@ -16,6 +16,15 @@ pub const FIRST_SET: usize = usize::MAX / 2;
 /// The parameters of `make_interval`, each of which is 0 by default.
 const INTERVAL_PARTS: [&str; 7] = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
 
+/// Functions with their numbers of arguments, and the type of a first argument that has none.
+/// PostgreSQL rejects these calls, but applications and views of earlier releases may have them.
+const ASSUMED_TYPES: [(&str, usize, Type); 4] = [
+    ("array_lower", 2, Type::Int2Vector),
+    ("array_to_string", 2, Type::Array(&Type::Text)),
+    ("array_upper", 2, Type::Int2Vector),
+    ("trunc", 1, Type::Float8),
+];
+
 impl Binder<'_> {
     pub(super) fn call(&mut self, call: &ast::Call) -> Result<Typed> {
         let name = call.name.name.as_str();
@@ -71,6 +80,12 @@ impl Binder<'_> {
             _ => self.exprs(&call.arguments)?,
         };
         self.reads_catalog |= name.starts_with("pg_get_") || name == "to_regclass";
+        let count = arguments.len();
+        if let Some(first @ Typed { ty: Type::Unknown, .. }) = arguments.first_mut()
+            && let Some((.., ty)) = ASSUMED_TYPES.iter().find(|it| (it.0, it.1) == (name, count))
+        {
+            *first = self.cast(first.clone(), (*ty, -1))?;
+        }
         match (name, &mut arguments[..]) {
             ("unnest", [_, _, ..]) => return Err(Error::unsupported("unnest of several arrays")),
             ("coalesce", [_, ..]) => {

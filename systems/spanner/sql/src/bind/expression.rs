@@ -162,8 +162,18 @@ impl Binder<'_> {
                 value => vec![value],
             },
         };
-        let tests = values.into_iter().map(|it| Expr::IsNull(it.expr.into()));
-        Ok(all_of(tests.map(|test| if is_negated { not(test) } else { test }).collect()))
+        let mut tests = Vec::new();
+        for value in values {
+            // A record within a row is tested as a whole, which a stored IS NULL cannot say.
+            let test = if value.ty.is_record() {
+                let count = self.apply("num_nulls", vec![value])?;
+                self.compare(Comparison::Equal, count, Typed::constant(1, Type::Int4))?
+            } else {
+                Expr::IsNull(value.expr.into())
+            };
+            tests.push(if is_negated { not(test) } else { test });
+        }
+        Ok(all_of(tests))
     }
 
     /// Binds LIKE or ILIKE with ANY or ALL of an array.

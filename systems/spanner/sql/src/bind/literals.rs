@@ -9,7 +9,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use spanner_values::{
-    Environment, Error, Names, Result, Styles, Type, Value, Zone, error, quote_literal,
+    Environment, Error, IntervalStyle, Names, Result, Styles, Type, Value, Zone, error,
+    quote_literal,
 };
 
 /// The strings of one text.
@@ -42,10 +43,14 @@ impl Literals {
         }
     }
 
-    /// Returns the text with each date, time and signed interval in a form that all sessions read alike.
+    /// Returns the text with each date, time and interval in a form that [`parse_frozen`] reads
+    /// as this environment does.
     pub fn freeze(&self, text: &str, environment: &Environment) -> Result<String> {
-        let environment = Environment { styles: Styles::default(), ..environment.clone() };
-        self.rewrite(text, &environment, |ty, value| is_time(ty) || has_negative_interval(value))
+        // Only this style changes the input of an interval.
+        let is_standard = environment.styles.interval == IntervalStyle::SqlStandard;
+        self.rewrite(text, &environment.with_default_styles(), |ty, _| {
+            is_time(ty) || is_standard && ty.element().unwrap_or(ty) == Type::Interval
+        })
     }
 
     /// Returns whether a string names the relation or index with this OID.
@@ -105,12 +110,11 @@ pub fn depends_on_session(string: &str, ty: Type) -> bool {
     }
 }
 
-/// Fails if a string in a view has its value only in this session. An earlier version stored such
-/// strings without their author's time zone and time, so nobody can tell what they meant.
-pub fn check_frozen(view: &str, string: &str, ty: Type, own: &Environment) -> Result<()> {
-    if is_time(ty)
-        && ty.parse(string, own)? != ty.parse(string, &neutral_environment(own.names.clone()))?
-    {
+/// Reads a string of a view, in the default styles. Fails if it has its value only in this session:
+/// an earlier version stored such strings without their author's time zone and time.
+pub fn parse_frozen(view: &str, string: &str, ty: Type, own: &Environment) -> Result<Value> {
+    let value = ty.parse(string, &own.with_default_styles())?;
+    if is_time(ty) && value != ty.parse(string, &neutral_environment(own.names.clone()))? {
         let error = error!(
             PREREQUISITE,
             "view \"{view}\" was stored without the time zone and the time in which to read {}",
@@ -120,7 +124,7 @@ pub fn check_frozen(view: &str, string: &str, ty: Type, own: &Environment) -> Re
             "Set the intended time zone, and run CREATE OR REPLACE VIEW with the text in pg_views.",
         ));
     }
-    Ok(())
+    Ok(value)
 }
 
 fn is_name_of(oid: u32, ty: Type, value: &Value) -> bool {
@@ -130,15 +134,6 @@ fn is_name_of(oid: u32, ty: Type, value: &Value) -> bool {
         (Type::Array(Type::Regclass), Value::Array(elements)) => elements.contains(&wanted),
         _ => false,
     }
-}
-
-/// Returns whether the input of a value can have a sign whose reach depends on `IntervalStyle`.
-fn has_negative_interval(value: &Value) -> bool {
-    let interval = value.interval();
-    interval.months < 0
-        || interval.days < 0
-        || interval.micros < 0
-        || value.elements().iter().any(has_negative_interval)
 }
 
 fn address(string: &Value) -> usize {

@@ -5,9 +5,12 @@ use spanner_values::{
     error, fail,
 };
 
-use super::literals::{check_frozen, depends_on_session};
+use super::literals::{depends_on_session, parse_frozen};
 use super::{Binder, Typed};
 use crate::catalog::Column;
+
+/// A plan holds no larger constant in place of the operation that computes it.
+const MAX_FOLDED_BYTES: usize = 1 << 20;
 
 impl Binder<'_> {
     /// Converts an expression to a type for which it has a cast.
@@ -24,10 +27,10 @@ impl Binder<'_> {
             (Expr::Constant(value, _), Type::Unknown) => {
                 self.is_transient |= depends_on_session(value.text(), base);
                 self.reads_catalog |= is_in_catalog(base) && value.text().parse::<u32>().is_err();
-                let parsed = to.parse(value.text(), self.environment)?;
-                if let Some(view) = &self.view {
-                    check_frozen(view, value.text(), to, self.environment)?;
-                }
+                let parsed = match &self.view {
+                    Some(view) => parse_frozen(view, value.text(), to, self.environment)?,
+                    None => to.parse(value.text(), self.environment)?,
+                };
                 if let Some(literals) = &mut self.literals {
                     literals.note_conversion(&value, to, &parsed);
                 }
@@ -109,9 +112,7 @@ impl Binder<'_> {
         let decisive = match &expr {
             Expr::Call(function, _) if !matches!(function.body, Body::Scalar(_)) => return expr,
             // Sessions with other styles share the plan.
-            Expr::Cast(from, ..) if from.is_styled() && ty.element().unwrap_or(ty).is_string() => {
-                return expr;
-            }
+            _ if expr.is_styled_cast() => return expr,
             Expr::Call(function, _) => function.is_strict.then_some(Value::Null),
             Expr::Compare(..) => Some(Value::Null),
             Expr::And(_) => Some(false.into()),
@@ -122,12 +123,14 @@ impl Binder<'_> {
             return Expr::Constant(value, ty);
         }
         let is_constant = expr.arguments().iter().all(|it| matches!(it, Expr::Constant(..)));
-        let value = (is_constant && expr.volatility() == Volatility::Immutable)
-            .then(|| Evaluator::new(self.environment, &[]).evaluate(&expr).ok());
-        value
-            .flatten()
-            .filter(|it| it.size() < 1 << 20)
-            .map_or(expr, |value| Expr::Constant(value, ty))
+        if is_constant
+            && expr.volatility() == Volatility::Immutable
+            && let Ok(value) = Evaluator::new(self.environment, &[]).evaluate(&expr)
+            && value.size() < MAX_FOLDED_BYTES
+        {
+            return Expr::Constant(value, ty);
+        }
+        expr
     }
 
     /// Converts the branches of a construct to their common type.
@@ -247,6 +250,9 @@ pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
         let best = all.iter().map(score).max();
         all.retain(|it| Some(score(it)) == best);
     }
+    if all.len() > 1 {
+        assume_known_type(&mut all, given);
+    }
     match all.len() {
         0 => Err(undefined(name, given)),
         1 if matches!(all[0].0.body, Body::Missing) => {
@@ -254,6 +260,17 @@ pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
         }
         1 => Ok(all.remove(0)),
         _ => fail!(AMBIGUOUS_FUNCTION, "{} is not unique", signature(name, given)),
+    }
+}
+
+/// Takes the last step of the choice. If all known arguments have one type, and only one overload
+/// accepts that type for the unknown ones too, that overload remains.
+fn assume_known_type(all: &mut Vec<Overload>, given: &[Type]) {
+    let mut known = given.iter().filter(|it| **it != Type::Unknown);
+    let Some(first) = known.next() else { return };
+    let accepts = |it: &Overload| it.1.iter().all(|to| first.converts(*to, Coercion::Implicit));
+    if known.all(|it| it == first) && all.iter().filter(|it| accepts(it)).count() == 1 {
+        all.retain(accepts);
     }
 }
 

@@ -45,9 +45,6 @@ impl<'a> Lexer<'a> {
             [b'$', b'0'..=b'9', ..] => {
                 self.offset += 1;
                 let number = self.take(|byte| byte.is_ascii_digit());
-                if self.rest().bytes().next().is_some_and(is_letter) {
-                    return Err(self.invalid("trailing junk after parameter"));
-                }
                 let index = number.parse::<u16>().ok().and_then(|number| number.checked_sub(1));
                 let missing = || error!(UNDEFINED_PARAMETER, "there is no parameter ${number}");
                 Token::Parameter(index.ok_or_else(missing)?.into())

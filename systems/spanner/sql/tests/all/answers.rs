@@ -1,5 +1,6 @@
 //! The answers of one session.
 
+mod released;
 mod values;
 
 use std::sync::Arc;
@@ -7,11 +8,12 @@ use std::sync::Arc;
 use crate::client::{node, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: [&str; 4] = [
+const TRANSCRIPTS: [&str; 5] = [
     include_str!("../transcript.txt"),
     include_str!("../edges.txt"),
     include_str!("../documents.txt"),
     include_str!("../functions.txt"),
+    include_str!("../corners.txt"),
 ];
 
 fn statements() -> impl Iterator<Item = &'static str> {
@@ -82,6 +84,7 @@ fn chain(length: usize, tables: usize) -> String {
 fn missing_features_and_large_statements_are_refused() {
     let test = || {
         let mut session = node(&Arc::default());
+        let deepest = "(repeat('[', 1000) || repeat(']', 1000))::json";
         for (text, code) in [
             ("select count(*) over (rows 1 preceding)".into(), "0A000"),
             ("select (1, 2) = any(array[1])".into(), "0A000"),
@@ -91,6 +94,9 @@ fn missing_features_and_large_statements_are_refused() {
             ("select 1 for update skip locked".into(), "0A000"),
             (format!("select {}1", "(".repeat(2000)), "54001"),
             (format!("select 1{}", " + 1".repeat(2000)), "54001"),
+            (format!("select json_build_array({deepest})"), "54001"),
+            (format!("select json_agg({deepest})"), "54001"),
+            (format!("select to_json(row({deepest}))"), "54001"),
             (chain(5000, 0), "54001"),
             (chain(400, 9), "54001"),
             ("select i from generate_series(1, 100000) i order by -i".into(), "53200"),

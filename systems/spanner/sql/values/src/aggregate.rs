@@ -1,6 +1,7 @@
 //! Aggregate functions.
 
 use crate::cast::{checked_float, single};
+use crate::json::raw::checked_json;
 use crate::regression::{Moments, Regression};
 use crate::{Jsonb, Numeric, Result, Type, Value};
 
@@ -134,8 +135,8 @@ impl Accumulator {
                 self.items.iter().skip(1).flat_map(Value::bytes).copied().collect::<Vec<_>>().into()
             }
             (Join, _) => self.joined().into(),
-            (JsonArray, _) => format!("[{}]", self.joined()).into(),
-            (JsonObject, _) => format!("{{ {} }}", self.joined()).into(),
+            (JsonArray, _) => checked_json(format!("[{}]", self.joined()))?,
+            (JsonObject, _) => checked_json(format!("{{ {} }}", self.joined()))?,
             (JsonbArray, _) => {
                 Jsonb::Array(self.items.iter().map(|it| it.jsonb().clone()).collect()).checked()?
             }

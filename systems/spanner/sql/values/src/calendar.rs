@@ -101,6 +101,11 @@ impl Zone {
         if is_infinite(instant) { instant } else { instant + self.offset(instant) * SECOND }
     }
 
+    /// Returns the local time as a `timestamp`, whose range it can leave.
+    pub(crate) fn local_timestamp(&self, instant: i64) -> Result<i64> {
+        if is_infinite(instant) { Ok(instant) } else { timestamp(self.local(instant).into()) }
+    }
+
     /// Converts a local time. Like PostgreSQL, it prefers standard time around a transition.
     pub(crate) fn instant(&self, local: i64) -> Result<i64> {
         if is_infinite(local) {

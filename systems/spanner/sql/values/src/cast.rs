@@ -115,8 +115,9 @@ pub fn cast(value: &Value, from: Type, to: Type, environment: &Environment) -> R
             let local = if from == T::Timestamp { *time } else { zone.local(*time) };
             match to {
                 T::Date => calendar::day_of(local).into(),
-                T::Time => (!calendar::is_infinite(local)).then(|| local.rem_euclid(DAY)).into(),
-                T::Timestamp => local.into(),
+                T::Time if calendar::is_infinite(local) => Value::Null,
+                T::Time => local.rem_euclid(DAY).into(),
+                T::Timestamp => zone.local_timestamp(*time)?.into(),
                 _ => zone.instant(local)?.into(),
             }
         }

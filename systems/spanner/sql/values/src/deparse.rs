@@ -1,6 +1,6 @@
 //! Prints expressions as SQL. The catalog stores this text, so it must parse back.
 
-use crate::{Environment, Expr, Origin, Styles, Type, Value};
+use crate::{Environment, Expr, Origin, Type, Value};
 
 /// The keywords that cannot name a column.
 const RESERVED: &str = " all analyse analyze and any array as asc asymmetric authorization binary \
@@ -73,9 +73,11 @@ impl Deparser<'_> {
                 // definition can hold it.
                 _ => format!("(ROW({})).*", list(", ")),
             },
-            Expr::Compare(how, _) => format!("({})", list(&format!(" {} ", how.symbol()))),
-            Expr::Any(how, ..) => format!("({}))", list(&format!(" {} ANY (", how.symbol()))),
-            Expr::Distinct(_) => format!("({})", list(" IS DISTINCT FROM ")),
+            Expr::Compare(how, pair) => format!("({})", self.comparison(pair, how.symbol(), "")),
+            Expr::Any(how, _, pair) => {
+                format!("({}))", self.comparison(pair, how.symbol(), "ANY ("))
+            }
+            Expr::Distinct(pair) => format!("({})", self.comparison(pair, "IS DISTINCT FROM", "")),
             Expr::And(_) => format!("({})", list(" AND ")),
             Expr::Or(_) => format!("({})", list(" OR ")),
             Expr::Not(inner) => match &**inner {
@@ -100,6 +102,15 @@ impl Deparser<'_> {
             Expr::Fit(..) => list(""),
             Expr::Subquery(number, _) => format!("(SubPlan {})", number + 1),
         }
+    }
+
+    fn comparison(&self, [left, right]: &[Expr; 2], operator: &str, quantifier: &str) -> String {
+        // A bare `ROW(...)` would be compared column by column, with other rules for NULL.
+        let left = match left {
+            Expr::Record(..) => format!("COALESCE({})", self.text(left)),
+            _ => self.text(left),
+        };
+        format!("{left} {operator} {quantifier}{}", self.text(right))
     }
 
     fn call(&self, name: &str, arguments: &[Expr]) -> String {
@@ -128,7 +139,7 @@ impl Deparser<'_> {
 
     /// Returns a constant in the default styles, which every session reads alike.
     fn constant(&self, value: &Value, ty: Type) -> String {
-        let environment = Environment { styles: Styles::default(), ..self.environment.clone() };
+        let environment = self.environment.with_default_styles();
         let text = ty.output(value, &environment);
         let is_unsigned = text.starts_with(|first: char| first.is_ascii_digit());
         match (value, ty) {

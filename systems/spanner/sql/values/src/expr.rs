@@ -8,9 +8,14 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use crate::functions::{Body, Function, Volatility, check_size};
+use crate::record::check_comparable;
 use crate::{
     Enumeration, Error, Record, Result, Shape, Styles, Type, Value, Zone, cast, code, fit,
 };
+
+/// In a comparison, these stand for finite times outside the range of a timestamp.
+const BEFORE_ALL_TIMES: i64 = i64::MIN + 1;
+const AFTER_ALL_TIMES: i64 = i64::MAX - 1;
 
 /// An operation and its arguments.
 #[derive(Clone, Debug)]
@@ -171,6 +176,13 @@ pub struct Environment {
     pub styles: Styles,
 }
 
+impl Environment {
+    /// Returns the environment in which stored texts are written and read.
+    pub fn with_default_styles(&self) -> Environment {
+        Environment { styles: Styles::default(), ..self.clone() }
+    }
+}
+
 /// Work that an expression cannot do by itself.
 #[derive(Debug)]
 pub enum Effect {
@@ -229,9 +241,13 @@ impl<'a> Evaluator<'a> {
             Expr::Compare(how, pair) => self.compare(*how, pair)?,
             Expr::Record(shape, fields) => Record::value(shape, self.all(fields)?)?,
             Expr::Any(how, is_sorted, pair) => {
-                any(*how, *is_sorted, &self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)
+                any(*how, *is_sorted, &self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)?
             }
-            Expr::Distinct(pair) => (self.evaluate(&pair[0])? != self.evaluate(&pair[1])?).into(),
+            Expr::Distinct(pair) => {
+                let (left, right) = (self.evaluate(&pair[0])?, self.evaluate(&pair[1])?);
+                check_comparable(&left, &right)?;
+                (left != right).into()
+            }
             Expr::And(terms) => self.connect(terms, false)?,
             Expr::Or(terms) => self.connect(terms, true)?,
             Expr::Not(inner) => match self.evaluate(inner)? {
@@ -281,10 +297,13 @@ impl<'a> Evaluator<'a> {
     }
 
     fn compare(&mut self, how: Comparison, pair: &[Expr; 2]) -> Result<Value, Stop> {
-        let (left, right) = (self.operand(&pair[0])?, self.operand(&pair[1])?);
-        if let (Value::Record(left), Value::Record(right)) = (&left, &right) {
-            left.check_comparable(right)?;
-        }
+        let left = self.operand(&pair[0])?;
+        // Two values that are both out of range have lost their order.
+        let right = match left {
+            Value::Int(BEFORE_ALL_TIMES | AFTER_ALL_TIMES) => self.evaluate(&pair[1])?,
+            _ => self.operand(&pair[1])?,
+        };
+        check_comparable(&left, &right)?;
         Ok(how.apply(&left, &right))
     }
 
@@ -297,7 +316,7 @@ impl<'a> Evaluator<'a> {
         let value = self.evaluate(inner)?;
         match cast(&value, *from, *to, self.environment) {
             Err(error) if error.code == code::DATETIME_OVERFLOW => {
-                Ok(Value::Int(if value.int() < 0 { i64::MIN + 1 } else { i64::MAX - 1 }))
+                Ok(Value::Int(if value.int() < 0 { BEFORE_ALL_TIMES } else { AFTER_ALL_TIMES }))
             }
             converted => Ok(converted?),
         }
@@ -336,17 +355,23 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-fn any(how: Comparison, is_sorted: bool, value: &Value, array: &Value) -> Value {
+fn any(how: Comparison, is_sorted: bool, value: &Value, array: &Value) -> Result<Value> {
     let elements = array.elements();
     if elements.is_empty() || value.is_null() {
-        return if elements.is_empty() && !array.is_null() { false.into() } else { Value::Null };
+        return Ok(if elements.is_empty() && !array.is_null() {
+            false.into()
+        } else {
+            Value::Null
+        });
+    } else if let Value::Record(_) = value {
+        elements.iter().try_for_each(|element| check_comparable(value, element))?;
     }
     let (is_found, has_null) = if is_sorted && how == Comparison::Equal {
         (elements.binary_search(value).is_ok(), elements[elements.len() - 1].is_null())
     } else {
         (elements.iter().any(|it| how.apply(value, it).is_true()), elements.contains(&Value::Null))
     };
-    if is_found || !has_null { is_found.into() } else { Value::Null }
+    Ok(if is_found || !has_null { is_found.into() } else { Value::Null })
 }
 
 /// Matches the arguments of an expression, for shared and for mutable references.
@@ -402,7 +427,35 @@ impl Expr {
         }
     }
 
-    /// Returns how much the result can vary for the same row. It does not look into subqueries.
+    /// Returns whether it has a cast to or from text whose result depends on the [`Styles`].
+    ///
+    /// An index can hold such a cast. Its entries, like the filters of replicas, must be computed
+    /// in the default styles, and so serve only the sessions that have those styles.
+    pub fn has_styled_cast(&self) -> bool {
+        self.contains(&mut |part| part.is_styled_cast())
+    }
+
+    /// Returns whether it is itself a cast whose result depends on the [`Styles`].
+    pub fn is_styled_cast(&self) -> bool {
+        use Type::{Date, Interval, Timestamp, TimestampTz};
+        let Expr::Cast(from, to, _) = self else { return false };
+        let base = |ty: &Type| ty.element().unwrap_or(*ty);
+        let is_styled_input = matches!(base(to), Date | Timestamp | TimestampTz | Interval);
+        from.is_styled() && base(to).is_string() || base(from).is_string() && is_styled_input
+    }
+
+    /// Returns whether it is `json_build_object` of values whose text no setting changes. An index
+    /// can hold such a call, although the function is stable.
+    fn is_plain_object(&self) -> bool {
+        let (Expr::Call(function, _), [Expr::Record(shape, _)]) = (self, self.arguments()) else {
+            return false;
+        };
+        let is_plain = |ty: Type| ty.is_integer() || ty.is_string() || ty == Type::Bool;
+        function.name == "json_build_object" && shape.columns.iter().all(|it| is_plain(it.1))
+    }
+
+    /// Returns how much the result can vary for the same row and the same [`Styles`]. It does not
+    /// look into subqueries.
     pub fn volatility(&self) -> Volatility {
         let is_fixed = |ty: &Type| {
             let base = ty.element().unwrap_or(*ty);
@@ -411,17 +464,12 @@ impl Expr {
                 && !matches!(base, Type::TimestampTz | Type::Enum(_))
         };
         let is_time = |ty: &Type| ty.element().unwrap_or(*ty).category().0 == 'D';
-        let is_calendar = |ty: &Type| {
-            matches!(ty.element().unwrap_or(*ty), Type::Date | Type::Timestamp | Type::Interval)
-        };
-        let is_string = |ty: &Type| ty.element().unwrap_or(*ty).is_string();
         let own = match self {
+            Expr::Call(..) if self.is_plain_object() => Volatility::Immutable,
             Expr::Call(function, _) => function.volatility,
             Expr::Parameter(_) | Expr::Outer(_) | Expr::Subquery(..) => Volatility::Stable,
             Expr::Cast(from, to, _) if !is_fixed(from) || !is_fixed(to) => Volatility::Stable,
             Expr::Cast(from, to, _) if is_time(to) && !is_time(from) => Volatility::Stable,
-            Expr::Cast(from, to, _) if is_calendar(from) && is_string(to) => Volatility::Stable,
-            Expr::Cast(from, to, _) if is_string(from) && is_calendar(to) => Volatility::Stable,
             Expr::Cast(_, Type::TimeTz | Type::Array(Type::TimeTz), _) => Volatility::Stable,
             _ => Volatility::Immutable,
         };

@@ -19,10 +19,6 @@ pub struct Interval {
 /// The names of each unit, the first of which is canonical, and its months, days and microseconds.
 type Unit = (&'static str, i64, i64, i64);
 
-/// How many of the first units are parts of a second, and how many are parts of a day.
-const FRACTION_UNITS: usize = 2;
-const CLOCK_UNITS: usize = 5;
-
 const UNITS: &[Unit] = &[
     ("microseconds microsecond us usec usecs", 0, 0, 1),
     ("milliseconds millisecond ms msec msecs", 0, 0, 1000),
@@ -148,7 +144,6 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
         let amount = take(&mut rest, |it| matches!(it, '0'..='9' | '.' | ':'));
         if amount.contains(':') {
             let (hours, minutes, micros) = calendar::parse_clock(amount).filter(|it| it.1 < 60)?;
-            claim(&mut seen, &UNITS[..CLOCK_UNITS])?;
             sum[2] += sign * i128::from(hours * HOUR + minutes * MINUTE + micros);
             continue;
         } else if !is_iso && let Some(after) = rest.strip_prefix('-') {
@@ -157,7 +152,7 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
             let months @ 0..12 = calendar::number(take(&mut rest, |it| it != ' '))? else {
                 return None;
             };
-            claim(&mut seen, std::slice::from_ref(find_unit("month")?))?;
+            claim(&mut seen, find_unit("month")?)?;
             sum[0] += sign * i128::from(calendar::number(amount)? * 12 + months);
             continue;
         }
@@ -173,13 +168,10 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
         if !amount.contains(|it: char| it.is_ascii_digit()) {
             return None;
         }
-        claim(&mut seen, std::slice::from_ref(unit))?;
+        claim(&mut seen, unit)?;
         let (whole, fraction) = amount.split_once('.').unwrap_or((amount, ""));
         let whole: i64 = format!("0{whole}").parse().ok()?;
         let fraction: f64 = format!("0.{fraction}").parse().ok()?;
-        if unit.3 == SECOND && fraction != 0.0 {
-            claim(&mut seen, &UNITS[..FRACTION_UNITS])?;
-        }
         let months = if unit.1 > 1 { (fraction * unit.1 as f64).round_ties_even() } else { 0.0 };
         let days = fraction * if unit.1 == 1 { 30.0 } else { unit.2 as f64 };
         let micros = (days.fract() * DAY as f64 + fraction * unit.3 as f64).round_ties_even();
@@ -189,15 +181,15 @@ fn sum_fields(text: &str) -> Option<[i128; 3]> {
             sum[index] += sign * (i128::from(whole) * i128::from(size) + part as i128);
         }
     }
-    (!seen.is_empty()).then_some(sum)
+    (!seen.is_empty() || text.contains(':')).then_some(sum)
 }
 
-/// Notes the units of a field, unless an earlier field has one of them.
-fn claim(seen: &mut Vec<&'static str>, units: &[Unit]) -> Option<()> {
-    if units.iter().any(|unit| seen.contains(&unit.0)) {
+/// Notes the unit of a field, unless an earlier field has it.
+fn claim(seen: &mut Vec<&'static str>, unit: &Unit) -> Option<()> {
+    if seen.contains(&unit.0) {
         return None;
     }
-    seen.extend(units.iter().map(|unit| unit.0));
+    seen.push(unit.0);
     Some(())
 }
 

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display};
 use std::net::{Ipv4Addr, Ipv6Addr};
+use std::ops::Range;
 
 use crate::text::{hex, parse_hex};
 use crate::{Error, Result, Type, Value, error, fail};
@@ -11,6 +12,8 @@ const V6_BITS: u8 = 128;
 /// The families in the binary format.
 const V4_FAMILY: u8 = 2;
 const V6_FAMILY: u8 = 3;
+/// The addresses of IPv6 whose text ends with one of IPv4, apart from the mapped ones.
+const V4_COMPATIBLE: Range<u128> = 1 << 16..1 << 32;
 
 /// An `inet` or a `cidr`.
 ///
@@ -82,7 +85,7 @@ impl Inet {
         let last_four = Ipv4Addr::from_bits(self.address as u32);
         if !self.is_v6() {
             last_four.to_string()
-        } else if (1 << 16..1 << 32).contains(&self.address) {
+        } else if V4_COMPATIBLE.contains(&self.address) {
             format!("::{last_four}")
         } else {
             Ipv6Addr::from_bits(self.address).to_string()

@@ -93,16 +93,6 @@ impl Record {
         by_types.then_with(|| self.fields.cmp(&other.fields))
     }
 
-    /// Fails if SQL's operators cannot compare the two.
-    pub(crate) fn check_comparable(&self, other: &Record) -> Result<()> {
-        if !self.types().map(Type::oid).eq(other.types().map(Type::oid)) {
-            fail!(TYPE_MISMATCH, "cannot compare records whose columns differ in number or type");
-        } else if let Some(ty) = self.types().find(|ty| !ty.is_comparable()) {
-            fail!(UNDEFINED_FUNCTION, "could not identify a comparison function for type {ty}");
-        }
-        Ok(())
-    }
-
     /// Returns the text format.
     pub(crate) fn output(&self, environment: &Environment) -> String {
         let field = |(_, value, ty): (_, &Value, Type)| {
@@ -114,6 +104,17 @@ impl Record {
     fn types(&self) -> impl Iterator<Item = Type> {
         self.shape.columns.iter().map(|it| it.1)
     }
+}
+
+/// Fails if two values are records that SQL's operators cannot compare.
+pub(crate) fn check_comparable(left: &Value, right: &Value) -> Result<()> {
+    let (Value::Record(left), Value::Record(right)) = (left, right) else { return Ok(()) };
+    if !left.types().map(Type::oid).eq(right.types().map(Type::oid)) {
+        fail!(TYPE_MISMATCH, "cannot compare records whose columns differ in number or type");
+    } else if let Some(ty) = left.types().find(|ty| !ty.is_comparable()) {
+        fail!(UNDEFINED_FUNCTION, "could not identify a comparison function for type {ty}");
+    }
+    left.fields.iter().zip(&right.fields).try_for_each(|(a, b)| check_comparable(a, b))
 }
 
 fn depth(value: &Value) -> u32 {

@@ -5,20 +5,41 @@
 
 use num_bigint::BigInt;
 
+use crate::numeric::MAX_SCALE;
 use crate::varint::{put_escaped, put_number, take_bytes, take_number};
 use crate::{Interval, Numeric, Result, Value, error, json};
 
 /// The version of a row without a `jsonb`, which every release reads.
 const VERSION: u8 = 1;
-/// The version of any other row. It adds the tag [`JSONB`].
+/// The version of any other row. It adds [`tag::JSONB`].
 const VERSION_WITH_JSONB: u8 = 2;
-const JSONB: u8 = 14;
-/// No column holds a record, and nothing reads this tag. So a replica ignores a filter with one.
-const RECORD: u8 = 0xff;
+/// A stored `char(n)` has fewer spaces than this at its end.
+const MAX_PADDING: i64 = 1 << 26;
 /// In a key, a value begins with this byte.
 pub const PRESENT: u8 = 1;
 /// In a key, NULL is this byte, so it sorts last.
 pub const ABSENT: u8 = 2;
+
+/// The first byte of a value in a row.
+mod tag {
+    pub const NULL: u8 = 0;
+    pub const FALSE: u8 = 1;
+    pub const TRUE: u8 = 2;
+    pub const INT: u8 = 3;
+    pub const FLOAT: u8 = 4;
+    pub const TEXT: u8 = 5;
+    pub const PADDED: u8 = 6;
+    pub const BYTES: u8 = 7;
+    pub const INTERVAL: u8 = 8;
+    pub const NUMERIC: u8 = 9;
+    pub const INFINITY: u8 = 10;
+    pub const MINUS_INFINITY: u8 = 11;
+    pub const NAN: u8 = 12;
+    pub const ARRAY: u8 = 13;
+    pub const JSONB: u8 = 14;
+    /// No column holds a record, and nothing reads this tag: a replica ignores such a filter.
+    pub const RECORD: u8 = 0xff;
+}
 
 /// Encodes a row.
 pub fn encode_row(row: &[Value]) -> Vec<u8> {
@@ -89,75 +110,89 @@ fn encode_value(value: &Value, out: &mut Vec<u8>) {
         out.extend_from_slice(bytes);
     };
     match value {
-        Value::Null => put(0, &[], &[]),
-        Value::Bool(truth) => put(1 + u8::from(*truth), &[], &[]),
-        Value::Int(number) => put(3, &[*number], &[]),
-        Value::Float(number) => put(4, &[], &number.to_be_bytes()),
-        Value::Text(text) => put(5, &[text.len() as i64], text.as_bytes()),
+        Value::Null => put(tag::NULL, &[], &[]),
+        Value::Bool(false) => put(tag::FALSE, &[], &[]),
+        Value::Bool(true) => put(tag::TRUE, &[], &[]),
+        Value::Int(number) => put(tag::INT, &[*number], &[]),
+        Value::Float(number) => put(tag::FLOAT, &[], &number.to_be_bytes()),
+        Value::Text(text) => put(tag::TEXT, &[text.len() as i64], text.as_bytes()),
         Value::Padded(text) => {
             let kept = text.trim_end_matches(' ');
-            put(6, &[(text.len() - kept.len()) as i64, kept.len() as i64], kept.as_bytes());
+            put(
+                tag::PADDED,
+                &[(text.len() - kept.len()) as i64, kept.len() as i64],
+                kept.as_bytes(),
+            );
         }
-        Value::Bytes(bytes) => put(7, &[bytes.len() as i64], bytes),
-        Value::Interval(it) => put(8, &[it.months.into(), it.days.into(), it.micros], &[]),
+        Value::Bytes(bytes) => put(tag::BYTES, &[bytes.len() as i64], bytes),
+        Value::Interval(it) => {
+            put(tag::INTERVAL, &[it.months.into(), it.days.into(), it.micros], &[])
+        }
         Value::Numeric(number) => match &**number {
             Numeric::Finite(digits, scale) => {
                 let bytes = digits.to_signed_bytes_be();
-                put(9, &[*scale, bytes.len() as i64], &bytes);
+                put(tag::NUMERIC, &[*scale, bytes.len() as i64], &bytes);
             }
-            Numeric::Infinite(is_negative) => put(10 + u8::from(*is_negative), &[], &[]),
-            Numeric::NaN => put(12, &[], &[]),
+            Numeric::Infinite(false) => put(tag::INFINITY, &[], &[]),
+            Numeric::Infinite(true) => put(tag::MINUS_INFINITY, &[], &[]),
+            Numeric::NaN => put(tag::NAN, &[], &[]),
         },
         Value::Array(elements) => {
-            put(13, &[elements.len() as i64], &[]);
+            put(tag::ARRAY, &[elements.len() as i64], &[]);
             elements.iter().for_each(|element| encode_value(element, out));
         }
         Value::Jsonb(document) => {
             let mut bytes = Vec::new();
             json::stored::encode(document, &mut bytes);
-            put(JSONB, &[bytes.len() as i64], &bytes);
+            put(tag::JSONB, &[bytes.len() as i64], &bytes);
         }
-        Value::Record(_) => put(RECORD, &[], &[]),
+        Value::Record(_) => put(tag::RECORD, &[], &[]),
     }
 }
 
 /// Reads a value. It returns NULL in place of a string that is not needed.
 fn decode_value(rest: &mut &[u8], is_needed: bool, may_be_array: bool) -> Option<Value> {
     Some(match *rest.split_off_first()? {
-        0 => Value::Null,
-        tag @ (1 | 2) => Value::Bool(tag == 2),
-        3 => Value::Int(take_number(rest)?),
-        4 => Value::Float(f64::from_be_bytes(rest.split_off(..8)?.try_into().ok()?)),
-        tag @ (5..=7 | 9) => {
-            let extra = if tag == 6 || tag == 9 { take_number(rest)? } else { 0 };
-            let bytes = take_bytes(rest)?;
-            match (tag, extra) {
-                _ if !is_needed => Value::Null,
-                (5, _) => str::from_utf8(bytes).ok()?.into(),
-                (6, 0..0x400_0000) => {
-                    let text = [str::from_utf8(bytes).ok()?, &" ".repeat(extra as usize)].concat();
-                    Value::Padded(text.into())
-                }
-                (7, _) => Value::Bytes(bytes.into()),
-                (9, 0..0x4000) => {
-                    Numeric::Finite(BigInt::from_signed_bytes_be(bytes), extra).into()
-                }
-                _ => return None,
-            }
+        tag::NULL => Value::Null,
+        tag::FALSE => Value::Bool(false),
+        tag::TRUE => Value::Bool(true),
+        tag::INT => Value::Int(take_number(rest)?),
+        tag::FLOAT => Value::Float(f64::from_be_bytes(rest.split_off(..8)?.try_into().ok()?)),
+        tag::TEXT | tag::BYTES | tag::JSONB if !is_needed => skip_bytes(rest)?,
+        tag::PADDED | tag::NUMERIC if !is_needed => {
+            take_number(rest)?;
+            skip_bytes(rest)?
         }
-        8 => {
-            let (months, days, micros) =
-                (take_number(rest)?, take_number(rest)?, take_number(rest)?);
+        tag::TEXT => str::from_utf8(take_bytes(rest)?).ok()?.into(),
+        tag::BYTES => Value::Bytes(take_bytes(rest)?.into()),
+        tag::JSONB => json::stored::decode(&mut take_bytes(rest)?, 0)?.into(),
+        tag::PADDED => {
+            let padding @ 0..MAX_PADDING = take_number(rest)? else { return None };
+            let text = str::from_utf8(take_bytes(rest)?).ok()?;
+            Value::Padded([text, &" ".repeat(padding as usize)].concat().into())
+        }
+        tag::NUMERIC => {
+            let scale @ 0..=MAX_SCALE = take_number(rest)? else { return None };
+            Numeric::Finite(BigInt::from_signed_bytes_be(take_bytes(rest)?), scale).into()
+        }
+        tag::INFINITY => Numeric::Infinite(false).into(),
+        tag::MINUS_INFINITY => Numeric::Infinite(true).into(),
+        tag::NAN => Numeric::NaN.into(),
+        tag::INTERVAL => {
+            let months = take_number(rest)?;
+            let days = take_number(rest)?;
+            let micros = take_number(rest)?;
             Interval::new(months.into(), days.into(), micros.into()).ok()?.into()
         }
-        tag @ (10 | 11) => Numeric::Infinite(tag == 11).into(),
-        12 => Numeric::NaN.into(),
-        13 if may_be_array => {
+        tag::ARRAY if may_be_array => {
             let elements = (0..take_number(rest)?).map(|_| decode_value(rest, is_needed, false));
             elements.collect::<Option<Vec<_>>>()?.into()
         }
-        JSONB if is_needed => json::stored::decode(&mut take_bytes(rest)?, 0)?.into(),
-        JSONB => take_bytes(rest).map(|_| Value::Null)?,
         _ => return None,
     })
+}
+
+fn skip_bytes(rest: &mut &[u8]) -> Option<Value> {
+    take_bytes(rest)?;
+    Some(Value::Null)
 }

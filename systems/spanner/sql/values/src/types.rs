@@ -127,12 +127,15 @@ static TYPES: &[Entry] = &[
     (Type::NodeTree, "pg_node_tree", "pg_node_tree", 194, 0, -1, 'Z'),
 ];
 
+/// The OID of PostgreSQL's `anyenum`.
+const ANY_ENUM_OID: u32 = 3500;
+
 /// The facts that all enums share. Their names are in the catalog.
 static ENUMS: Entry = (Type::ANY_ENUM, "enum", "enum", 0, 0, 4, 'E');
 
 impl Type {
     /// Any enum, in the signature of a function.
-    pub const ANY_ENUM: Type = Type::Enum(3500);
+    pub const ANY_ENUM: Type = Type::Enum(ANY_ENUM_OID);
 
     /// Returns every built-in type that is not an array.
     pub fn all() -> impl Iterator<Item = Type> {

@@ -89,6 +89,33 @@ fn a_stored_expression_does_not_depend_on_the_styles() {
 }
 
 #[test]
+fn a_cast_is_styled_if_the_styles_change_its_result() {
+    let mut other = plain();
+    other.styles.set("DateStyle", "German").unwrap();
+    other.styles.set("IntervalStyle", "sql_standard").unwrap();
+    other.styles.set("bytea_output", "escape").unwrap();
+    other.styles.set("extra_float_digits", "0").unwrap();
+    for (name, text) in [
+        ("date", "01/02/2003"),
+        ("_timestamp", "{01/02/2003}"),
+        ("interval", "-1 day 2 hours"),
+        ("time", "01:02"),
+        ("bytea", "a"),
+        ("float8", "0.30000000000000004"),
+        ("numeric", "0.30000000000000004"),
+    ] {
+        let ty = Type::from_name(name).unwrap();
+        let value = ty.parse(text, &plain()).unwrap();
+        for (value, from, to) in [(value, ty, Type::Text), (text.into(), Type::Text, ty)] {
+            let differs =
+                cast(&value, from, to, &plain()).ok() != cast(&value, from, to, &other).ok();
+            let test = Expr::IsNull(Expr::Cast(from, to, Expr::Column(0).into()).into());
+            assert_eq!(test.has_styled_cast(), differs, "{from} to {to}");
+        }
+    }
+}
+
+#[test]
 fn an_enum_keeps_its_values_when_labels_are_added_and_renamed() {
     let mut moods = Enumeration::new("mood".into());
     moods.add("sad", LabelPlace::Last).unwrap();

@@ -2,7 +2,7 @@
 
 use super::{Body, Registry, Series, check_size, typed};
 use crate::json::convert::{is_structured, separated, to_json, to_key};
-use crate::json::raw::Raw;
+use crate::json::raw::{Raw, checked_json};
 use crate::json::{Quoted, element_at};
 use crate::{AggregateKind, Columns, Environment, Record, Result, Type, Value, fail};
 
@@ -119,10 +119,10 @@ fn add_builders(all: &mut Registry) {
     const ANYTHING: &str = ": json typed stable, any: json typed stable variadic";
     all.add("json_build_array", ANYTHING, |a, e| {
         let elements = typed(a).into_iter().map(|(value, ty)| to_json(value, ty, e));
-        Ok(format!("[{}]", elements.collect::<Result<Vec<_>>>()?.join(", ")).into())
+        checked_json(format!("[{}]", elements.collect::<Result<Vec<_>>>()?.join(", ")))
     });
     all.add("json_build_object", ANYTHING, |a, e| {
-        Ok(format!("{{{}}}", member_list(&typed_members(a, to_json, e)?)).into())
+        checked_json(format!("{{{}}}", member_list(&typed_members(a, to_json, e)?)))
     });
     all.add("json_object", "_text: json, _text _text: json", |a, e| {
         let mut members = Vec::new();
@@ -157,7 +157,7 @@ fn convert(arguments: &[Value], environment: &Environment) -> Result<Value> {
     }
     let is_pretty = arguments.get(1).is_some_and(|it| it.0.is_true());
     let (value, ty) = arguments[0];
-    Ok(separated(value, ty, if is_pretty { ",\n " } else { "," }, environment)?.into())
+    checked_json(separated(value, ty, if is_pretty { ",\n " } else { "," }, environment)?)
 }
 
 fn member_list(members: &[(String, String)]) -> String {

@@ -52,10 +52,13 @@ pub(super) fn add(all: &mut Registry) {
         Ok(regex.is_match(text).into())
     });
     all.add("regexp_count", "text text: int4", |a, _| {
-        Ok(Search { is_global: true, needs_groups: false, ..Search::single(a)? }
-            .run()?
-            .len()
-            .into())
+        let search = Search { is_global: true, needs_groups: false, ..Search::single(a)? };
+        let mut count = 0usize;
+        search.for_each(|_| {
+            count += 1;
+            Ok(())
+        })?;
+        Ok(count.into())
     });
     all.add("regexp_substr", "text text: text", |a, _| {
         let found = Search { needs_groups: false, ..Search::single(a)? }.run()?.pop();
@@ -91,8 +94,20 @@ impl<'a> Search<'a> {
         Ok(search)
     }
 
-    /// Returns the matches. Unlike the library, PostgreSQL finds an empty one right after another.
+    /// Returns the matches.
     fn run(&self) -> Result<Vec<Match>> {
+        let mut matches = Vec::new();
+        self.for_each(|found| {
+            // A text may have a match for each of its bytes.
+            check_size((matches.len() + 1) * (size_of::<Match>() + size_of_val(&found[..])))?;
+            matches.push(found);
+            Ok(())
+        })?;
+        Ok(matches)
+    }
+
+    /// Visits the matches. Unlike the library, PostgreSQL finds an empty one right after another.
+    fn for_each(&self, mut visit: impl FnMut(Match) -> Result<()>) -> Result<()> {
         let regex = compiled(self.pattern, self.ignores_case, MatchKind::LeftmostFirst)?;
         let longest = match has_choice(self.pattern)? {
             true if self.needs_groups && regex.captures_len() > 1 => return Err(ambiguous()),
@@ -100,7 +115,6 @@ impl<'a> Search<'a> {
             false => None,
         };
         let count = if self.needs_groups { regex.captures_len() } else { 1 };
-        let mut matches = Vec::new();
         let mut captures = regex.create_captures();
         let mut searched = 0;
         let mut next = Some(0);
@@ -121,11 +135,9 @@ impl<'a> Search<'a> {
                 following => following.map(|it| whole.end + it.len_utf8()),
             };
             let groups = (1..count).map(|index| captures.get_group(index).map(|it| it.range()));
-            matches.push([Some(whole)].into_iter().chain(groups).collect());
-            // A match takes a few dozen bytes, and a text may have one for each of its bytes.
-            check_size(matches.len() * count * 32)?;
+            visit([Some(whole)].into_iter().chain(groups).collect())?;
         }
-        Ok(matches)
+        Ok(())
     }
 }
 
@@ -177,7 +189,8 @@ fn replace(arguments: &[Value]) -> Result<Value> {
     let needs_groups = (1..=9).any(|number| replacement.contains(&format!("\\{number}")));
     let mut result = String::new();
     let mut end = 0;
-    for found in (Search { needs_groups, ..Search::new(arguments, arguments.get(3))? }).run()? {
+    let search = Search { needs_groups, ..Search::new(arguments, arguments.get(3))? };
+    search.for_each(|found| {
         let group = |index: usize| found.get(index).cloned().flatten().unwrap_or_default();
         result += &text[end..group(0).start];
         end = group(0).end;
@@ -189,7 +202,8 @@ fn replace(arguments: &[Value]) -> Result<Value> {
             }
             check_size(result.len())?;
         }
-    }
+        Ok(())
+    })?;
     Ok((result + &text[end..]).into())
 }
 

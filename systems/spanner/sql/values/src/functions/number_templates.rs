@@ -106,11 +106,12 @@ impl<'a> Template<'a> {
         let unsigned = text.trim_start_matches('-');
         let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
         let width = self.whole.replace(',', "").len();
-        let (mut whole, mut fraction) = match whole.len() > width {
-            true => ("#".repeat(width), "#".repeat(fraction.len())),
-            false => (whole.to_string(), fraction.to_string()),
-        };
-        if let (Some(pattern), true) = (&self.fraction, self.is_compact) {
+        let fits = whole.len() <= width;
+        let mut whole = if fits { whole.to_string() } else { "#".repeat(width) };
+        let mut fraction = if fits { fraction.to_string() } else { "#".repeat(fraction.len()) };
+        if self.is_compact
+            && let Some(pattern) = &self.fraction
+        {
             let required = pattern.rfind('0').map_or(0, |it| it + 1);
             fraction.truncate(fraction.trim_end_matches('0').len().max(required));
         }

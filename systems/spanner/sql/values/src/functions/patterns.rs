@@ -187,12 +187,7 @@ fn translate(pattern: &str) -> Option<String> {
 }
 
 fn compile(pattern: &str, ignores_case: bool, kind: MatchKind) -> Result<Regex> {
-    /// PostgreSQL gives up on some patterns with a few thousand repetitions.
-    const MAX_REPETITIONS: usize = 1000;
     let refusal = || Error::unsupported(format!("the regular expression \"{pattern}\""));
-    if pattern.matches('*').count() > MAX_REPETITIONS {
-        return Err(refusal());
-    }
     let translated = translate(pattern).ok_or_else(refusal)?;
     let options = syntax::Config::new().case_insensitive(ignores_case).dot_matches_new_line(true);
     let built = Regex::builder()

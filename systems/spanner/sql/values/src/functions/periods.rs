@@ -95,7 +95,7 @@ fn add_intervals(all: &mut Registry) {
         }))
     });
     all.add("timezone", "interval timestamptz: timestamp immutable", |a, _| {
-        Ok(fixed_zone(&a[0])?.local(a[1].int()).into())
+        Ok(fixed_zone(&a[0])?.local_timestamp(a[1].int())?.into())
     });
     all.add("timezone", "interval timestamp: timestamptz immutable", |a, _| {
         Ok(fixed_zone(&a[0])?.instant(a[1].int())?.into())

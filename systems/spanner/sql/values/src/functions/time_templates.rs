@@ -20,7 +20,8 @@ enum Part<'a> {
 }
 
 pub(super) fn add(all: &mut Registry) {
-    all.add("to_char", "timestamp text: text stable", |a, _| format_time(a, None));
+    // PostgreSQL's is stable because of its locales. Here an index can hold it.
+    all.add("to_char", "timestamp text: text", |a, _| format_time(a, None));
     all.add("to_char", "timestamptz text: text", |a, e| format_time(a, Some(&e.zone)));
     all.add("to_char", "interval text: text stable", |a, _| {
         let Interval { months, days, micros } = a[0].interval();
@@ -52,13 +53,7 @@ fn parts(template: &str) -> Result<Vec<Part<'_>>> {
     while !rest.is_empty() {
         let after_prefix = rest.strip_prefix("FM").or(rest.strip_prefix("fm"));
         rest = after_prefix.unwrap_or(rest);
-        let is_next = |pattern: &&str| {
-            rest.starts_with(pattern)
-                || rest.starts_with(&pattern.to_lowercase())
-                || matches!(*pattern, "DAY" | "DY" | "MONTH" | "MON")
-                    && rest.starts_with(&(pattern[..1].to_string() + &pattern[1..].to_lowercase()))
-        };
-        if let Some(pattern) = PATTERNS.split(' ').find(is_next) {
+        if let Some(pattern) = PATTERNS.split(' ').find(|it| starts_with_pattern(rest, it)) {
             parts.push(Part::Pattern(pattern, &rest[..pattern.len()], after_prefix.is_some()));
             rest = &rest[pattern.len()..];
         } else if let Some(quoted) = rest.strip_prefix('"') {
@@ -71,6 +66,15 @@ fn parts(template: &str) -> Result<Vec<Part<'_>>> {
         }
     }
     Ok(parts)
+}
+
+/// Returns whether a text begins with a pattern in upper or lower case, or with a capitalised name.
+fn starts_with_pattern(text: &str, pattern: &str) -> bool {
+    let Some(written) = text.get(..pattern.len()) else { return false };
+    let is_name = matches!(pattern, "DAY" | "DY" | "MONTH" | "MON");
+    let lower_part = if is_name { written.get(1..).unwrap_or_default() } else { written };
+    written.eq_ignore_ascii_case(pattern)
+        && (written == pattern || !lower_part.contains(char::is_uppercase))
 }
 
 fn refusal(pattern: &str) -> Error {
@@ -144,6 +148,7 @@ fn format_time(arguments: &[Value], zone: Option<&Zone>) -> Result<Value> {
         let year = if year > 0 { year } else { 1 - year };
         Shown::Number(if digits < 4 { year % 10i64.pow(digits as u32) } else { year }, digits)
     };
+    let has_compact_offset = arguments[1].text().to_ascii_uppercase().contains("FMOF");
     format(arguments[1].text(), |pattern| {
         Some(match pattern {
             "YYYY" | "YYY" | "YY" | "Y" => last_digits(year, pattern.len()),
@@ -165,9 +170,7 @@ fn format_time(arguments: &[Value], zone: Option<&Zone>) -> Result<Value> {
             "TZ" => Shown::Word(zone.map(|it| it.abbreviation(time)).unwrap_or_default(), 0),
             "TZH" => Shown::Text(calendar::format_offset(east)[..3].into()),
             "TZM" => Shown::Text(format!("{:02}", east.abs() / 60 % 60)),
-            "OF" if !arguments[1].text().to_uppercase().contains("FMOF") => {
-                Shown::Text(calendar::format_offset(east - east % 60))
-            }
+            "OF" if !has_compact_offset => Shown::Text(calendar::format_offset(east - east % 60)),
             _ => return clock_field(pattern, local.rem_euclid(DAY)),
         })
     })

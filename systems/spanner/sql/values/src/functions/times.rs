@@ -25,7 +25,7 @@ pub(super) fn add(all: &mut Registry) {
         Ok((!is_infinite(a[0].int())).into())
     });
     all.add("timezone", "text timestamptz: timestamp immutable", |a, _| {
-        Ok(zone(&a[0])?.local(a[1].int()).into())
+        Ok(zone(&a[0])?.local_timestamp(a[1].int())?.into())
     });
     all.add("timezone", "text timestamp: timestamptz immutable", |a, _| {
         Ok(zone(&a[0])?.instant(a[1].int())?.into())

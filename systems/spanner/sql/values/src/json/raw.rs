@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::reader::Reader;
-use super::{Quoted, element_at, parse_subscript};
+use super::{MAX_JSON_DEPTH, Quoted, element_at, parse_subscript};
 use crate::functions::check_size;
 use crate::{Result, Value};
 
@@ -67,18 +67,7 @@ impl<'a> Raw<'a> {
 
     /// Returns the last value at a path. There can be several, because keys can repeat.
     pub fn follow(self, path: &[Value]) -> Result<Option<Raw<'a>>> {
-        let Some((step, rest)) = path.split_first() else { return Ok(Some(self)) };
-        let members = self.members()?.into_iter().filter(|it| it.0 == step.text());
-        let mut choices: Vec<Raw> = members.map(|it| it.1).collect();
-        if let Some(subscript) = parse_subscript(step.text()) {
-            choices.extend(element_at(&self.elements()?, subscript));
-        }
-        for choice in choices.into_iter().rev() {
-            if let Some(found) = choice.follow(rest)? {
-                return Ok(Some(found));
-            }
-        }
-        Ok(None)
+        Reader::whole(self.0, |it| find(it, path))
     }
 
     /// Returns the result of `->>`: a string without its quotes, and NULL for `null`.
@@ -92,27 +81,73 @@ impl<'a> Raw<'a> {
 
     /// Appends the value without white space, and without the members that are `null`.
     pub fn write_without_nulls(self, out: &mut String) -> Result<()> {
-        match self.kind() {
-            "array" => {
-                out.push('[');
-                for (index, element) in self.elements()?.into_iter().enumerate() {
-                    *out += if index == 0 { "" } else { "," };
-                    element.write_without_nulls(out)?;
-                }
-                out.push(']');
-            }
-            "object" => {
-                out.push('{');
-                let kept = self.members()?.into_iter().filter(|it| it.1.kind() != "null");
-                for (index, (key, value)) in kept.enumerate() {
-                    let _ = write!(out, "{}{}:", if index == 0 { "" } else { "," }, Quoted(&key));
-                    value.write_without_nulls(out)?;
-                }
-                out.push('}');
-            }
-            "string" => _ = write!(out, "{}", Quoted(self.to_text()?.text())),
-            _ => *out += self.0,
-        }
-        Ok(())
+        Reader::whole(self.0, |it| copy_without_nulls(it, out))
     }
+}
+
+/// Returns a text that a function has built as a `json`, unless it is too deep to be read again.
+pub(crate) fn checked_json(text: String) -> Result<Value> {
+    // Each level takes two brackets.
+    if text.len() > 2 * MAX_JSON_DEPTH {
+        Raw::check(&text)?;
+    }
+    Ok(text.into())
+}
+
+/// Reads a value, and returns its last part at a path. It reads each byte once, at any depth.
+fn find<'a>(reader: &mut Reader<'a>, path: &[Value]) -> Result<Option<Raw<'a>>> {
+    let Some((step, rest)) = path.split_first() else { return Ok(Some(Raw(reader.skip(false)?))) };
+    let mut found = None;
+    match (reader.peek(), parse_subscript(step.text())) {
+        (Some(b'{'), _) => reader.items(b'}', |it| {
+            if it.key()? == step.text() {
+                found = find(it, rest)?.or(found);
+            } else {
+                it.skip(false)?;
+            }
+            Ok(())
+        })?,
+        (Some(b'['), Some(subscript)) => {
+            // A negative subscript names its element only when the array has ended.
+            let mut parts = Vec::new();
+            reader.items(b']', |it| {
+                parts.push(find(it, rest)?);
+                check_size(size_of_val(&parts[..]))
+            })?;
+            found = element_at(&parts, subscript).copied().flatten();
+        }
+        _ => _ = reader.skip(false)?,
+    }
+    Ok(found)
+}
+
+fn copy_without_nulls(reader: &mut Reader, out: &mut String) -> Result<()> {
+    let mut separator = "";
+    match reader.peek() {
+        Some(b'[') => {
+            out.push('[');
+            reader.items(b']', |it| {
+                *out += separator;
+                separator = ",";
+                copy_without_nulls(it, out)
+            })?;
+            out.push(']');
+        }
+        Some(b'{') => {
+            out.push('{');
+            reader.items(b'}', |it| {
+                let key = it.key()?;
+                if it.peek() == Some(b'n') {
+                    return it.skip(false).map(drop);
+                }
+                let _ = write!(out, "{separator}{}:", Quoted(&key));
+                separator = ",";
+                copy_without_nulls(it, out)
+            })?;
+            out.push('}');
+        }
+        Some(b'"') => _ = write!(out, "{}", Quoted(&reader.string()?)),
+        _ => *out += reader.skip(false)?,
+    }
+    Ok(())
 }

@@ -192,7 +192,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Skips white space, and returns the next byte.
-    fn peek(&mut self) -> Option<u8> {
+    pub fn peek(&mut self) -> Option<u8> {
         self.take(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r'));
         self.text.as_bytes().get(self.offset).copied()
     }

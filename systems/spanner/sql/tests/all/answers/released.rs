@@ -1,0 +1,46 @@
+//! Statements that PostgreSQL rejects or that are large, and that an earlier release has accepted.
+
+use std::sync::Arc;
+
+use crate::client::{node, run};
+
+#[test]
+fn expressions_keep_their_answers() {
+    let mut session = node(&Arc::default());
+    let mut wrong = Vec::new();
+    for (expression, answer) in [
+        ("trunc('1.5')", "1"),
+        ("array_to_string('{a,b}', '-')", "a-b"),
+        ("array_lower('3 4', 1), array_upper('3 4', 1)", "0|1"),
+        ("interval '1 hour 02:00', interval '1.5 seconds 3 ms'", "03:00:00|00:00:01.503"),
+        ("'x' ~ repeat('y*', 1001)", "t"),
+        (r"regexp_replace(repeat('a', 4300), 'a' || repeat('()', 499), '\1', 'g')", ""),
+    ] {
+        if run(&mut session, &format!("select {expression}")) != answer {
+            wrong.push(expression);
+        }
+    }
+    assert_eq!(wrong, [""; 0]);
+    assert_eq!(run(&mut session, "prepare p (int) as select $1a"), "PREPARE");
+}
+
+#[test]
+fn an_index_can_hold_the_text_of_a_time() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (a int, d date, s timestamp, i interval, x text)");
+    run(&mut session, "insert into t values (1, '2003-02-01', '2003-02-01', '1 day', '2 days')");
+    for (key, value) in [
+        ("d::text", "2003-02-01"),
+        ("concat(s, i)", "2003-02-01 00:00:001 day"),
+        ("x::interval", "48:00"),
+        ("to_char(s, 'YYYY')", "2003"),
+        ("json_build_object(x, a)::text", r#"{"2 days" : 1}"#),
+    ] {
+        assert_eq!(run(&mut session, &format!("create index on t (({key}))")), "CREATE INDEX");
+        let query = format!("select a from t where {key} = '{value}'");
+        assert_eq!(run(&mut session, &query), "1", "{key}");
+        assert!(run(&mut session, &format!("explain {query}")).contains("_idx"), "{key}");
+    }
+    let styled = "create index on t ((json_build_object(x, i)::text))";
+    assert_eq!(run(&mut session, styled), "ERROR:  42P17");
+}
