@@ -8,7 +8,7 @@ use bytes::Bytes;
 pub use groups::GroupId as RangeId;
 use model::{NodeId, Process};
 use serde::{Deserialize, Serialize};
-use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
+use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
 
 use crate::node::{Advice, Member};
 use crate::range::{RangeCommand, RangePart, Settled, Writes};
@@ -24,6 +24,14 @@ pub struct TransactionId {
     pub boot: u32,
     /// Its number at that node.
     pub number: u64,
+}
+
+impl TransactionId {
+    /// Returns whether the transaction is [`PATIENT`]. That is a part of its name, so the logs and
+    /// the messages of earlier versions carry it.
+    pub fn is_patient(self) -> bool {
+        self.number & PATIENT != 0
+    }
 }
 
 /// A transaction that competes for locks. The lesser of two is the older one.
@@ -82,6 +90,27 @@ pub enum Message {
     Status(Status),
     /// Tells its own sender that the number of its start is durable.
     Started,
+    /// Tells a gateway that the last of these requests waits for one of its transactions.
+    Chase(Vec<Waiter>, TransactionId),
+    /// Tells a gateway to end the call of a request that waits for a lock, for this reason.
+    Interrupt(RequestId, Refusal),
+}
+
+/// A request on the path of a search for a deadlock.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Waiter {
+    pub gateway: NodeId,
+    pub request: RequestId,
+    /// Its transaction, unless it reads without locks.
+    pub owner: Option<Contender>,
+    pub is_commit: bool,
+}
+
+/// What a read that must not wait does with a lock that is free.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Attempt {
+    Take,
+    Peek,
 }
 
 /// What other nodes need to place replicas and to collect versions.
@@ -116,6 +145,12 @@ pub enum RangeRequest {
     Advise(Advice),
     /// Offers the state of a frozen range to the range before it.
     Absorb(RangeId, Arc<Vec<RangePart>>),
+    /// Reads, and skips the reads that would wait for a lock.
+    Try(Arc<Reads>, Attempt),
+    /// Interrupts a request of the sender if it waits for a lock.
+    Withdraw(RequestId),
+    /// Says that the last of these requests waits for the session of a request of the sender.
+    Chase(Vec<Waiter>, RequestId),
 }
 
 /// Reads of one range. With a locker and no reads, it asks for the locker's token in the range.
@@ -206,7 +241,8 @@ impl Display for Verdict {
 
 impl Display for TransactionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}#{}", self.gateway, self.number)
+        let mark = if self.is_patient() { "p" } else { "" };
+        write!(f, "{}#{}{mark}", self.gateway, self.number & !PATIENT)
     }
 }
 
@@ -236,6 +272,8 @@ impl Display for Message {
             Message::Locate => f.write_str("Locate"),
             Message::Status(it) => write!(f, "Status leads {} of {}", it.leaders, it.replicas),
             Message::Started => f.write_str("Started"),
+            Message::Chase(path, holder) => write!(f, "Chase {holder} after {}", path.len()),
+            Message::Interrupt(RequestId(_, call, _), why) => write!(f, "#{call} {why:?}"),
         }
     }
 }
@@ -243,6 +281,13 @@ impl Display for Message {
 impl Display for RangeRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            RangeRequest::Try(reads, attempt) => {
+                write!(f, "{attempt:?} {}", RangeRequest::Read(reads.clone()))
+            }
+            RangeRequest::Withdraw(RequestId(_, call, _)) => write!(f, "Withdraw #{call}"),
+            RangeRequest::Chase(path, RequestId(_, call, _)) => {
+                write!(f, "Chase #{call} after {}", path.len())
+            }
             RangeRequest::Read(reads) => {
                 match reads.locker {
                     Some((owner, lock)) => write!(f, "Read for {} {lock:?}", owner.id)?,

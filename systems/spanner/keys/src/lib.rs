@@ -3,7 +3,8 @@
 //!
 //! A transaction reads any number of times, and then commits or aborts. As in the paper, the caller
 //! keeps the writes until the commit, so a read does not see them. A transaction has one call in
-//! flight, except that [`Request::Abort`] ends any other. All its calls go to one node.
+//! flight, except that [`Request::Abort`] and [`Request::Withdraw`] concern any other, and that a
+//! new call ends a read whose caller has left. All its calls go to one node.
 #![no_std]
 extern crate alloc;
 
@@ -21,6 +22,20 @@ pub struct Timestamp(pub u64);
 
 /// The number of a transaction at its node. The caller uses none twice while the node is up.
 pub type TransactionNumber = u64;
+
+/// The bit in the number of a *patient* transaction, which differs from others in three ways:
+/// - It wounds nobody, and nobody wounds it. A deadlock ends one call with [`Refusal::Deadlock`].
+/// - Its reads need not be of one state. Only its commit, or a call without reads, notices a lost
+///   lock for certain.
+/// - Once it has a lock, every read without locks sees the commits of the earlier holders, and none
+///   of those can confirm that lock any more.
+///
+/// If one call reads a key and that key followed by a zero, it gets both locks at the same moment.
+pub const PATIENT: TransactionNumber = 1 << 63;
+
+/// The number of a client at its node, or 0 for none. While a call of a session waits, none of its
+/// transactions ends, so the search for deadlocks treats them as one.
+pub type SessionNumber = u64;
 
 /// The keys from `start` up to, but without, `end`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
@@ -61,6 +76,9 @@ pub enum Request {
     Now,
     /// Begins a range at this key, and returns [`Response::Done`].
     Split(Bytes),
+    /// Lets a transaction's call in flight fail with [`Refusal::Busy`] as soon as it waits for a
+    /// lock, and returns [`Response::Done`]. After a read, the transaction keeps its locks.
+    Withdraw(TransactionNumber),
 }
 
 /// A read-write transaction.
@@ -71,6 +89,15 @@ pub struct Transaction {
     /// The time at which its first attempt began. An older transaction wounds a younger one, so a
     /// repeated one that keeps its age wins in the end.
     pub age: Timestamp,
+    /// Its session.
+    pub session: SessionNumber,
+}
+
+impl Transaction {
+    /// Returns whether it is [`PATIENT`].
+    pub fn is_patient(self) -> bool {
+        self.number & PATIENT != 0
+    }
 }
 
 /// The state that a read sees.
@@ -85,6 +112,44 @@ pub enum View {
     Strong,
     /// The one at this time. It takes no lock.
     At(Timestamp),
+    /// Like `Locked`, but it [skips](Page::is_skipped) each read that would wait for a lock.
+    Tried(Transaction, Lock),
+    /// Like `Tried`, but it takes no lock. So it only shows which reads would be skipped.
+    Peeked(Transaction, Lock),
+    /// Like `At`, or without a time like `Strong`, for a session that may have locks. The read may
+    /// wait for a prepared commit that waits for those.
+    Unlocked(SessionNumber, Option<Timestamp>),
+    /// Like `Unlocked` without a time, but it fails with [`Refusal::Changed`] if a commit after
+    /// this time has written one of its keys.
+    Unchanged(SessionNumber, Timestamp),
+}
+
+impl View {
+    /// Returns the transaction of a read that concerns locks, and their mode.
+    pub fn locker(self) -> Option<(Transaction, Lock)> {
+        match self {
+            View::Locked(transaction, lock)
+            | View::Tried(transaction, lock)
+            | View::Peeked(transaction, lock) => Some((transaction, lock)),
+            View::Strong | View::At(_) | View::Unlocked(..) | View::Unchanged(..) => None,
+        }
+    }
+
+    /// Returns the time that the caller has named.
+    pub fn time(self) -> Option<Timestamp> {
+        match self {
+            View::At(time) | View::Unlocked(_, Some(time)) => Some(time),
+            _ => None,
+        }
+    }
+
+    /// Returns the session of the caller.
+    pub fn session(self) -> SessionNumber {
+        match self {
+            View::Unlocked(session, _) | View::Unchanged(session, _) => session,
+            _ => self.locker().map_or(0, |(transaction, _)| transaction.session),
+        }
+    }
 }
 
 /// The mode of a lock.
@@ -103,6 +168,21 @@ pub enum Read {
     Get(Bytes),
     /// Reads the first keys of a span. It locks only the part that it has passed.
     Scan(Scan),
+}
+
+impl Read {
+    /// Returns the keys that it may read.
+    pub fn span(&self) -> Span {
+        match self {
+            Read::Get(key) => Span { start: key.clone(), end: Some(successor(key)) },
+            Read::Scan(scan) => scan.span.clone(),
+        }
+    }
+}
+
+/// Returns the first key after another one.
+pub fn successor(key: &[u8]) -> Bytes {
+    [key, &[0]].concat().into()
 }
 
 /// A read of a span.
@@ -171,6 +251,18 @@ pub struct Page {
     pub rest: Option<Span>,
 }
 
+impl Page {
+    /// Returns the result of a read that has not begun, because it would wait for a lock.
+    pub fn skipped(read: &Read) -> Page {
+        Page { rows: Vec::new(), rest: Some(read.span()) }
+    }
+
+    /// Returns whether it is that result. Any other page has passed some keys.
+    pub fn is_skipped(&self, read: &Read) -> bool {
+        self.rest.as_ref().is_some_and(|rest| *rest == read.span())
+    }
+}
+
 /// The reason why a call has failed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Refusal {
@@ -189,4 +281,11 @@ pub enum Refusal {
     Unavailable(String),
     /// The commit may have taken effect or not.
     Unknown(String),
+    /// The call has waited for a lock after [`Request::Withdraw`]. A commit has aborted.
+    Busy,
+    /// The call was chosen to end a deadlock. A commit has aborted. After a read, the caller aborts
+    /// the transactions for which others may wait.
+    Deadlock,
+    /// A key of a read with [`View::Unchanged`] has a later version.
+    Changed,
 }

@@ -57,6 +57,10 @@ pub struct Spanner {
     #[arg(long, value_name = "BYTES", default_value_t = 16 << 20,
         value_parser = value_parser!(u32).range(1024..=1 << 30))]
     pub max_message_bytes: u32,
+    /// The isolation level of a session that chooses none
+    #[arg(long, value_name = "LEVEL", default_value = "serializable",
+        value_parser = ["serializable", "repeatable read", "read committed"])]
+    pub default_transaction_isolation: String,
     #[command(flatten)]
     pub access: Access,
 }

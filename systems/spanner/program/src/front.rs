@@ -46,8 +46,11 @@ impl Front {
     pub fn new(node: Handle<Node>, config: Config, limits: Limits) -> Front {
         node.queue().leave_sampling_to_front();
         let ranges = Arc::new(Ranges(node));
+        let database = Database::new(ranges.clone(), limits);
+        let holder = database.clone();
+        tokio::spawn(async move { holder.hold_snapshots().await });
         Front {
-            database: Database::new(ranges.clone(), limits),
+            database,
             sessions: Sessions::new(config.me),
             ranges,
             buffers: Arc::default(),

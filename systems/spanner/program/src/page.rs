@@ -55,7 +55,7 @@ fn waits(waits: &[Wait], name: impl Fn(&[u8]) -> String) -> String {
         return html + "<p class='note'>Nobody waits in the ranges that this node leads.</p>";
     }
     html += "<table><tr><th>range<th>key<th>waiting<th>holding<th class='number'>for";
-    for Wait { range, key, waiter, holder, time } in waits {
+    for Wait { range, key, waiter, holder, time, .. } in waits {
         let waiter = waiter.map_or("a read without locks".into(), |it| it.to_string());
         let (key, millis) = (name(key), time.as_millis());
         _ = write!(html, "<tr><td>{range}<td class='value'>{key}<td>{waiter}<td>{holder}");

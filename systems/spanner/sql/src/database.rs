@@ -4,14 +4,14 @@ use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicU64, AtomicUsize};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use spanner_keys::Timestamp;
+use spanner_keys::{Read, Request, SessionNumber, Timestamp, View};
 use spanner_values::Result;
 
 use crate::session::{PACKET_BYTES, Prepared};
-use crate::store::{Budget, PAGE_ROWS, Snapshot};
+use crate::store::{Budget, PAGE_ROWS, Signal, Snapshot, within};
 use crate::{Limits, Map, Session};
 
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
@@ -22,6 +22,11 @@ const MAX_TEMPLATES: usize = 2000;
 const MAX_CATALOG_QUERIES: usize = 256;
 
 const MAX_RESERVED_VALUES: usize = 65_536;
+
+const MAX_LOGGED_BYTES: usize = 64 << 10;
+
+/// The time between two reads that keep the oldest snapshot of a node from being collected.
+const HOLD_PERIOD: Duration = Duration::from_millis(250);
 
 /// The time for which a node trusts a read of the catalog. So a busy node reads it some 200 times a
 /// second, and not for each statement. Stored rows never depend on it: fences protect them.
@@ -50,6 +55,8 @@ pub struct Sizes {
     pub catalog_queries: usize,
     /// The most values that one step of a sequence reserves.
     pub reserved_values: usize,
+    /// The bytes of results that a transaction keeps in order to check its reads before a write.
+    pub logged_bytes: usize,
 }
 
 impl Default for Sizes {
@@ -60,6 +67,7 @@ impl Default for Sizes {
             templates: MAX_TEMPLATES,
             catalog_queries: MAX_CATALOG_QUERIES,
             reserved_values: MAX_RESERVED_VALUES,
+            logged_bytes: MAX_LOGGED_BYTES,
         }
     }
 }
@@ -78,6 +86,8 @@ pub struct Shared {
     /// The statement of each template, or `None` if its literals cannot be parameters.
     templates: Mutex<HashMap<String, Option<Arc<Prepared>>>>,
     transactions: AtomicU64,
+    /// The signals of its sessions. Some may have ended.
+    signals: Mutex<Vec<Weak<Signal>>>,
     last_age: Mutex<Timestamp>,
     memory: Arc<AtomicUsize>,
     last_row: AtomicU64,
@@ -103,6 +113,7 @@ impl Database {
             catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
             transactions: AtomicU64::new(1),
+            signals: Mutex::default(),
             last_age: Mutex::default(),
             memory: Arc::default(),
             last_row: AtomicU64::new(0),
@@ -119,7 +130,36 @@ impl Database {
         spanner_keys::Transaction {
             number: self.transactions.fetch_add(1, Relaxed),
             age: self.new_age(),
+            session: 0,
         }
+    }
+
+    /// Keeps the snapshots of the node's sessions readable, also while they are idle. It never ends.
+    pub async fn hold_snapshots(&self) {
+        loop {
+            self.map.sleep(HOLD_PERIOD).await;
+            let Some(time) = self.oldest_snapshot() else { continue };
+            let reads = vec![Read::Get(bytes::Bytes::from_static(crate::catalog::HEADER_KEY))];
+            let read = Request::Read { view: View::At(time), known: Timestamp(u64::MAX), reads };
+            // After a failure the next round tries again.
+            within(&*self.map, HOLD_PERIOD, self.map.call(read)).await;
+        }
+    }
+
+    /// Returns the signal of a new session.
+    pub(crate) fn new_signal(&self) -> Arc<Signal> {
+        let number = self.transactions.fetch_add(1, Relaxed) as SessionNumber;
+        let signal = Arc::new(Signal::new(number));
+        let mut signals = lock(&self.signals);
+        if signals.len() == signals.capacity() {
+            signals.retain(|it| it.strong_count() > 0);
+        }
+        signals.push(Arc::downgrade(&signal));
+        signal
+    }
+
+    fn oldest_snapshot(&self) -> Option<Timestamp> {
+        lock(&self.signals).iter().filter_map(|it| it.upgrade()?.held_time()).min()
     }
 
     /// Returns the memory that its sessions count towards [`Limits::node_bytes`].

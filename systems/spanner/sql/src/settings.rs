@@ -6,6 +6,8 @@ use std::time::Duration;
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Zone, error, fail, parse_bool};
 
+use crate::store::Isolation;
+
 /// The greatest number of settings with a dot in their names, which applications may invent.
 const MAX_CUSTOM: usize = 256;
 
@@ -25,10 +27,9 @@ enum Kind {
     Text,
     Millis,
     TimeZone,
+    Isolation,
 }
 
-const LEVELS: Kind =
-    Kind::Only(&["serializable", "repeatableread", "readcommitted", "readuncommitted"]);
 const ON: Kind = Kind::Only(&["on", "true", "yes", "1"]);
 const SEVERITIES: &[&str] = &[
     "debug5", "debug4", "debug3", "debug2", "debug1", "debug", "log", "notice", "warning", "error",
@@ -55,7 +56,7 @@ const ALL: [(&str, &str, Kind); 34] = [
     ("default_table_access_method", "heap", Kind::Only(&["heap"])),
     ("default_tablespace", "", Kind::Only(&[""])),
     ("default_transaction_deferrable", "off", Kind::Bool),
-    ("default_transaction_isolation", "serializable", LEVELS),
+    ("default_transaction_isolation", "serializable", Kind::Isolation),
     // Each of these prints the shortest text that is exact.
     ("extra_float_digits", "1", Kind::Word(&["1", "2", "3"])),
     ("idle_in_transaction_session_timeout", "0", Kind::Millis),
@@ -64,7 +65,7 @@ const ALL: [(&str, &str, Kind); 34] = [
     ("jit", "off", Kind::Bool),
     ("lc_collate", "C.UTF-8", Kind::Fixed),
     ("lc_ctype", "C.UTF-8", Kind::Fixed),
-    ("lock_timeout", "0", Kind::Only(&["0"])),
+    ("lock_timeout", "0", Kind::Millis),
     ("max_identifier_length", "63", Kind::Fixed),
     ("max_index_keys", "32", Kind::Fixed),
     (
@@ -76,7 +77,7 @@ const ALL: [(&str, &str, Kind); 34] = [
     ("statement_timeout", "0", Kind::Millis),
     ("synchronous_commit", "on", ON),
     ("transaction_deferrable", "off", Kind::Bool),
-    ("transaction_isolation", "serializable", LEVELS),
+    ("transaction_isolation", "serializable", Kind::Isolation),
 ];
 
 const REPORTED: usize = 13;
@@ -100,6 +101,8 @@ struct Values {
     process_id: i32,
     zone: Zone,
     statement_timeout: Option<Duration>,
+    lock_timeout: Option<Duration>,
+    isolation: Isolation,
     /// The limits of an idle session, outside a transaction and inside one.
     idle_timeouts: [Option<Duration>; 2],
     is_read_only: bool,
@@ -121,6 +124,7 @@ impl Settings {
                     return Err(error.with_hint("The only database is \"postgres\"."));
                 }
                 "synod.process_id" => values.process_id = value.parse().unwrap_or(0),
+                "synod.client_address" => {}
                 "replication" if parse_bool(value) == Some(false) => {}
                 "replication" => return Err(Error::unsupported("a connection for replication")),
                 _ => values.set(name, value)?,
@@ -181,6 +185,20 @@ impl Settings {
         self.current.statement_timeout
     }
 
+    pub fn lock_timeout(&self) -> Option<Duration> {
+        self.current.lock_timeout
+    }
+
+    /// Returns the level of new transactions.
+    pub fn isolation(&self) -> Isolation {
+        self.current.isolation
+    }
+
+    pub fn application_name(&self) -> &str {
+        // It is the first of all.
+        &self.current.texts[0].1
+    }
+
     pub fn idle_timeout(&self, is_in_transaction: bool) -> Option<Duration> {
         self.current.idle_timeouts[usize::from(is_in_transaction)]
     }
@@ -235,6 +253,7 @@ impl Values {
             }
             Kind::Bool => if parse_bool(value).ok_or_else(invalid)? { "on" } else { "off" }.into(),
             Kind::Text => value.into(),
+            Kind::Isolation => parse_isolation(name, value)?.name().into(),
             Kind::Millis => format_millis(parse_millis(value).ok_or_else(invalid)?),
             Kind::TimeZone => {
                 // A bare number counts hours eastward, unlike the offset in a name.
@@ -251,6 +270,8 @@ impl Values {
         let time = || parse_millis(&text).filter(|millis| *millis > 0).map(Duration::from_millis);
         match name {
             "statement_timeout" => self.statement_timeout = time(),
+            "lock_timeout" => self.lock_timeout = time(),
+            "default_transaction_isolation" => self.isolation = parse_isolation(name, &text)?,
             "idle_session_timeout" => self.idle_timeouts[0] = time(),
             "idle_in_transaction_session_timeout" => self.idle_timeouts[1] = time(),
             "default_transaction_read_only" => self.is_read_only = text == "on",
@@ -276,6 +297,14 @@ impl Values {
         }
         Ok(())
     }
+}
+
+/// Reads the value of a setting that names an isolation level.
+pub fn parse_isolation(name: &str, value: &str) -> Result<Isolation> {
+    Isolation::parse(value).ok_or_else(|| {
+        error!(INVALID_PARAMETER, "invalid value for parameter \"{name}\": \"{value}\"")
+            .with_hint(format!("Available values: {}.", Isolation::NAMES.join(", ")))
+    })
 }
 
 fn parse_millis(text: &str) -> Option<u64> {

@@ -179,7 +179,9 @@ impl World {
 
     /// Records a call of the running client.
     fn note(&mut self, node: NodeId, request: &Request) -> Purpose {
-        if let Request::Read { view: View::Locked(transaction, _), .. } = request {
+        if let Request::Read { view, .. } = request
+            && let Some((transaction, _)) = view.locker()
+        {
             self.lockers.insert((node, transaction.number), self.client);
             self.history.note_age(self.client, transaction.age);
         }

@@ -83,8 +83,13 @@ impl ModelMap {
                 let arrival = now + self.delay();
                 self.calls.push(Waiting { node, id, request, arrival, due: Some(arrival) });
             }
-            // The model has no ranges, and the clients wait for neither of these.
-            Request::Now | Request::Split(_) => {}
+            Request::Now => {
+                let time = self.floor.max(Timestamp((BEGINNING + now) / MICROS));
+                let arrival = now + self.delay();
+                self.replies.insert((arrival, id), (node, Ok(Response::Now(time, time))));
+            }
+            // The model has no ranges, and its clients set no `lock_timeout`.
+            Request::Split(_) | Request::Withdraw(_) => {}
         }
     }
 
@@ -143,7 +148,7 @@ impl ModelMap {
             let owners = Vec::from_iter(self.lockers.keys().copied().map(Some).chain([None]));
             match (pick(&mut self.random, &owners), &call.request) {
                 (Some(owner), _) => self.wound(now, owner),
-                (None, Request::Read { view: View::At(time), .. }) => Err(Refusal::TooOld(*time))?,
+                (None, Request::Read { view: View::At(time) | View::Unlocked(_, Some(time)), .. }) => Err(Refusal::TooOld(*time))?,
                 (None, _) if call.owner().is_some() => Err(aborted())?,
                 (None, _) => {}
             }
@@ -165,12 +170,12 @@ impl ModelMap {
         known: Timestamp,
         reads: &[Read],
     ) -> Result<Response, Stop> {
-        let at = if let View::At(time) = view { time } else { self.floor };
+        let at = view.time().unwrap_or(self.floor);
         self.floor = self.floor.max(at);
         let (pages, spans): (_, Vec<Span>) =
             reads.iter().map(|read| self.versions.read(read, at, self.page_keys)).unzip();
         spans.iter().try_for_each(|span| self.versions.check_fences(span, known, at))?;
-        let View::Locked(transaction, lock) = view else {
+        let Some((transaction, lock)) = view.locker() else {
             return Ok(Response::Read { at: Some(at), pages });
         };
         self.lock(now, call, transaction, &spans, lock)?;
@@ -259,8 +264,8 @@ impl ModelMap {
 impl Waiting {
     fn owner(&self) -> Option<Owner> {
         match &self.request {
-            Request::Read { view: View::Locked(transaction, _), .. }
-            | Request::Commit { transaction, .. } => Some((self.node, transaction.number)),
+            Request::Read { view, .. } => view.locker().map(|it| (self.node, it.0.number)),
+            Request::Commit { transaction, .. } => Some((self.node, transaction.number)),
             _ => None,
         }
     }

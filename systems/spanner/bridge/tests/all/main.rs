@@ -43,7 +43,7 @@ fn a_commit_that_the_queue_refuses_releases_its_locks() {
         (Vec::new(), Refusal::Aborted("full".into())),
     ] {
         let map = FullQueue::default();
-        let transaction = Transaction { number: 7, age: Timestamp(0) };
+        let transaction = Transaction { number: 7, age: Timestamp(0), session: 0 };
         let call = pin!(map.call(Request::Commit { transaction, known: Timestamp(0), writes }));
         assert_eq!(call.poll(&mut Context::from_waker(Waker::noop())), Poll::Ready(Err(refusal)));
         assert_eq!(*map.0.lock().unwrap(), [7]);

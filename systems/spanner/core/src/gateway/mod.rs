@@ -8,6 +8,7 @@ mod operation;
 mod read_set;
 mod reads;
 mod transactions;
+mod waits;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -19,7 +20,7 @@ use bytes::Bytes;
 use groups::Groups;
 use model::{Moment, NodeId, Out};
 use served::Output;
-use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
+use spanner_keys::{Refusal, Request, Response, SessionNumber, Timestamp, TransactionNumber};
 use truetime::{Status, TrueTime};
 
 use crate::message::{Answer, Message, RangeId, RangeRequest, RequestId};
@@ -34,6 +35,9 @@ use reads::Reading;
 use transactions::Open;
 
 const NO_LEADER: &str = "A range has no leader that answers. Start a majority of its replicas.";
+
+const NO_ATTEMPTS: &str = "A range has no leader that answers a read that must not wait. Start a \
+    majority of its replicas, and upgrade all nodes.";
 
 const TIME_AHEAD: &str = "A timestamp is ahead of the time that has certainly passed. Check the \
     nodes for a clock that has jumped, and for stalled disks.";
@@ -78,6 +82,9 @@ struct Task {
     /// The tick at which `call` last changed.
     polled: Ticks,
     transaction: Option<TransactionNumber>,
+    session: SessionNumber,
+    /// Whether it fails as soon as it waits for a lock.
+    is_withdrawn: bool,
     requests: Requests,
 }
 
@@ -124,25 +131,33 @@ type Ending = (Outcome, Timestamp);
 impl Gateway {
     /// Begins a call.
     pub fn call(&mut self, id: u64, operation: Operation, cx: &mut Context<'_>) {
-        let transaction = match operation.request {
+        let done = Output::Reply { id, reply: Reply::Keys(Ok(Response::Done)) };
+        let (transaction, session) = match operation.request {
             Request::Abort(number) => {
                 self.abort(number, cx);
-                return cx
-                    .out
-                    .indicate(Output::Reply { id, reply: Reply::Keys(Ok(Response::Done)) });
+                return cx.out.indicate(done);
             }
-            Request::Read { view: spanner_keys::View::Locked(transaction, _), .. }
-            | Request::Commit { transaction, .. } => Some(transaction.number),
-            _ => None,
+            Request::Withdraw(number) => {
+                self.withdraw(number, cx);
+                return cx.out.indicate(done);
+            }
+            Request::Read { view, .. } => (view.locker().map(|(it, _)| it.number), view.session()),
+            Request::Commit { transaction, .. } => (Some(transaction.number), transaction.session),
+            Request::Now | Request::Split(_) => (None, 0),
         };
-        transaction.inspect(|it| self.transactions.entry(*it).or_default().task = Some(id));
-        let requests = Requests { task: id, heard: cx.local.now, ..Requests::default() };
-        let (job, polled) = (Job::Starting(operation), cx.local.now);
-        self.advance(
-            Box::new(Task { job, call: Some(id), polled, transaction, requests }),
-            None,
-            cx,
-        );
+        if let Some(number) = transaction {
+            self.begin_call(number, session, id, cx);
+        }
+        let task = Task {
+            job: Job::Starting(operation),
+            call: Some(id),
+            polled: cx.local.now,
+            transaction,
+            session,
+            is_withdrawn: false,
+            requests: Requests { task: id, heard: cx.local.now, ..Requests::default() },
+        };
+        self.advance(Box::new(task), None, cx);
     }
 
     /// Lets the call `id` wait for the result of an earlier one.
@@ -219,6 +234,9 @@ impl Gateway {
             {
                 self.needs_routes |= now - flight.heard > settings.retry;
                 flight.send(cx);
+            }
+            if task.is_withdrawn {
+                task.requests.withdraw(cx);
             }
             if let Some(id) = task.call.take_if(|_| now - task.polled >= settings.long_poll) {
                 task.polled = now;
@@ -334,7 +352,7 @@ impl Gateway {
                 }
             }
             Request::Split(key) => Job::Split(Bytes::copy_from_slice(key)),
-            Request::Now | Request::Abort(_) => {
+            Request::Now | Request::Abort(_) | Request::Withdraw(_) => {
                 return Some((Ok(Response::Now(earliest, now)), Timestamp(0)));
             }
         };
@@ -402,6 +420,7 @@ fn give_up(job: &Job, cx: &Context<'_>) -> Option<Ending> {
             true => Refusal::Aborted(NO_LEADER.into()),
             false => Refusal::Unknown(NO_LEADER.into()),
         },
+        Job::Read(reading) if reading.attempt.is_some() => Refusal::Unavailable(NO_ATTEMPTS.into()),
         Job::Read(_) | Job::Commit(_) | Job::Split(_) => {
             Refusal::Unavailable(String::from(NO_LEADER))
         }

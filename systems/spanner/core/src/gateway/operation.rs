@@ -125,7 +125,7 @@ fn check(request: &Request) -> Result<(), Refusal> {
             }
         }),
         Request::Split(it) => key(it),
-        Request::Abort(_) | Request::Now => Ok(()),
+        Request::Abort(_) | Request::Withdraw(_) | Request::Now => Ok(()),
     }
 }
 
@@ -181,6 +181,7 @@ impl Display for Operation {
                 write!(f, "commit {} with {} writes", transaction.number, self.writes.changes.len())
             }
             Request::Abort(number) => write!(f, "abort {number}"),
+            Request::Withdraw(number) => write!(f, "withdraw {number}"),
             Request::Now => f.write_str("now"),
             Request::Split(key) => write!(f, "split at {}", Key(key)),
         }

@@ -6,10 +6,10 @@ use alloc::vec::Vec;
 use core::mem;
 
 use bytes::Bytes;
-use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, View};
+use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
-use crate::message::{Answer, Contender, RangeRequest, Reads};
+use crate::message::{Answer, Attempt, Contender, RangeRequest, Reads};
 use crate::mutant::Mutant;
 use crate::range::Budget;
 use crate::routes::{Route, Routes};
@@ -19,6 +19,9 @@ use crate::spans::{ITEM_BYTES, Keys};
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Reading {
     locker: Option<(Contender, Lock)>,
+    pub attempt: Option<Attempt>,
+    /// The time after which none of its keys may have changed.
+    unchanged_since: Option<Timestamp>,
     at: Timestamp,
     now: Timestamp,
     known: Timestamp,
@@ -41,21 +44,33 @@ impl Reading {
         cx: &Context<'_>,
     ) -> Result<Option<Reading>, Refusal> {
         let lease = cx.local.settings.lease.as_micros() as u64;
-        let (locker, at) = match view {
-            View::Locked(it, lock) => {
-                (Some((Contender { age: it.age, id: cx.name(it.number) }, lock)), now)
-            }
+        let at = match view.time() {
             // §4.1.4: every acknowledged commit is before `latest`.
-            View::Strong => (None, now),
-            View::At(at) if at <= now => (None, at),
-            View::At(at) if at.0 - now.0 <= lease => return Ok(None),
-            View::At(_) => {
+            None => now,
+            Some(at) if at <= now => at,
+            Some(at) if at.0 - now.0 <= lease => return Ok(None),
+            Some(_) => {
                 return Err(Refusal::Unavailable("The time of the read is in the future.".into()));
             }
         };
-        let ((reads, pages, todo, newest), is_past) =
-            (Default::default(), matches!(view, View::At(_)));
-        Ok(Some(Reading { locker, at, now, known, is_past, reads, pages, todo, newest }))
+        let contender = |it: Transaction| Contender { age: it.age, id: cx.name(it.number) };
+        Ok(Some(Reading {
+            locker: view.locker().map(|(transaction, lock)| (contender(transaction), lock)),
+            attempt: match view {
+                View::Tried(..) => Some(Attempt::Take),
+                View::Peeked(..) => Some(Attempt::Peek),
+                _ => None,
+            },
+            unchanged_since: if let View::Unchanged(_, time) = view { Some(time) } else { None },
+            at,
+            now,
+            known,
+            is_past: view.time().is_some(),
+            reads: Vec::new(),
+            pages: Vec::new(),
+            todo: VecDeque::new(),
+            newest: Timestamp(0),
+        }))
     }
 
     pub fn of(self, reads: Vec<Read>) -> Reading {
@@ -132,7 +147,11 @@ impl Gateway {
             {
                 open.visit(route);
             }
-            let request = RangeRequest::Read(Arc::new(Reads { locker, at, now, known, reads }));
+            let reads = Arc::new(Reads { locker, at, now, known, reads });
+            let request = match reading.attempt {
+                Some(attempt) => RangeRequest::Try(reads, attempt),
+                None => RangeRequest::Read(reads),
+            };
             requests.send(route, request, places, cx);
         }
         if !reading.todo.is_empty() || !requests.flights.is_empty() {
@@ -140,6 +159,9 @@ impl Gateway {
         }
         if !cx.is_mutant(Mutant::TornReads) && !self.confirm_locks(reading, requests, cx) {
             return None;
+        }
+        if reading.unchanged_since.is_some_and(|since| reading.newest > since) {
+            return Some((Err(Refusal::Changed), reading.newest));
         }
         if reading.is_past {
             self.holds[0] = self.holds[0].into_iter().chain([reading.at]).min();
@@ -165,7 +187,9 @@ impl Gateway {
                 return Some(lost_lock());
             }
             open.read_set.add(claim, reading.now.max(newest));
-            open.read_set.advance(newest);
+            if reading.locker.is_some_and(|(owner, _)| !owner.id.is_patient()) {
+                open.read_set.advance(newest);
+            }
         }
         reading.take_back(flight.places.get(pages.len()..).unwrap_or_default());
         flight.places.iter().zip(pages).for_each(|(place, page)| reading.pages[*place] = page);

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use spanner_keys::{Refusal, Request, Response, Span, Timestamp, TransactionNumber};
+use spanner_keys::{Refusal, Request, Response, SessionNumber, Span, Timestamp, TransactionNumber};
 
 use super::read_set::ReadSet;
 use super::{Context, Gateway, Job, Outcome, Task};
@@ -21,6 +21,7 @@ pub(super) struct Open {
     /// Its call in flight.
     pub task: Option<u64>,
     pub is_aborted: bool,
+    pub session: SessionNumber,
 }
 
 impl Open {
@@ -70,6 +71,29 @@ impl Gateway {
         id.boot != boot || self.transactions.get(&id.number).is_none_or(|open| open.is_aborted)
     }
 
+    /// Returns the transactions that may have locks, each with its session.
+    pub fn lockers(&self) -> impl Iterator<Item = (TransactionNumber, SessionNumber)> {
+        let live = self.transactions.iter().filter(|(_, open)| !open.is_aborted);
+        live.map(|(number, open)| (*number, open.session))
+    }
+
+    /// Notes the next call of a transaction. It ends an earlier read, whose caller has left.
+    pub(super) fn begin_call(
+        &mut self,
+        number: TransactionNumber,
+        session: SessionNumber,
+        task: u64,
+        cx: &mut Context<'_>,
+    ) {
+        let open = self.transactions.entry(number).or_default();
+        open.session = session;
+        let Some(earlier) = open.task.replace(task) else { return };
+        if self.tasks.get(&earlier).is_some_and(|it| !it.job.is_commit()) {
+            self.fail_call(earlier, Refusal::Busy, cx);
+            self.transactions.entry(number).or_default().task = Some(task);
+        }
+    }
+
     /// Aborts a transaction that an older one waits for, unless it has committed.
     pub fn wound(&mut self, id: TransactionId, cx: &mut Context<'_>) {
         if id == cx.name(id.number) {
@@ -99,10 +123,7 @@ impl Gateway {
         let Some(number) = task.transaction.take() else { return };
         let Some(open) = self.transactions.get_mut(&number) else { return };
         open.task = None;
-        let is_commit = match &task.job {
-            Job::Starting(operation) => matches!(operation.request, Request::Commit { .. }),
-            job => matches!(job, Job::Commit(_)),
-        };
+        let is_commit = task.job.is_commit();
         match outcome {
             Ok(Response::Committed(_)) => cx.counts.commits += 1,
             // The participants of an unknown outcome ask their coordinator.
@@ -129,6 +150,15 @@ impl Gateway {
             _ => Some((Err(reason), Timestamp(0))),
         };
         self.advance(task, ending, cx);
+    }
+}
+
+impl Job {
+    fn is_commit(&self) -> bool {
+        match self {
+            Job::Starting(operation) => matches!(operation.request, Request::Commit { .. }),
+            job => matches!(job, Job::Commit(_)),
+        }
     }
 }
 

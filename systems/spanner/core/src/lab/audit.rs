@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use model::NodeId;
-use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
+use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
 
 use super::script::{Id, encode};
 use super::session::Session;
-use crate::message::{Answer, CommitId, Piece, RangeRequest, Reads, RequestId, Step, Token};
+use crate::message::{Answer, Attempt, CommitId, Piece, RangeRequest, Reads, RequestId, Step, Token};
 use crate::spans::Keys;
 use crate::{Message, Node, Range, RangeId, TransactionId};
 
@@ -89,10 +89,11 @@ impl Audit {
                 self.commits.insert(piece.owner.id, piece.commit);
                 let Step::Commit(_, participants) = &piece.step else { return Ok(()) };
                 self.undecided.insert(piece.owner.id, id.1);
-                let session = sessions.get(&piece.owner.id.number);
+                let session = sessions.get(&(piece.owner.id.number & !PATIENT));
                 let is_whole = session.is_none_or(|it| names_all_keys(piece, participants, it));
                 require(is_whole, "the transaction has used further keys")
             }
+            Message::Wounded(id) => require(!id.is_patient(), "the transaction is patient"),
             Message::Request(_, _, RangeRequest::Release(owner)) => {
                 self.aborted.extend(self.commits.get(owner));
                 require(!self.undecided.contains_key(owner), "its coordinator may still commit")
@@ -119,7 +120,10 @@ impl Audit {
         let reign = (range.head.generation, term);
         let outcomes = &range.head.outcomes;
         match (request, answer) {
-            (RangeRequest::Read(reads), Answer::Read(pages, _, claim)) => {
+            (
+                RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take),
+                Answer::Read(pages, _, claim),
+            ) => {
                 if let Some(claim) = claim {
                     self.note_locks(range, reign, claim.token, reads, pages);
                 }
@@ -171,6 +175,7 @@ impl Audit {
         let Some((owner, mode)) = reads.locker else { return };
         for (read, page) in reads.reads.iter().zip(pages) {
             let key = match (read, page.rows.last()) {
+                _ if page.is_skipped(read) => continue,
                 (Read::Get(key), _) | (_, Some((key, _))) => key.clone(),
                 _ => continue,
             };

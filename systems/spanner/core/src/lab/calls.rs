@@ -11,7 +11,7 @@ use truetime::Source;
 use super::checks::check_cover;
 use super::deployment::entry;
 use super::interface::{Action, Members, Remains, Request, Response, Timer};
-use super::script::{Id, Mode, Outcome, decode, encode};
+use super::script::{Id, Mode, Outcome, Waiting, decode, encode};
 use super::server::Server;
 use super::session::Session;
 use crate::{Call, Overview, RangeId, Reply};
@@ -88,14 +88,23 @@ impl Server {
     /// Makes the next call of a transaction.
     pub(super) fn resume(&mut self, id: Id, out: &mut Out<Self>) {
         let Some(session) = self.sessions.get(&id) else { return };
-        if session.is_committing() && session.script.is_cancelled {
+        let withdraws = session.script.waiting == Waiting::Withdraws;
+        if withdraws || (session.is_committing() && session.script.is_cancelled) {
             out.set(Timer::Cancel(id), Duration::ZERO..CANCEL_DELAY);
         }
         self.call(Caller::Session(id), session.call().into(), out);
     }
 
-    pub(super) fn abort(&mut self, id: Id, out: &mut Out<Self>) {
-        self.call(Caller::Nobody, spanner_keys::Request::Abort(id).into(), out);
+    /// Withdraws the call of a transaction, or aborts it, as its script says.
+    pub(super) fn cancel(&mut self, id: Id, out: &mut Out<Self>) {
+        let request = match self.sessions.get(&id) {
+            Some(it) if it.script.waiting == Waiting::Withdraws => {
+                spanner_keys::Request::Withdraw(it.number())
+            }
+            Some(it) => spanner_keys::Request::Abort(it.number()),
+            None => spanner_keys::Request::Abort(id),
+        };
+        self.call(Caller::Nobody, request.into(), out);
     }
 
     /// Takes the reply to a call, or `None` if its result is lost.
@@ -158,10 +167,11 @@ impl Server {
         if !matches!(outcome, Outcome::Done { .. }) && !session.seen.is_empty() {
             out.indicate(Response::Saw(id, session.seen.clone()));
         }
+        let abort = spanner_keys::Request::Abort(session.number());
         self.sessions.remove(&id);
         out.indicate(Response::Ended(id, outcome));
         if holds_locks {
-            self.abort(id, out);
+            self.call(Caller::Nobody, abort.into(), out);
         }
     }
 

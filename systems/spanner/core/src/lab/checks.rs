@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::{Epoch, Event, Invariant, Mark, NodeId, Protocol};
-use spanner_keys::Span;
+use spanner_keys::{Refusal, Span};
 
 use super::interface::{Action, Message, Request};
 use super::server::Server;
@@ -20,6 +20,13 @@ impl Protocol for Server {
         Mark { name: "two ranges merge", seen: |_, it| has(it, |counts| counts.merges) },
         Mark { name: "a replica moves", seen: |_, it| has(it, |counts| counts.moves) },
         Mark { name: "a transaction is wounded", seen: |_, it| has(it, |counts| counts.wounds) },
+        Mark {
+            name: "a deadlock gets a victim",
+            seen: |event, _| {
+                let Event::Message(_, Message::Node(.., message)) = event else { return false };
+                matches!(message, crate::Message::Interrupt(_, Refusal::Deadlock))
+            },
+        },
         Mark {
             name: "a gateway reads its own replica",
             seen: |_, it| has(it, |counts| counts.local_reads),

@@ -74,16 +74,19 @@ impl Disturbance {
 
 impl Traffic {
     fn includes(self, message: &Message) -> bool {
-        use crate::Message::{Answer, Ranges, Request, Routes, Wounded};
-        use RangeRequest::{Absorb, Ended, Inquire, Piece, Read, Release, Resolve, Resolved};
+        use crate::Message::{Answer, Chase, Interrupt, Ranges, Request, Routes, Wounded};
+        use RangeRequest::{Absorb, Ended, Inquire, Piece, Read, Release, Resolve, Resolved, Try};
         use groups::Message::{Missing, Part, Raft, Stored};
         let Message::Node(from, to, message) = message else { return false };
         match message {
             Request(.., Piece(_)) => matches!(self, Traffic::Pieces | Traffic::Writes),
             Request(.., Resolve(..) | Resolved(..) | Inquire(..)) => self == Traffic::Decisions,
-            Request(.., Read(_)) => self == Traffic::Reads,
+            Request(.., Read(_) | Try(..)) => self == Traffic::Reads,
             Answer(..) => self == Traffic::Answers,
             Request(.., Release(_) | Ended(_)) | Wounded(_) => self == Traffic::Releases,
+            Request(.., RangeRequest::Withdraw(_) | RangeRequest::Chase(..))
+            | Chase(..)
+            | Interrupt(..) => self == Traffic::Releases,
             Request(.., Absorb(..)) | Ranges(Part(_) | Stored { .. } | Missing(_)) => {
                 self == Traffic::States
             }

@@ -2,15 +2,16 @@
 //! tenth.
 //!
 //! Clients run read-write transactions, read-only transactions and reads of past times on two dozen
-//! keys. Meanwhile ranges split, merge and move, and an operator adds members, removes them and
-//! loses their disks. Besides the simulator's faults, single kinds of messages are lost, delayed
-//! and repeated (`disturbance.rs`).
+//! keys. Some transactions are patient, and some skip or withdraw the reads that meet locks.
+//! Meanwhile ranges split, merge and move, and an operator adds members, removes them and loses
+//! their disks. Besides the simulator's faults, single kinds of messages are lost, delayed and
+//! repeated (`disturbance.rs`).
 //!
 //! | what is checked | where |
 //! |---|---|
-//! | timestamps follow real time, and every transaction ends | `monitor.rs` |
+//! | timestamps follow real time, and every transaction ends, also in a deadlock | `monitor.rs` |
 //! | every read returns the versions of its timestamp | `replay.rs` |
-//! | a transaction that does not commit has read one state | `opacity.rs` |
+//! | a transaction that does not commit has read one state, unless it is patient | `opacity.rs` |
 //! | the values alone show no anomaly | `history.rs` |
 //! | a survivor of the others' loss has whole transactions | `survivors.rs` |
 //! | the state of a node justifies each of its messages | `audit.rs` |

@@ -18,7 +18,8 @@ pub(super) fn check(history: &History, versions: &Versions) -> Result<(), String
         let first = if is_past { 0 } else { history.acknowledged_before(transaction) };
         let mut times = changes.flat_map(|it| it.range(first..).map(|(at, _)| *at)).chain([first]);
         let fits = |time| reads.iter().all(|(key, value)| value_at(versions, *key, time) == *value);
-        if !times.any(fits) {
+        // Only its commit tells a patient transaction that it has lost a lock.
+        if !transaction.script.is_patient && !times.any(fits) {
             return Err(format!("#{id} reads {seen:?}, which is no state from {first} on."));
         }
     }

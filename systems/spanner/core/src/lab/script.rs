@@ -34,6 +34,24 @@ pub struct Script {
     pub pause: u16,
     /// Whether its client aborts it while its commit is in flight.
     pub is_cancelled: bool,
+    /// Whether it is [patient](spanner_keys::PATIENT).
+    #[serde(default)]
+    pub is_patient: bool,
+    /// What its reads do when they meet a lock.
+    #[serde(default)]
+    pub waiting: Waiting,
+}
+
+/// What a read does when it meets a lock.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub enum Waiting {
+    /// It waits.
+    #[default]
+    Waits,
+    /// It is skipped, and the transaction goes on with its next step.
+    Skips,
+    /// Its client withdraws it soon, and goes on too. It also withdraws the commit.
+    Withdraws,
 }
 
 /// The kind of a transaction.
@@ -117,7 +135,8 @@ impl Filters for OddKeys {
 impl Script {
     /// Returns a transaction without pauses.
     pub fn new(mode: Mode, steps: Vec<Step>, changes: Vec<Change>) -> Script {
-        Script { mode, steps, changes, pause: 0, is_cancelled: false }
+        let waiting = Waiting::Waits;
+        Script { mode, steps, changes, pause: 0, is_cancelled: false, is_patient: false, waiting }
     }
 
     /// Returns a transaction that needs every range, and that every lock blocks.
@@ -158,6 +177,14 @@ impl Script {
         }
         script.pause = [0, 0, 5, 50, 500][random.below(5) as usize];
         script.is_cancelled = is_locked && random.chance(1, 16);
+        if is_locked {
+            script.is_patient = random.chance(1, 4);
+            script.waiting = match random.below(16) {
+                0 => Waiting::Skips,
+                1 if !script.is_cancelled => Waiting::Withdraws,
+                _ => Waiting::Waits,
+            };
+        }
         script
     }
 
@@ -279,6 +306,14 @@ impl Display for Script {
             Mode::Locked(Lock::Exclusive) => f.write_str("exclusive")?,
             Mode::Strong => f.write_str("strong")?,
             Mode::Past(millis) => write!(f, "{millis}ms ago")?,
+        }
+        if self.is_patient {
+            f.write_str(" patient")?;
+        }
+        match self.waiting {
+            Waiting::Waits => {}
+            Waiting::Skips => f.write_str(" skipping")?,
+            Waiting::Withdraws => f.write_str(" withdrawing")?,
         }
         for step in &self.steps {
             match step {

@@ -259,7 +259,7 @@ impl Process for Server {
             }
             Timer::Node(..) => {}
             Timer::Resume(id) => self.resume(id, out),
-            Timer::Cancel(id) => self.abort(id, out),
+            Timer::Cancel(id) => self.cancel(id, out),
             Timer::Calm => self.end_disturbance(out),
             Timer::AskTime => self.ask_time(out),
         }

@@ -4,10 +4,11 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use spanner_keys::{
-    Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction, View,
+    PATIENT, Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction,
+    TransactionNumber, View,
 };
 
-use super::script::{Id, Key, Mode, Observations, Outcome, Script, Step, decode, encode, span};
+use super::script::{Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span};
 
 /// A script, and how far it has come.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -32,6 +33,11 @@ impl Session {
         Session { id, script, view, known, step: 0, rest: None, rows: Vec::new(), seen: Vec::new() }
     }
 
+    /// Returns the number of its transaction.
+    pub(super) fn number(&self) -> TransactionNumber {
+        if self.script.is_patient { self.id | PATIENT } else { self.id }
+    }
+
     /// Returns whether the next call is the commit.
     pub(super) fn is_committing(&self) -> bool {
         matches!(self.view, Some(View::Locked(..))) && self.step == self.script.steps.len()
@@ -45,7 +51,7 @@ impl Session {
                 let writes = self.script.changes.iter().map(|it| it.write(self.id)).collect();
                 return Request::Commit { transaction, known, writes };
             }
-            (Some(Step::RollBack), _) => return Request::Abort(self.id),
+            (Some(Step::RollBack), _) => return Request::Abort(self.number()),
             (None, _) => Vec::new(),
             (Some(Step::Get(keys)), _) => keys.iter().map(|key| Read::Get(encode(*key))).collect(),
             (Some(Step::Scan { keys, limit, is_reversed, is_filtered }), _) => {
@@ -57,6 +63,12 @@ impl Session {
                 })]
             }
         };
+        let view = match view {
+            View::Locked(transaction, lock) if self.script.waiting == Waiting::Skips => {
+                View::Tried(transaction, lock)
+            }
+            _ => view,
+        };
         Request::Read { view, known, reads }
     }
 
@@ -67,7 +79,8 @@ impl Session {
             Ok(Response::Now(earliest, latest)) if self.view.is_none() => {
                 self.view = Some(match self.script.mode {
                     Mode::Locked(lock) => {
-                        View::Locked(Transaction { number: self.id, age: latest }, lock)
+                        let number = self.number();
+                        View::Locked(Transaction { number, age: latest, session: self.id }, lock)
                     }
                     Mode::Past(millis) => {
                         View::At(Timestamp(earliest.0.saturating_sub(u64::from(millis) * 1_000)))
@@ -76,6 +89,11 @@ impl Session {
                 });
                 None
             }
+            Ok(Response::Read { pages, .. }) if self.has_skipped(&pages) => self.leave_step(),
+            Err(Refusal::Busy) if self.script.waiting != Waiting::Withdraws => {
+                Some(Outcome::Malformed("a call fails as withdrawn, and was not".into()))
+            }
+            Err(Refusal::Busy) if !is_committing => self.leave_step(),
             Ok(Response::Read { at, pages }) if !is_committing => {
                 self.read(at, &pages).unwrap_or_else(|why| Some(Outcome::Malformed(why)))
             }
@@ -94,6 +112,20 @@ impl Session {
             Err(Refusal::Unknown(_)) if is_committing => Some(Outcome::Unknown),
             Err(refusal) => Some(Outcome::Failed(format!("{refusal:?}"))),
         }
+    }
+
+    /// Returns whether the last call has skipped a read, and was allowed to.
+    fn has_skipped(&self, pages: &[Page]) -> bool {
+        let Request::Read { view: View::Tried(..), reads, .. } = self.call() else { return false };
+        pages.iter().zip(&reads).any(|(page, read)| page.is_skipped(read))
+    }
+
+    /// Goes on without the results of the current step. The earlier ones must stay valid.
+    fn leave_step(&mut self) -> Option<Outcome> {
+        self.step += 1;
+        self.rest = None;
+        self.rows.clear();
+        None
     }
 
     fn done(&self, at: Timestamp) -> Outcome {

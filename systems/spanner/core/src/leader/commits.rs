@@ -96,18 +96,19 @@ impl Leader {
         let held = self.locks.owners.get(&piece.owner.id).map_or(0, |owner| owner.weight);
         let mut targets = Vec::from_iter(spans);
         for run in writes.changes.chunk_by(|a, b| settings.may_share_lock(&a.key, &b.key)) {
-            match run {
-                [first, .., last] if held + weight > settings.lock_bytes => {
-                    let span = Target::Span(between(&first.key, &last.key));
-                    targets.push(self.locks.escalate(
-                        piece.owner.id,
-                        span,
-                        Lock::Exclusive,
-                        settings,
-                    ));
+            let owner = piece.owner.id;
+            if let [first, .., last] = run
+                && held + weight > settings.lock_bytes
+            {
+                let span = Target::Span(between(&first.key, &last.key));
+                let wide = self.locks.escalate(owner, span, Lock::Exclusive, settings);
+                // A patient transaction must not wait for keys that it does not write.
+                if !owner.is_patient() || !self.locks.is_contested(owner, &wide, Lock::Exclusive) {
+                    targets.push(wide);
+                    continue;
                 }
-                _ => targets.extend(run.iter().map(|it| Target::Key(it.key.clone()))),
             }
+            targets.extend(run.iter().map(|it| Target::Key(it.key.clone())));
         }
         targets
     }

@@ -101,6 +101,11 @@ impl Locks {
         held.filter(move |(_, held)| mode.max(*held) == Lock::Exclusive).map(|(owner, _)| owner)
     }
 
+    /// Returns whether the lock of another transaction excludes this one.
+    pub fn is_contested(&self, id: TransactionId, target: &Target, mode: Lock) -> bool {
+        self.conflicts(target, mode).any(|holder| holder != id)
+    }
+
     /// Returns the lock that a transaction must take for a target. Once its locks are heavy, that
     /// is one growing span for each prefix of keys, so that they stay small.
     pub fn escalate(

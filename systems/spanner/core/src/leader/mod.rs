@@ -8,26 +8,27 @@ mod locks;
 mod reads;
 mod resolution;
 mod upkeep;
+mod waits;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::mem;
 
-use bytes::Bytes;
 use groups::Groups;
 use model::{NodeId, Out};
-use spanner_keys::{Lock, Refusal, Span, Timestamp};
+use spanner_keys::{Refusal, Span, Timestamp};
 
 use crate::message::{
     Answer, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
 };
 use crate::mutant::Mutant;
 use crate::node::{Advice, Counts, Local, Node, Wait};
-use crate::range::{Range, RangeCommand, Target};
+use crate::range::{Range, RangeCommand};
 use crate::settings::Ticks;
 pub use commits::LOST_LOCK;
 use locks::{Locks, Promise};
 use upkeep::Load;
+use waits::Blockage;
 
 /// The number of retry periods after which a parked request that was not repeated is dropped.
 const PARKED_RETRIES: Ticks = 4;
@@ -51,6 +52,8 @@ pub struct Context<'a> {
 pub struct Leader {
     id: RangeId,
     pub floor: Timestamp,
+    /// The floor at its start. Until that time, an earlier leader may still confirm locks.
+    first_floor: Timestamp,
     phase: Phase,
     pub locks: Locks,
     parked: Vec<Parked>,
@@ -101,8 +104,10 @@ struct Parked {
     repeated_at: Ticks,
     /// The number of commands that must be applied before it continues.
     after: u64,
-    /// The owner of a lock that it waits for, and the key.
-    blocker: Option<(TransactionId, Bytes)>,
+    /// The locks that it waits for.
+    blockage: Option<Blockage>,
+    /// The first requests of the searches for deadlocks that have passed it within this tick.
+    searches: Vec<(NodeId, RequestId)>,
     /// Its answer, once its command is applied.
     memo: Option<Answer>,
 }
@@ -152,9 +157,11 @@ impl Leader {
         let decisions = head.outcomes.decisions.iter();
         // §4.1.1: the timestamps of successive leaders are disjoint.
         let ignores_lease = local.mutant == Some(Mutant::OverlappingLease);
+        let floor = if ignores_lease { head.closed } else { head.closed.max(head.lease) };
         Leader {
             id,
-            floor: if ignores_lease { head.closed } else { head.closed.max(head.lease) },
+            floor,
+            first_floor: floor,
             phase: if head.is_frozen { Phase::Resizing } else { Phase::Serving },
             locks,
             parked: Vec::new(),
@@ -196,9 +203,17 @@ impl Leader {
             return cx.out.send(from, Message::Answer(id, Answer::Waiting));
         }
         self.load.note(&request, &cx.local.settings);
-        let (since, repeated_at) = (now, now);
-        let parked =
-            Parked { from, id, request, since, repeated_at, after: 0, blocker: None, memo: None };
+        let parked = Parked {
+            from,
+            id,
+            request,
+            since: now,
+            repeated_at: now,
+            after: 0,
+            blockage: None,
+            searches: Vec::new(),
+            memo: None,
+        };
         self.examine(parked, cx);
     }
 
@@ -245,7 +260,7 @@ impl Leader {
             let mut waiting = mem::take(&mut self.parked);
             waiting.sort_by_key(Parked::contender);
             for parked in waiting {
-                let blocker = parked.blocker.as_ref().map(|(owner, _)| owner);
+                let blocker = parked.blockage.as_ref().and_then(|it| it.holders.last());
                 let is_blocked = blocker.is_some_and(|it| self.locks.owners.contains_key(it));
                 match is_blocked || self.applied < parked.after {
                     true => self.parked.push(parked),
@@ -272,28 +287,32 @@ impl Leader {
     /// Returns the requests that wait for locks.
     pub fn waits<'a>(&'a self, local: &'a Local) -> impl Iterator<Item = Wait> + 'a {
         self.parked.iter().filter_map(|parked| {
-            let (holder, key) = parked.blocker.clone()?;
+            let Blockage { holders, target, .. } = parked.blockage.as_ref()?;
             let time = local.settings.groups.tick * (local.now - parked.since) as u32;
             Some(Wait {
                 range: self.id,
-                key,
+                key: target.start().clone(),
                 waiter: parked.contender().map(|it| it.id),
-                holder,
+                holder: *holders.last()?,
                 time,
+                holders: holders.clone(),
             })
         })
     }
 
     fn examine(&mut self, mut parked: Parked, cx: &mut Context<'_>) {
-        parked.blocker = None;
+        parked.blockage = None;
         let progress = match parked.request.clone() {
             RangeRequest::Piece(piece) => self.take_piece(&piece, &mut parked, cx),
             RangeRequest::Inquire(commit, key, asker) => {
                 self.inquire(commit, &key, asker, &mut parked, cx)
             }
             RangeRequest::Resolved(commit, span) => self.note_resolved(commit, &span),
+            RangeRequest::Withdraw(id) => self.withdraw(parked.from, id, cx),
+            RangeRequest::Chase(path, id) => self.chase(path, parked.from, id, cx),
             _ if self.phase != Phase::Serving => Progress::Wait,
-            RangeRequest::Read(reads) => self.read(&reads, &mut parked, cx),
+            RangeRequest::Read(reads) => self.read(&reads, None, &mut parked, cx),
+            RangeRequest::Try(reads, attempt) => self.read(&reads, Some(attempt), &mut parked, cx),
             RangeRequest::Resolve(commit, at, asker) => {
                 self.resolve(commit, at, asker, &mut parked, cx)
             }
@@ -334,49 +353,14 @@ impl Leader {
         self.proposed
     }
 
-    /// Returns whether a transaction may take a lock. It wounds younger owners, and waits for older
-    /// ones (Rosenkrantz et al., 1978). Most waits end soon, so it wounds only after a delay,
-    /// unless a deadlock is likely.
-    fn make_way(
-        &mut self,
-        (me, mode): (Contender, Lock),
-        target: &Target,
-        parked: &mut Parked,
-        cx: &mut Context<'_>,
-    ) -> bool {
-        let mut others =
-            Vec::from_iter(self.locks.conflicts(target, mode).filter(|it| *it != me.id));
-        others.dedup();
-        let now = cx.local.now;
-        let is_late = now - parked.since >= cx.local.settings.wound_delay;
-        for id in others {
-            let is_upgrade = self.locks.owners.get(&me.id).is_some_and(|own| own.has_shared);
-            let Some(owner) = self.locks.owners.get_mut(&id) else { continue };
-            let is_open = owner.promise.is_none();
-            let wounds = me < (Contender { age: owner.age, id })
-                && (is_late || (is_upgrade && is_open))
-                && !cx.is_mutant(Mutant::NoWounds);
-            if wounds && owner.wounded_at.replace(now) != Some(now) {
-                // Harmless to forget: any transaction may be aborted. The gateway of a prepared one
-                // does that through its coordinator.
-                cx.out.send(id.gateway, Message::Wounded(id));
-            }
-            if wounds && is_open {
-                self.locks.release(id);
-                self.is_stirred = true;
-                cx.counts.wounds += 1;
-            } else {
-                parked.blocker = Some((id, target.start().clone()));
-            }
-        }
-        parked.blocker.is_none()
-    }
-
     /// Lets the parked requests try again, which may wound, and drops those that nobody repeats.
     fn review_parked(&mut self, cx: &mut Context<'_>) {
         let limit = PARKED_RETRIES * cx.local.settings.retry;
         self.parked.retain(|parked| cx.local.now - parked.repeated_at <= limit);
-        self.parked.iter_mut().for_each(|parked| parked.blocker = None);
+        for parked in &mut self.parked {
+            parked.begin_search(cx);
+            parked.blockage = None;
+        }
         self.is_stirred = true;
     }
 }
@@ -384,7 +368,9 @@ impl Leader {
 impl Parked {
     fn contender(&self) -> Option<Contender> {
         match &self.request {
-            RangeRequest::Read(reads) => reads.locker.map(|(contender, _)| contender),
+            RangeRequest::Read(reads) | RangeRequest::Try(reads, _) => {
+                reads.locker.map(|(contender, _)| contender)
+            }
             RangeRequest::Piece(piece) => Some(piece.owner),
             _ => None,
         }

@@ -6,10 +6,11 @@
 
 use alloc::vec::Vec;
 
-use spanner_keys::{Lock, Span, Timestamp};
+use spanner_keys::{Lock, Page, Read, Span, Timestamp};
 
+use super::waits::{Availability, Blockage};
 use super::{Context, Leader, Parked, Progress, refuse};
-use crate::message::{Answer, Claim, Reads};
+use crate::message::{Answer, Attempt, Claim, Reads, TransactionId};
 use crate::mutant::Mutant;
 use crate::range::{Budget, RangeCommand, Seen, Target};
 use crate::spans::{Keys, widen};
@@ -19,6 +20,7 @@ impl Leader {
     pub(super) fn read(
         &mut self,
         reads: &Reads,
+        attempt: Option<Attempt>,
         parked: &mut Parked,
         cx: &mut Context<'_>,
     ) -> Progress {
@@ -29,24 +31,36 @@ impl Leader {
         // Even if a lock is lost, its keys then change only after this time.
         self.floor = self.floor.max(reads.at);
         let mut pages = Vec::new();
-        // A key without versions may have been removed at any time up to the horizon.
-        let mut latest = if reads.locker.is_some() { cx.range.head.horizon } else { Timestamp(0) };
+        let mut latest = self.revealed_by_locks(reads, cx);
         let mut budget = Budget::new(&cx.local.settings);
-        for read in &reads.reads {
+        for (place, read) in reads.reads.iter().enumerate() {
             let seen = cx.range.read(read, at, cx.local.scanner, &mut budget);
             let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
-            let lock = reads.locker.map(|(owner, mode)| {
-                (
-                    owner,
-                    mode,
-                    self.locks.escalate(owner.id, passed.clone(), mode, &cx.local.settings),
-                )
-            });
-            let may_read = match &lock {
-                Some((owner, mode, target)) => self.make_way((*owner, *mode), target, parked, cx),
-                None => self.is_final(&passed, at, parked, cx),
-            };
-            if !may_read {
+            let mut lock = None;
+            if let Some(locker @ (owner, mode)) = reads.locker {
+                let is_gentle = owner.id.is_patient() || attempt.is_some();
+                let target = self.lock_target(owner.id, &passed, mode, is_gentle, cx);
+                let twin = if is_gentle { twin_of(&reads.reads, place) } else { None };
+                for wanted in [&target].into_iter().chain(&twin) {
+                    if attempt.is_none() && !self.make_way(locker, wanted, parked, cx) {
+                        return Progress::Wait;
+                    }
+                }
+                if attempt.is_some() {
+                    let wanted = [&target].into_iter().chain(&twin);
+                    match self.test_locks(locker, wanted, parked, cx) {
+                        Availability::Free => {}
+                        Availability::Soon => return Progress::Wait,
+                        Availability::Taken => {
+                            pages.push(Page::skipped(read));
+                            continue;
+                        }
+                    }
+                }
+                if attempt != Some(Attempt::Peek) {
+                    lock = Some((owner, mode, target));
+                }
+            } else if !self.is_final(&passed, at, parked, cx) {
                 return Progress::Wait;
             }
             if let Some(refusal) = cx.range.refusal(&passed, reads.known, at) {
@@ -64,6 +78,36 @@ impl Leader {
             }
         }
         Progress::Answer(Answer::Read(pages, latest, self.claim(reads, &cx.range.head.span)))
+    }
+
+    /// Returns the time that must pass before a client learns that it has these locks.
+    fn revealed_by_locks(&self, reads: &Reads, cx: &Context<'_>) -> Timestamp {
+        let head = &cx.range.head;
+        match reads.locker {
+            None => Timestamp(0),
+            // Its next read may take no lock. That must see the commits of earlier holders, which
+            // release their locks before their commit wait, and need not have written these keys.
+            Some((owner, _)) if owner.id.is_patient() => head.closed.max(self.first_floor),
+            // A key without versions may have been removed at any time up to the horizon.
+            Some(_) => head.horizon,
+        }
+    }
+
+    /// Returns the lock for the keys that a read has passed. A gentle one grows over no other lock.
+    fn lock_target(
+        &self,
+        id: TransactionId,
+        passed: &Target,
+        mode: Lock,
+        is_gentle: bool,
+        cx: &Context<'_>,
+    ) -> Target {
+        let wide = self.locks.escalate(id, passed.clone(), mode, &cx.local.settings);
+        if is_gentle && wide != *passed && self.locks.is_contested(id, &wide, mode) {
+            // The further locks grow from this span.
+            return Target::Span(passed.to_span());
+        }
+        wide
     }
 
     /// Returns the token of a transaction, for all that it has read in this range. A confirmation
@@ -114,7 +158,21 @@ impl Leader {
             |id: &_| self.locks.owners[id].promise.as_ref().is_some_and(|it| it.at <= at);
         let writer = self.locks.conflicts(target, Lock::Shared).find(may_write);
         let writer = writer.filter(|_| !cx.is_mutant(Mutant::IgnoresPrepared));
-        parked.blocker = writer.map(|id| (id, target.start().clone()));
+        parked.blockage = writer.map(|id| Blockage::new(id, target, Lock::Shared));
         writer.is_none()
     }
+}
+
+/// Returns the key next to a read's own, if one is the other followed by a zero. The two are
+/// locked together, or a transaction that waits for one would keep the other from its holder.
+fn twin_of(reads: &[Read], place: usize) -> Option<Target> {
+    let key = |place: usize| match reads.get(place)? {
+        Read::Get(key) => Some(key),
+        Read::Scan(_) => None,
+    };
+    let own = key(place)?;
+    let follows = |later: &[u8], earlier: &[u8]| later.strip_suffix(&[0]) == Some(earlier);
+    let next = key(place + 1).filter(|next| follows(next, own));
+    let previous = place.checked_sub(1).and_then(key).filter(|previous| follows(own, previous));
+    next.or(previous).cloned().map(Target::Key)
 }

@@ -43,7 +43,7 @@ impl Load {
 
     pub fn note(&mut self, request: &RangeRequest, settings: &Settings) {
         let key = match request {
-            RangeRequest::Read(reads) => match reads.reads.first() {
+            RangeRequest::Read(reads) | RangeRequest::Try(reads, _) => match reads.reads.first() {
                 Some(Read::Get(key)) => key,
                 Some(Read::Scan(scan)) => &scan.span.start,
                 None => return,

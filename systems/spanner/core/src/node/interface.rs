@@ -9,7 +9,7 @@ use bytes::Bytes;
 use model::{Moment, NodeId, Process};
 use replica::{ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
-use spanner_keys::{Refusal, Request, Response};
+use spanner_keys::{Refusal, Request, Response, SessionNumber, TransactionNumber};
 use truetime::MachineTime;
 
 use super::Member;
@@ -85,6 +85,8 @@ pub struct Overview {
     pub waits: Vec<Wait>,
     /// Half of the width of TrueTime's interval, unless the node has no time.
     pub epsilon: Option<Duration>,
+    /// The transactions of this node's clients that may have locks, each with its session.
+    pub lockers: Vec<(TransactionNumber, SessionNumber)>,
 }
 
 /// A request that waits for a lock.
@@ -100,6 +102,8 @@ pub struct Wait {
     pub holder: TransactionId,
     /// How long the request has waited.
     pub time: Duration,
+    /// All transactions whose locks exclude the request, with `holder`.
+    pub holders: Vec<TransactionId>,
 }
 
 /// A timer of a node or of one of its parts.

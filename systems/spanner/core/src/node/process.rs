@@ -112,6 +112,12 @@ impl Process for Node {
                 }
             }
             Message::Wounded(id) => self.with_gateway(out, |gateway, cx| gateway.wound(id, cx)),
+            Message::Chase(path, holder) => {
+                self.with_gateway(out, |gateway, cx| gateway.chase(&path, holder, cx))
+            }
+            Message::Interrupt(id, reason) => {
+                self.with_gateway(out, |gateway, cx| gateway.end_wait(id, reason, cx))
+            }
             Message::Routes(routes) => routes.into_iter().for_each(|route| self.learn(route)),
             Message::Locate => self.send_routes(from, out),
             Message::Status(status) => _ = self.statuses.insert(from, status),

@@ -303,7 +303,7 @@ impl Cluster {
     /// Returns a transaction that is younger than all before it.
     pub fn begin(&mut self) -> Transaction {
         self.last_id += 1;
-        Transaction { number: self.last_id, age: Timestamp(self.last_id) }
+        Transaction { number: self.last_id, age: Timestamp(self.last_id), session: 0 }
     }
 
     /// Commits writes, and returns their time.

@@ -64,10 +64,18 @@ pub(super) async fn serve(
 }
 
 impl Connection<'_> {
-    async fn next(&self) -> Result<Frame, End> {
-        let next = self.peer.input.next(self.peer.max_message_bytes);
-        let Some(limit) = self.session.idle_timeout() else { return Ok(next.await?) };
-        let (code, name) = match self.session.status() {
+    async fn next(&mut self) -> Result<Frame, End> {
+        let limit = self.session.idle_timeout();
+        let status = self.session.status();
+        let next = async {
+            tokio::select! {
+                biased;
+                frame = self.peer.input.next(self.peer.max_message_bytes) => frame,
+                never = self.session.idle() => match never {},
+            }
+        };
+        let Some(limit) = limit else { return Ok(next.await?) };
+        let (code, name) = match status {
             Status::Idle => ("57P05", "idle-session"),
             _ => ("25P03", "idle-in-transaction"),
         };

@@ -120,7 +120,7 @@ async fn run_session(
     output: &mut Output,
 ) -> End {
     let mut registration = front.sessions.register();
-    let session = match connect(startup, registration.key.session, front) {
+    let session = match connect(startup, registration.key.session, flags, front) {
         Ok(session) => session,
         Err(error) => return End::Fatal(error),
     };
@@ -130,7 +130,7 @@ async fn run_session(
     end
 }
 
-fn connect(startup: &Startup, number: i32, front: &Front) -> Result<Session, Error> {
+fn connect(startup: &Startup, number: i32, flags: &Spanner, front: &Front) -> Result<Session, Error> {
     let mut parameters = startup.all_settings().map_err(|word| {
         Error::new("0A000", format!("the option {word} is not supported: use -c NAME=VALUE"))
     })?;
@@ -139,6 +139,8 @@ fn connect(startup: &Startup, number: i32, front: &Front) -> Result<Session, Err
     }
     let own = [("user", &startup.user), ("database", &startup.database)];
     parameters.splice(..0, own.map(|(name, value)| (name.into(), value.clone())));
+    let isolation = flags.default_transaction_isolation.clone();
+    parameters.insert(0, ("default_transaction_isolation".into(), isolation));
     parameters.push(("synod.process_id".into(), number.to_string()));
     front.database.connect(&parameters)
 }

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use spanner_syntax::ast::{self, Alias, ChangeKind, Expr as Syntax};
+use spanner_syntax::ast::{self, Alias, ChangeKind, Expr as Syntax, LockStrength};
 use spanner_values::{Expr, Result, Type, Value, error, fail};
 
 use super::{Binder, Field};
 use crate::catalog::{Key, Relation, Table};
-use crate::plan::{Plan, Query, Tree};
+use crate::plan::{Plan, Query, RowLock, Tree};
 
 /// A table, with its stored expressions bound over its rows.
 pub struct Rules {
@@ -119,8 +119,13 @@ impl Binder<'_> {
                 (source, Action::Insert(row, conflict.transpose()?), fields)
             }
             ChangeKind::Update(_, from, filter) | ChangeKind::Delete(from, filter) => {
+                // An UPDATE takes the stronger lock only for a row whose unique values it changes.
+                let lock = RowLock::waiting(match change.kind {
+                    ChangeKind::Update(..) => LockStrength::NoKeyUpdate,
+                    _ => LockStrength::Update,
+                });
                 self.within(|binder| {
-                    let mut trees = vec![binder.stored_table(table, &alias, Some(true))?];
+                    let mut trees = vec![binder.stored_table(table, &alias, Some(lock))?];
                     binder.level().used.fill(true);
                     trees.extend(binder.tables(from)?);
                     let from = Tree::Inner(trees, binder.filter(filter.as_ref(), "WHERE")?);

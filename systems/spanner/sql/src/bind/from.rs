@@ -7,7 +7,7 @@ use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
 use super::{Binder, Field, Typed};
 use crate::catalog::{Column, Relation, Table, View};
-use crate::plan::{Plan, Source, Tree};
+use crate::plan::{Plan, RowLock, Source, Tree};
 use crate::system;
 
 /// The most tables of one FROM clause. The planner's work grows with their cube.
@@ -35,15 +35,19 @@ impl Binder<'_> {
         &mut self,
         table: &std::sync::Arc<Table>,
         alias: &Alias,
-        locking: Option<bool>,
+        lock: Option<RowLock>,
     ) -> Result<Tree> {
         self.note_use(&Relation::Table(table.clone()));
         let indexes = self.index_rules(table)?;
         self.needs_literals |=
             table.indexes.iter().any(|it| it.predicate.is_some() || it.columns().is_none());
-        let source =
-            Source::Table { table: table.clone(), indexes, is_exclusive: locking == Some(true) };
-        Ok(Tree::Leaf { source, columns: self.add_table(table, alias)?, captures: Vec::new() })
+        let source = Source::Table { table: table.clone(), indexes, lock };
+        let columns = self.add_table(table, alias)?;
+        if lock.is_some() {
+            // The lock needs the key of the row.
+            self.level().used[columns.end - 1] = true;
+        }
+        Ok(Tree::Leaf { source, columns, captures: Vec::new() })
     }
 
     /// Adds fields whose expressions are their columns within a part of the wide row.
@@ -98,6 +102,7 @@ impl Binder<'_> {
                 let hidden = (!is_lateral).then(|| {
                     (std::mem::take(&mut level.tables), std::mem::take(&mut level.fields))
                 });
+                self.pass_lock_down(&alias.name);
                 let (bound, captures, _) = self.capturing(|it| it.settled_query(query))?;
                 if let Some(names) = hidden {
                     (self.level().tables, self.level().fields) = names;
@@ -116,6 +121,7 @@ impl Binder<'_> {
                     return Err(Error::unsupported("this call in FROM"));
                 }
                 let alias = alias.clone().unwrap_or(named(&call.name.name));
+                self.refuse_lock_of(&alias.name, "a function")?;
                 let is_keywords = call.name.name == "pg_get_keywords";
                 self.has_system_table |= is_keywords;
                 let plan = Plan::Expand {
@@ -150,6 +156,7 @@ impl Binder<'_> {
                     return Err(Error::unsupported("a second reference to a correlated recursion"));
                 }
                 self.descend(common.height)?;
+                self.refuse_lock_of(&alias.name, "a WITH query")?;
                 return self.leaf(alias, common.fields, Source::Plan(common.plan), Vec::new());
             }
         }
@@ -168,8 +175,8 @@ impl Binder<'_> {
         });
         match self.catalog.find(name) {
             Ok((Relation::Table(table), oid)) if table.oid == oid => {
-                let locking = self.levels.iter().filter_map(|it| it.locking).max();
-                self.stored_table(table, alias, locking)
+                let lock = self.lock_of(&alias.name);
+                self.stored_table(table, alias, lock)
             }
             Ok((relation @ Relation::View(view), _)) => {
                 // A fence vouches only for a table that is read, and a view may read none.
@@ -195,6 +202,7 @@ impl Binder<'_> {
     /// Binds a view's query, which sees no name of the statement.
     fn view(&mut self, view: &View, alias: &Alias) -> Result<Tree> {
         let query = query_of(view)?;
+        self.pass_lock_down(&alias.name);
         let levels = std::mem::replace(&mut self.levels, vec![Default::default()]);
         let widths = std::mem::replace(&mut self.widths, view.uses.clone());
         let names = std::mem::take(&mut self.recursive_names);

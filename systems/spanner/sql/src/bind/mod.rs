@@ -8,6 +8,7 @@ mod change;
 mod expression;
 mod from;
 mod literals;
+mod locks;
 mod query;
 mod select;
 mod sequence_calls;
@@ -78,7 +79,7 @@ struct Level {
     /// Whether the subquery that is being bound reads anything outside itself.
     is_correlated: bool,
     common: Vec<CommonTable>,
-    locking: Option<bool>,
+    locks: Vec<ast::LockingClause>,
 }
 
 #[derive(Clone)]
@@ -115,6 +116,8 @@ pub struct Binder<'a> {
     pub sequence_calls: sequence_calls::SequenceCalls,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
+    /// The locking clauses of enclosing queries that apply to the next query.
+    inherited_locks: Vec<ast::LockingClause>,
     levels: Vec<Level>,
     /// The name of the view that is being bound.
     view: Option<String>,
@@ -144,6 +147,7 @@ impl<'a> Binder<'a> {
             has_system_table: false,
             sequence_calls: Default::default(),
             recursive_names: Vec::new(),
+            inherited_locks: Vec::new(),
             deepest: 0,
             levels: vec![Level { clause: Some("this clause"), ..Level::default() }],
             view: None,

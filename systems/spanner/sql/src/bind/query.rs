@@ -37,13 +37,18 @@ impl Binder<'_> {
     }
 
     pub(super) fn query(&mut self, query: &ast::Query) -> Result<Bound> {
+        let mut locks = std::mem::take(&mut self.inherited_locks);
+        locks.extend_from_slice(&query.locks);
         self.within(|binder| {
-            if query.locking.is_some() && matches!(query.body, Body::Set(..)) {
-                fail!(UNSUPPORTED, "FOR UPDATE is not allowed with UNION, INTERSECT or EXCEPT");
+            binder.takes_locks |= !locks.is_empty();
+            binder.level().locks = locks;
+            if let Body::Set(..) = query.body {
+                binder.refuse_locks_with("UNION, INTERSECT or EXCEPT")?;
             }
-            binder.level().locking = query.locking;
-            binder.takes_locks |= query.locking.is_some();
             binder.with(&query.with)?;
+            if let Body::Nested(_) = query.body {
+                binder.inherited_locks = std::mem::take(&mut binder.level().locks);
+            }
             let (source, fields) = match &query.body {
                 Body::Select(select) => {
                     let from = binder.tables(&select.from)?;

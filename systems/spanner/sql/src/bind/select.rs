@@ -46,12 +46,12 @@ impl Binder<'_> {
         if !sets.is_empty() && select.distinct.as_ref().is_some_and(|on| !on.is_empty()) {
             fail!(UNSUPPORTED, "set-returning functions are not supported with DISTINCT ON");
         }
-        if query.locking.is_some() && (grouping.is_some() || distinct.is_some()) {
-            fail!(
-                UNSUPPORTED,
-                "FOR UPDATE is not allowed with DISTINCT, GROUP BY or aggregate functions"
-            );
+        if grouping.is_some() || distinct.is_some() {
+            self.refuse_locks_with("DISTINCT, GROUP BY or aggregate functions")?;
+        } else if !windows.is_empty() || !sets.is_empty() {
+            self.refuse_locks_with("window functions or set-returning functions")?;
         }
+        self.check_locked_names()?;
         let used = std::mem::take(&mut self.level().used);
         let width =
             used.len() + grouping.as_ref().map_or(0, |it| it.aggregates.len() + it.keys.len());

@@ -4,7 +4,7 @@ use spanner_syntax::ast::{self, Constraint};
 use spanner_values::{Error, Expr, Result, Type, Value, Volatility, error, fail};
 
 use super::{decoded, plain};
-use crate::catalog::{Check, ForeignKey, Index, Key, Table};
+use crate::catalog::{Check, ForeignKey, Index, Key, Table, Timing};
 use crate::run::{Context, RowChange};
 
 /// PostgreSQL's limit.
@@ -43,11 +43,32 @@ impl Context {
                 self.add_index(oid, &index, Some(*is_primary)).await
             }
             Constraint::Check(expr) => self.add_check(&table, name, expr).await,
-            Constraint::Foreign { columns, parent, keys, on_delete, on_update } => {
+            Constraint::Foreign { .. } => {
+                self.add_foreign_key(&table, name, constraint, Timing::NotDeferrable).await
+            }
+            Constraint::Deferrable(key, is_deferred) => {
+                let timing =
+                    if *is_deferred { Timing::InitiallyDeferred } else { Timing::InitiallyImmediate };
+                self.add_foreign_key(&table, name, key, timing).await
+            }
+        }
+    }
+
+    async fn add_foreign_key(
+        &mut self,
+        table: &Table,
+        name: Option<&str>,
+        constraint: &Constraint,
+        timing: Timing,
+    ) -> Result<()> {
+        let Constraint::Foreign { columns, parent, keys, on_delete, on_update } = constraint else {
+            return Err(Error::unsupported("a deferrable constraint other than a foreign key"));
+        };
+        let oid = table.oid;
                 let parent = self.catalog().find_table(parent)?.clone();
                 let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
                 let name = name
-                    .map_or_else(|| self.choose_name(&table, &stem, "fkey"), |it| Ok(it.into()))?;
+                    .map_or_else(|| self.choose_name(table, &stem, "fkey"), |it| Ok(it.into()))?;
                 let ((parent_columns, parent_index), columns) =
                     (referenced(&parent, keys)?, table.column_list(columns)?);
                 let (on_delete, on_update) = (*on_delete, *on_update);
@@ -60,8 +81,9 @@ impl Context {
                     parent_index,
                     on_delete,
                     on_update,
+                    timing,
                 };
-                check_types(&table, &parent, &key)?;
+                check_types(table, &parent, &key)?;
                 self.edit_table(parent.oid, |_| {})?;
                 let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
                 for page in self.entries_of(oid).await?.chunks(self.transaction.page_rows()) {
@@ -70,9 +92,7 @@ impl Context {
                         .map(|it| Ok(RowChange { old: None, new: Some(decoded(&table, &it.1)?) }));
                     self.check_parents(&table, &key, &rows.collect::<Result<Vec<_>>>()?).await?;
                 }
-                Ok(())
-            }
-        }
+        Ok(())
     }
 
     async fn add_check(

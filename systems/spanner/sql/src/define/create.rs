@@ -26,7 +26,7 @@ impl Context {
         // A foreign key may refer to a key of this table that is declared after it.
         constraints.sort_by_key(|it| {
             (
-                matches!(it.1, Constraint::Foreign { .. }),
+                matches!(it.1, Constraint::Foreign { .. } | Constraint::Deferrable(..)),
                 !matches!(it.1, Constraint::Unique(_, true)),
             )
         });

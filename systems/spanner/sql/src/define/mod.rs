@@ -11,13 +11,13 @@ use std::sync::Arc;
 use spanner_keys::{Lock, Request};
 use spanner_syntax::ast::{self, Definition, Name, Statement};
 use spanner_values::stored::{decode_row, encode_key};
-use spanner_values::{Deparser, Expr, Result, Type, Value, code, fail};
+use spanner_values::{Deparser, Expr, Result, Value, code, fail};
 
 use crate::bind::{Binder, Rules};
 use crate::catalog::{Catalog, FIRST_OID, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
 use crate::store::{
-    Cursor, Entry, PAGE_ROWS, encode_filter, listing_conflict, prefix_span, refusal_error,
+    Cursor, Entry, PAGE_ROWS, listing_conflict, prefix_span, refusal_error,
 };
 
 /// The classes of the errors that another catalog may not cause.
@@ -40,6 +40,9 @@ impl Context {
             }
             Statement::Split(name, query) => {
                 self.split(name, query).await.map(|()| "ALTER TABLE".into())
+            }
+            Statement::Lock(names, mode, wait) => {
+                self.lock_tables(names, *mode, *wait).await.map(|()| "LOCK TABLE".into())
             }
             // Old versions are collected by themselves, and there are no statistics.
             Statement::Maintain(tag, names) => names
@@ -256,13 +259,7 @@ impl Context {
         if self.is_single {
             return Ok(());
         }
-        let never = Expr::Constant(false.into(), Type::Bool);
-        let no_rows = encode_filter(&[never], 0, &|_| Some(false.into()));
-        let mut cursor = [Cursor::scan(prefix_span(&index_prefix(table, 0)), false, no_rows)];
-        while !cursor[0].is_done() {
-            self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive).await?;
-        }
-        Ok(())
+        self.transaction.lock_rows(table, Lock::Exclusive.into()).await
     }
 
     /// Locks a table, and returns its keys and encoded rows.
@@ -270,8 +267,8 @@ impl Context {
         let (mut cursor, mut entries) =
             ([Cursor::scan(prefix_span(&index_prefix(table, 0)), false, None)], Vec::new());
         while !cursor[0].is_done() {
-            let page =
-                self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive).await?.remove(0);
+            let access = Lock::Exclusive.into();
+            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, access).await?.remove(0);
             self.frame.budget.take(page.len() * size_of::<Entry>())?;
             self.tick(page.len()).await?;
             entries.extend(page);
@@ -350,7 +347,7 @@ impl Context {
 }
 
 impl Table {
-    fn has_constraint(&self, name: &str) -> bool {
+    pub(crate) fn has_constraint(&self, name: &str) -> bool {
         let indexes = self.indexes.iter().filter(|it| it.is_constraint).map(|it| &it.name);
         indexes
             .chain(self.checks.iter().map(|it| &it.name))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use spanner_values::{Comparison, Expr, Volatility};
 
-use super::SortKey;
+use super::{RowLock, SortKey};
 use crate::bind::IndexRule;
 use crate::catalog::Table;
 
@@ -18,7 +18,7 @@ pub struct Scan {
     /// Its place in the wide row. The last column is the key of the row.
     pub columns: Range<usize>,
     pub used: Vec<bool>,
-    pub is_exclusive: bool,
+    pub lock: Option<RowLock>,
     pub terms: Vec<Expr>,
     pub path: Path,
 }

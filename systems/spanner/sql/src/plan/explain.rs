@@ -32,6 +32,7 @@ impl Explanation<'_> {
             Plan::Expand { .. } => "Function Scan".into(),
             Plan::Sort(_, _, kept) => if kept.is_empty() { "Sort" } else { "Top-N Sort" }.into(),
             Plan::Distinct(..) => "Unique".into(),
+            Plan::Lock(..) => "LockRows".into(),
             Plan::Limit(..) => "Limit".into(),
             Plan::Set(operator, ..) => format!("{operator:?}"),
             Plan::Shared(..) => "CTE Scan".into(),

@@ -103,7 +103,7 @@ fn leaf(
 ) -> Result<Planned> {
     let (offset, own) = (columns.start, vec![columns.clone()]);
     let narrow: Arc<Plan> = match source {
-        Source::Table { table, indexes, is_exclusive } => {
+        Source::Table { table, indexes, lock } => {
             let path = Path::choose(
                 &indexes,
                 offset,
@@ -113,7 +113,7 @@ fn leaf(
             );
             let is_ordered = path.is_ordered;
             let plan =
-                Plan::Scan(Scan { table, columns, used: used.to_vec(), is_exclusive, terms, path });
+                Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms, path });
             return Ok(Planned { plan, is_ordered, columns: own });
         }
         Source::Query(mut query) => {
@@ -150,7 +150,7 @@ fn join(
     };
     let (method, plan) = match (right, lookup) {
         (
-            Tree::Leaf { source: Source::Table { table, is_exclusive, .. }, columns, .. },
+            Tree::Leaf { source: Source::Table { table, lock, .. }, columns, .. },
             Some(path),
         ) => (
             Method::Lookup,
@@ -158,7 +158,7 @@ fn join(
                 table,
                 columns,
                 used: used.to_vec(),
-                is_exclusive,
+                lock,
                 terms: own,
                 path,
             }),
@@ -197,7 +197,7 @@ fn join(
 }
 
 impl Tree {
-    fn columns(&self) -> Vec<Range<usize>> {
+    pub(super) fn columns(&self) -> Vec<Range<usize>> {
         match self {
             Tree::Leaf { columns, .. } => vec![columns.clone()],
             Tree::Inner(items, _) => items.iter().flat_map(Tree::columns).collect(),

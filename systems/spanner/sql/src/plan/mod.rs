@@ -3,12 +3,14 @@
 mod access;
 mod explain;
 mod joins;
+mod locks;
 
 use std::ops::Range;
 use std::sync::Arc;
 
 pub use access::{Bound, Scan};
 pub use explain::Explanation;
+pub use locks::{Conditions, LockedTable, Locking, RowLock};
 use spanner_syntax::ast::{self, JoinKind, SetOperator};
 use spanner_values::{AggregateKind, Expr, Function, Result, Type, Volatility};
 
@@ -39,6 +41,8 @@ pub enum Plan {
     Sort(Arc<Plan>, Vec<SortKey>, Vec<Expr>),
     /// Keeps the first row for each value of these columns, or of all.
     Distinct(Arc<Plan>, Option<Vec<usize>>),
+    /// Locks rows that were read without locks, and drops those that no longer qualify.
+    Lock(Arc<Plan>, Box<Locking>),
     /// LIMIT and OFFSET.
     Limit(Arc<Plan>, [Expr; 2]),
     Set(SetOperator, bool, [Arc<Plan>; 2]),
@@ -138,7 +142,7 @@ pub enum Tree {
 }
 
 pub enum Source {
-    Table { table: Arc<Table>, indexes: Vec<IndexRule>, is_exclusive: bool },
+    Table { table: Arc<Table>, indexes: Vec<IndexRule>, lock: Option<RowLock> },
     Query(Box<Query>),
     Plan(Arc<Plan>),
 }
@@ -162,23 +166,17 @@ pub struct Query {
 
 impl Query {
     pub fn plan_rows(from: Tree, used: &[bool]) -> Result<Plan> {
-        Ok(joins::plan(from, Vec::new(), used, &[])?.plan)
+        let locking = Locking::of(&from, used);
+        let plan = joins::plan(from, Vec::new(), used, &[])?.plan;
+        Ok(match locking {
+            Some(locking) => Plan::Lock(plan.into(), locking.into()),
+            None => plan,
+        })
     }
 
     pub fn into_plan(self) -> Result<Plan> {
-        let Query {
-            from,
-            used,
-            grouping,
-            windows,
-            sets,
-            mut outputs,
-            shown,
-            distinct,
-            order,
-            limit,
-            offset,
-        } = self;
+        let Query { from, used, grouping, windows, sets, outputs, shown, distinct, .. } = self;
+        let Query { mut order, limit, offset, .. } = self;
         let null = || Expr::Constant(Default::default(), Type::Int8);
         let wanted: Vec<_> = match &grouping {
             Some(grouping) => grouping.extreme().into_iter().collect(),
@@ -187,9 +185,12 @@ impl Query {
             }
             None => Vec::new(),
         };
+        let locking = Locking::of(&from, &used);
         let joins::Planned { mut plan, is_ordered, .. } =
             joins::plan(from, Vec::new(), &used, &wanted)?;
-        let is_sorted = order.is_empty() || is_ordered && grouping.is_none();
+        if is_ordered && grouping.is_none() {
+            order.clear();
+        }
         if let Some(grouping) = grouping {
             if let (true, [(expr, _)]) = (is_ordered, &wanted[..]) {
                 let present =
@@ -207,26 +208,12 @@ impl Query {
         let is_steady =
             limit.iter().chain(&offset).all(|it| it.volatility() != Volatility::Volatile);
         let counts = [limit.unwrap_or_else(null), offset.unwrap_or_else(null)];
-        outputs.truncate(if is_sorted && distinct.is_none() { shown } else { usize::MAX });
-        let mut last = Vec::from_iter((0..shown).map(Expr::Column));
-        let is_postponed =
-            !is_sorted && distinct.is_none() && postpone(&mut outputs, &mut last, &order);
-        let needs_last = outputs.len() > shown || is_postponed;
-        plan = Plan::Project(plan.into(), outputs);
-        if !is_sorted {
-            let kept = if is_limited && is_steady && distinct.is_none() {
-                counts.to_vec()
-            } else {
-                Vec::new()
-            };
-            plan = Plan::Sort(plan.into(), order, kept);
-        }
-        if distinct.is_some() {
-            plan = Plan::Distinct(plan.into(), distinct);
-        }
-        if needs_last {
-            plan = Plan::Project(plan.into(), last);
-        }
+        let is_top = is_limited && is_steady && distinct.is_none();
+        let kept = if is_top { counts.to_vec() } else { Vec::new() };
+        plan = match locking {
+            Some(locking) => locking.plan((plan, used.len()), (outputs, shown), order, kept),
+            None => plan.finish((outputs, shown), order, kept, distinct),
+        };
         Ok(if is_limited { Plan::Limit(plan.into(), counts) } else { plan })
     }
 
@@ -304,6 +291,30 @@ impl Plan {
         if is_all { plan } else { Plan::Distinct(plan.into(), None) }
     }
 
+    /// Computes outputs, of which the first `shown` stay, sorts by them, and drops duplicates.
+    fn finish(
+        self,
+        (mut outputs, shown): (Vec<Expr>, usize),
+        order: Vec<SortKey>,
+        kept: Vec<Expr>,
+        distinct: Option<Vec<usize>>,
+    ) -> Plan {
+        let is_sorted = order.is_empty();
+        outputs.truncate(if is_sorted && distinct.is_none() { shown } else { usize::MAX });
+        let mut last = Vec::from_iter((0..shown).map(Expr::Column));
+        let is_postponed =
+            !is_sorted && distinct.is_none() && postpone(&mut outputs, &mut last, &order);
+        let needs_last = outputs.len() > shown || is_postponed;
+        let mut plan = Plan::Project(self.into(), outputs);
+        if !is_sorted {
+            plan = Plan::Sort(plan.into(), order, kept);
+        }
+        if distinct.is_some() {
+            plan = Plan::Distinct(plan.into(), distinct);
+        }
+        if needs_last { Plan::Project(plan.into(), last) } else { plan }
+    }
+
     fn filter(self, terms: Vec<Expr>) -> Plan {
         match Expr::all_of(terms) {
             Some(condition) => Plan::Filter(self.into(), condition),
@@ -324,6 +335,7 @@ impl Plan {
             | Plan::Expand { input, .. }
             | Plan::Sort(input, ..)
             | Plan::Distinct(input, _)
+            | Plan::Lock(input, _)
             | Plan::Limit(input, _)
             | Plan::Shared(_, input) => std::slice::from_ref(input),
         }

@@ -5,13 +5,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use spanner_keys::Lock;
+use spanner_syntax::ast::LockStrength;
 use spanner_values::stored::encode_key;
 use spanner_values::{Comparison, Error, Expr, Result, Row, Type, Value, cast, error, fit};
 
+use super::deferred::Side;
 use super::{Context, Operator, RowChange};
 use crate::bind::Rules;
 use crate::catalog::{ForeignKey, Relation, Table, index_prefix};
-use crate::plan::{Query, Source, Tree};
+use crate::plan::{Plan, Query, RowLock, Source, Tree};
+use crate::store::{Access, Mode, concurrent_update, key_lock};
 
 /// The further changes that actions have caused, whose own foreign keys are not yet checked.
 type Cascades = VecDeque<(Rules, Vec<RowChange>)>;
@@ -35,7 +38,11 @@ impl Context {
             {
                 self.act(rules, changes, 1, &mut waiting).await?;
                 for key in &rules.table.foreign_keys {
-                    self.check_parents(&rules.table, key, changes).await?;
+                    if self.deferred.defers(key) {
+                        self.deferred.add(key, Side::Child, new_references(key, changes));
+                    } else {
+                        self.check_parents(&rules.table, key, changes).await?;
+                    }
                 }
             }
             Ok(())
@@ -50,22 +57,27 @@ impl Context {
         key: &ForeignKey,
         changes: &[RowChange],
     ) -> Result<()> {
-        let is_changed = |it: &&RowChange| {
-            it.old.as_ref().map(|old| pick(&old.1, &key.columns))
-                != it.new.as_ref().map(|new| pick(new, &key.columns))
-        };
-        let wanted = changes
-            .iter()
-            .filter(is_changed)
-            .flat_map(|it| &it.new)
-            .map(|row| pick(row, &key.columns));
-        let missing =
-            self.missing(key, wanted.filter(|it| !it.contains(&Value::Null)).collect()).await?;
+        self.check_values(table, key, Side::Child, new_references(key, changes)).await
+    }
+
+    /// Fails if a row has one of these values in a foreign key, and no parent.
+    pub(super) async fn check_values(
+        &mut self,
+        table: &Arc<Table>,
+        key: &ForeignKey,
+        side: Side,
+        values: BTreeSet<Row>,
+    ) -> Result<()> {
+        let missing = self.missing(key, values).await?;
         // A cascade within the table may have changed the row again.
         let Some((_, row)) = self.children(table, key, &missing).await?.into_iter().next() else {
             return Ok(());
         };
-        let parent = &self.transaction.snapshot.catalog.table(key.parent)?.name;
+        let parent = self.transaction.snapshot.catalog.table(key.parent)?;
+        if side == Side::Parent {
+            return Err(self.orphan_error(parent, table, key, &pick(&row, &key.columns)));
+        }
+        let parent = &parent.name;
         let detail = format!(
             "{} is not present in table \"{parent}\".",
             self.describe(table, &key.columns, &pick(&row, &key.columns))
@@ -107,7 +119,10 @@ impl Context {
             });
             let moved: BTreeMap<Row, Option<Row>> = moved.collect();
             let mut gone: BTreeSet<Row> = moved.keys().cloned().collect();
-            if phase == 1 {
+            if phase == 1 && self.deferred.defers(key) {
+                self.deferred.add(key, Side::Parent, gone);
+                continue;
+            } else if phase == 1 {
                 gone = self.missing(key, gone).await?;
             }
             let children = self.children(child, key, &gone).await?;
@@ -144,6 +159,8 @@ impl Context {
                 };
                 caused.push(RowChange { old: Some((row_key, row)), new });
             }
+            let keys = Vec::from_iter(caused.iter().flat_map(|it| &it.old).map(|it| it.0.clone()));
+            self.transaction.check_unchanged(&keys).await?;
             self.apply(&child_rules, &caused, false).await?;
             cascades.push_back((child_rules, caused));
         }
@@ -168,8 +185,40 @@ impl Context {
         };
         let keys: Vec<Bytes> = values.iter().map(encode).collect();
         self.transaction.note_use(&Relation::Table(parent.clone()));
-        let found = self.transaction.get_all(&keys, Lock::Shared).await?;
+        let found = if self.transaction.mode == Mode::Locking {
+            self.transaction.get_all(&keys, Lock::Shared).await?
+        } else {
+            self.share_parents(&keys, index.number == 0).await?
+        };
         Ok(values.into_iter().zip(found).filter(|it| it.1.is_none()).map(|it| it.0).collect())
+    }
+
+    /// Reads the entries of a unique index, and shares the key locks of their rows.
+    async fn share_parents(
+        &mut self,
+        keys: &[Bytes],
+        is_primary: bool,
+    ) -> Result<Vec<Option<Bytes>>> {
+        let transaction = &mut self.transaction;
+        let mut rows = if is_primary { keys.to_vec() } else { Vec::new() };
+        let mut latest = loop {
+            let locks = Vec::from_iter(rows.iter().map(|row| key_lock(row)));
+            transaction.get_all(&locks, Lock::Shared).await?;
+            let latest = transaction.get_all(keys, Access::Latest).await?;
+            let named = Vec::from_iter(latest.iter().flatten().cloned());
+            if is_primary || named == rows {
+                break latest;
+            }
+            rows = named;
+        };
+        if transaction.is_repeatable() {
+            let seen = transaction.get_all(keys, Access::Query).await?;
+            if seen.iter().zip(&latest).any(|(seen, latest)| seen.is_some() && latest.is_none()) {
+                return Err(concurrent_update());
+            }
+            latest = seen;
+        }
+        Ok(latest)
     }
 
     /// Returns the rows whose foreign key has one of these values, with their keys.
@@ -196,17 +245,30 @@ impl Context {
         let source = Source::Table {
             table: table.clone(),
             indexes: self.rules(table)?.indexes,
-            is_exclusive: true,
+            lock: Some(RowLock { is_current: true, ..RowLock::waiting(LockStrength::Update) }),
         };
         let tree = Tree::Inner(
             vec![Tree::Leaf { source, columns: 0..width, captures: Vec::new() }],
             terms,
         );
         let plan = Query::plan_rows(tree, &vec![true; width])?.into();
-        let rows = Operator::new(&plan).collect(self, usize::MAX).await?.into_iter();
+        let rows = self.latest_rows(&plan).await?.into_iter();
         let keyed =
             |mut row: Row| (Bytes::copy_from_slice(row.pop().unwrap_or_default().bytes()), row);
         Ok(rows.filter(|row| values.contains(&pick(row, &key.columns))).map(keyed).collect())
+    }
+
+    /// Runs a plan in the present, and again if a row may have got another key meanwhile.
+    async fn latest_rows(&mut self, plan: &Arc<Plan>) -> Result<Vec<Row>> {
+        let statement_time = self.transaction.statement_time;
+        loop {
+            self.transaction.statement_time = None;
+            let rows = Operator::new(plan).collect(self, usize::MAX).await;
+            self.transaction.statement_time = statement_time;
+            if !std::mem::take(&mut self.frame.has_missed_row) || rows.is_err() {
+                return rows;
+            }
+        }
     }
 
     fn orphan_error(
@@ -242,6 +304,16 @@ impl Context {
         let (names, values): (Vec<_>, Vec<_>) = columns.iter().zip(values).map(pair).unzip();
         format!("Key ({})=({})", names.join(", "), values.join(", "))
     }
+}
+
+/// Returns the values to which changed rows newly refer.
+fn new_references(key: &ForeignKey, changes: &[RowChange]) -> BTreeSet<Row> {
+    let new_value = |change: &RowChange| {
+        let new = pick(change.new.as_ref()?, &key.columns);
+        let is_kept = change.old.as_ref().is_some_and(|old| pick(&old.1, &key.columns) == new);
+        (!is_kept && !new.contains(&Value::Null)).then_some(new)
+    };
+    changes.iter().filter_map(new_value).collect()
 }
 
 /// Returns whether a key is gone or replaced, if only by another spelling, as 1.0 by 1.00.

@@ -1,8 +1,10 @@
 //! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
 
+mod deferred;
 mod foreign;
 mod group;
 mod join;
+mod lock;
 mod operator;
 mod scan;
 mod sequence;
@@ -13,6 +15,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use deferred::{Deferred, Timings};
 pub use operator::Operator;
 pub use sequence::Sequences;
 use spanner_values::{
@@ -45,6 +48,11 @@ pub struct Context {
     pub is_read_only: bool,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
+    /// Whether the statement can begin again with its locks, because the client has seen nothing.
+    pub may_restart: bool,
+    /// Whether the statement has failed only in order to do so.
+    pub must_restart: bool,
+    pub deferred: Deferred,
     pub sequences: Sequences,
     pub notices: Vec<(&'static str, Report)>,
     pub frame: Frame,
@@ -63,6 +71,8 @@ pub struct Frame {
     pub is_row_by_row: bool,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
+    /// Whether a row that refers to another was gone when it was to be locked.
+    has_missed_row: bool,
     subqueries: Arc<[Subquery]>,
     slots: Vec<Value>,
     known: Vec<Option<Value>>,
@@ -84,6 +94,7 @@ impl Frame {
             budget: database.budget(database.limits.statement_bytes),
             is_row_by_row: false,
             listed: None,
+            has_missed_row: false,
             slots: vec![Value::Null; slots],
             known: vec![None; subqueries.len()],
             subqueries,
@@ -108,6 +119,9 @@ impl Context {
             statement_start: 0,
             is_read_only: false,
             is_single: false,
+            may_restart: false,
+            must_restart: false,
+            deferred: Deferred::default(),
             sequences: Sequences::default(),
             notices: Vec::new(),
             work: 0,
@@ -185,6 +199,8 @@ impl Context {
     pub fn show(&self, name: &str) -> Result<String> {
         if name.eq_ignore_ascii_case("transaction_read_only") {
             return Ok(if self.is_read_only { "on" } else { "off" }.into());
+        } else if name.eq_ignore_ascii_case("transaction_isolation") {
+            return Ok(self.transaction.isolation.name().into());
         }
         self.settings.get(name)
     }
@@ -311,7 +327,7 @@ impl Context {
             ("current_setting", [name, ..]) => self.show(&name.text().to_lowercase())?.into(),
             ("set_config", [name, value, is_local]) => {
                 let name = name.text().to_lowercase();
-                if name.starts_with("spanner.") || name == "transaction_read_only" {
+                if name.starts_with("spanner.") || ["transaction_read_only", "transaction_isolation"].contains(&&*name) {
                     fail!(UNSUPPORTED, "set_config cannot change \"{name}\": use SET");
                 }
                 self.set(&name, (!value.is_null()).then(|| value.text()), is_local.is_true())?;

@@ -22,6 +22,8 @@ pub struct Operator {
     pub(super) output: VecDeque<Row>,
     pub(super) is_done: bool,
     pub(super) has_started: bool,
+    /// Whether a sort ignores LIMIT, because its reader may drop rows.
+    pub(super) keeps_all: bool,
     pub(super) scan: ScanState,
     pub(super) join: Option<Box<JoinState>>,
     /// The rows returned so far, or the rows that LIMIT still allows.
@@ -41,6 +43,7 @@ impl Operator {
             output: VecDeque::new(),
             is_done: false,
             has_started: false,
+            keeps_all: false,
             scan: ScanState::default(),
             join: None,
             count: 0,
@@ -125,6 +128,8 @@ impl Operator {
             Plan::Join(join) => Box::pin(self.join(join, context, want)),
             Plan::Group(_, grouping, width) => Box::pin(self.group(grouping, *width, context)),
             Plan::Window(_, window) => Box::pin(self.window(window, context)),
+            Plan::Lock(_, locking) => Box::pin(self.lock(locking, context, want)),
+            Plan::Sort(_, keys, _) if self.keeps_all => Box::pin(self.sort(keys, &[], context)),
             Plan::Sort(_, keys, kept) => Box::pin(self.sort(keys, kept, context)),
             Plan::Expand { calls, is_numbered, .. } => {
                 Box::pin(self.expand(calls, *is_numbered, context, want))

@@ -3,14 +3,15 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use spanner_keys::{Lock, Span};
+use spanner_keys::Span;
+use spanner_syntax::ast::{LockStrength, LockWait};
 use spanner_values::stored::{ABSENT, decode_row, encode_key};
 use spanner_values::{Comparison, Expr, Result, Row, Value, error, like_prefix};
 
 use super::{Context, Operator};
 use crate::catalog::index_prefix;
 use crate::plan::{Bound, Scan};
-use crate::store::{Cursor, Entry, PAGE_ROWS, after_prefix, encode_filter};
+use crate::store::{Access, Cursor, Entry, Mode, PAGE_ROWS, after_prefix, encode_filter, key_lock};
 
 #[derive(Default)]
 pub struct ScanState {
@@ -91,10 +92,16 @@ impl Context {
         cursors: &mut [Cursor],
         limit: usize,
     ) -> Result<Vec<Vec<Row>>> {
-        let lock = if scan.is_exclusive { Lock::Exclusive } else { Lock::Shared };
-        let mut pages = self.transaction.fetch(cursors, limit, lock).await?;
+        let access = self.scan_access(scan);
+        let locks_keys =
+            scan.lock.is_some_and(|it| it.strength == LockStrength::Update && self.locks_in_scan(it));
+        let mut pages = if locks_keys && scan.path.is_point() && !scan.path.is_secondary() {
+            self.fetch_with_key_locks(cursors, access).await?
+        } else {
+            self.transaction.fetch(cursors, limit, access).await?
+        };
         if scan.path.is_secondary() {
-            self.follow(&mut pages, lock).await?;
+            self.follow(&mut pages, access, locks_keys).await?;
         }
         let (last, mut results) = (scan.columns.end - 1, Vec::with_capacity(pages.len()));
         for page in pages {
@@ -116,10 +123,46 @@ impl Context {
         Ok(results)
     }
 
+    fn scan_access(&self, scan: &Scan) -> Access {
+        let Some(lock) = scan.lock else { return Access::Query };
+        match self.locks_in_scan(lock) {
+            true if lock.wait == LockWait::NoWait => Access::Tried(lock.mode()),
+            true => Access::Locked(lock.mode()),
+            false if lock.is_current || self.transaction.mode == Mode::Locking => Access::Statement,
+            false => Access::Query,
+        }
+    }
+
+    /// Reads single rows, and takes their key locks in the same call.
+    async fn fetch_with_key_locks(
+        &mut self,
+        cursors: &mut [Cursor],
+        access: Access,
+    ) -> Result<Vec<Vec<Entry>>> {
+        let mut all = cursors.to_vec();
+        for cursor in &*cursors {
+            if let Cursor::Key(key) = cursor {
+                all.push(Cursor::Key(key_lock(key)));
+            }
+        }
+        let mut pages = self.transaction.fetch(&mut all, 1, access).await?;
+        pages.truncate(cursors.len());
+        cursors.swap_with_slice(&mut all[..pages.len()]);
+        Ok(pages)
+    }
+
     /// Replaces the entries of a secondary index by their rows.
-    pub(super) async fn follow(&mut self, pages: &mut [Vec<Entry>], lock: Lock) -> Result<()> {
-        let keys: Vec<Bytes> = pages.iter().flatten().map(|entry| entry.1.clone()).collect();
-        let values = self.transaction.get_all(&keys, lock).await?;
+    pub(super) async fn follow(
+        &mut self,
+        pages: &mut [Vec<Entry>],
+        access: Access,
+        locks_keys: bool,
+    ) -> Result<()> {
+        let mut keys: Vec<Bytes> = pages.iter().flatten().map(|entry| entry.1.clone()).collect();
+        if locks_keys {
+            keys.extend(Vec::from_iter(keys.iter().map(|key| key_lock(key))));
+        }
+        let values = self.transaction.get_all(&keys, access).await?;
         for (entry, (key, value)) in pages.iter_mut().flatten().zip(keys.into_iter().zip(values)) {
             *entry =
                 (key, value.ok_or_else(|| error!(DATA_CORRUPTED, "an index entry has no row"))?);

@@ -15,7 +15,7 @@ use spanner_values::{Result, Value, code, error, fail};
 
 use super::Context;
 use crate::catalog::{self, Relation, Sequence, index_prefix};
-use crate::store::{Mark, Mode, Restart, Transaction, prefix_span, refusal_error};
+use crate::store::{Mark, Restart, Transaction, prefix_span, refusal_error};
 
 /// A session's view of the sequences.
 #[derive(Default)]
@@ -182,10 +182,12 @@ impl Context {
     /// Makes sure that the transaction does not commit after a restart that it does not know.
     async fn guard(&mut self, sequence: &Sequence) -> Result<()> {
         let transaction = &mut self.transaction;
-        let is_safe = transaction.mode != Mode::Locking
+        let is_safe = transaction.is_final_reader()
             || transaction.base.is_some()
             || transaction.guarded.contains(&sequence.oid);
         if !is_safe {
+            transaction.begin_writing()?;
+            transaction.lock_reads().await?;
             if let Some((table, _)) = sequence.owner
                 && transaction.used.iter().any(|it| it.oid() == table)
             {
@@ -227,10 +229,8 @@ impl Context {
         }
         keys.push(state_key(sequence.oid));
         loop {
-            let mut own = Transaction::new(&caller.database, &caller.signal);
-            own.deadline = caller.deadline;
             // It is as old as its caller, or it could wait behind every later transaction.
-            own.id.age = caller.id.age;
+            let mut own = caller.helper();
             let error = match own.get_all(&keys, Lock::Exclusive).await {
                 Ok(mut stored) => {
                     // The fences have shown `own` every change of the sequence.
@@ -247,7 +247,7 @@ impl Context {
             };
             // A second `setval` would take back the values that others have got since the first.
             let leaves_gap = error.code == code::COMPLETION_UNKNOWN && state.is_none();
-            if error.code != code::SERIALIZATION && !leaves_gap {
+            if ![code::SERIALIZATION, code::DEADLOCK].contains(&error.code) && !leaves_gap {
                 return Err(error);
             }
             caller.pause(std::time::Duration::from_millis(1)).await?;

@@ -16,6 +16,7 @@ use spanner_values::{
 use super::{Context, Operator};
 use crate::bind::{Action, Change, Conflict, IndexRule, Rules};
 use crate::catalog::index_prefix;
+use crate::store::{Access, Mode, key_lock};
 
 /// PostgreSQL's limit on an index entry, and the map's on a value.
 const MAX_KEY_BYTES: usize = 2704;
@@ -37,6 +38,9 @@ impl Context {
             }
             Action::Update(_) | Action::Delete => self.changed_rows(change).await?,
         };
+        // The locks of a parent must not be taken before a wait for the row's own key.
+        let may_defer = may_defer
+            && (self.transaction.mode == Mode::Locking || change.rules.table.foreign_keys.is_empty());
         self.apply(
             &change.rules,
             &changes,
@@ -140,6 +144,8 @@ impl Context {
         assert!(self.is_single || !may_defer, "No later statement sees an unchecked key.");
         // Each addition is a key, its value, and if it must be new, its index and its row.
         let mut additions = Vec::new();
+        let mut removals = Vec::new();
+        let mut locks = Vec::new();
         for RowChange { old, new } in changes {
             let before = old
                 .as_ref()
@@ -165,9 +171,23 @@ impl Context {
             }
             for entry in before.into_iter().filter(|old| !after.iter().any(|it| it.key == old.key))
             {
-                self.transaction.buffer.write(entry.key, None, false)?;
+                // A deletion has its key lock from its scan.
+                if entry.unique.is_some() && new.is_some() {
+                    locks.push(key_lock(&entry.row_key));
+                }
+                removals.push(entry.key);
             }
             self.tick(1).await?;
+        }
+        if self.transaction.mode != Mode::Locking && !may_defer {
+            // It waits in the statement, as in PostgreSQL, and not in its commit.
+            let old_keys: HashSet<_> = changes.iter().flat_map(|it| &it.old).map(|it| &it.0).collect();
+            let added = additions.iter().filter(|it| it.2.is_none()).map(|it| &it.0);
+            locks.extend(removals.iter().chain(added).filter(|it| !old_keys.contains(it)).cloned());
+        }
+        self.transaction.get_all(&locks, Lock::Exclusive).await?;
+        for key in removals {
+            self.transaction.buffer.write(key, None, false)?;
         }
         for additions in additions.chunks(self.transaction.page_rows()) {
             let unknown: Vec<_> = additions
@@ -175,7 +195,7 @@ impl Context {
                 .filter(|it| it.2.is_some() && !may_defer)
                 .map(|it| it.0.clone())
                 .collect();
-            let mut stored = self.transaction.get_all(&unknown, Lock::Exclusive).await?.into_iter();
+            let mut stored = self.lock_new_keys(&unknown).await?.into_iter();
             for (key, value, unique) in additions {
                 let buffer = &mut self.transaction.buffer;
                 if let Some((index, row)) = unique
@@ -194,6 +214,42 @@ impl Context {
             self.tick(additions.len()).await?;
         }
         Ok(())
+    }
+
+    /// Locks keys that must be new, and returns their values. A snapshot must lack them too.
+    async fn lock_new_keys(&mut self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>> {
+        let stored = self.transaction.get_all(keys, Lock::Exclusive).await?;
+        if stored.iter().all(Option::is_none) {
+            self.transaction.check_unchanged(keys).await?;
+        }
+        Ok(stored)
+    }
+
+    /// Returns the values of the keys in the arbiters of ON CONFLICT, and locks what may change.
+    async fn lock_claims(&mut self, keys: Vec<Bytes>, updates: bool) -> Result<HashMap<Bytes, Bytes>> {
+        let transaction = &mut self.transaction;
+        let mut stored = HashMap::new();
+        let mut locked = Vec::new();
+        let mut rows = Vec::new();
+        if transaction.mode == Mode::Locking {
+            locked.clone_from(&keys);
+        } else {
+            for (key, value) in keys.iter().zip(transaction.get_all(&keys, Access::Latest).await?) {
+                match value {
+                    Some(value) if !updates => _ = stored.insert(key.clone(), value),
+                    _ => {
+                        rows.extend(value.filter(|_| !is_row_key(key)));
+                        locked.push(key.clone());
+                    }
+                }
+            }
+        }
+        // An UPDATE locks a row before its entries, and another order could deadlock with it.
+        transaction.get_all(&rows, Lock::Exclusive).await?;
+        let values = transaction.get_all(&locked, Lock::Exclusive).await?;
+        stored.extend(locked.into_iter().zip(values).filter_map(|it| Some((it.0, it.1?))));
+        transaction.check_unchanged(&[keys, rows].concat()).await?;
+        Ok(stored)
     }
 
     /// Adds an existing row to an index that this transaction is building.
@@ -349,9 +405,7 @@ impl Context {
             self.check(rules, row).await?;
             keys.extend(self.claims(rules, conflict, row)?);
         }
-        let values = self.transaction.get_all(&keys, Lock::Exclusive).await?;
-        let mut stored: HashMap<Bytes, Bytes> =
-            keys.into_iter().zip(values).filter_map(|it| Some((it.0, it.1?))).collect();
+        let mut stored = self.lock_claims(keys, !conflict.assignments.is_empty()).await?;
         let (mut taken, mut changes, width) =
             (HashSet::new(), Vec::new(), rules.table.columns.len());
         for row in rows {
@@ -368,8 +422,8 @@ impl Context {
                 None => RowChange { old: None, new: Some(row) },
                 Some(entry) => {
                     let mut pages = [vec![entry]];
-                    if pages[0][0].0[4] != 0 {
-                        self.follow(&mut pages, Lock::Exclusive).await?;
+                    if !is_row_key(&pages[0][0].0) {
+                        self.follow(&mut pages, Lock::Exclusive.into(), false).await?;
                     }
                     let ((key, value), mut both) =
                         (pages[0].remove(0), vec![Value::Null; width + 1]);
@@ -407,6 +461,10 @@ struct IndexEntry {
     row_key: Bytes,
     /// The position of its index in the rules, if the key must be unique.
     unique: Option<usize>,
+}
+
+fn is_row_key(key: &[u8]) -> bool {
+    key[size_of::<u32>()] == 0
 }
 
 fn encoded(row: &Row) -> Result<Bytes> {

@@ -7,13 +7,14 @@ use spanner_syntax::ast::{self, Control, Statement};
 use spanner_values::stored::decode_row;
 use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, parse_bool};
 
-use super::execute::{Arguments, Output, Portal};
+use super::execute::{Arguments, Portal};
+use super::output::Output;
 use super::{Prepared, Session, check_count, undefined_portal};
 use crate::bind::Binder;
 use crate::catalog::{Catalog, Column};
-use crate::run::duplicate_error;
-use crate::settings::Settings;
-use crate::store::{Mark, Mode, Snapshot, Transaction, refusal_error};
+use crate::run::{Deferred, Timings, duplicate_error};
+use crate::settings::{Settings, parse_isolation};
+use crate::store::{Mark, Mode, Transaction, refusal_error};
 use crate::{CHANGED_RESULT, Client, Task};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -36,6 +37,7 @@ pub struct Savepoint {
     settings: [Settings; 2],
     pub is_read_only: bool,
     portals: Vec<String>,
+    timings: Timings,
 }
 
 impl Session {
@@ -57,6 +59,10 @@ impl Session {
             let context = &mut self.context;
             let is_unused = !context.transaction.has_locks && context.transaction.buffer.is_empty();
             assert!(is_unused, "A transaction inherits no locks and no writes.");
+            if self.inherited_age.is_some() {
+                context.transaction.lock_reads_briefly();
+            }
+            context.transaction.set_isolation(context.settings.isolation());
             context.transaction.id.age =
                 self.inherited_age.take().unwrap_or_else(|| self.database.new_age());
             context.environment.transaction_start = context.clock();
@@ -80,6 +86,8 @@ impl Session {
         let age = context.transaction.id.age;
         context.transaction = Transaction::new(&self.database, &context.transaction.signal);
         context.transaction.id.age = age;
+        context.transaction.signal.release_time();
+        context.deferred = Deferred::default();
         if has_committed {
             self.committed = context.lasting.clone();
         }
@@ -101,6 +109,9 @@ impl Session {
     }
 
     pub(super) async fn commit(&mut self) -> Result<()> {
+        if !self.context.deferred.is_empty() {
+            Box::pin(self.context.check_deferred(true)).await?;
+        }
         self.context.guard_before_commit().await?;
         match self.context.transaction.commit().await? {
             Ok(time) => self.commit_timestamp = time.or(self.commit_timestamp),
@@ -127,10 +138,7 @@ impl Session {
     }
 
     fn read_at(&mut self, time: Timestamp) {
-        // The catalog of that time is read when the first name is not found.
-        (self.context.transaction.mode, self.context.transaction.snapshot) =
-            (Mode::At(time), Snapshot::default());
-        self.context.transaction.listing = None;
+        self.context.transaction.read_at(Some(time));
         self.context.is_read_only = true;
     }
 
@@ -179,6 +187,14 @@ impl Session {
                 | Control::Declare(..)
                 | Control::Prepare(..) => {
                     Box::pin(self.indirect(control, portal, output, is_last)).await
+                }
+                Control::SetConstraints(names, defers) => {
+                    if self.block == Block::Fresh && is_last {
+                        let message = "SET CONSTRAINTS can only be used in transaction blocks";
+                        self.context.notify("WARNING", code::NO_TRANSACTION, message.into());
+                    }
+                    self.context.set_constraints(names.as_deref(), *defers).await?;
+                    Ok("SET CONSTRAINTS".into())
                 }
                 _ => self.adjust(control).map(String::from),
             }
@@ -237,6 +253,7 @@ impl Session {
                 settings: context.save_settings(),
                 is_read_only: context.is_read_only,
                 portals: self.portals.keys().cloned().collect(),
+                timings: context.deferred.timings.clone(),
             });
             return Ok("SAVEPOINT");
         }
@@ -256,6 +273,7 @@ impl Session {
             context.sequences.forget_all();
         }
         context.restore_settings(settings);
+        context.deferred.timings = self.savepoints[index].timings.clone();
         self.portals.retain(|name, _| portals.contains(name));
         self.block = Block::Explicit;
         Ok("ROLLBACK")
@@ -287,6 +305,9 @@ impl Session {
                 "CLOSE CURSOR ALL"
             }
             Control::Nothing(tag) => tag,
+            Control::Listen(_) => return Err(Error::unsupported("LISTEN")),
+            Control::Notify(..) => return Err(Error::unsupported("NOTIFY")),
+            Control::Unlisten(_) => "UNLISTEN",
             Control::DiscardSequences => {
                 self.context.sequences = Default::default();
                 "DISCARD SEQUENCES"
@@ -323,9 +344,8 @@ impl Session {
         }
         if let Some(time) = time {
             self.read_at(time);
-        } else if let Mode::At(_) = self.context.transaction.mode {
-            self.context.transaction.mode = Mode::Strong;
-            self.context.transaction.snapshot = self.database.snapshot();
+        } else {
+            self.context.transaction.read_at(None);
         }
     }
 
@@ -345,10 +365,23 @@ impl Session {
                         ACTIVE_TRANSACTION,
                         "transaction read-write mode must be set before any query"
                     );
-                } else if !is_on {
-                    transaction.mode = Mode::Locking;
+                } else if !is_on && self.context.is_read_only {
+                    transaction.set_isolation(transaction.isolation);
                 }
                 self.context.is_read_only = is_on;
+            }
+            ("transaction_isolation", value) => {
+                let default = self.context.settings.isolation();
+                let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
+                if isolation == transaction.isolation {
+                    return Ok(());
+                } else if has_begun || !self.savepoints.is_empty() {
+                    fail!(
+                        ACTIVE_TRANSACTION,
+                        "SET TRANSACTION ISOLATION LEVEL must be called before any query"
+                    );
+                }
+                transaction.set_isolation(isolation);
             }
             ("spanner.read_timestamp", _) if has_begun => {
                 fail!(ACTIVE_TRANSACTION, "the read timestamp must be set before any query")

@@ -4,7 +4,7 @@ use spanner_syntax::ast::Name;
 use spanner_values::{Error, Result, Row, Type, Value, fail, fit};
 
 use super::Session;
-use super::execute::Output;
+use super::output::Output;
 use crate::Message;
 use crate::catalog::Table;
 use crate::copy::{Fields, Format, Reader};

@@ -13,17 +13,17 @@ use spanner_values::{Environment, Error, Result, Row, Type, Value, code, fail};
 use super::Session;
 use super::compile::{Compiled, Prepared, Work};
 use super::control::Block;
+use super::output::Output;
 use crate::bind::Action;
 use crate::copy::{Format, binary};
 use crate::run::{Frame, Operator};
-use crate::store::{Budget, Mode};
-use crate::{CHANGED_RESULT, Client, Column, Message, Task};
+use crate::store::{Budget, Isolation, Mark, Mode};
+use crate::{CHANGED_RESULT, Client, Message, Task};
 
-pub const PACKET_BYTES: usize = 64 << 10;
-/// A generous estimate of a command tag or a notice.
-const TAG_BYTES: usize = 64;
 /// A statement keeps its age, so it wins long before this many attempts.
 const MAX_ATTEMPTS: u64 = 200;
+/// The most times that a statement begins again in search of rows that have got another key.
+const MAX_RESTARTS: u64 = 8;
 
 pub struct Portal {
     prepared: Arc<Prepared>,
@@ -48,29 +48,12 @@ struct Running {
     rows: Operator,
     /// The state of the statement while its portal is suspended.
     frame: Option<Frame>,
+    /// The time that the statement reads, if it has one of its own.
+    time: Option<Timestamp>,
     types: Vec<Type>,
     copy: Option<Format>,
     /// The command tag, and whether the number of rows follows it.
     tag: (String, bool),
-}
-
-/// The messages of one execution.
-pub struct Output<'a> {
-    pub client: &'a mut dyn Client,
-    /// Whether the rows follow a RowDescription.
-    describes: bool,
-    pub limit: usize,
-    /// The verb of the command tag, if it is not the statement's own.
-    pub verb: Option<&'static str>,
-    columns: Option<Vec<Column>>,
-    copy_response: Option<Message<'static>>,
-    is_copy: bool,
-    bytes: Vec<u8>,
-    ends: Vec<usize>,
-    /// Whether the client has seen anything of this execution.
-    pub has_sent: bool,
-    /// About how many bytes the client was given.
-    pub sent_bytes: usize,
 }
 
 impl Portal {
@@ -126,78 +109,6 @@ impl Arguments {
     }
 }
 
-impl<'a> Output<'a> {
-    pub fn new(client: &'a mut dyn Client, describes: bool, limit: usize) -> Self {
-        let (bytes, ends) = (Vec::new(), Vec::new());
-        Output {
-            client,
-            describes,
-            limit,
-            verb: None,
-            columns: None,
-            copy_response: None,
-            is_copy: false,
-            bytes,
-            ends,
-            has_sent: false,
-            sent_bytes: 0,
-        }
-    }
-
-    pub fn describe(&mut self, compiled: &Compiled) {
-        self.columns = self.describes.then(|| compiled.columns(&[])).flatten();
-    }
-
-    pub fn add_row(
-        &mut self,
-        row: &[Value],
-        types: &[Type],
-        formats: &[bool],
-        environment: &Environment,
-    ) {
-        self.bytes.extend((types.len() as u16).to_be_bytes());
-        for (index, (value, ty)) in row.iter().zip(types).enumerate() {
-            ty.write_field(value, formats.get(index) == Some(&true), environment, &mut self.bytes);
-        }
-        self.ends.push(self.bytes.len());
-    }
-
-    fn add_line(&mut self, format: &Format, fields: &[Option<String>]) {
-        format.write(fields, &mut self.bytes);
-        self.ends.push(self.bytes.len());
-    }
-
-    fn begin_copy(&mut self, format: &Format, columns: usize) {
-        (self.is_copy, self.limit) = (true, usize::MAX);
-        self.copy_response = Some(Message::CopyOut(columns as u16, format.is_binary));
-        if format.is_binary {
-            // It travels with the first row, or with the trailer.
-            self.bytes.extend(binary::HEADER);
-        } else if format.has_header {
-            format.write_header(&mut self.bytes);
-            self.ends.push(self.bytes.len());
-        }
-    }
-
-    fn release(&mut self) {
-        let described = self.columns.iter().flatten().map(|it| size_of::<Column>() + it.name.len());
-        self.sent_bytes += described.sum::<usize>() + self.bytes.len() + TAG_BYTES;
-        self.columns.take().inspect(|columns| self.client.send(Message::Columns(columns)));
-        self.copy_response.take().inspect(|response| self.client.send(*response));
-        let mut start = 0;
-        for end in self.ends.drain(..) {
-            let bytes = &self.bytes[std::mem::replace(&mut start, end)..end];
-            self.client.send(if self.is_copy {
-                Message::CopyData(bytes)
-            } else {
-                Message::Row(bytes)
-            });
-        }
-        self.bytes.clear();
-        self.has_sent = true;
-    }
-}
-
 impl Session {
     /// Runs a portal, and sends its rows and its end.
     pub(super) async fn run(
@@ -247,6 +158,8 @@ impl Session {
             Some(_) if portal.running.is_some() => self.stream(portal, output).await,
             Some(statement) => self.repeat(statement, portal, output, is_last).await,
         };
+        self.context.may_restart = false;
+        self.context.transaction.end_statement();
         self.context.frame = Frame::new(&self.database, Arc::default(), 0, Vec::new());
         self.context.sequences.release(&self.context.transaction.snapshot.catalog);
         if self.block == Block::Fresh {
@@ -271,19 +184,24 @@ impl Session {
             Box::pin(self.complete_portals()).await?;
         }
         let transaction = &mut self.context.transaction;
+        if transaction.time_to_unlock() == Some(Duration::ZERO) {
+            let found = transaction.race(Box::pin(transaction.find_snapshot())).await?;
+            transaction.unlock_reads(found);
+        }
         transaction.buffer.set_keeps_undo(!is_single, !self.savepoints.is_empty());
-        let (mark, used, had_locks, mode) = (
-            transaction.buffer.mark(),
-            transaction.used.len(),
-            transaction.has_locks,
-            transaction.mode,
-        );
+        let mark = transaction.buffer.mark();
+        let used = transaction.used.len();
+        let mode = transaction.mode;
+        let is_first = !transaction.has_locks
+            && !transaction.has_logged_reads()
+            && !transaction.is_repeatable();
         let had_listed = transaction.listing.is_some();
         let settings = self.context.save_settings();
         let returned = self.context.sequences.returned.clone();
         self.context.sequences.has_set = false;
         self.context.is_single = is_single;
         for attempt in 1.. {
+            self.context.may_restart = attempt <= MAX_RESTARTS;
             let error = match self.attempt(statement, portal, output, is_single).await {
                 Err(error) if !output.has_sent && attempt < MAX_ATTEMPTS => error,
                 outcome => return outcome,
@@ -292,19 +210,18 @@ impl Session {
             self.context.notices.clear();
             let transaction = &mut self.context.transaction;
             transaction.used.truncate(used);
-            transaction.mode = mode;
             if !had_listed {
                 transaction.listing = None;
             }
-            let is_held_back = transaction.outdated_listing().is_some_and(|it| it.is_fixed);
-            if self.context.sequences.has_set {
+            let reached = transaction.mode;
+            if is_first && !transaction.is_repeatable() || is_single {
+                transaction.mode = mode;
+            }
+            if !self.prepare_retry(&error, is_first, attempt).await? {
+                self.context.transaction.mode = reached;
                 return Err(error);
-            } else if error.code == code::SERIALIZATION && !had_locks && !is_held_back {
-                transaction.restart();
-                transaction.catch_up()?;
-                transaction.pause(Duration::from_millis(attempt / 4)).await?;
-            } else if !self.has_newer_catalog(&error).await? {
-                return Err(error);
+            } else if is_first {
+                self.context.transaction.forget_reads();
             }
             // Only a retry takes back steps of the transaction's own sequences. After an error, the
             // writes end with the transaction or its savepoint.
@@ -315,11 +232,67 @@ impl Session {
         fail!(INTERNAL, "a statement has too many attempts")
     }
 
+    /// Returns whether a statement can begin again after an error, and makes its transaction ready.
+    /// `is_first` says that the transaction had neither read nor locked anything before it.
+    async fn prepare_retry(&mut self, error: &Error, is_first: bool, attempt: u64) -> Result<bool> {
+        let is_single = self.context.is_single;
+        let transaction = &mut self.context.transaction;
+        let is_held_back = transaction.outdated_listing().is_some_and(|it| it.is_fixed);
+        let is_serializable = transaction.isolation == Isolation::Serializable;
+        let is_conflict = match error.code {
+            code::SERIALIZATION => is_single || !transaction.is_repeatable(),
+            code::DEADLOCK => is_single && is_serializable,
+            _ => false,
+        };
+        if std::mem::take(&mut self.context.must_restart) {
+            Ok(true)
+        } else if self.context.sequences.has_set {
+            Ok(false)
+        } else if is_conflict && is_first && !is_held_back {
+            transaction.restart();
+            transaction.catch_up()?;
+            transaction.pause(Duration::from_millis(attempt / 4)).await?;
+            Ok(true)
+        } else if error.code.starts_with("42") && transaction.leave_outdated_snapshot().await? {
+            Ok(true)
+        } else {
+            self.has_newer_catalog(error).await
+        }
+    }
+
+    /// Chooses how the transaction reads, as far as the kind of its statement tells.
+    async fn begin_statement(&mut self, statement: &Statement, is_single: bool) -> Result<()> {
+        let may_write = self.may_write_later(is_single);
+        let is_writable = !self.context.is_read_only;
+        let transaction = &mut self.context.transaction;
+        transaction.statement_time = None;
+        match statement {
+            Statement::Lock(..) => {}
+            Statement::Define(..) if is_writable => transaction.begin_defining().await?,
+            Statement::Query(_) | Statement::Explain(_) | Statement::CopyOut(..) => {
+                if !is_single {
+                    transaction.begin_snapshot(may_write).await?;
+                }
+            }
+            _ if is_writable => {
+                transaction.begin_snapshot(true).await?;
+                transaction.begin_writing()?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn may_write_later(&self, is_single: bool) -> bool {
+        let stays_read_only = self.savepoints.iter().all(|it| it.is_read_only);
+        !(is_single || self.context.is_read_only && stays_read_only)
+    }
+
     /// Returns whether an error may be due to an outdated catalog, which is now replaced. Fails if
     /// the catalog cannot be read, since an error such as a missing table may then be false.
     async fn has_newer_catalog(&mut self, error: &Error) -> Result<bool> {
         let transaction = &mut self.context.transaction;
-        let is_final = ["08", "25", "5", "72", code::COMPLETION_UNKNOWN]
+        let is_final = ["08", "25", "5", "72", code::DEADLOCK, code::COMPLETION_UNKNOWN]
             .iter()
             .any(|it| error.code.starts_with(it));
         let is_aborted = transaction.is_lost && error.code == code::SERIALIZATION;
@@ -363,25 +336,21 @@ impl Session {
         is_single: bool,
     ) -> Result<Option<String>> {
         super::room::check(&*self.database.map, statement)?;
+        self.begin_statement(statement, is_single).await?;
         let compiled = self.current_plan(portal, is_single).await?;
         if self.context.transaction.listing.is_some() {
             Box::pin(self.renew_listing()).await?;
         }
         let parameters = portal.arguments.values(&compiled, &self.context.environment)?;
-        let context = &mut self.context;
-        if compiled.takes_locks
-            && (context.is_read_only || context.transaction.mode != Mode::Locking)
-        {
+        let may_write = self.may_write_later(is_single);
+        let transaction = &mut self.context.transaction;
+        if compiled.takes_locks && self.context.is_read_only {
             fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
-        } else if !compiled.takes_locks
-            && context.transaction.mode == Mode::Locking
-            && (is_single
-                || context.is_read_only
-                    && self.savepoints.iter().all(|it| it.is_read_only)
-                    && !context.transaction.has_locks
-                    && context.transaction.buffer.is_empty())
-        {
-            context.transaction.mode = Mode::Strong;
+        } else if compiled.takes_locks {
+            transaction.begin_snapshot(true).await?;
+            transaction.begin_writing()?;
+        } else if !matches!(statement, Statement::Lock(..)) {
+            transaction.begin_reading(is_single, may_write);
         }
         self.begin_frame(&compiled, parameters).await?;
         let reads = self.context.transaction.reads;
@@ -391,24 +360,7 @@ impl Session {
         let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
         portal.running = Some(running);
         let tag = if is_query { self.stream(portal, output).await? } else { None };
-        // No fence has vouched for the plan of a statement that has touched no data.
-        let transaction = &mut self.context.transaction;
-        if transaction.reads == reads
-            && !compiled.relations.is_empty()
-            && (is_query || transaction.buffer.mark() == mark)
-        {
-            if !compiled.reads_catalog {
-                transaction.refresh(Timestamp::default()).await?;
-            }
-            transaction.confirm_locks().await?;
-        } else if transaction.reads != reads
-            && transaction.mode == Mode::Locking
-            && !is_single
-            && may_miss_fence(&compiled, is_single)
-        {
-            // Its reads may be newer than the definition of a table that it has not read.
-            transaction.revalidate().await?;
-        }
+        self.confirm_plan(&compiled, reads, mark).await?;
         if is_single && (compiled.takes_locks || tag.is_some()) {
             self.commit().await?;
         }
@@ -423,6 +375,31 @@ impl Session {
         let tag = self.stream(portal, output).await;
         self.context.transaction.signal = signal;
         tag
+    }
+
+    /// Makes sure that a statement has used a current plan. `reads` and `mark` are from its start.
+    async fn confirm_plan(&mut self, compiled: &Compiled, reads: u64, mark: Mark) -> Result<()> {
+        let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
+        let is_single = self.context.is_single;
+        // No fence has vouched for the plan of a statement that has touched no data.
+        let transaction = &mut self.context.transaction;
+        if transaction.reads == reads
+            && !compiled.relations.is_empty()
+            && (is_query || transaction.buffer.mark() == mark)
+        {
+            if !compiled.reads_catalog {
+                transaction.refresh(Timestamp::default()).await?;
+            }
+            transaction.confirm_locks().await?;
+        } else if transaction.reads != reads
+            && matches!(transaction.mode, Mode::Locking | Mode::Committed)
+            && !is_single
+            && may_miss_fence(compiled, is_single)
+        {
+            // Its reads may be newer than the definition of a table that it has not read.
+            transaction.revalidate().await?;
+        }
+        self.context.transaction.lock_reads().await
     }
 
     /// Notes what a plan uses, and sets up the state in which it runs.
@@ -492,7 +469,7 @@ impl Session {
             }
             _ => (Box::pin(self.context.utility(statement)).await?, false),
         };
-        Ok(Running { rows, frame: None, types, copy, tag })
+        Ok(Running { rows, frame: None, time: None, types, copy, tag })
     }
 
     async fn stream(
@@ -504,6 +481,7 @@ impl Session {
         let (context, mut count) = (&mut self.context, 0);
         if let Some(frame) = running.frame.take() {
             context.frame = frame;
+            context.transaction.statement_time = running.time;
         }
         let is_binary_copy = running.copy.as_ref().is_some_and(|it| it.is_binary);
         let (all_binary, mut is_done) =
@@ -529,6 +507,7 @@ impl Session {
                 }
                 if output.bytes.len() >= self.database.sizes.packet_bytes {
                     output.release();
+                    context.may_restart = false;
                     context.transaction.race(output.client.flush()).await??;
                 }
             }
@@ -537,6 +516,9 @@ impl Session {
             output.bytes.extend(binary::TRAILER);
             output.ends.push(output.bytes.len());
         } else if !is_done {
+            context.transaction.fix_statement_time().await?;
+            context.transaction.has_cursor = true;
+            running.time = context.transaction.statement_time;
             running.frame = Some(std::mem::replace(
                 &mut context.frame,
                 Frame::new(&self.database, Arc::default(), 0, Vec::new()),
@@ -573,6 +555,7 @@ impl Session {
             let Some(running) = &mut portal.running else { continue };
             if let Some(frame) = running.frame.as_mut().filter(|_| !running.rows.is_complete()) {
                 std::mem::swap(frame, &mut self.context.frame);
+                self.context.transaction.statement_time = running.time;
                 let result = running.rows.complete(&mut self.context).await;
                 std::mem::swap(frame, &mut self.context.frame);
                 if result.is_err() {

@@ -4,28 +4,28 @@ mod compile;
 mod control;
 mod copy_in;
 mod execute;
+mod output;
 mod listing;
 mod room;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bytes::Bytes;
 pub use compile::Prepared;
 use compile::{Compiled, Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
-pub use execute::PACKET_BYTES;
-use execute::{Arguments, Output, Portal};
+use execute::{Arguments, Portal};
+use output::Output;
+pub use output::PACKET_BYTES;
 use listing::CatalogQuery;
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
 
-use crate::database::lock;
 use crate::run::Context;
 use crate::settings::Settings;
-use crate::store::{Budget, Signal, Transaction};
+use crate::store::{Budget, Isolation, Signal, Transaction};
 use crate::{Client, Column, Database, Message, Status};
 
 /// The most prepared statements, portals or savepoints of a session.
@@ -36,6 +36,9 @@ const PLAN_FACTOR: usize = 20;
 
 /// The work that a statement counts as, so that a query of many lets other sessions run.
 const STATEMENT_WORK: usize = 64;
+
+const WEAKER_LEVEL_HINT: &str = "The transaction might succeed if retried. For an application that \
+    does not retry, set default_transaction_isolation to 'read committed'.";
 
 /// The state of one connection. Dropping it aborts its transaction.
 pub struct Session {
@@ -64,15 +67,14 @@ pub struct Canceller(Arc<Signal>);
 impl Canceller {
     /// Makes the current statement fail with 57014. It has no effect on an idle session.
     pub fn cancel(&self) {
-        self.0.is_raised.store(true, SeqCst);
-        lock(&self.0.waker).take().into_iter().for_each(std::task::Waker::wake);
+        self.0.raise();
     }
 }
 
 impl Session {
     pub(crate) fn new(database: &Database, parameters: &[(String, String)]) -> Result<Session> {
         let settings = Settings::new(parameters)?;
-        let context = Context::new(Transaction::new(database, &Arc::default()), &settings);
+        let context = Context::new(Transaction::new(database, &database.new_signal()), &settings);
         Ok(Session {
             database: database.clone(),
             context,
@@ -278,6 +280,17 @@ impl Session {
         self.context.settings.idle_timeout(self.status() != Status::Idle)
     }
 
+    /// Lets a transaction that has only read release its locks in time. Poll it while the client is
+    /// silent, and drop it at any moment. It never ends.
+    pub async fn idle(&mut self) -> std::convert::Infallible {
+        if let Some(time) = self.context.transaction.time_to_unlock() {
+            self.database.map.sleep(time).await;
+            let found = self.context.transaction.find_snapshot().await;
+            self.context.transaction.unlock_reads(found);
+        }
+        std::future::pending().await
+    }
+
     async fn run_query(&mut self, text: &str, client: &mut dyn Client) -> Result<()> {
         if let Some(mut portal) = self.templated(text) {
             self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
@@ -315,19 +328,29 @@ impl Session {
     }
 
     fn start_message(&mut self) {
-        self.context.transaction.signal.is_raised.store(false, SeqCst);
+        self.context.transaction.signal.lower();
         self.context.statement_start = self.context.clock();
         self.start_timeout();
     }
 
     fn start_timeout(&mut self) {
+        self.context.transaction.lock_timeout = self.context.settings.lock_timeout();
         let timeout = self.context.settings.statement_timeout();
         self.context.transaction.deadline =
             timeout.map(|it| Timestamp(self.database.map.now().0 + it.as_micros() as u64));
     }
 
-    fn settle<T>(&mut self, result: Result<T>) -> Result<T> {
-        if let Err(error) = &result {
+    fn settle<T>(&mut self, mut result: Result<T>) -> Result<T> {
+        if let Err(error) = &mut result {
+            let transaction = &mut self.context.transaction;
+            if error.code == crate::code::DEADLOCK {
+                // A savepoint would keep the locks that the others wait for.
+                transaction.give_up();
+            } else if error.code == crate::code::SERIALIZATION
+                && transaction.isolation == Isolation::Serializable
+            {
+                *error = error.clone().with_hint(WEAKER_LEVEL_HINT);
+            }
             self.inherited_age = (error.code == crate::code::SERIALIZATION)
                 .then_some(self.context.transaction.id.age);
             self.context.notices.clear();

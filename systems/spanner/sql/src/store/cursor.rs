@@ -1,10 +1,12 @@
 //! Reads that see the map through the transaction's own writes.
 
 use bytes::Bytes;
-use spanner_keys::{Lock, Page, Read, Scan, Span};
+use spanner_keys::{Page, Read, Scan, Span};
 use spanner_values::Result;
 
-use super::Transaction;
+use super::errors::row_is_locked;
+use super::reads::Access;
+use super::transaction::Transaction;
 
 /// A key and its value.
 pub type Entry = (Bytes, Bytes);
@@ -50,11 +52,12 @@ impl Transaction {
     }
 
     /// Advances every cursor by one page, in at most one call. A page can be empty before the end.
+    /// It fails if the access skips a read.
     pub async fn fetch(
         &mut self,
         cursors: &mut [Cursor],
         limit: usize,
-        lock: Lock,
+        access: Access,
     ) -> Result<Vec<Vec<Entry>>> {
         let limit = limit.clamp(1, self.page_rows());
         let (mut reads, mut parts) = (Vec::new(), Vec::new());
@@ -75,7 +78,12 @@ impl Transaction {
                 _ => {}
             }
         }
-        let pages = if reads.is_empty() { Vec::new() } else { self.read(reads, lock).await? };
+        let tried = if let Access::Tried(_) = access { reads.clone() } else { Vec::new() };
+        let pages = if reads.is_empty() { Vec::new() } else { self.read(reads, access).await? };
+        if let Some((read, _)) = tried.iter().zip(&pages).find(|(read, it)| it.is_skipped(read)) {
+            let oid = read.span().start.first_chunk().map_or(0, |it| u32::from_be_bytes(*it));
+            return Err(row_is_locked(&self.snapshot.catalog.table(oid)?.name));
+        }
         let (mut pages, mut parts) = (pages.into_iter(), parts.into_iter());
         let advance = |cursor: &mut Cursor| match std::mem::replace(cursor, Cursor::Done) {
             Cursor::Key(key) if self.is_stored(&key) => pages.next().unwrap_or_default().rows,
@@ -98,18 +106,19 @@ impl Transaction {
     }
 
     /// Reads keys, and returns their values in the same order.
-    pub async fn get_all(&mut self, keys: &[Bytes], lock: Lock) -> Result<Vec<Option<Bytes>>> {
+    pub async fn get_all(&mut self, keys: &[Bytes], access: impl Into<Access>) -> Result<Vec<Option<Bytes>>> {
+        let access = access.into();
         let mut values = Vec::with_capacity(keys.len());
         for keys in keys.chunks(self.page_rows()) {
             let mut cursors: Vec<_> = keys.iter().cloned().map(Cursor::Key).collect();
-            let pages = self.fetch(&mut cursors, 1, lock).await?;
+            let pages = self.fetch(&mut cursors, 1, access).await?;
             values.extend(pages.into_iter().map(|mut page| page.pop().map(|entry| entry.1)));
         }
         Ok(values)
     }
 
     /// Returns whether only the map knows the value of a key.
-    fn is_stored(&self, key: &[u8]) -> bool {
+    pub fn is_stored(&self, key: &[u8]) -> bool {
         self.buffer.get(key).is_none() && !self.buffer.is_cleared(key)
     }
 

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use spanner_values::Result;
 
-use super::transaction::{Transaction, listing_conflict};
+use super::errors::listing_conflict;
+use super::transaction::Transaction;
 use crate::catalog::Catalog;
 
 impl Transaction {

@@ -35,6 +35,9 @@ impl<'a> PageComparison<'a> {
     pub fn new(reads: Vec<Read>, pages: &'a [Page]) -> Self {
         let mut pending = Vec::new();
         for (mut read, expected) in reads.into_iter().zip(pages) {
+            if expected.is_skipped(&read) {
+                continue;
+            }
             if let (Read::Scan(scan), Some(rest)) = (&mut read, &expected.rest) {
                 end_before(scan, rest);
             }
@@ -71,7 +74,7 @@ impl<'a> PageComparison<'a> {
 }
 
 /// Limits a scan to the keys that it passes before the rest of its span.
-fn end_before(scan: &mut Scan, rest: &Span) {
+pub fn end_before(scan: &mut Scan, rest: &Span) {
     if !scan.is_reversed {
         scan.span.end = Some(rest.start.clone());
     } else if let Some(end) = &rest.end {

@@ -42,9 +42,9 @@ impl Map for MemoryMap {
         let now = Timestamp(START + state.elapsed);
         Box::pin(std::future::ready(match request {
             Request::Read { view, known, reads } => {
-                let at = if let View::At(time) = view { time } else { now };
+                let at = view.time().unwrap_or(now);
                 let pages = reads.into_iter().map(|read| state.read(read, view, at, known));
-                let at = (!matches!(view, View::Locked(..))).then_some(at);
+                let at = view.locker().is_none().then_some(at);
                 pages.collect::<Result<_, _>>().map(|pages| Response::Read { at, pages })
             }
             Request::Commit { transaction, known, writes } => {
@@ -54,7 +54,7 @@ impl Map for MemoryMap {
                 Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done))
             }
             Request::Now => Ok(Response::Now(now, now)),
-            Request::Split(_) => Ok(Response::Done),
+            Request::Split(_) | Request::Withdraw(_) => Ok(Response::Done),
         }))
     }
 
@@ -109,7 +109,12 @@ impl State {
             Read::Scan(scan) => scan,
         };
         self.check_fences(&span, known, at)?;
-        if let View::Locked(transaction, _) = view {
+        if let View::Unchanged(_, since) = view
+            && self.range(&span).any(|(_, versions)| versions.iter().any(|it| it.0 > since))
+        {
+            return Err(Refusal::Changed);
+        }
+        if let View::Locked(transaction, _) | View::Tried(transaction, _) = view {
             self.reads.entry(transaction.number).or_default().push((span.clone(), at));
         }
         let mut passes = RowFilters::compile(filter.as_deref().unwrap_or_default());

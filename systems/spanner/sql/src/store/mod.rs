@@ -1,17 +1,27 @@
 //! A session's access to the map: its transaction, its buffered writes, and its reads.
 
 mod buffer;
+mod commit;
 mod cursor;
+mod errors;
 mod filter;
+mod isolation;
 mod listed;
 mod listing;
+mod locks;
 mod memory;
+mod read_log;
+mod reads;
+mod signal;
 mod transaction;
 
 pub use buffer::{Budget, Mark};
 pub use cursor::{Cursor, Entry, PAGE_ROWS, after_prefix, prefix_span};
+pub use errors::{concurrent_update, listing_conflict, refusal_error, row_is_locked};
 pub use filter::{RowFilters, encode_filter};
+pub use isolation::Isolation;
+pub use locks::{LockSpace, Locked, key_lock};
 pub use memory::MemoryMap;
-pub use transaction::{
-    Mode, Restart, Signal, Snapshot, Transaction, listing_conflict, refusal_error,
-};
+pub use reads::Access;
+pub use signal::{Signal, within};
+pub use transaction::{Mode, Restart, Snapshot, Transaction};

@@ -1,4 +1,4 @@
-//! A transaction's calls to the map, and the catalog that it sees.
+//! The state of a transaction, and the catalog that it sees.
 //!
 //! Invariant: `known` advances only to a catalog in which every relation in `used` is unchanged.
 //! So the map's fences refuse every read and write that was planned with an outdated definition.
@@ -12,30 +12,23 @@
 //! are equal. Otherwise it keeps the old one, and compares each further read with the same keys at
 //! the last time at which it knew that catalog to be current.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::future::poll_fn;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, Mutex};
-use std::task::{Poll, Waker};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use spanner_keys::{Lock, Page, Read, Refusal, Request, Response, Scan, Timestamp, View, Write};
-use spanner_values::{Error, Result, error, fail};
+use spanner_keys::{Lock, PATIENT, Read, Refusal, Scan, Timestamp, View};
+use spanner_values::{Result, error};
 
 use super::buffer::Buffer;
-use super::listing::{Listing, PageComparison};
+use super::errors::refusal_error;
+use super::isolation::Isolation;
+use super::listing::Listing;
+use super::read_log::ReadLog;
+use super::signal::Signal;
 use super::{PAGE_ROWS, prefix_span};
 use crate::catalog::{self, Catalog, HEADER_KEY, Header, Relation};
-use crate::database::{CATALOG_WAIT, lock};
 use crate::{Database, Task};
-
-/// The time for which a cancelled commit waits for its outcome. That covers a commit wait of a
-/// whole lease of 2 s, as after an election.
-const OUTCOME_PATIENCE: Duration = Duration::from_secs(3);
-
-/// The time after which a wait for the catalog may be a deadlock: PostgreSQL's `deadlock_timeout`.
-const DEADLOCK_PATIENCE: Duration = Duration::from_secs(1);
 
 /// A catalog, and a time up to which it has every change.
 #[derive(Clone, Default)]
@@ -44,20 +37,15 @@ pub struct Snapshot {
     pub known: Timestamp,
 }
 
-/// How a transaction reads.
+/// How the queries of a transaction read. `isolation.rs` chooses it.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Mode {
     Locking,
     /// Without locks, at the time that its first read returns.
     Strong,
     At(Timestamp),
-}
-
-/// Cancels the statement that a session is running. It stays raised until the next message.
-#[derive(Default)]
-pub struct Signal {
-    pub is_raised: AtomicBool,
-    pub waker: Mutex<Option<Waker>>,
+    /// Without locks, at a new time for each statement.
+    Committed,
 }
 
 /// The creation, restart or drop of a sequence.
@@ -72,13 +60,26 @@ pub struct Transaction {
     pub signal: Arc<Signal>,
     /// The time at which the statement times out.
     pub deadline: Option<Timestamp>,
+    /// The time after which a call gives up its wait for a lock.
+    pub lock_timeout: Option<Duration>,
     pub id: spanner_keys::Transaction,
+    pub isolation: Isolation,
     pub mode: Mode,
+    /// The time of the statement's reads with [`Access::Statement`](super::Access::Statement).
+    pub statement_time: Option<Timestamp>,
+    /// Whether it has run a statement that writes or locks.
+    pub is_writer: bool,
+    /// Its reads, while it may still change between a snapshot and locks.
+    pub(super) log: Option<ReadLog>,
+    /// The node's time up to which it locks its reads although it is no writer.
+    pub(super) locks_until: Option<Timestamp>,
+    /// Whether a portal was suspended, which needs its time and its tables in later statements.
+    pub has_cursor: bool,
     pub snapshot: Snapshot,
     /// The committed catalog, once the transaction has locked it in order to change it.
     pub base: Option<Arc<Catalog>>,
     pub used: Vec<Relation>,
-    /// What its system tables show, once it has read one without a timestamp.
+    /// What its system tables show, once it has read one, if it locks its reads or may do so.
     pub listing: Option<Listing>,
     pub restarts: Vec<Restart>,
     /// The sequences that it has locked against a restart.
@@ -99,8 +100,15 @@ impl Transaction {
             database: database.clone(),
             signal: signal.clone(),
             deadline: None,
-            id: database.begin(),
+            lock_timeout: None,
+            id: spanner_keys::Transaction { session: signal.session, ..database.begin() },
+            isolation: Isolation::Serializable,
             mode: Mode::Locking,
+            statement_time: None,
+            is_writer: false,
+            log: None,
+            locks_until: None,
+            has_cursor: false,
             snapshot: database.snapshot(),
             base: None,
             used: Vec::new(),
@@ -115,6 +123,15 @@ impl Transaction {
         }
     }
 
+    /// Returns another transaction that the running statement uses, with the same limits and age.
+    pub fn helper(&self) -> Transaction {
+        let mut helper = Transaction::new(&self.database, &self.signal);
+        helper.deadline = self.deadline;
+        helper.lock_timeout = self.lock_timeout;
+        helper.id.age = self.id.age;
+        helper
+    }
+
     /// Releases the locks, and goes on under a new number with the same age.
     pub fn restart(&mut self) {
         if std::mem::take(&mut self.has_locks) {
@@ -125,7 +142,8 @@ impl Transaction {
         }
         self.restarts.clear();
         self.guarded.clear();
-        (self.id.number, self.is_lost) = (self.database.begin().number, false);
+        self.id.number = self.database.begin().number | self.id.number & PATIENT;
+        self.is_lost = false;
     }
 
     pub fn note_use(&mut self, relation: &Relation) {
@@ -144,13 +162,14 @@ impl Transaction {
     pub async fn revalidate(&mut self) -> Result<()> {
         let is_current = match self.mode {
             Mode::At(time) => time <= self.snapshot.known,
-            Mode::Locking | Mode::Strong => self.database.has_catalog_lease(),
+            Mode::Locking | Mode::Strong | Mode::Committed => self.database.has_catalog_lease(),
         };
         if is_current { self.catch_up() } else { self.refresh(Timestamp::default()).await }
     }
 
     /// Fails if it has lost a lock, because its earlier reads may then be older than its catalog.
     pub async fn confirm_locks(&mut self) -> Result<()> {
+        self.lock_reads().await?;
         if self.has_locks && self.mode == Mode::Locking {
             // A call without reads does nothing else.
             let view = View::Locked(self.id, Lock::Shared);
@@ -167,13 +186,20 @@ impl Transaction {
     /// Makes that catalog a part of the one state that the transaction sees.
     pub async fn list_catalog(&mut self) -> Result<()> {
         let catalog = self.committed_catalog().clone();
-        let time = self.snapshot.known;
+        let time = if let Mode::At(time) = self.mode { time } else { self.snapshot.known };
+        let listing = Listing { catalog, time, is_fixed: false };
         self.listing = None;
         match self.mode {
-            Mode::Strong => self.mode = Mode::At(time),
-            Mode::At(_) => {}
+            Mode::Committed => {}
+            Mode::Strong | Mode::At(_) => {
+                self.mode = Mode::At(time);
+                self.signal.hold(time);
+                if self.log.is_some() {
+                    self.listing = Some(listing);
+                }
+            }
             Mode::Locking => {
-                self.listing = Some(Listing { catalog, time, is_fixed: false });
+                self.listing = Some(listing);
                 self.confirm_locks().await?;
             }
         }
@@ -239,146 +265,14 @@ impl Transaction {
         Ok(())
     }
 
-    pub(super) async fn read(&mut self, reads: Vec<Read>, lock: Lock) -> Result<Vec<Page>> {
-        loop {
-            let view = match self.mode {
-                Mode::Locking => View::Locked(self.id, lock),
-                Mode::Strong => View::Strong,
-                Mode::At(time) => View::At(time),
-            };
-            match self.call_read(view, self.snapshot.known, reads.clone()).await? {
-                Ok((at, pages)) => {
-                    if let (Mode::Strong, Some(time)) = (self.mode, at) {
-                        self.mode = Mode::At(time);
-                    }
-                    self.reads += 1;
-                    if self.listing.is_some() {
-                        Box::pin(self.check_pages(PageComparison::new(reads, &pages))).await?;
-                    }
-                    return Ok(pages);
-                }
-                Err(Refusal::Fenced(time)) if time > self.snapshot.known => {
-                    self.refresh(time).await?
-                }
-                Err(refusal) => return Err(refusal_error(refusal)),
-            }
-        }
-    }
-
-    /// Commits. It returns the time of the commit, if there were writes.
-    pub async fn commit(&mut self) -> Result<Result<Option<Timestamp>, Refusal>> {
-        self.check_alive()?;
-        assert!(self.base.is_none() || self.has_locks, "A change of the catalog has its lock.");
-        assert!(self.mode == Mode::Locking || self.buffer.is_empty(), "A writer locks its reads.");
-        let _ = self.catch_up();
-        loop {
-            let mut writes = self.catalog_writes();
-            let changes_catalog = !writes.is_empty();
-            self.buffer.append_to(&mut writes);
-            let has_writes = !writes.is_empty();
-            let had_locks = self.has_locks;
-            if !has_writes && !had_locks {
-                return Ok(Ok(None));
-            }
-            let request =
-                Request::Commit { transaction: self.id, known: self.snapshot.known, writes };
-            match self.call_commit(request).await? {
-                Ok(Response::Committed(known)) => {
-                    if changes_catalog {
-                        assert!(had_locks, "A change of the catalog commits under its lock.");
-                        self.database
-                            .publish(&Snapshot { catalog: self.snapshot.catalog.clone(), known });
-                        self.database.map.sleep(CATALOG_WAIT).await;
-                    }
-                    return Ok(Ok(has_writes.then_some(known)));
-                }
-                Ok(_) => fail!(COMPLETION_UNKNOWN, "the response to a commit is not a commit"),
-                Err(Refusal::Fenced(time)) if time > self.snapshot.known => {
-                    self.refresh(time).await?;
-                    if had_locks {
-                        return Ok(Err(Refusal::Fenced(time)));
-                    }
-                }
-                // A transaction that has read nothing can simply try again.
-                Err(Refusal::Aborted(_)) if !had_locks => {
-                    self.pause(Duration::from_millis(1)).await?
-                }
-                Err(refusal) => return Ok(Err(refusal)),
-            }
-            self.restart();
-        }
-    }
-
     /// Waits, or with a zero time lets other sessions run. It fails if the statement is cancelled.
     pub async fn pause(&self, time: Duration) -> Result<()> {
         self.race(self.database.map.sleep(time)).await
     }
 
     /// Waits for a task, unless the statement is cancelled or times out first.
-    pub async fn race<T>(&self, mut task: Task<'_, T>) -> Result<T> {
-        let map = &self.database.map;
-        let left = self.deadline.map(|deadline| deadline.0.saturating_sub(map.now().0));
-        let mut timer = left.map(|micros| map.sleep(Duration::from_micros(micros)));
-        poll_fn(|context| {
-            *lock(&self.signal.waker) = Some(context.waker().clone());
-            let reason = if self.signal.is_raised.load(SeqCst) {
-                "user request"
-            } else if left == Some(0) {
-                "statement timeout"
-            } else if let Poll::Ready(result) = task.as_mut().poll(context) {
-                return Poll::Ready(Ok(result));
-            } else if timer.as_mut().is_some_and(|it| it.as_mut().poll(context).is_ready()) {
-                "statement timeout"
-            } else {
-                return Poll::Pending;
-            };
-            Poll::Ready(Err(error!(CANCELED, "canceling statement due to {reason}")))
-        })
-        .await
-    }
-
-    /// Fails unless some pages are of the same state as the system tables.
-    async fn check_pages(&mut self, mut comparison: PageComparison<'_>) -> Result<()> {
-        self.refresh(Timestamp::default()).await?;
-        let Some(time) = self.outdated_listing().map(|it| it.time) else { return Ok(()) };
-        while !comparison.is_done() {
-            let read = self.call_read(View::At(time), time, comparison.next_reads());
-            let is_same = match read.await? {
-                Ok((_, pages)) => comparison.accept(pages),
-                Err(Refusal::TooOld(_)) => false,
-                Err(refusal) => return Err(refusal_error(refusal)),
-            };
-            if !is_same {
-                return Err(listing_conflict());
-            }
-        }
-        Ok(())
-    }
-
-    /// Makes the call that commits. It may wait for locks, so a cancelled statement aborts it. The
-    /// commit can win that race, and only its outcome says what the client may be told.
-    async fn call_commit(&mut self, request: Request) -> Result<Result<Response, Refusal>> {
-        self.race(Box::pin(async {})).await?;
-        self.has_locks = false;
-        let map = &self.database.map;
-        let mut call = map.call(request);
-        // This sends the call. One that came after its abort would commit without its locks.
-        if let Poll::Ready(outcome) = poll_fn(|it| Poll::Ready(call.as_mut().poll(it))).await {
-            return Ok(outcome);
-        }
-        let cancellation = match self.race(Box::pin(&mut call)).await {
-            Ok(outcome) => return Ok(outcome),
-            Err(cancellation) => cancellation,
-        };
-        map.abort(self.id.number);
-        let patience = async {
-            map.sleep(OUTCOME_PATIENCE).await;
-            Err(Refusal::Unknown("it was cancelled, and no range answers".into()))
-        };
-        match first_of(call, Box::pin(patience)).await {
-            outcome @ (Ok(_) | Err(Refusal::Unknown(_))) => Ok(outcome),
-            Err(_) => Err(cancellation),
-        }
+    pub async fn race<T>(&self, task: Task<'_, T>) -> Result<T> {
+        self.signal.race(&*self.database.map, self.deadline, task).await
     }
 
     /// Fails if a restore has not ended. A new table would inherit the rows that it has loaded.
@@ -392,12 +286,13 @@ impl Transaction {
         Ok(())
     }
 
-    fn give_up(&mut self) {
+    /// Releases the locks for good. Every further call fails.
+    pub fn give_up(&mut self) {
         self.database.map.abort(self.id.number);
         self.is_lost = true;
     }
 
-    fn check_alive(&self) -> Result<()> {
+    pub(super) fn check_alive(&self) -> Result<()> {
         if self.is_lost {
             Err(refusal_error(Refusal::Aborted("it has lost its locks".into())))
         } else {
@@ -405,52 +300,8 @@ impl Transaction {
         }
     }
 
-    async fn call_read(
-        &mut self,
-        view: View,
-        known: Timestamp,
-        reads: Vec<Read>,
-    ) -> Result<Result<(Option<Timestamp>, Vec<Page>), Refusal>> {
-        self.check_alive()?;
-        let is_locking = matches!(view, View::Locked(..));
-        self.has_locks |= is_locking;
-        let count = reads.len();
-        let mut call = self.database.map.call(Request::Read { view, known, reads });
-        if self.has_locks && !is_locking {
-            call = Box::pin(first_of(call, Box::pin(self.wound_catalog_writer())));
-        }
-        let outcome = self.race(call).await;
-        if is_locking && matches!(outcome, Err(_) | Ok(Err(Refusal::Aborted(_)))) {
-            self.give_up();
-        }
-        match outcome? {
-            Ok(Response::Read { at, pages }) => {
-                assert_eq!(pages.len(), count, "Each read has a page.");
-                Ok(Ok((at, pages)))
-            }
-            Ok(_) => fail!(INTERNAL, "the response to a read is not a read"),
-            Err(refusal) => Ok(Err(refusal)),
-        }
-    }
-
-    /// Ends a deadlock, and never returns. A read of the catalog takes no lock, so it waits even
-    /// for a younger prepared change, which may wait for this transaction. A lock wounds that.
-    async fn wound_catalog_writer<T>(&self) -> T {
-        let map = &self.database.map;
-        map.sleep(DEADLOCK_PATIENCE).await;
-        let mut contender = Transaction::new(&self.database, &self.signal);
-        contender.id.age = self.id.age;
-        contender.has_locks = true;
-        let view = View::Locked(contender.id, Lock::Shared);
-        let reads = vec![Read::Get(Bytes::from_static(HEADER_KEY))];
-        // The read of the catalog reports any failure.
-        _ = map.call(Request::Read { view, known: Timestamp(u64::MAX), reads }).await;
-        drop(contender);
-        std::future::pending().await
-    }
-
     /// Reads the header, and the rest of the catalog only if no copy has that header.
-    async fn load(&mut self, mut view: View) -> Result<Snapshot> {
+    pub(super) async fn load(&mut self, mut view: View) -> Result<Snapshot> {
         let all = Timestamp(u64::MAX);
         let read = self.call_read(view, all, vec![Read::Get(Bytes::from_static(HEADER_KEY))]);
         let (at, pages) = read.await?.map_err(refusal_error)?;
@@ -499,37 +350,15 @@ impl Transaction {
     /// Moves a listing that is still current to the latest time at which that is known.
     fn extend_listing(&mut self) {
         let is_locked = self.snapshot.known == Timestamp(u64::MAX);
+        if self.mode != Mode::Locking || self.has_unlocked_reads() {
+            return;
+        }
         if let Some(listing) = &mut self.listing
             && listing.catalog.header == self.snapshot.catalog.header
             && !is_locked
         {
             listing.time = self.snapshot.known;
         }
-    }
-
-    /// Returns the changed definitions, and a fence over each changed table or sequence.
-    fn catalog_writes(&self) -> Vec<Write> {
-        let (own, mut writes) = (&self.snapshot.catalog, Vec::new());
-        let Some(base) = self.base.as_ref().filter(|base| base.header != own.header) else {
-            return writes;
-        };
-        assert_eq!(own.header.version, base.header.version + 1, "A version names one catalog.");
-        let restarted = BTreeSet::from_iter(self.restarts.iter().map(|it| it.oid));
-        for (oid, old) in &base.relations {
-            let new = own.relations.get(oid);
-            let is_changed = new != Some(old) || restarted.contains(oid);
-            if is_changed && !matches!(old, Relation::View(_)) {
-                writes.push(Write::Fence(prefix_span(&oid.to_be_bytes())));
-            }
-            writes.extend(new.is_none().then(|| Write::Delete(catalog::relation_key(*oid))));
-        }
-        let changed =
-            own.relations.iter().filter(|(oid, new)| base.relations.get(oid) != Some(new));
-        writes.extend(
-            changed.map(|(oid, new)| Write::Put(catalog::relation_key(*oid), catalog::encode(new))),
-        );
-        writes.push(Write::Put(Bytes::from_static(HEADER_KEY), catalog::encode(&own.header)));
-        writes
     }
 }
 
@@ -539,41 +368,4 @@ impl Drop for Transaction {
             self.database.map.abort(self.id.number);
         }
     }
-}
-
-pub fn refusal_error(refusal: Refusal) -> Error {
-    let conflict = |reason: &str| {
-        let error = error!(SERIALIZATION, "could not serialize access: {reason}");
-        error.with_hint("The transaction might succeed if retried.")
-    };
-    match refusal {
-        Refusal::Aborted(reason) => conflict(&reason),
-        Refusal::Fenced(_) => conflict("the definition of a table has changed"),
-        Refusal::Exists(_) => error!(UNIQUE, "duplicate key value violates a unique constraint"),
-        Refusal::TooOld(_) => {
-            error!(SNAPSHOT_TOO_OLD, "snapshot too old: its versions were collected")
-        }
-        Refusal::TooLarge(limit) => error!(LIMIT_EXCEEDED, "{limit}"),
-        Refusal::Unavailable(reason) => {
-            error!(CANNOT_CONNECT, "{reason}").with_hint("Try again, or try another node.")
-        }
-        Refusal::Unknown(reason) => {
-            error!(COMPLETION_UNKNOWN, "the outcome of the commit is unknown: {reason}")
-                .with_hint("Check whether the transaction has committed before you retry it.")
-        }
-    }
-}
-
-pub fn listing_conflict() -> Error {
-    let reason = "this table has changed, and so have the system tables that it has read";
-    refusal_error(Refusal::Aborted(reason.into()))
-}
-
-/// Returns the result of the task that ends first, and drops the other.
-async fn first_of<T>(mut one: Task<'_, T>, mut other: Task<'_, T>) -> T {
-    poll_fn(|context| match one.as_mut().poll(context) {
-        Poll::Pending => other.as_mut().poll(context),
-        ready => ready,
-    })
-    .await
 }

@@ -4,7 +4,7 @@ use spanner_syntax::{parse_name, parse_type};
 use spanner_values::{Error, Names, Result, Type, Value, error, quote_name};
 
 use super::{OWNER, PG_CATALOG, SCHEMAS, TABLES, find};
-use crate::catalog::{Catalog, ForeignKey, Index, Key, Table};
+use crate::catalog::{Catalog, ForeignKey, Index, Key, Table, Timing};
 use crate::settings::Settings;
 
 /// Calls a function that needs the catalog or the session's identity.
@@ -118,7 +118,7 @@ fn constraint(catalog: &Catalog, table: &Table, oid: u32, is_pretty: bool) -> Op
     if let Some(check) = table.checks.iter().find(|it| it.oid == oid) {
         return Some(format!("CHECK ({})", bare(&check.text, is_pretty)));
     }
-    let ForeignKey { columns, parent, parent_columns, on_update, on_delete, .. } =
+    let ForeignKey { columns, parent, parent_columns, on_update, on_delete, timing, .. } =
         table.foreign_keys.iter().find(|it| it.oid == oid)?;
     let parent = catalog.table(*parent).ok()?;
     let (own, name, other) =
@@ -131,6 +131,11 @@ fn constraint(catalog: &Catalog, table: &Table, oid: u32, is_pretty: bool) -> Op
             actions.iter().find(|it| it.0 == *code).map(|it| format!(" ON {event} {}", it.1)),
         );
     }
+    text += match timing {
+        Timing::NotDeferrable => "",
+        Timing::InitiallyImmediate => " DEFERRABLE",
+        Timing::InitiallyDeferred => " DEFERRABLE INITIALLY DEFERRED",
+    };
     Some(text)
 }
 

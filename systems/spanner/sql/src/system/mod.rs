@@ -50,6 +50,11 @@ impl SystemTable {
     }
 
     pub fn rows(&self, catalog: &Catalog, settings: &Settings) -> Vec<Row> {
+        self.complete((self.source)(catalog, settings))
+    }
+
+    /// Adds the constant columns to rows that have all others.
+    pub fn complete(&self, rows: Vec<Row>) -> Vec<Row> {
         let constants =
             Vec::from_iter(self.fields().map(|(_, ty, text)| text.map(|it| constant(ty, it))));
         let complete = |row: Row| {
@@ -62,7 +67,7 @@ impl SystemTable {
                 .filter(|_| row.next().is_none())
                 .expect("A source has a value for each other column.")
         };
-        (self.source)(catalog, settings).into_iter().map(complete).collect()
+        rows.into_iter().map(complete).collect()
     }
 
     fn schema(&self) -> u32 {

@@ -4,7 +4,7 @@ use spanner_values::{Row, Type, Value};
 
 use super::functions::index_definition;
 use super::{PUBLIC, SCHEMAS, TABLES};
-use crate::catalog::{Catalog, Column, Index, Key, Relation, Table};
+use crate::catalog::{Catalog, Column, Index, Key, Relation, Table, Timing};
 use crate::settings::Settings;
 
 const HEAP: u32 = 2;
@@ -23,6 +23,15 @@ struct Constraint<'a> {
     /// Its letter in `pg_constraint`, and its name in SQL.
     kind: (&'static str, &'static str),
     columns: Option<Vec<usize>>,
+}
+
+impl Constraint<'_> {
+    /// Returns whether it is deferrable, and whether it is initially deferred.
+    fn timing(&self) -> [bool; 2] {
+        let foreign = self.table.foreign_keys.iter().find(|it| it.oid == self.oid);
+        let timing = foreign.map_or(Timing::NotDeferrable, |it| it.timing);
+        [timing != Timing::NotDeferrable, timing == Timing::InitiallyDeferred]
+    }
 }
 
 pub fn none(_: &Catalog, _: &Settings) -> Vec<Row> {
@@ -135,10 +144,12 @@ pub fn indexes(catalog: &Catalog, _: &Settings) -> Vec<Row> {
 pub fn constraints(catalog: &Catalog, _: &Settings) -> Vec<Row> {
     let numbers =
         |places: &[usize]| Vec::from_iter(places.iter().map(|it| Value::Int(int(it + 1))));
-    let describe = |Constraint { oid, name, table, kind, columns }| {
+    let describe = |constraint: Constraint<'_>| {
+        let [is_deferrable, is_deferred] = constraint.timing();
+        let Constraint { oid, name, table, kind, columns } = constraint;
         let foreign = table.foreign_keys.iter().find(|it| it.oid == oid);
         let check = table.checks.iter().find(|it| it.oid == oid).map(|it| it.text.as_str());
-        let mut row = row![oid, name, kind.0, table.oid];
+        let mut row = row![oid, name, kind.0, is_deferrable, is_deferred, table.oid];
         row.extend(match foreign {
             Some(it) => row![
                 it.parent_index,
@@ -267,7 +278,11 @@ pub fn standard_columns(catalog: &Catalog, _: &Settings) -> Vec<Row> {
 }
 
 pub fn standard_constraints(catalog: &Catalog, _: &Settings) -> Vec<Row> {
-    all_constraints(catalog).iter().map(|it| row![it.name, &*it.table.name, it.kind.1]).collect()
+    let describe = |it: &Constraint<'_>| {
+        let [is_deferrable, is_deferred] = it.timing().map(|it| if it { "YES" } else { "NO" });
+        row![it.name, &*it.table.name, it.kind.1, is_deferrable, is_deferred]
+    };
+    all_constraints(catalog).iter().map(describe).collect()
 }
 
 pub fn standard_keys(catalog: &Catalog, _: &Settings) -> Vec<Row> {

@@ -46,8 +46,8 @@ pub static TABLES: &[SystemTable] = &[
     SystemTable {
         oid: 2606,
         name: "pg_constraint",
-        layout: "oid:oid conname:name connamespace:oid=2200 contype:char condeferrable:bool=f \
-            condeferred:bool=f convalidated:bool=t conrelid:oid contypid:oid=0 conindid:oid \
+        layout: "oid:oid conname:name connamespace:oid=2200 contype:char condeferrable:bool \
+            condeferred:bool convalidated:bool=t conrelid:oid contypid:oid=0 conindid:oid \
             conparentid:oid=0 confrelid:oid confupdtype:char confdeltype:char \
             confmatchtype:char conislocal:bool=t coninhcount:int4=0 conkey:_int2 \
             confkey:_int2 conbin:text",
@@ -171,7 +171,8 @@ pub static TABLES: &[SystemTable] = &[
         name: "table_constraints",
         layout: "constraint_catalog:name=postgres constraint_schema:name=public \
             constraint_name:name table_catalog:name=postgres table_schema:name=public \
-            table_name:name constraint_type:varchar",
+            table_name:name constraint_type:varchar is_deferrable:varchar \
+            initially_deferred:varchar",
         source: rows::standard_constraints,
     },
     SystemTable {

@@ -93,8 +93,48 @@ pub struct Query {
     pub order: Vec<Order>,
     pub limit: Option<Expr>,
     pub offset: Option<Expr>,
-    /// FOR UPDATE if true, and FOR SHARE if false.
+    /// Whether one of its `locks` is exclusive, if it has any.
     pub locking: Option<bool>,
+    pub locks: Vec<LockingClause>,
+}
+
+/// FOR UPDATE, or a weaker clause of that kind.
+#[derive(Clone, Debug)]
+pub struct LockingClause {
+    pub strength: LockStrength,
+    /// The names after OF. Without any, it applies to all tables.
+    pub tables: Vec<Name>,
+    pub wait: LockWait,
+}
+
+/// The modes of row locks, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum LockStrength {
+    KeyShare,
+    Share,
+    NoKeyUpdate,
+    Update,
+}
+
+/// What a statement does with a locked row. If clauses differ, the greatest one applies.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum LockWait {
+    Wait,
+    SkipLocked,
+    NoWait,
+}
+
+/// The modes of LOCK TABLE, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum TableLock {
+    AccessShare,
+    RowShare,
+    RowExclusive,
+    ShareUpdateExclusive,
+    Share,
+    ShareRowExclusive,
+    Exclusive,
+    AccessExclusive,
 }
 
 #[derive(Clone, Debug)]
@@ -214,6 +254,8 @@ pub enum Statement {
     /// VACUUM or ANALYZE.
     Maintain(&'static str, Vec<Name>),
     Control(Control),
+    /// LOCK TABLE.
+    Lock(Vec<Name>, TableLock, LockWait),
 }
 
 /// A statement that concerns only the session. A list of pairs holds settings.
@@ -239,6 +281,13 @@ pub enum Control {
     DiscardSequences,
     /// A reset of something that no session has here, with its command tag.
     Nothing(&'static str),
+    Listen(String),
+    /// `None` is `*`.
+    Unlisten(Option<String>),
+    /// The channel and the payload.
+    Notify(String, String),
+    /// `None` is ALL. The flag is DEFERRED.
+    SetConstraints(Option<Vec<Name>>, bool),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -305,6 +354,8 @@ pub enum Constraint {
         on_delete: char,
         on_update: char,
     },
+    /// A DEFERRABLE foreign key. The flag is INITIALLY DEFERRED.
+    Deferrable(Box<Constraint>, bool),
 }
 
 #[derive(Clone, Debug)]
@@ -330,6 +381,7 @@ impl std::convert::From<Body> for Query {
             limit: None,
             offset: None,
             locking: None,
+            locks: Vec::new(),
         }
     }
 }

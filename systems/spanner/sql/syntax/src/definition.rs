@@ -247,8 +247,30 @@ impl Parser<'_> {
         } else {
             return Ok(None);
         };
-        while self.eat("not deferrable") || self.eat("initially immediate") {}
+        let constraint = self.timing(constraint)?;
         if self.is("not valid") { Err(self.refuse("NOT VALID")) } else { Ok(Some(constraint)) }
+    }
+
+    /// Parses the clauses that say when a constraint is checked.
+    fn timing(&mut self, constraint: Constraint) -> Result<Constraint> {
+        let kinds = [("deferrable", true), ("not deferrable", false)];
+        let mut is_deferrable = self.choose(&kinds);
+        let is_deferred =
+            self.choose(&[("initially deferred", true), ("initially immediate", false)]);
+        if is_deferrable.is_none() {
+            is_deferrable = self.choose(&kinds);
+        }
+        let is_deferred = is_deferred == Some(true);
+        if is_deferred && is_deferrable == Some(false) {
+            fail!(SYNTAX, "constraint declared INITIALLY DEFERRED must be DEFERRABLE");
+        }
+        if !is_deferred && is_deferrable != Some(true) {
+            return Ok(constraint);
+        }
+        match constraint {
+            Constraint::Foreign { .. } => Ok(Constraint::Deferrable(constraint.into(), is_deferred)),
+            _ => Err(self.refuse("a deferrable constraint other than a foreign key")),
+        }
     }
 
     fn alteration(&mut self) -> Result<Alteration> {

@@ -6,6 +6,7 @@ pub mod ast;
 mod definition;
 mod expression;
 mod lexer;
+mod locks;
 mod parser;
 mod query;
 mod statement;

@@ -43,15 +43,10 @@ impl Parser<'_> {
                 query.limit = Some(if is_one { Expr::Number("1".into()) } else { self.expr()? });
                 self.choose(&[("rows", ()), ("row", ())]);
                 self.expect("only")?;
-            } else if let Some(is_exclusive) = self.choose(&[
-                ("for update", true),
-                ("for no key update", true),
-                ("for share", false),
-                ("for key share", false),
-            ]) {
-                // Every table is locked, which includes those that OF names.
-                self.after("of", |it| it.list(Self::name))?;
+            } else if let Some(clause) = self.locking_clause()? {
+                let is_exclusive = clause.strength >= LockStrength::NoKeyUpdate;
                 query.locking = query.locking.max(Some(is_exclusive));
+                query.locks.push(clause);
             } else {
                 return Ok(query);
             }
@@ -71,7 +66,7 @@ impl Parser<'_> {
             depth = depth + usize::from(self.is_at(at, "(")) - usize::from(self.is_at(at, ")"));
             at += 1;
             if depth < open {
-                if !is_any(at, ") union intersect except order limit offset fetch") {
+                if !is_any(at, ") union intersect except order limit offset fetch for") {
                     return false;
                 }
                 open = depth;

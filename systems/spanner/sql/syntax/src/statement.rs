@@ -14,6 +14,10 @@ impl Parser<'_> {
             return Ok(Statement::Control(control));
         } else if ["create", "alter", "drop", "truncate"].iter().any(|word| self.is(word)) {
             return self.definition();
+        } else if let Some(control) = self.notification()? {
+            return Ok(Statement::Control(control));
+        } else if self.eat("lock") {
+            return self.lock_table();
         } else if self.eat("copy") {
             return self.copy();
         } else if let Some(tag) = self.choose(&[("vacuum", "VACUUM"), ("analyze", "ANALYZE")]) {
@@ -218,7 +222,6 @@ impl Parser<'_> {
     fn control(&mut self) -> Result<Option<Control>> {
         let name_or_all = |it: &mut Self| (!it.eat("all")).then(|| it.identifier()).transpose();
         let resets = [
-            ("unlisten *", "UNLISTEN"),
             ("discard temp", "DISCARD TEMP"),
             ("discard temporary", "DISCARD TEMP"),
             ("discard plans", "DISCARD PLANS"),
@@ -273,6 +276,32 @@ impl Parser<'_> {
         }))
     }
 
+    /// Parses LISTEN, UNLISTEN or NOTIFY, if one comes next.
+    fn notification(&mut self) -> Result<Option<Control>> {
+        Ok(Some(if self.eat("listen") {
+            Control::Listen(self.identifier()?)
+        } else if self.eat("unlisten *") {
+            Control::Unlisten(None)
+        } else if self.eat("unlisten") {
+            Control::Unlisten(Some(self.identifier()?))
+        } else if self.eat("notify") {
+            let channel = self.identifier()?;
+            let payload = self.after(",", |parser| match parser.peek() {
+                Token::String(_) => parser.option_value(),
+                _ => Err(parser.unexpected()),
+            })?;
+            Control::Notify(channel, payload.unwrap_or_default())
+        } else {
+            return Ok(None);
+        }))
+    }
+
+    fn set_constraints(&mut self) -> Result<Control> {
+        let names = if self.eat("all") { None } else { Some(self.list(Self::name)?) };
+        let is_deferred = self.choose(&[("deferred", true), ("immediate", false)]);
+        Ok(Control::SetConstraints(names, is_deferred.ok_or_else(|| self.unexpected())?))
+    }
+
     fn fetch(&mut self) -> Result<Control> {
         self.eat("forward");
         let is_counted = matches!(self.peek(), Token::Number(_) | Token::Operator("-"));
@@ -311,6 +340,9 @@ impl Parser<'_> {
         if self.eat("session characteristics as transaction") {
             return Ok(Control::Set(as_settings(self.modes("default_")), false));
         }
+        if self.eat("constraints") {
+            return self.set_constraints();
+        }
         let is_local = self.choose(&[("local", true), ("session", false)]).unwrap_or(false);
         if self.eat("transaction snapshot") {
             return Ok(Control::Set(
@@ -319,7 +351,7 @@ impl Parser<'_> {
             ));
         } else if self.eat("transaction") {
             return Ok(Control::Set(as_settings(self.modes("")), true));
-        } else if ["constraints", "role", "authorization", "schema"].iter().any(|it| self.is(it)) {
+        } else if ["role", "authorization", "schema"].iter().any(|it| self.is(it)) {
             return Err(self.refuse("this form of SET"));
         }
         let is_phrase = self.is("time zone") || self.is("names");

@@ -35,6 +35,7 @@ const PARTS: &[Part] = &[
     ("differential", |ports, _| python("differential.py", &ports)?.run()),
     ("migrations", |[own, _], _| python("migrations.py", &[own, own + 10, own + 20])?.run()),
     ("catalog", |ports, _| python("catalog.py", &ports)?.run()),
+    ("isolation", |[own, peer], _| python("isolation.py", &[peer, own, own + 10, own + 20])?.run()),
     ("regress", |ports, pattern| {
         python("regress.py", &ports)?.arg(regression_scripts()?).arg(pattern).run()
     }),

@@ -1,18 +1,21 @@
-//! The definitions of tables, sequences and views, and their stored format.
+//! The definitions of tables, sequences and views.
 //!
 //! The key of a row or an index entry is its table's OID, its index's number, and the indexed
-//! values. The catalog is the table 0: a header, and one key for each relation.
+//! values. The catalog is the table 0: a header, and one key for each relation. `format.rs` says
+//! how a definition is stored, and how it can gain a field.
+
+mod format;
+mod version_1;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use bytes::Bytes;
+pub use format::{decode, encode, encode_relation};
 use serde::{Deserialize, Serialize};
 use spanner_syntax::ast::Name;
 use spanner_values::{Error, Result, Type, error, fail};
 
-/// The version of the format of the header and of each relation.
-const FORMAT: u8 = 1;
 /// The key of the header. Every change of the catalog locks and writes it.
 pub const HEADER_KEY: &[u8] = &[0; 4];
 /// PostgreSQL's first OID for the objects of users.
@@ -43,6 +46,7 @@ pub enum Relation {
 
 /// A table. Its expressions are SQL text.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Table {
     pub oid: u32,
     pub name: String,
@@ -56,6 +60,7 @@ pub struct Table {
 
 /// A column. A dropped one keeps its place, so rows need no rewriting.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Column {
     pub name: String,
     pub type_oid: u32,
@@ -68,7 +73,8 @@ pub struct Column {
 }
 
 /// An index. The primary key has the number 0, and holds the rows.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Index {
     pub oid: u32,
     pub name: String,
@@ -86,7 +92,8 @@ pub enum Key {
     Expression(String),
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Check {
     pub oid: u32,
     pub name: String,
@@ -94,7 +101,8 @@ pub struct Check {
 }
 
 /// A foreign key. Its actions have the codes of `pg_constraint`.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct ForeignKey {
     pub oid: u32,
     pub name: String,
@@ -104,9 +112,24 @@ pub struct ForeignKey {
     pub parent_index: u32,
     pub on_delete: char,
     pub on_update: char,
+    #[serde(skip_serializing_if = "format::is_default")]
+    pub timing: Timing,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+/// The moment at which a constraint is checked.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum Timing {
+    /// After each statement.
+    #[default]
+    NotDeferrable,
+    /// After each statement, unless SET CONSTRAINTS defers it.
+    InitiallyImmediate,
+    /// At the commit, unless SET CONSTRAINTS makes it immediate.
+    InitiallyDeferred,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Sequence {
     pub oid: u32,
     pub name: String,
@@ -121,7 +144,8 @@ pub struct Sequence {
     pub owner: Option<(u32, usize)>,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct View {
     pub oid: u32,
     pub name: String,
@@ -138,7 +162,7 @@ impl Catalog {
         for (key, value) in entries {
             match key == HEADER_KEY {
                 true => catalog.header = decode(value)?,
-                false => catalog.put(decode(value)?),
+                false => catalog.put(format::decode_relation(value)?),
             }
         }
         Ok(catalog)
@@ -312,15 +336,4 @@ pub fn index_prefix(table: u32, number: u8) -> Vec<u8> {
 
 pub fn relation_key(oid: u32) -> Bytes {
     [HEADER_KEY, &oid.to_be_bytes()].concat().into()
-}
-
-pub fn encode(value: &impl Serialize) -> Bytes {
-    postcard::to_extend(value, vec![FORMAT]).expect("A definition can be encoded.").into()
-}
-
-pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T> {
-    let value = bytes.strip_prefix(&[FORMAT]).and_then(|rest| postcard::from_bytes(rest).ok());
-    value.ok_or_else(|| {
-        error!(DATA_CORRUPTED, "the catalog has an unknown format: upgrade this node")
-    })
 }

@@ -1,0 +1,247 @@
+"""Compares stories of concurrent transactions with PostgreSQL, and checks invariants under load.
+
+isolation.py POSTGRES_PORT PORT...
+
+A story has one step on each line: the letter of a client and its statement. After a letter with
+`&` the statement must wait for a lock. A letter alone takes the response to that statement.
+"""
+
+import concurrent.futures
+import random
+import sys
+from collections.abc import Callable
+from typing import Any
+
+import psycopg
+from responses import connect, drop_all, respond
+
+Connection = psycopg.Connection[Any]
+
+# The seconds for which a statement must wait, and after which it must have ended.
+WAIT = 0.15
+PATIENCE = 8.0
+CLIENTS = 4
+ROUNDS = 25
+COMMITTED = ["read committed"]
+WEAK = [*COMMITTED, "repeatable read"]
+ALL = [*WEAK, "serializable"]
+SCHEMA = """
+    CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE);
+    CREATE TABLE child (k int PRIMARY KEY, p int REFERENCES t ON DELETE CASCADE);
+    CREATE TABLE late (k int PRIMARY KEY, p int REFERENCES t (u) DEFERRABLE INITIALLY DEFERRED)"""
+ROWS = """
+    DELETE FROM late; DELETE FROM t; INSERT INTO t VALUES (1, 10, 1), (2, 20, 2), (3, 30, 3)"""
+STORIES = [
+    (ALL, """a BEGIN
+        a SELECT * FROM t
+        b UPDATE t SET v = 0
+        a SELECT * FROM t
+        a COMMIT"""),
+    (WEAK, """a BEGIN
+        b BEGIN
+        a UPDATE t SET v = v + 1 WHERE k = 1
+        b& UPDATE t SET v = v + 1 WHERE u = 1 RETURNING v
+        a COMMIT
+        b
+        b COMMIT"""),
+    (WEAK, """a BEGIN
+        a UPDATE t SET v = v + 10
+        b& DELETE FROM t WHERE v = 20
+        a COMMIT
+        b"""),
+    (COMMITTED, """a BEGIN
+        a UPDATE t SET k = 7 WHERE k = 1
+        b& UPDATE t SET v = v + 1 WHERE v = 10
+        a COMMIT
+        b"""),
+    (WEAK, """a BEGIN
+        a INSERT INTO t VALUES (4, 0, 4)
+        b& INSERT INTO t VALUES (5, 0, 4)
+        a COMMIT
+        b"""),
+    (COMMITTED, """a BEGIN
+        a INSERT INTO t VALUES (4, 0, 4)
+        b& INSERT INTO t VALUES (5, 0, 4) ON CONFLICT (u) DO UPDATE SET v = t.v + 1
+        a COMMIT
+        b"""),
+    (WEAK, """a BEGIN
+        a INSERT INTO child VALUES (1, 1)
+        b UPDATE t SET v = 0 WHERE k = 1
+        b BEGIN
+        b& DELETE FROM t WHERE k = 1
+        a COMMIT
+        b
+        b COMMIT
+        a SELECT * FROM child"""),
+    (WEAK, """a BEGIN
+        a DELETE FROM t WHERE k = 1
+        b BEGIN
+        b& INSERT INTO child VALUES (1, 1)
+        a COMMIT
+        b
+        b COMMIT"""),
+    (ALL, """a BEGIN
+        b BEGIN
+        a SELECT k FROM t ORDER BY v LIMIT 1 FOR UPDATE SKIP LOCKED
+        b SELECT k FROM t ORDER BY v LIMIT 1 FOR UPDATE SKIP LOCKED
+        c SELECT k FROM t FOR UPDATE SKIP LOCKED
+        c SELECT k FROM t WHERE k = 1 FOR SHARE NOWAIT
+        c SET lock_timeout = 50
+        c UPDATE t SET v = 0 WHERE k = 2
+        a COMMIT
+        b COMMIT"""),
+    (WEAK, """a BEGIN
+        a SELECT k FROM t WHERE k = 1 FOR KEY SHARE
+        b SELECT k FROM t WHERE k = 1 FOR NO KEY UPDATE NOWAIT
+        b SELECT k FROM t WHERE k = 1 FOR UPDATE NOWAIT
+        b& UPDATE t SET u = 9 WHERE k = 1
+        a COMMIT
+        b"""),
+    (WEAK, """a BEGIN
+        b BEGIN
+        a UPDATE t SET v = 1 WHERE k = 1
+        b UPDATE t SET v = 2 WHERE k = 3
+        b& UPDATE t SET v = 2 WHERE k = 1
+        a& UPDATE t SET v = 1 WHERE k = 3
+        b
+        a
+        a COMMIT
+        b COMMIT"""),
+    (ALL, """a LOCK t
+        a BEGIN
+        a LOCK t IN SHARE MODE
+        b BEGIN
+        b LOCK t IN SHARE MODE NOWAIT
+        b LOCK t IN ROW EXCLUSIVE MODE NOWAIT
+        b ROLLBACK
+        b& INSERT INTO t VALUES (4, 0, 4)
+        a COMMIT
+        b"""),
+    (ALL, """a BEGIN
+        a INSERT INTO late VALUES (1, 4)
+        a INSERT INTO t VALUES (4, 0, 4)
+        a COMMIT
+        a BEGIN
+        a DELETE FROM t WHERE k = 4
+        a COMMIT
+        a INSERT INTO late VALUES (2, 5)
+        a BEGIN
+        a INSERT INTO late VALUES (2, 5)
+        a SAVEPOINT s
+        a SET CONSTRAINTS ALL IMMEDIATE
+        a ROLLBACK TO s
+        a DELETE FROM late WHERE k = 2
+        a SET CONSTRAINTS late_p_fkey IMMEDIATE
+        a INSERT INTO late VALUES (2, 5)
+        a COMMIT"""),
+]  # fmt: skip
+
+
+def open_client(port: int, level: str) -> Connection:
+    db: Connection = connect(port)
+    db.execute(f"SET default_transaction_isolation = '{level}'")
+    return db
+
+
+def tell(story: str, level: str, ports: list[int]) -> list[object]:
+    """Returns the response to each step, and then the rows of the table."""
+    clients = {name: open_client(ports[at % len(ports)], level) for at, name in enumerate("abc")}
+    clients["a"].execute(ROWS)
+    responses: list[object] = []
+    running = {}
+    with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+        for line in [*story.splitlines(), "a SELECT * FROM t"]:
+            who, _, text = line.strip().partition(" ")
+            if text:
+                running[who[0]] = pool.submit(respond, clients[who[0]], text, False)
+            must_wait = who.endswith("&")
+            try:
+                responses.append(running[who[0]].result(WAIT if must_wait else PATIENCE)[0])
+            except TimeoutError:
+                responses.append("waits")
+                if not must_wait:
+                    for db in clients.values():
+                        db.cancel()
+    for db in clients.values():
+        db.close()
+    return responses
+
+
+def transfer(db: Connection, choices: random.Random) -> None:
+    """Reads two rows, and moves an amount between them in the order of their keys."""
+    low, high = sorted(choices.sample([1, 2, 3], 2))
+    assert db.execute("SELECT sum(v) FROM t").fetchall() == [(60,)]
+    db.execute("UPDATE t SET v = v - 1 WHERE k = %s", [low])
+    db.execute("UPDATE t SET v = v + 1 WHERE u = %s", [high])
+
+
+def change_family(db: Connection, choices: random.Random) -> None:
+    key = choices.randrange(4, 7)
+    statements = [
+        f"INSERT INTO t VALUES ({key}, 0, {key}) ON CONFLICT DO NOTHING",
+        f"DELETE FROM t WHERE k = {key}",
+        f"INSERT INTO child VALUES ({choices.randrange(99)}, {key})",
+        f"INSERT INTO late VALUES ({choices.randrange(99)}, {key})",
+        f"DELETE FROM late WHERE p = {key}",
+    ]
+    for statement in choices.sample(statements, 2):
+        db.execute(statement)
+    orphans = "SELECT count(*) FROM child WHERE p NOT IN (SELECT k FROM t)"
+    assert db.execute(orphans).fetchall() == [(0,)]
+
+
+def load(
+    work: Callable[[Connection, random.Random], None], levels: list[str], ports: list[int]
+) -> set[str | None]:
+    """Runs transactions from several clients, and returns the SQLSTATEs of their failures."""
+    failures: set[str | None] = set()
+
+    def run(number: int) -> None:
+        choices = random.Random(number)
+        with open_client(ports[number % len(ports)], levels[number % len(levels)]) as db:
+            for _ in range(ROUNDS):
+                try:
+                    with db.transaction():
+                        work(db, choices)
+                except psycopg.Error as error:
+                    failures.add(error.sqlstate)
+
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        list(pool.map(run, range(CLIENTS)))
+    return failures
+
+
+def check_loads(ports: list[int]) -> None:
+    with connect(ports[0]) as db:
+        db.execute(ROWS)
+        assert load(transfer, COMMITTED, ports) == set()
+        assert load(transfer, ALL, ports) <= {"40001", "40P01"}
+        assert load(change_family, ALL, ports) <= {"40001", "40P01", "23503", "23505"}
+        orphans = "SELECT count(*) FROM late WHERE p NOT IN (SELECT u FROM t)"
+        assert db.execute(orphans).fetchall() == [(0,)]
+
+
+def main() -> None:
+    peer, *ports = map(int, sys.argv[1:])
+    for port in (peer, ports[0]):
+        with connect(port) as db:
+            drop_all(db)
+            db.execute(SCHEMA)
+    with connect(ports[0]) as db:
+        db.execute("ALTER TABLE t SPLIT AT VALUES (3)")
+    differences = 0
+    for levels, story in STORIES:
+        for level in levels:
+            steps = [*story.splitlines(), "the rows at the end"]
+            pairs = zip(tell(story, level, [peer]), tell(story, level, ports), strict=True)
+            for step, (expected, found) in zip(steps, pairs, strict=True):
+                if expected != found:
+                    differences += 1
+                    print(f"{level}: {step.strip()}: {found}, but PostgreSQL has {expected}")
+    check_loads(ports)
+    print(f"{len(STORIES)} stories, {differences} differences")
+    sys.exit(differences > 0)
+
+
+if __name__ == "__main__":
+    main()

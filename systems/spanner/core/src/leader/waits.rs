@@ -1,0 +1,201 @@
+//! The requests that wait for locks: who waits, who is wounded, and who takes part in a deadlock.
+//!
+//! Transactions that are not patient follow wound-wait among each other (Rosenkrantz et al., 1978).
+//! A wait of or for a patient one has no limit, so it begins the searches of `gateway/waits.rs`.
+
+use alloc::vec::Vec;
+
+use model::NodeId;
+use spanner_keys::{Lock, Refusal};
+
+use super::{Context, Leader, Parked, Progress};
+use crate::message::{Contender, Message, RangeRequest, RequestId, TransactionId, Waiter};
+use crate::mutant::Mutant;
+use crate::range::Target;
+
+/// The most requests of a cycle that is found. Its message then has some 50 KiB.
+const MAX_PATH: usize = 1024;
+
+/// The lock that a request waits for.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Blockage {
+    /// The transactions whose locks exclude it. There is at least one.
+    pub holders: Vec<TransactionId>,
+    pub target: Target,
+    mode: Lock,
+}
+
+/// The state of a lock, for a read that must not wait.
+pub(super) enum Availability {
+    Free,
+    /// Only prepared transactions have it, whose clients may know that they have committed.
+    Soon,
+    Taken,
+}
+
+impl Blockage {
+    pub fn new(holder: TransactionId, target: &Target, mode: Lock) -> Blockage {
+        Blockage { holders: Vec::from([holder]), target: target.clone(), mode }
+    }
+}
+
+impl Leader {
+    /// Returns whether a transaction may take a lock. It wounds younger owners, and waits for older
+    /// ones. Most waits end soon, so it wounds only after a delay, unless a deadlock is likely.
+    pub(super) fn make_way(
+        &mut self,
+        (me, mode): (Contender, Lock),
+        target: &Target,
+        parked: &mut Parked,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let mut others =
+            Vec::from_iter(self.locks.conflicts(target, mode).filter(|it| *it != me.id));
+        others.dedup();
+        let now = cx.local.now;
+        let is_late = now - parked.since >= cx.local.settings.wound_delay;
+        for id in others {
+            let is_upgrade = self.locks.owners.get(&me.id).is_some_and(|own| own.has_shared);
+            let Some(owner) = self.locks.owners.get_mut(&id) else { continue };
+            let is_open = owner.promise.is_none();
+            let wounds = me < (Contender { age: owner.age, id })
+                && (is_late || (is_upgrade && is_open))
+                && !me.id.is_patient()
+                && !id.is_patient()
+                && !cx.is_mutant(Mutant::NoWounds);
+            if wounds && owner.wounded_at.replace(now) != Some(now) {
+                // Harmless to forget: any transaction may be aborted. The gateway of a prepared one
+                // does that through its coordinator.
+                cx.out.send(id.gateway, Message::Wounded(id));
+            }
+            if wounds && is_open {
+                self.locks.release(id);
+                self.is_stirred = true;
+                cx.counts.wounds += 1;
+            } else if let Some(blockage) = &mut parked.blockage {
+                blockage.holders.push(id);
+            } else {
+                parked.blockage = Some(Blockage::new(id, target, mode));
+            }
+        }
+        parked.blockage.is_none() && !self.gives_way((me, mode), target, parked, cx)
+    }
+
+    /// Returns whether some locks can be taken without a wait.
+    pub(super) fn test_locks<'a>(
+        &self,
+        (me, mode): (Contender, Lock),
+        targets: impl Iterator<Item = &'a Target>,
+        parked: &Parked,
+        cx: &Context<'_>,
+    ) -> Availability {
+        let is_early = cx.local.now - parked.since < cx.local.settings.retry;
+        let mut availability = Availability::Free;
+        for target in targets {
+            for id in self.locks.conflicts(target, mode).filter(|it| *it != me.id) {
+                let promise = self.locks.owners[&id].promise.as_ref();
+                if !is_early || promise.is_none_or(|it| it.anchor.is_none()) {
+                    return Availability::Taken;
+                }
+                availability = Availability::Soon;
+            }
+        }
+        availability
+    }
+
+    /// Gives up a request if it waits for a lock, and tells its gateway.
+    pub(super) fn withdraw(&mut self, from: NodeId, id: RequestId, cx: &mut Context<'_>) -> Progress {
+        let waits = |it: &Parked| it.is_named(from, id) && it.blockage.is_some();
+        if let Some(place) = self.parked.iter().position(waits) {
+            self.parked.remove(place);
+            self.is_stirred = true;
+            // Harmless to forget: any call may fail.
+            cx.out.send(from, Message::Interrupt(id, Refusal::Busy));
+        }
+        Progress::Drop
+    }
+
+    /// Continues a search for a deadlock at a request, unless that search has just passed it.
+    pub(super) fn chase(
+        &mut self,
+        path: Vec<Waiter>,
+        from: NodeId,
+        id: RequestId,
+        cx: &mut Context<'_>,
+    ) -> Progress {
+        if let Some(first) = path.first().map(|it| (it.gateway, it.request))
+            && let Some(parked) = self.parked.iter_mut().find(|it| it.is_named(from, id))
+            && !parked.searches.contains(&first)
+            && path.len() < MAX_PATH
+        {
+            parked.searches.push(first);
+            parked.pass_search(path, cx);
+        }
+        Progress::Drop
+    }
+
+    /// Returns whether a request leaves a free lock to an earlier one that waits for more.
+    ///
+    /// Without wounds, a stream of short transactions would starve a change of a whole table. The
+    /// courtesy lasts for one retry period, so it causes no deadlock.
+    fn gives_way(
+        &self,
+        (me, mode): (Contender, Lock),
+        target: &Target,
+        parked: &Parked,
+        cx: &Context<'_>,
+    ) -> bool {
+        if cx.local.now - parked.since >= cx.local.settings.retry {
+            return false;
+        }
+        self.parked.iter().any(|other| {
+            let Some(blockage) = &other.blockage else { return false };
+            other.involves_patience()
+                && other.since <= parked.since
+                && other.contender().is_some_and(|it| it.id != me.id)
+                && mode.max(blockage.mode) == Lock::Exclusive
+                && !blockage.holders.contains(&me.id)
+                && target.overlaps(&blockage.target.to_span())
+        })
+    }
+}
+
+impl Parked {
+    /// Begins a search for a deadlock if one is due. It is called once in each tick.
+    pub(super) fn begin_search(&mut self, cx: &mut Context<'_>) {
+        let settings = &cx.local.settings;
+        let overdue = (cx.local.now - self.since).checked_sub(settings.wound_delay);
+        self.searches.clear();
+        if overdue.is_some_and(|it| it.is_multiple_of(settings.retry.max(1)))
+            && self.involves_patience()
+        {
+            self.pass_search(Vec::new(), cx);
+        }
+    }
+
+    /// Adds this request to a path, and sends that to the gateways of the holders.
+    fn pass_search(&self, mut path: Vec<Waiter>, cx: &mut Context<'_>) {
+        let Some((request, blockage)) = self.id.zip(self.blockage.as_ref()) else { return };
+        let is_commit = matches!(self.request, RangeRequest::Piece(_));
+        path.push(Waiter { gateway: self.from, request, owner: self.contender(), is_commit });
+        let mut holders = blockage.holders.clone();
+        holders.sort_unstable();
+        holders.dedup();
+        for holder in holders {
+            // Harmless to forget: the search is repeated while the request waits.
+            cx.out.send(holder.gateway, Message::Chase(path.clone(), holder));
+        }
+    }
+
+    /// Returns whether it waits for a lock, and no wound can end that wait.
+    fn involves_patience(&self) -> bool {
+        let Some((me, blockage)) = self.contender().zip(self.blockage.as_ref()) else {
+            return false;
+        };
+        me.id.is_patient() || blockage.holders.iter().any(|holder| holder.is_patient())
+    }
+
+    fn is_named(&self, from: NodeId, id: RequestId) -> bool {
+        self.from == from && self.id == Some(id)
+    }
+}

@@ -1,0 +1,231 @@
+//! Locks the rows that a snapshot has shown, and whole tables.
+//!
+//! A row may have changed by the time that it is locked. Its latest version then replaces it, and
+//! must pass the statement's conditions again. A serializable scan locks as it reads instead,
+//! unless it skips locked rows.
+
+use bytes::Bytes;
+use spanner_keys::Lock;
+use spanner_syntax::ast::{LockStrength, LockWait, Name, TableLock};
+use spanner_values::stored::decode_row;
+use spanner_values::{Error, Result, Row, Value, fail};
+
+use super::{Context, Operator};
+use crate::Task;
+use crate::catalog::Relation;
+use crate::plan::{Conditions, LockedTable, Locking, RowLock};
+use crate::store::{
+    Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
+};
+
+impl Operator {
+    /// Locks no more rows than its reader wants.
+    pub(super) async fn lock(
+        &mut self,
+        locking: &Locking,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
+        let is_due = |it: &&LockedTable| !context.locks_in_scan(it.lock);
+        let tables = Vec::from_iter(locking.tables.iter().filter(is_due));
+        if tables.iter().any(|it| it.is_nullable) {
+            return Err(Error::unsupported("a row lock on the nullable side of an outer join"));
+        }
+        self.inputs[0].keeps_all = !tables.is_empty();
+        let mut rows = self.pull(context, want).await?;
+        for table in tables {
+            rows = context.lock_rows(table, &locking.conditions, rows).await?;
+        }
+        self.output.extend(rows);
+        Ok(())
+    }
+}
+
+impl Context {
+    /// Returns whether a scan takes this lock itself, on all that it reads.
+    pub(super) fn locks_in_scan(&self, lock: RowLock) -> bool {
+        self.transaction.mode == Mode::Locking && lock.wait != LockWait::SkipLocked
+    }
+
+    /// Runs LOCK TABLE.
+    pub async fn lock_tables(
+        &mut self,
+        names: &[Name],
+        mode: TableLock,
+        wait: LockWait,
+    ) -> Result<()> {
+        if self.is_single {
+            fail!(NO_TRANSACTION, "LOCK TABLE can only be used in transaction blocks");
+        }
+        let catalog = self.transaction.snapshot.catalog.clone();
+        let mut oids = Vec::new();
+        for name in names {
+            match catalog.find(name)? {
+                (Relation::View(view), _) => oids.extend(view.uses.iter().map(|it| it.0)),
+                _ => oids.push(catalog.find_table(name)?.oid),
+            }
+        }
+        if self.is_read_only && mode == TableLock::AccessShare {
+            // A snapshot keeps its tables without a lock.
+            return Ok(());
+        } else if self.is_read_only {
+            fail!(READ_ONLY, "cannot execute LOCK TABLE in a read-only transaction");
+        }
+        self.transaction.become_patient();
+        self.transaction.begin_writing()?;
+        self.transaction.lock_reads().await?;
+        for table in oids.into_iter().filter_map(|oid| catalog.table(oid).ok()) {
+            self.transaction.note_use(&Relation::Table(table.clone()));
+            if !self.lock_in_mode(table.oid, mode, wait == LockWait::Wait).await? {
+                fail!(LOCK_NOT_AVAILABLE, "could not obtain lock on relation \"{}\"", table.name);
+            }
+        }
+        Ok(())
+    }
+
+    /// Locks a table. Each mode has an area of keys. A holder locks one key in its own area, and
+    /// shares the areas of the weaker modes that it excludes.
+    async fn lock_in_mode(&mut self, table: u32, mode: TableLock, waits: bool) -> Result<bool> {
+        use TableLock::*;
+        let area = |mode: TableLock| {
+            LockSpace::Table.key(&[&table.to_be_bytes()[..], &[mode as u8]].concat())
+        };
+        let (weakest_excluded, row_lock) = match mode {
+            Share | ShareRowExclusive => (RowExclusive, Some(Lock::Shared)),
+            Exclusive => (RowShare, Some(Lock::Exclusive)),
+            AccessExclusive => (AccessShare, Some(Lock::Exclusive)),
+            _ => (mode, None),
+        };
+        let transaction = &mut self.transaction;
+        let mut own = area(mode).to_vec();
+        if matches!(mode, AccessShare | RowShare | RowExclusive | Share) {
+            own.extend(transaction.database.map.random().to_be_bytes());
+        }
+        let mut excluded = prefix_span(&area(weakest_excluded));
+        excluded.end = Some(area(mode));
+        if weakest_excluded != mode && !transaction.lock_names(excluded, Lock::Shared, waits).await? {
+            return Ok(false);
+        }
+        if !transaction.lock_name(own.into(), Lock::Exclusive, waits).await? {
+            return Ok(false);
+        }
+        if let Some(lock) = row_lock {
+            let access = if waits { Access::Locked(lock) } else { Access::Tried(lock) };
+            transaction.lock_rows(table, access).await?;
+        }
+        Ok(true)
+    }
+
+    /// Locks one table's part of wide rows. Returns the latest versions of those that still count.
+    async fn lock_rows(
+        &mut self,
+        table: &LockedTable,
+        conditions: &Conditions,
+        rows: Vec<Row>,
+    ) -> Result<Vec<Row>> {
+        let last = table.columns.end - 1;
+        let keys = Vec::from_iter(rows.iter().map(|row| Bytes::copy_from_slice(row[last].bytes())));
+        let outcomes = self.take_row_locks(&keys, table.lock).await?;
+        if !table.lock.is_current {
+            let is_key_share = table.lock.strength == LockStrength::KeyShare;
+            let is_checked = |outcome: &Locked| match outcome {
+                Locked::Found(value) => !is_key_share || value.is_none(),
+                Locked::Busy => false,
+            };
+            let checked = keys.iter().zip(&outcomes).filter(|it| is_checked(it.1));
+            self.transaction.check_unchanged(&Vec::from_iter(checked.map(|it| it.0.clone()))).await?;
+        }
+        let keeps_versions = self.transaction.is_repeatable() && !table.lock.is_current;
+        let mut kept = Vec::with_capacity(rows.len());
+        for (row, outcome) in rows.into_iter().zip(outcomes) {
+            match outcome {
+                Locked::Busy if table.lock.wait == LockWait::SkipLocked => {}
+                Locked::Busy => return Err(row_is_locked(&table.table.name)),
+                Locked::Found(None) => self.note_vanished_row(table)?,
+                Locked::Found(Some(_)) if keeps_versions => kept.push(row),
+                Locked::Found(Some(value)) => {
+                    let mut latest = row.clone();
+                    let own = &mut latest[table.columns.start..last];
+                    own.fill(Value::Null);
+                    decode_row(&value, |column| table.used[column], own)?;
+                    let is_same = latest.iter().zip(&row).all(|(new, old)| new.is_identical(old));
+                    if is_same || self.passes_again(conditions, &mut latest).await? {
+                        kept.push(latest);
+                    }
+                }
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Locks the keys of rows, and returns their latest values.
+    async fn take_row_locks(&mut self, keys: &[Bytes], lock: RowLock) -> Result<Vec<Locked>> {
+        let mode = lock.mode();
+        let transaction = &mut self.transaction;
+        let access =
+            if lock.wait == LockWait::Wait { Access::Locked(mode) } else { Access::Tried(mode) };
+        match lock.strength {
+            LockStrength::KeyShare if transaction.mode != Mode::Locking => {
+                let locks = Vec::from_iter(keys.iter().map(|key| key_lock(key)));
+                let outcomes = transaction.lock_all(&locks, access).await?;
+                let values = transaction.get_all(keys, Access::Latest).await?;
+                let with_value = |(outcome, value)| match outcome {
+                    Locked::Busy => Locked::Busy,
+                    Locked::Found(_) => Locked::Found(value),
+                };
+                Ok(outcomes.into_iter().zip(values).map(with_value).collect())
+            }
+            LockStrength::Update => {
+                let pairs = Vec::from_iter(keys.iter().flat_map(|key| [key.clone(), key_lock(key)]));
+                let outcomes = transaction.lock_all(&pairs, access).await?;
+                let of_pair = |pair: &[Locked]| match pair[1] {
+                    Locked::Busy => Locked::Busy,
+                    Locked::Found(_) => pair[0].clone(),
+                };
+                Ok(outcomes.chunks(2).map(of_pair).collect())
+            }
+            _ => transaction.lock_all(keys, access).await,
+        }
+    }
+
+    /// Lets the statement begin again if a row that is gone may live on under another primary key.
+    fn note_vanished_row(&mut self, table: &LockedTable) -> Result<()> {
+        if table.lock.is_current {
+            self.frame.has_missed_row = true;
+        } else if table.may_move
+            && table.lock.wait != LockWait::SkipLocked
+            && self.may_restart
+            && !self.sequences.has_set
+        {
+            self.must_restart = true;
+            return Err(concurrent_update());
+        }
+        Ok(())
+    }
+
+    fn passes_again<'a>(
+        &'a mut self,
+        conditions: &'a Conditions,
+        row: &'a mut Row,
+    ) -> Task<'a, Result<bool>> {
+        Box::pin(async move {
+            match conditions {
+                Conditions::Inner(parts, terms) => {
+                    for part in parts {
+                        if !self.passes_again(part, row).await? {
+                            return Ok(false);
+                        }
+                    }
+                    self.passes(terms, row).await
+                }
+                Conditions::Left(left, terms, right_columns) => {
+                    let passes = self.passes_again(left, row).await?;
+                    if passes && !self.passes(terms, row).await? {
+                        right_columns.iter().for_each(|it| row[it.clone()].fill(Value::Null));
+                    }
+                    Ok(passes)
+                }
+            }
+        })
+    }
+}

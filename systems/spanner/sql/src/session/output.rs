@@ -1,0 +1,102 @@
+//! The messages of one execution, which are held back until they fill a packet.
+
+use spanner_values::{Environment, Type, Value};
+
+use super::compile::Compiled;
+use crate::copy::{Format, binary};
+use crate::{Client, Column, Message};
+
+pub const PACKET_BYTES: usize = 64 << 10;
+/// A generous estimate of a command tag or a notice.
+const TAG_BYTES: usize = 64;
+
+/// The messages of one execution.
+pub struct Output<'a> {
+    pub client: &'a mut dyn Client,
+    /// Whether the rows follow a RowDescription.
+    describes: bool,
+    pub limit: usize,
+    /// The verb of the command tag, if it is not the statement's own.
+    pub verb: Option<&'static str>,
+    columns: Option<Vec<Column>>,
+    copy_response: Option<Message<'static>>,
+    pub is_copy: bool,
+    pub bytes: Vec<u8>,
+    pub ends: Vec<usize>,
+    /// Whether the client has seen anything of this execution.
+    pub has_sent: bool,
+    /// About how many bytes the client was given.
+    pub sent_bytes: usize,
+}
+
+impl<'a> Output<'a> {
+    pub fn new(client: &'a mut dyn Client, describes: bool, limit: usize) -> Self {
+        let (bytes, ends) = (Vec::new(), Vec::new());
+        Output {
+            client,
+            describes,
+            limit,
+            verb: None,
+            columns: None,
+            copy_response: None,
+            is_copy: false,
+            bytes,
+            ends,
+            has_sent: false,
+            sent_bytes: 0,
+        }
+    }
+
+    pub fn describe(&mut self, compiled: &Compiled) {
+        self.columns = self.describes.then(|| compiled.columns(&[])).flatten();
+    }
+
+    pub fn add_row(
+        &mut self,
+        row: &[Value],
+        types: &[Type],
+        formats: &[bool],
+        environment: &Environment,
+    ) {
+        self.bytes.extend((types.len() as u16).to_be_bytes());
+        for (index, (value, ty)) in row.iter().zip(types).enumerate() {
+            ty.write_field(value, formats.get(index) == Some(&true), environment, &mut self.bytes);
+        }
+        self.ends.push(self.bytes.len());
+    }
+
+    pub fn add_line(&mut self, format: &Format, fields: &[Option<String>]) {
+        format.write(fields, &mut self.bytes);
+        self.ends.push(self.bytes.len());
+    }
+
+    pub fn begin_copy(&mut self, format: &Format, columns: usize) {
+        (self.is_copy, self.limit) = (true, usize::MAX);
+        self.copy_response = Some(Message::CopyOut(columns as u16, format.is_binary));
+        if format.is_binary {
+            // It travels with the first row, or with the trailer.
+            self.bytes.extend(binary::HEADER);
+        } else if format.has_header {
+            format.write_header(&mut self.bytes);
+            self.ends.push(self.bytes.len());
+        }
+    }
+
+    pub fn release(&mut self) {
+        let described = self.columns.iter().flatten().map(|it| size_of::<Column>() + it.name.len());
+        self.sent_bytes += described.sum::<usize>() + self.bytes.len() + TAG_BYTES;
+        self.columns.take().inspect(|columns| self.client.send(Message::Columns(columns)));
+        self.copy_response.take().inspect(|response| self.client.send(*response));
+        let mut start = 0;
+        for end in self.ends.drain(..) {
+            let bytes = &self.bytes[std::mem::replace(&mut start, end)..end];
+            self.client.send(if self.is_copy {
+                Message::CopyData(bytes)
+            } else {
+                Message::Row(bytes)
+            });
+        }
+        self.bytes.clear();
+        self.has_sent = true;
+    }
+}

@@ -1,0 +1,124 @@
+//! The locks that a transaction takes on purpose, and the keys that exist only to be locked.
+
+use bytes::Bytes;
+use spanner_keys::{Lock, Page, Read, Scan, Span, Timestamp, View, successor};
+use spanner_values::{Expr, Result, Type};
+
+use super::cursor::{Cursor, PAGE_ROWS, prefix_span};
+use super::errors::refusal_error;
+use super::filter::encode_filter;
+use super::isolation::Isolation;
+use super::reads::Access;
+use super::transaction::{Mode, Transaction};
+use crate::CATALOG_END;
+use crate::catalog::index_prefix;
+
+/// The result of an attempt to lock a key.
+#[derive(Clone, PartialEq)]
+pub enum Locked {
+    /// The key has this latest value, or none.
+    Found(Option<Bytes>),
+    /// Another transaction has its lock.
+    Busy,
+}
+
+/// A kind of keys that are never written. They follow the catalog, where no relation has its OID.
+/// The number of a kind is in their names, so all nodes must agree on it.
+#[derive(Clone, Copy)]
+pub enum LockSpace {
+    /// The modes of LOCK TABLE.
+    Table = 1,
+}
+
+impl LockSpace {
+    pub fn key(self, name: &[u8]) -> Bytes {
+        [CATALOG_END, &[self as u8], name].concat().into()
+    }
+}
+
+/// Returns the key whose lock protects the existence and the unique values of a row.
+///
+/// A foreign key shares it, so the row's other columns can still change. It directly follows the
+/// row, so one request takes both locks, and a lock on a span of rows covers it.
+pub fn key_lock(row: &[u8]) -> Bytes {
+    successor(row)
+}
+
+impl Transaction {
+    /// Locks keys, or tries to. The transaction has those that it has written already.
+    pub async fn lock_all(&mut self, keys: &[Bytes], access: Access) -> Result<Vec<Locked>> {
+        let mut results = Vec::with_capacity(keys.len());
+        // An even number keeps each row together with its key lock.
+        for keys in keys.chunks(self.page_rows().next_multiple_of(2)) {
+            let stored = keys.iter().filter(|key| self.is_stored(key));
+            let reads = Vec::from_iter(stored.cloned().map(Read::Get));
+            let pages = if reads.is_empty() { Vec::new() } else { self.read(reads, access).await? };
+            let mut pages = pages.into_iter();
+            for key in keys {
+                if !self.is_stored(key) {
+                    results.push(Locked::Found(self.buffer.get(key).and_then(|it| it.value.clone())));
+                    continue;
+                }
+                let mut page = pages.next().expect("Each read has a page.");
+                // The page of one key has a rest only if it was skipped.
+                results.push(match page.rest {
+                    Some(_) => Locked::Busy,
+                    None => Locked::Found(page.rows.pop().map(|(_, value)| value)),
+                });
+            }
+        }
+        Ok(results)
+    }
+
+    /// Returns whether its queries read one snapshot, although it may write.
+    pub fn is_repeatable(&self) -> bool {
+        self.isolation == Isolation::RepeatableRead && matches!(self.mode, Mode::At(_))
+    }
+
+    /// Fails at REPEATABLE READ if another transaction has written a key since the snapshot.
+    pub async fn check_unchanged(&mut self, keys: &[Bytes]) -> Result<()> {
+        if let (true, Mode::At(time)) = (self.is_repeatable(), self.mode) {
+            self.get_all(keys, Access::Unchanged(time)).await?;
+        }
+        Ok(())
+    }
+
+    /// Locks all rows of a table, and the gaps between them. It costs a scan.
+    pub async fn lock_rows(&mut self, table: u32, access: Access) -> Result<()> {
+        let never = Expr::Constant(false.into(), Type::Bool);
+        let no_rows = encode_filter(&[never], 0, &|_| Some(false.into()));
+        let mut cursor = [Cursor::scan(prefix_span(&index_prefix(table, 0)), false, no_rows)];
+        while !cursor[0].is_done() {
+            self.fetch(&mut cursor, PAGE_ROWS, access).await?;
+        }
+        Ok(())
+    }
+
+    /// Locks a key of a [`LockSpace`]. Returns false if it does not wait, and the key is taken.
+    pub async fn lock_name(&mut self, key: Bytes, lock: Lock, waits: bool) -> Result<bool> {
+        let page = self.read_names(Read::Get(key), lock, waits).await?;
+        Ok(page.rest.is_none())
+    }
+
+    /// Locks a span of a [`LockSpace`], as [`Self::lock_name`] locks a key.
+    pub async fn lock_names(&mut self, span: Span, lock: Lock, waits: bool) -> Result<bool> {
+        let mut rest = Some(span);
+        while let Some(span) = rest {
+            let read = Read::Scan(Scan { span, is_reversed: false, limit: 1, filter: None });
+            let page = self.read_names(read.clone(), lock, waits).await?;
+            if page.is_skipped(&read) {
+                return Ok(false);
+            }
+            rest = page.rest;
+        }
+        Ok(true)
+    }
+
+    async fn read_names(&mut self, read: Read, lock: Lock, waits: bool) -> Result<Page> {
+        let view = if waits { View::Locked(self.id, lock) } else { View::Tried(self.id, lock) };
+        // These keys have no schema, so no fence concerns them.
+        let call = self.call_read(view, Timestamp(u64::MAX), vec![read]);
+        let (_, mut pages) = call.await?.map_err(refusal_error)?;
+        Ok(pages.remove(0))
+    }
+}
