@@ -46,9 +46,11 @@ STORIES = [
         b COMMIT"""),
     (WEAK, """a BEGIN
         a UPDATE t SET v = v + 10
+        b BEGIN
         b& DELETE FROM t WHERE v = 20
         a COMMIT
-        b"""),
+        b
+        b COMMIT"""),
     (COMMITTED, """a BEGIN
         a UPDATE t SET k = 7 WHERE k = 1
         b& UPDATE t SET v = v + 1 WHERE v = 10
@@ -102,9 +104,8 @@ STORIES = [
         a UPDATE t SET v = 1 WHERE k = 1
         b UPDATE t SET v = 2 WHERE k = 3
         b& UPDATE t SET v = 2 WHERE k = 1
-        a& UPDATE t SET v = 1 WHERE k = 3
+        a UPDATE t SET v = 1 WHERE k = 3
         b
-        a
         a COMMIT
         b COMMIT"""),
     (ALL, """a LOCK t
@@ -134,6 +135,18 @@ STORIES = [
         a SET CONSTRAINTS late_p_fkey IMMEDIATE
         a INSERT INTO late VALUES (2, 5)
         a COMMIT"""),
+    (ALL, """a SELECT pg_advisory_lock(1), pg_advisory_lock(1), pg_advisory_lock_shared(2, 3)
+        b SELECT pg_try_advisory_lock(1), pg_try_advisory_xact_lock_shared(2, 3)
+        b BEGIN
+        b& SELECT pg_advisory_xact_lock(1)
+        a UPDATE t SET v = 0
+        a SELECT pg_advisory_unlock(1), pg_advisory_unlock(1), pg_advisory_unlock(1)
+        b
+        c SELECT pg_try_advisory_lock_shared(1), pg_try_advisory_lock(2, 3)
+        b COMMIT
+        a SELECT pg_advisory_unlock_all()
+        c SELECT pg_try_advisory_lock_shared(1), pg_try_advisory_lock(2, 3)
+        c SELECT pg_advisory_unlock_all()"""),
 ]  # fmt: skip
 
 

@@ -124,7 +124,6 @@ impl Settings {
                     return Err(error.with_hint("The only database is \"postgres\"."));
                 }
                 "synod.process_id" => values.process_id = value.parse().unwrap_or(0),
-                "synod.client_address" => {}
                 "replication" if parse_bool(value) == Some(false) => {}
                 "replication" => return Err(Error::unsupported("a connection for replication")),
                 _ => values.set(name, value)?,
@@ -192,11 +191,6 @@ impl Settings {
     /// Returns the level of new transactions.
     pub fn isolation(&self) -> Isolation {
         self.current.isolation
-    }
-
-    pub fn application_name(&self) -> &str {
-        // It is the first of all.
-        &self.current.texts[0].1
     }
 
     pub fn idle_timeout(&self, is_in_transaction: bool) -> Option<Duration> {

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS, SECONDS};
 use spanner::{Call, Reply};
-use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, View, Write};
+use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, Write};
 use spanner_sql::{INDEX_PREFIX_BYTES, Map, Task};
 
 use super::executor::Clock;

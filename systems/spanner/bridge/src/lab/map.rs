@@ -148,7 +148,10 @@ impl ModelMap {
             let owners = Vec::from_iter(self.lockers.keys().copied().map(Some).chain([None]));
             match (pick(&mut self.random, &owners), &call.request) {
                 (Some(owner), _) => self.wound(now, owner),
-                (None, Request::Read { view: View::At(time) | View::Unlocked(_, Some(time)), .. }) => Err(Refusal::TooOld(*time))?,
+                (
+                    None,
+                    Request::Read { view: View::At(time) | View::Unlocked(_, Some(time)), .. },
+                ) => Err(Refusal::TooOld(*time))?,
                 (None, _) if call.owner().is_some() => Err(aborted())?,
                 (None, _) => {}
             }

@@ -88,7 +88,8 @@ impl Requests {
 /// It prefers a transaction that is not patient, whose client expects conflicts. Next comes a
 /// commit, which may block reads, and last the youngest transaction.
 fn break_cycle(cycle: &[Waiter], cx: &mut Context<'_>) {
-    let rank = |waiter: &&Waiter| waiter.owner.map(|it| (!it.id.is_patient(), waiter.is_commit, it));
+    let rank =
+        |waiter: &&Waiter| waiter.owner.map(|it| (!it.id.is_patient(), waiter.is_commit, it));
     let lockers = cycle.iter().filter(|waiter| waiter.owner.is_some());
     if let Some(victim) = lockers.max_by_key(rank) {
         // Harmless to forget: any call may fail.

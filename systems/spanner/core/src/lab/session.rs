@@ -8,7 +8,9 @@ use spanner_keys::{
     TransactionNumber, View,
 };
 
-use super::script::{Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span};
+use super::script::{
+    Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
+};
 
 /// A script, and how far it has come.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

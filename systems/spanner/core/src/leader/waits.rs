@@ -104,7 +104,12 @@ impl Leader {
     }
 
     /// Gives up a request if it waits for a lock, and tells its gateway.
-    pub(super) fn withdraw(&mut self, from: NodeId, id: RequestId, cx: &mut Context<'_>) -> Progress {
+    pub(super) fn withdraw(
+        &mut self,
+        from: NodeId,
+        id: RequestId,
+        cx: &mut Context<'_>,
+    ) -> Progress {
         let waits = |it: &Parked| it.is_named(from, id) && it.blockage.is_some();
         if let Some(place) = self.parked.iter().position(waits) {
             self.parked.remove(place);

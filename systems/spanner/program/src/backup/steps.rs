@@ -143,7 +143,11 @@ impl From<Refusal> for Failed {
                 "the versions of the backup's time were collected: raise --version-retention"
                     .into(),
             ),
-            Refusal::Fenced(_) | Refusal::Exists(_) | Refusal::Busy | Refusal::Deadlock | Refusal::Changed => unexpected(),
+            Refusal::Fenced(_)
+            | Refusal::Exists(_)
+            | Refusal::Busy
+            | Refusal::Deadlock
+            | Refusal::Changed => unexpected(),
         }
     }
 }

@@ -70,17 +70,17 @@ impl Connection<'_> {
         let next = async {
             tokio::select! {
                 biased;
-                frame = self.peer.input.next(self.peer.max_message_bytes) => frame,
-                never = self.session.idle() => match never {},
+                frame = self.peer.input.next(self.peer.max_message_bytes) => Ok(frame?),
+                reason = self.session.idle() => Err(End::Fatal(reason)),
             }
         };
-        let Some(limit) = limit else { return Ok(next.await?) };
+        let Some(limit) = limit else { return next.await };
         let (code, name) = match status {
             Status::Idle => ("57P05", "idle-session"),
             _ => ("25P03", "idle-in-transaction"),
         };
         let end = |_| End::fatal(code, format!("terminating connection due to {name} timeout"));
-        Ok(timeout(limit, next).await.map_err(end)??)
+        timeout(limit, next).await.map_err(end)?
     }
 
     /// Responds to a message. Returns whether the client waits for the responses so far.

@@ -130,7 +130,12 @@ async fn run_session(
     end
 }
 
-fn connect(startup: &Startup, number: i32, flags: &Spanner, front: &Front) -> Result<Session, Error> {
+fn connect(
+    startup: &Startup,
+    number: i32,
+    flags: &Spanner,
+    front: &Front,
+) -> Result<Session, Error> {
     let mut parameters = startup.all_settings().map_err(|word| {
         Error::new("0A000", format!("the option {word} is not supported: use -c NAME=VALUE"))
     })?;

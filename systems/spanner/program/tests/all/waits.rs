@@ -25,7 +25,7 @@ fn a_commit_that_waits_ends_with_a_timeout_a_cancel_or_its_client() {
     let address = cluster.endpoint(0);
     let mut holder = Client::new(&address);
     holder.rows("CREATE TABLE t (id int)");
-    holder.rows("BEGIN; SELECT * FROM t");
+    holder.rows("BEGIN; SELECT * FROM t FOR SHARE");
     let commits: [fn(&mut Client) -> &mut Client; 3] = [
         |it| it.query("INSERT INTO t VALUES (1)"),
         |it| it.query("BEGIN; INSERT INTO t VALUES (1); COMMIT"),
@@ -57,7 +57,7 @@ fn a_client_that_does_not_read_loses_its_locks_at_the_timeout() {
     let cluster = cluster(1, &[]);
     let [mut deaf, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
     deaf.rows("CREATE TABLE t (id int)");
-    deaf.rows("BEGIN; SELECT * FROM t; SET statement_timeout = 1000");
+    deaf.rows("BEGIN; SELECT * FROM t FOR SHARE; SET statement_timeout = 1000");
     deaf.query("SELECT repeat('x', 50000) FROM generate_series(1, 1000)").flush();
     assert_eq!(other.rows("INSERT INTO t VALUES (1) RETURNING id"), "1");
 }
@@ -91,9 +91,9 @@ fn a_transaction_reads_the_catalog_while_a_change_of_it_waits_for_that_transacti
     holder.rows("ALTER TABLE t SPLIT AT VALUES (0)");
     // The large change has prepared a piece in the catalog's range, so it must give way.
     for rows in [0, 3] {
-        holder.rows("BEGIN; SELECT FROM t WHERE id = 1");
+        holder.rows("BEGIN; SELECT FROM t WHERE id = 1 FOR SHARE");
         migrator.rows(&format!(
-            "BEGIN; ALTER TABLE t ADD v{rows} int; SELECT FROM t WHERE id = 2;
+            "BEGIN; ALTER TABLE t ADD v{rows} int; SELECT FROM t WHERE id = 2 FOR SHARE;
              INSERT INTO near SELECT repeat('x', 200000) FROM generate_series(1, {rows})"
         ));
         migrator.query("COMMIT").flush();

@@ -20,11 +20,8 @@ impl Binder<'_> {
 
     /// Lets the next query lock all its tables as the item with this alias is locked.
     pub(super) fn pass_lock_down(&mut self, alias: &str) {
-        let clause = |RowLock { strength, wait, .. }| LockingClause {
-            strength,
-            tables: Vec::new(),
-            wait,
-        };
+        let clause =
+            |RowLock { strength, wait, .. }| LockingClause { strength, tables: Vec::new(), wait };
         self.inherited_locks = Vec::from_iter(self.lock_of(alias).map(clause));
     }
 

@@ -47,8 +47,11 @@ impl Context {
                 self.add_foreign_key(&table, name, constraint, Timing::NotDeferrable).await
             }
             Constraint::Deferrable(key, is_deferred) => {
-                let timing =
-                    if *is_deferred { Timing::InitiallyDeferred } else { Timing::InitiallyImmediate };
+                let timing = if *is_deferred {
+                    Timing::InitiallyDeferred
+                } else {
+                    Timing::InitiallyImmediate
+                };
                 self.add_foreign_key(&table, name, key, timing).await
             }
         }
@@ -65,33 +68,33 @@ impl Context {
             return Err(Error::unsupported("a deferrable constraint other than a foreign key"));
         };
         let oid = table.oid;
-                let parent = self.catalog().find_table(parent)?.clone();
-                let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
-                let name = name
-                    .map_or_else(|| self.choose_name(table, &stem, "fkey"), |it| Ok(it.into()))?;
-                let ((parent_columns, parent_index), columns) =
-                    (referenced(&parent, keys)?, table.column_list(columns)?);
-                let (on_delete, on_update) = (*on_delete, *on_update);
-                let key = ForeignKey {
-                    oid: self.new_oid(),
-                    name,
-                    columns,
-                    parent: parent.oid,
-                    parent_columns,
-                    parent_index,
-                    on_delete,
-                    on_update,
-                    timing,
-                };
-                check_types(table, &parent, &key)?;
-                self.edit_table(parent.oid, |_| {})?;
-                let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
-                for page in self.entries_of(oid).await?.chunks(self.transaction.page_rows()) {
-                    let rows = page
-                        .iter()
-                        .map(|it| Ok(RowChange { old: None, new: Some(decoded(&table, &it.1)?) }));
-                    self.check_parents(&table, &key, &rows.collect::<Result<Vec<_>>>()?).await?;
-                }
+        let parent = self.catalog().find_table(parent)?.clone();
+        let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
+        let name =
+            name.map_or_else(|| self.choose_name(table, &stem, "fkey"), |it| Ok(it.into()))?;
+        let ((parent_columns, parent_index), columns) =
+            (referenced(&parent, keys)?, table.column_list(columns)?);
+        let (on_delete, on_update) = (*on_delete, *on_update);
+        let key = ForeignKey {
+            oid: self.new_oid(),
+            name,
+            columns,
+            parent: parent.oid,
+            parent_columns,
+            parent_index,
+            on_delete,
+            on_update,
+            timing,
+        };
+        check_types(table, &parent, &key)?;
+        self.edit_table(parent.oid, |_| {})?;
+        let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
+        for page in self.entries_of(oid).await?.chunks(self.transaction.page_rows()) {
+            let rows = page
+                .iter()
+                .map(|it| Ok(RowChange { old: None, new: Some(decoded(&table, &it.1)?) }));
+            self.check_parents(&table, &key, &rows.collect::<Result<Vec<_>>>()?).await?;
+        }
         Ok(())
     }
 

@@ -16,9 +16,7 @@ use spanner_values::{Deparser, Expr, Result, Value, code, fail};
 use crate::bind::{Binder, Rules};
 use crate::catalog::{Catalog, FIRST_OID, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
-use crate::store::{
-    Cursor, Entry, PAGE_ROWS, listing_conflict, prefix_span, refusal_error,
-};
+use crate::store::{Cursor, Entry, PAGE_ROWS, listing_conflict, prefix_span, refusal_error};
 
 /// The classes of the errors that another catalog may not cause.
 const DEFINITION_ERRORS: [&str; 4] = ["0A", "23", "2B", "42"];

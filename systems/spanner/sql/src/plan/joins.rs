@@ -112,8 +112,7 @@ fn leaf(
                 order,
             );
             let is_ordered = path.is_ordered;
-            let plan =
-                Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms, path });
+            let plan = Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms, path });
             return Ok(Planned { plan, is_ordered, columns: own });
         }
         Source::Query(mut query) => {
@@ -149,19 +148,9 @@ fn join(
         _ => None,
     };
     let (method, plan) = match (right, lookup) {
-        (
-            Tree::Leaf { source: Source::Table { table, lock, .. }, columns, .. },
-            Some(path),
-        ) => (
+        (Tree::Leaf { source: Source::Table { table, lock, .. }, columns, .. }, Some(path)) => (
             Method::Lookup,
-            Plan::Scan(Scan {
-                table,
-                columns,
-                used: used.to_vec(),
-                lock,
-                terms: own,
-                path,
-            }),
+            Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms: own, path }),
         ),
         (Tree::Leaf { source, columns, captures }, _)
             if !captures.is_empty()

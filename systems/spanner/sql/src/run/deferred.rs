@@ -63,7 +63,8 @@ impl Context {
             if !catalog.tables().any(|table| table.has_constraint(name)) {
                 fail!(UNDEFINED_OBJECT, "constraint \"{name}\" does not exist");
             }
-            let is_meant = |key: &&ForeignKey| key.name == *name && key.timing != Timing::NotDeferrable;
+            let is_meant =
+                |key: &&ForeignKey| key.name == *name && key.timing != Timing::NotDeferrable;
             let keys = Vec::from_iter(catalog.foreign_keys().map(|it| it.1).filter(is_meant));
             if keys.is_empty() && defers {
                 fail!(WRONG_OBJECT, "constraint \"{name}\" is not deferrable");

@@ -103,7 +103,9 @@ impl Context {
         }
         let mut excluded = prefix_span(&area(weakest_excluded));
         excluded.end = Some(area(mode));
-        if weakest_excluded != mode && !transaction.lock_names(excluded, Lock::Shared, waits).await? {
+        if weakest_excluded != mode
+            && !transaction.lock_names(excluded, Lock::Shared, waits).await?
+        {
             return Ok(false);
         }
         if !transaction.lock_name(own.into(), Lock::Exclusive, waits).await? {
@@ -133,7 +135,9 @@ impl Context {
                 Locked::Busy => false,
             };
             let checked = keys.iter().zip(&outcomes).filter(|it| is_checked(it.1));
-            self.transaction.check_unchanged(&Vec::from_iter(checked.map(|it| it.0.clone()))).await?;
+            self.transaction
+                .check_unchanged(&Vec::from_iter(checked.map(|it| it.0.clone())))
+                .await?;
         }
         let keeps_versions = self.transaction.is_repeatable() && !table.lock.is_current;
         let mut kept = Vec::with_capacity(rows.len());
@@ -176,7 +180,8 @@ impl Context {
                 Ok(outcomes.into_iter().zip(values).map(with_value).collect())
             }
             LockStrength::Update => {
-                let pairs = Vec::from_iter(keys.iter().flat_map(|key| [key.clone(), key_lock(key)]));
+                let pairs =
+                    Vec::from_iter(keys.iter().flat_map(|key| [key.clone(), key_lock(key)]));
                 let outcomes = transaction.lock_all(&pairs, access).await?;
                 let of_pair = |pair: &[Locked]| match pair[1] {
                     Locked::Busy => Locked::Busy,

@@ -1,5 +1,6 @@
 //! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
 
+mod advisory;
 mod deferred;
 mod foreign;
 mod group;
@@ -15,6 +16,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use advisory::{Advisory, CONFIRMED_AT_ONCE, release};
 pub use deferred::{Deferred, Timings};
 pub use operator::Operator;
 pub use sequence::Sequences;
@@ -53,6 +55,7 @@ pub struct Context {
     /// Whether the statement has failed only in order to do so.
     pub must_restart: bool,
     pub deferred: Deferred,
+    pub advisory: Advisory,
     pub sequences: Sequences,
     pub notices: Vec<(&'static str, Report)>,
     pub frame: Frame,
@@ -122,6 +125,7 @@ impl Context {
             may_restart: false,
             must_restart: false,
             deferred: Deferred::default(),
+            advisory: Advisory::default(),
             sequences: Sequences::default(),
             notices: Vec::new(),
             work: 0,
@@ -305,6 +309,7 @@ impl Context {
             ("nextval" | "currval" | "lastval" | "setval", _) => {
                 self.sequence_call(function.name, arguments).await?.into()
             }
+            (name, _) if name.contains("_advisory_") => self.advisory_call(name, arguments).await?,
             ("random", _) => ((map.random() >> 11) as f64 / (1u64 << 53) as f64).into(),
             ("gen_random_uuid", _) => {
                 let mut bytes = [map.random().to_be_bytes(), map.random().to_be_bytes()].concat();
@@ -327,7 +332,9 @@ impl Context {
             ("current_setting", [name, ..]) => self.show(&name.text().to_lowercase())?.into(),
             ("set_config", [name, value, is_local]) => {
                 let name = name.text().to_lowercase();
-                if name.starts_with("spanner.") || ["transaction_read_only", "transaction_isolation"].contains(&&*name) {
+                if name.starts_with("spanner.")
+                    || ["transaction_read_only", "transaction_isolation"].contains(&&*name)
+                {
                     fail!(UNSUPPORTED, "set_config cannot change \"{name}\": use SET");
                 }
                 self.set(&name, (!value.is_null()).then(|| value.text()), is_local.is_true())?;

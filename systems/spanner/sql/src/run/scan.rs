@@ -93,8 +93,9 @@ impl Context {
         limit: usize,
     ) -> Result<Vec<Vec<Row>>> {
         let access = self.scan_access(scan);
-        let locks_keys =
-            scan.lock.is_some_and(|it| it.strength == LockStrength::Update && self.locks_in_scan(it));
+        let locks_keys = scan
+            .lock
+            .is_some_and(|it| it.strength == LockStrength::Update && self.locks_in_scan(it));
         let mut pages = if locks_keys && scan.path.is_point() && !scan.path.is_secondary() {
             self.fetch_with_key_locks(cursors, access).await?
         } else {

@@ -26,8 +26,8 @@ pub struct Sequences {
     /// The version of the catalog under which they were reserved. Every restart changes it.
     version: u64,
     pub returned: Arc<Returned>,
-    /// Whether the statement has set a sequence for all sessions. A retry would take back the
-    /// values that others have got since.
+    /// Whether the statement has set a sequence for all sessions, or used an advisory lock. A retry
+    /// would take back the values that others have got since, or count the lock twice.
     pub has_set: bool,
 }
 

@@ -40,7 +40,8 @@ impl Context {
         };
         // The locks of a parent must not be taken before a wait for the row's own key.
         let may_defer = may_defer
-            && (self.transaction.mode == Mode::Locking || change.rules.table.foreign_keys.is_empty());
+            && (self.transaction.mode == Mode::Locking
+                || change.rules.table.foreign_keys.is_empty());
         self.apply(
             &change.rules,
             &changes,
@@ -181,7 +182,8 @@ impl Context {
         }
         if self.transaction.mode != Mode::Locking && !may_defer {
             // It waits in the statement, as in PostgreSQL, and not in its commit.
-            let old_keys: HashSet<_> = changes.iter().flat_map(|it| &it.old).map(|it| &it.0).collect();
+            let old_keys: HashSet<_> =
+                changes.iter().flat_map(|it| &it.old).map(|it| &it.0).collect();
             let added = additions.iter().filter(|it| it.2.is_none()).map(|it| &it.0);
             locks.extend(removals.iter().chain(added).filter(|it| !old_keys.contains(it)).cloned());
         }
@@ -226,7 +228,11 @@ impl Context {
     }
 
     /// Returns the values of the keys in the arbiters of ON CONFLICT, and locks what may change.
-    async fn lock_claims(&mut self, keys: Vec<Bytes>, updates: bool) -> Result<HashMap<Bytes, Bytes>> {
+    async fn lock_claims(
+        &mut self,
+        keys: Vec<Bytes>,
+        updates: bool,
+    ) -> Result<HashMap<Bytes, Bytes>> {
         let transaction = &mut self.transaction;
         let mut stored = HashMap::new();
         let mut locked = Vec::new();

@@ -12,7 +12,7 @@ use super::output::Output;
 use super::{Prepared, Session, check_count, undefined_portal};
 use crate::bind::Binder;
 use crate::catalog::{Catalog, Column};
-use crate::run::{Deferred, Timings, duplicate_error};
+use crate::run::{Deferred, Timings, duplicate_error, release};
 use crate::settings::{Settings, parse_isolation};
 use crate::store::{Mark, Mode, Transaction, refusal_error};
 use crate::{CHANGED_RESULT, Client, Task};
@@ -38,6 +38,7 @@ pub struct Savepoint {
     pub is_read_only: bool,
     portals: Vec<String>,
     timings: Timings,
+    advisory_mark: usize,
 }
 
 impl Session {
@@ -88,6 +89,7 @@ impl Session {
         context.transaction.id.age = age;
         context.transaction.signal.release_time();
         context.deferred = Deferred::default();
+        context.advisory.roll_back(0);
         if has_committed {
             self.committed = context.lasting.clone();
         }
@@ -113,12 +115,18 @@ impl Session {
             Box::pin(self.context.check_deferred(true)).await?;
         }
         self.context.guard_before_commit().await?;
+        if !self.context.advisory.is_empty() {
+            Box::pin(self.context.fence_advisory_locks()).await?;
+        }
         match self.context.transaction.commit().await? {
             Ok(time) => self.commit_timestamp = time.or(self.commit_timestamp),
             Err(Refusal::Exists(key)) => {
                 return Err(self.duplicate(&key).unwrap_or(refusal_error(Refusal::Exists(key))));
             }
             Err(refusal) => return Err(refusal_error(refusal)),
+        }
+        if !self.context.advisory.is_empty() {
+            Box::pin(release(self.context.advisory.roll_back(0))).await;
         }
         self.close(true);
         Ok(())
@@ -254,6 +262,7 @@ impl Session {
                 is_read_only: context.is_read_only,
                 portals: self.portals.keys().cloned().collect(),
                 timings: context.deferred.timings.clone(),
+                advisory_mark: context.advisory.mark(),
             });
             return Ok("SAVEPOINT");
         }
@@ -273,6 +282,7 @@ impl Session {
             context.sequences.forget_all();
         }
         context.restore_settings(settings);
+        context.advisory.roll_back(self.savepoints[index].advisory_mark);
         context.deferred.timings = self.savepoints[index].timings.clone();
         self.portals.retain(|name, _| portals.contains(name));
         self.block = Block::Explicit;
@@ -326,6 +336,7 @@ impl Session {
                     return Ok("RESET");
                 }
                 (self.statements, self.context.sequences) = Default::default();
+                self.context.advisory.unlock_all();
                 "DISCARD ALL"
             }
         })

@@ -16,7 +16,7 @@ use super::control::Block;
 use super::output::Output;
 use crate::bind::Action;
 use crate::copy::{Format, binary};
-use crate::run::{Frame, Operator};
+use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator};
 use crate::store::{Budget, Isolation, Mark, Mode};
 use crate::{CHANGED_RESULT, Client, Message, Task};
 
@@ -179,6 +179,10 @@ impl Session {
         is_last: bool,
     ) -> Result<Option<String>> {
         let is_single = is_last && self.block == Block::Fresh;
+        if !self.context.advisory.is_empty() {
+            Box::pin(self.context.confirm_advisory_locks(CONFIRMED_AT_ONCE)).await?;
+        }
+        self.context.transaction.check_alive()?;
         if !matches!(statement, Statement::Query(_)) && !self.portals.is_empty() && !is_single {
             self.start_portals(output.client).await?;
             Box::pin(self.complete_portals()).await?;
@@ -214,7 +218,7 @@ impl Session {
                 transaction.listing = None;
             }
             let reached = transaction.mode;
-            if is_first && !transaction.is_repeatable() || is_single {
+            if reached != Mode::Locking && is_first && (is_single || !transaction.is_repeatable()) {
                 transaction.mode = mode;
             }
             if !self.prepare_retry(&error, is_first, attempt).await? {

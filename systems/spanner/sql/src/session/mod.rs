@@ -4,8 +4,8 @@ mod compile;
 mod control;
 mod copy_in;
 mod execute;
-mod output;
 mod listing;
+mod output;
 mod room;
 
 use std::collections::{BTreeMap, HashMap};
@@ -17,13 +17,13 @@ pub use compile::Prepared;
 use compile::{Compiled, Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
 use execute::{Arguments, Portal};
+use listing::CatalogQuery;
 use output::Output;
 pub use output::PACKET_BYTES;
-use listing::CatalogQuery;
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
 
-use crate::run::Context;
+use crate::run::{CONFIRMED_AT_ONCE, Context};
 use crate::settings::Settings;
 use crate::store::{Budget, Isolation, Signal, Transaction};
 use crate::{Client, Column, Database, Message, Status};
@@ -36,6 +36,9 @@ const PLAN_FACTOR: usize = 20;
 
 /// The work that a statement counts as, so that a query of many lets other sessions run.
 const STATEMENT_WORK: usize = 64;
+
+/// The time between two confirmations of the advisory locks of an idle session.
+const CONFIRMATION_PERIOD: Duration = Duration::from_millis(500);
 
 const WEAKER_LEVEL_HINT: &str = "The transaction might succeed if retried. For an application that \
     does not retry, set default_transaction_isolation to 'read committed'.";
@@ -280,13 +283,22 @@ impl Session {
         self.context.settings.idle_timeout(self.status() != Status::Idle)
     }
 
-    /// Lets a transaction that has only read release its locks in time. Poll it while the client is
-    /// silent, and drop it at any moment. It never ends.
-    pub async fn idle(&mut self) -> std::convert::Infallible {
-        if let Some(time) = self.context.transaction.time_to_unlock() {
+    /// Looks after the session's locks. Poll it while the client is silent, and drop it at any
+    /// moment. It returns only if the session must end, with the reason.
+    pub async fn idle(&mut self) -> Error {
+        let context = &mut self.context;
+        if let Some(time) = context.transaction.time_to_unlock() {
             self.database.map.sleep(time).await;
-            let found = self.context.transaction.find_snapshot().await;
-            self.context.transaction.unlock_reads(found);
+            let found = context.transaction.find_snapshot().await;
+            context.transaction.unlock_reads(found);
+        }
+        while !context.advisory.is_empty() {
+            if let Err(reason) = context.advisory.check() {
+                return reason;
+            }
+            self.database.map.sleep(CONFIRMATION_PERIOD).await;
+            // The next statement reports the loss of a transaction's lock.
+            _ = context.confirm_advisory_locks(CONFIRMED_AT_ONCE).await;
         }
         std::future::pending().await
     }

@@ -107,9 +107,9 @@ impl Transaction {
         }
         let changed =
             own.relations.iter().filter(|(oid, new)| base.relations.get(oid) != Some(new));
-        writes.extend(
-            changed.map(|(oid, new)| Write::Put(catalog::relation_key(*oid), catalog::encode_relation(new))),
-        );
+        writes.extend(changed.map(|(oid, new)| {
+            Write::Put(catalog::relation_key(*oid), catalog::encode_relation(new))
+        }));
         writes.push(Write::Put(Bytes::from_static(HEADER_KEY), catalog::encode(&own.header)));
         writes
     }

@@ -106,7 +106,11 @@ impl Transaction {
     }
 
     /// Reads keys, and returns their values in the same order.
-    pub async fn get_all(&mut self, keys: &[Bytes], access: impl Into<Access>) -> Result<Vec<Option<Bytes>>> {
+    pub async fn get_all(
+        &mut self,
+        keys: &[Bytes],
+        access: impl Into<Access>,
+    ) -> Result<Vec<Option<Bytes>>> {
         let access = access.into();
         let mut values = Vec::with_capacity(keys.len());
         for keys in keys.chunks(self.page_rows()) {

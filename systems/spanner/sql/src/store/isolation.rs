@@ -320,7 +320,8 @@ impl Transaction {
     async fn finds_again(&mut self, reads: Vec<Read>, pages: &[Page]) -> Result<bool> {
         let mut comparison = PageComparison::new(reads, pages);
         while !comparison.is_done() {
-            let found = self.read_past_fences(&comparison.next_reads(), Lock::Shared.into()).await?;
+            let found =
+                self.read_past_fences(&comparison.next_reads(), Lock::Shared.into()).await?;
             if !comparison.accept(found) {
                 return Ok(false);
             }

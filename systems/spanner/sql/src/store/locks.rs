@@ -1,7 +1,9 @@
 //! The locks that a transaction takes on purpose, and the keys that exist only to be locked.
 
+use std::time::Duration;
+
 use bytes::Bytes;
-use spanner_keys::{Lock, Page, Read, Scan, Span, Timestamp, View, successor};
+use spanner_keys::{Lock, Page, Read, Request, Scan, Span, Timestamp, View, successor};
 use spanner_values::{Expr, Result, Type};
 
 use super::cursor::{Cursor, PAGE_ROWS, prefix_span};
@@ -9,9 +11,13 @@ use super::errors::refusal_error;
 use super::filter::encode_filter;
 use super::isolation::Isolation;
 use super::reads::Access;
+use super::signal::within;
 use super::transaction::{Mode, Transaction};
 use crate::CATALOG_END;
 use crate::catalog::index_prefix;
+
+/// The time after which a lock that no range confirms counts as lost.
+const CONFIRMATION_PATIENCE: Duration = Duration::from_secs(3);
 
 /// The result of an attempt to lock a key.
 #[derive(Clone, PartialEq)]
@@ -28,6 +34,9 @@ pub enum Locked {
 pub enum LockSpace {
     /// The modes of LOCK TABLE.
     Table = 1,
+    Advisory = 2,
+    /// The keys that keep an advisory lock from its next holder while a commit is in flight.
+    Witness = 3,
 }
 
 impl LockSpace {
@@ -52,11 +61,13 @@ impl Transaction {
         for keys in keys.chunks(self.page_rows().next_multiple_of(2)) {
             let stored = keys.iter().filter(|key| self.is_stored(key));
             let reads = Vec::from_iter(stored.cloned().map(Read::Get));
-            let pages = if reads.is_empty() { Vec::new() } else { self.read(reads, access).await? };
+            let pages =
+                if reads.is_empty() { Vec::new() } else { self.read(reads, access).await? };
             let mut pages = pages.into_iter();
             for key in keys {
                 if !self.is_stored(key) {
-                    results.push(Locked::Found(self.buffer.get(key).and_then(|it| it.value.clone())));
+                    results
+                        .push(Locked::Found(self.buffer.get(key).and_then(|it| it.value.clone())));
                     continue;
                 }
                 let mut page = pages.next().expect("Each read has a page.");
@@ -112,6 +123,14 @@ impl Transaction {
             rest = page.rest;
         }
         Ok(true)
+    }
+
+    /// Returns whether the transaction surely has all its locks. Its caller may drop it.
+    pub async fn has_kept_locks(&self) -> bool {
+        let map = &self.database.map;
+        let view = View::Locked(self.id, Lock::Shared);
+        let call = map.call(Request::Read { view, known: Timestamp(u64::MAX), reads: Vec::new() });
+        !self.is_lost && matches!(within(&**map, CONFIRMATION_PATIENCE, call).await, Some(Ok(_)))
     }
 
     async fn read_names(&mut self, read: Read, lock: Lock, waits: bool) -> Result<Page> {

@@ -1,9 +1,9 @@
 //! What other tasks can do to a running session, and the ways in which a session waits.
 
 use std::future::poll_fn;
+use std::sync::Mutex;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::Mutex;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 

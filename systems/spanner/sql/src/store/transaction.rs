@@ -292,7 +292,7 @@ impl Transaction {
         self.is_lost = true;
     }
 
-    pub(super) fn check_alive(&self) -> Result<()> {
+    pub fn check_alive(&self) -> Result<()> {
         if self.is_lost {
             Err(refusal_error(Refusal::Aborted("it has lost its locks".into())))
         } else {

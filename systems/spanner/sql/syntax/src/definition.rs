@@ -268,7 +268,9 @@ impl Parser<'_> {
             return Ok(constraint);
         }
         match constraint {
-            Constraint::Foreign { .. } => Ok(Constraint::Deferrable(constraint.into(), is_deferred)),
+            Constraint::Foreign { .. } => {
+                Ok(Constraint::Deferrable(constraint.into(), is_deferred))
+            }
             _ => Err(self.refuse("a deferrable constraint other than a foreign key")),
         }
     }

@@ -6,6 +6,9 @@ use crate::transactions::two_nodes;
 const TABLES: &str = "select string_agg(table_name::text, ' ' order by table_name)
     from information_schema.tables where table_schema = 'public'";
 
+/// Begins a transaction that locks its reads.
+const BEGIN_WRITER: &str = "begin; lock log in row exclusive mode";
+
 #[test]
 fn system_tables_and_rows_are_of_one_state() {
     for (change, query, old) in [
@@ -14,7 +17,9 @@ fn system_tables_and_rows_are_of_one_state() {
         ("update t set v = 0 where k = 250", "select min(v) from t", "1"),
         ("alter table t add w int", "select * from t where k = 1", "1|1"),
     ] {
-        for (begin, expected) in [("begin read only", old), ("begin", "ERROR:  40001")] {
+        for (begin, expected) in
+            [("begin read only", old), ("begin", old), (BEGIN_WRITER, "ERROR:  40001")]
+        {
             let (_, mut a, mut b) = two_nodes();
             run(&mut b, begin);
             assert_eq!(run(&mut b, TABLES), "log t");
@@ -43,7 +48,7 @@ fn a_change_that_no_query_has_seen_is_no_conflict() {
     let (_, mut a, mut b) = two_nodes();
     let columns = "select count(*) from pg_attribute join pg_class c on c.oid = attrelid
         where relname = 't' and attnum > 0";
-    assert_eq!(run(&mut b, &format!("begin; {columns}")), "BEGIN\n2");
+    assert_eq!(run(&mut b, &format!("{BEGIN_WRITER}; {columns}")), "BEGIN\nLOCK TABLE\n2");
     run(&mut a, "create table new (v int); insert into log values (1)");
     assert_eq!(run(&mut b, "select count(*) from log"), "1");
     assert_eq!(run(&mut b, &format!("{TABLES}; commit")), "log new t\nCOMMIT");

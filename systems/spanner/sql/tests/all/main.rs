@@ -3,6 +3,7 @@
 mod answers;
 mod client;
 mod definitions;
+mod isolation;
 mod listings;
 mod sequences;
 mod transactions;

@@ -147,7 +147,7 @@ fn a_transaction_that_has_lost_its_locks_does_not_deny_a_new_table() {
     run(&mut b, "create table fresh ()");
     run(&mut a, "begin; savepoint s; set local statement_timeout = 1");
     map.step.store(10_000, SeqCst);
-    assert_eq!(run(&mut a, "select * from t"), "ERROR:  57014");
+    assert_eq!(run(&mut a, "select * from t for share"), "ERROR:  57014");
     assert_eq!(run(&mut a, "rollback to s; table fresh"), "ROLLBACK\nERROR:  40001");
 }
 
