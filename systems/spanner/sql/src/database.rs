@@ -134,7 +134,7 @@ impl Database {
         }
     }
 
-    /// Keeps the snapshots of the node's sessions readable, also while they are idle. It never ends.
+    /// Keeps the snapshots of the node's sessions readable, even of idle ones. It never ends.
     pub async fn hold_snapshots(&self) {
         loop {
             self.map.sleep(HOLD_PERIOD).await;

@@ -56,7 +56,7 @@ impl Workload<Request, Output<Reply>> for SqlClients {
         let mix = Mix::draw(&mut random);
         let count = plan.nodes.max(pick(&mut random, &[3, 4, 6]));
         Box::new(RunClients {
-            sessions: Sessions::start(random, mix, plan.nodes, count),
+            sessions: Sessions::start(random, mix, plan.nodes, count, "serializable"),
             seed: plan.seed,
             nodes: plan.nodes,
             operations: plan.operations.iter().copied().collect(),

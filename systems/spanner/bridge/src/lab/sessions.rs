@@ -33,13 +33,21 @@ pub struct Sessions {
     nodes: usize,
     /// The number of clients. They take the nodes in turn.
     count: usize,
+    /// The isolation level of all clients.
+    level: &'static str,
     /// The task of each client that is connected and has not ended.
     tasks: BTreeMap<usize, Task>,
     databases: Vec<Database>,
 }
 
 impl Sessions {
-    pub fn start(mut random: Random, mix: Mix, nodes: usize, count: usize) -> Sessions {
+    pub fn start(
+        mut random: Random,
+        mix: Mix,
+        nodes: usize,
+        count: usize,
+        level: &'static str,
+    ) -> Sessions {
         let mut limits = Limits::default();
         match random.below(16) {
             0 => limits.statement_bytes = pick(&mut random, &[400, 1_000]),
@@ -55,7 +63,8 @@ impl Sessions {
         world.history.draws.is_cached = mix.counter > Some(1);
         drop(world);
         let (tasks, databases) = Default::default();
-        let mut sessions = Sessions { world: shared, mix, limits, nodes, count, tasks, databases };
+        let mut sessions =
+            Sessions { world: shared, mix, limits, nodes, count, level, tasks, databases };
         NodeId::first(nodes).for_each(|node| sessions.connect(node));
         sessions
     }
@@ -72,11 +81,12 @@ impl Sessions {
             pick(&mut random, &[1, sizes.catalog_queries, sizes.catalog_queries]);
         sizes.reserved_values =
             pick(&mut random, &[2, sizes.reserved_values, sizes.reserved_values]);
+        sizes.logged_bytes = pick(&mut random, &[0, 200, sizes.logged_bytes, sizes.logged_bytes]);
         let database = Database::with_sizes(Arc::new(link.clone()), self.limits, sizes);
         let is_narrow = node.index() > 0 && random.chance(2, 5);
         let mix = if is_narrow { self.mix.narrow(&mut random) } else { self.mix.clone() };
         for client in (node.index()..self.count).step_by(self.nodes) {
-            let connection = Connection::open(link.clone(), database.clone(), client);
+            let connection = Connection::open(link.clone(), database.clone(), client, self.level);
             let task = run_client(client, connection, link.clone(), mix.clone());
             self.tasks.insert(client, Task::new(task));
         }

@@ -29,7 +29,10 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
     mix.pause = pick(&mut random, &[1, 4, 10, 40]) * MILLIS;
     let counter_keys = usize::from(mix.counter.is_some());
     let clients = pick(&mut random, &[1, 2, 2, 3, 3, 4, 6]);
+    let mut level = "serializable";
     if clients == 1 {
+        // Without rivals, each level must give the answers of the reference model.
+        level = pick(&mut random, &["read committed", "repeatable read", level]);
         mix.deepen();
     }
     let nodes = clients.min(pick(&mut random, &[1, 2, 2, 3]));
@@ -42,7 +45,7 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
         mix.percent.interrupted = 0;
     }
     let mut map = ModelMap::new(Random::new(random.bits()));
-    let mut sessions = Sessions::start(Random::new(random.bits()), mix, nodes, clients);
+    let mut sessions = Sessions::start(Random::new(random.bits()), mix, nodes, clients, level);
     let shared = sessions.world.clone();
     shared.lock().is_traced = lines.is_some();
     shared.lock().model_inbox = Some(Vec::new());

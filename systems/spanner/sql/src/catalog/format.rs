@@ -7,8 +7,8 @@
 //! every catalog that uses no new feature. A node refuses a field or a kind that it does not know,
 //! because it could not obey it.
 //!
-//! A new field needs only `#[serde(skip_serializing_if = "format::is_default")]`, and a default that
-//! means what definitions meant without it. A new kind of object needs only a variant.
+//! A new field needs only `#[serde(skip_serializing_if = "format::is_default")]`, and a default
+//! that means what definitions meant without it. A new kind of object needs only a variant.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

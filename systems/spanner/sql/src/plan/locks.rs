@@ -15,7 +15,7 @@ use crate::catalog::{Index, Table};
 pub struct RowLock {
     pub strength: LockStrength,
     pub wait: LockWait,
-    /// Whether it needs the latest rows even in a transaction with a snapshot, as a foreign key does.
+    /// Whether it needs the latest rows even under a snapshot, as a foreign key does.
     pub is_current: bool,
 }
 
@@ -73,7 +73,7 @@ impl Locking {
         Some(Locking { tables, conditions: Conditions::of(from) })
     }
 
-    /// Sorts wide rows, locks them, and computes the first `shown` outputs from their latest values.
+    /// Sorts wide rows, locks them, and computes `shown` outputs from their latest values.
     /// As in PostgreSQL, a row keeps its place if its sort keys change while the statement waits.
     pub fn plan(
         self,

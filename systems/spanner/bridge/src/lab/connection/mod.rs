@@ -25,6 +25,8 @@ pub struct Connection {
     /// The texts of the prepared statements, which are also their names.
     prepared: BTreeSet<String>,
     client: usize,
+    /// The isolation level of its transactions.
+    level: &'static str,
     /// The number of its transaction in the history.
     number: usize,
     /// Whether the last error of its transaction is a conflict.
@@ -32,8 +34,13 @@ pub struct Connection {
 }
 
 impl Connection {
-    pub fn open(link: Link, database: Database, client: usize) -> Connection {
-        let parameters = [("user", "postgres"), ("database", "postgres"), ("app.n", "0")];
+    pub fn open(link: Link, database: Database, client: usize, level: &'static str) -> Connection {
+        let parameters = [
+            ("user", "postgres"),
+            ("database", "postgres"),
+            ("app.n", "0"),
+            ("default_transaction_isolation", level),
+        ];
         let parameters = parameters.map(|(name, value)| (name.into(), value.into()));
         let session = database.connect(&parameters).expect("The parameters are valid.");
         let expected = Expectation::default();
@@ -44,6 +51,7 @@ impl Connection {
             expected,
             prepared: BTreeSet::new(),
             client,
+            level,
             number: 0,
             has_lost_conflict: false,
         }
@@ -148,7 +156,12 @@ impl Connection {
             }
             Ending::Rollback => _ = self.command("rollback").await,
             Ending::Disconnect => {
-                let new = Connection::open(self.link.clone(), self.database.clone(), self.client);
+                let new = Connection::open(
+                    self.link.clone(),
+                    self.database.clone(),
+                    self.client,
+                    self.level,
+                );
                 *self = Connection { number: self.number, ..new };
             }
         }
