@@ -12,7 +12,7 @@ use bytes::Bytes;
 use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS, SECONDS};
 use spanner::{Call, Reply};
-use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, View, Write};
+use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, Write};
 use spanner_sql::{INDEX_PREFIX_BYTES, Map, Task};
 
 use super::executor::Clock;
@@ -179,7 +179,9 @@ impl World {
 
     /// Records a call of the running client.
     fn note(&mut self, node: NodeId, request: &Request) -> Purpose {
-        if let Request::Read { view: View::Locked(transaction, _), .. } = request {
+        if let Request::Read { view, .. } = request
+            && let Some((transaction, _)) = view.locker()
+        {
             self.lockers.insert((node, transaction.number), self.client);
             self.history.note_age(self.client, transaction.age);
         }

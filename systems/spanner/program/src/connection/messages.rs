@@ -64,15 +64,23 @@ pub(super) async fn serve(
 }
 
 impl Connection<'_> {
-    async fn next(&self) -> Result<Frame, End> {
-        let next = self.peer.input.next(self.peer.max_message_bytes);
-        let Some(limit) = self.session.idle_timeout() else { return Ok(next.await?) };
-        let (code, name) = match self.session.status() {
+    async fn next(&mut self) -> Result<Frame, End> {
+        let limit = self.session.idle_timeout();
+        let status = self.session.status();
+        let next = async {
+            tokio::select! {
+                biased;
+                frame = self.peer.input.next(self.peer.max_message_bytes) => Ok(frame?),
+                reason = self.session.idle() => Err(End::Fatal(reason)),
+            }
+        };
+        let Some(limit) = limit else { return next.await };
+        let (code, name) = match status {
             Status::Idle => ("57P05", "idle-session"),
             _ => ("25P03", "idle-in-transaction"),
         };
         let end = |_| End::fatal(code, format!("terminating connection due to {name} timeout"));
-        Ok(timeout(limit, next).await.map_err(end)??)
+        timeout(limit, next).await.map_err(end)?
     }
 
     /// Responds to a message. Returns whether the client waits for the responses so far.

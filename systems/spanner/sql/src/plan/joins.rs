@@ -103,7 +103,7 @@ fn leaf(
 ) -> Result<Planned> {
     let (offset, own) = (columns.start, vec![columns.clone()]);
     let narrow: Arc<Plan> = match source {
-        Source::Table { table, indexes, is_exclusive } => {
+        Source::Table { table, indexes, lock } => {
             let path = Path::choose(
                 &indexes,
                 offset,
@@ -112,8 +112,7 @@ fn leaf(
                 order,
             );
             let is_ordered = path.is_ordered;
-            let plan =
-                Plan::Scan(Scan { table, columns, used: used.to_vec(), is_exclusive, terms, path });
+            let plan = Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms, path });
             return Ok(Planned { plan, is_ordered, columns: own });
         }
         Source::Query(mut query) => {
@@ -149,19 +148,9 @@ fn join(
         _ => None,
     };
     let (method, plan) = match (right, lookup) {
-        (
-            Tree::Leaf { source: Source::Table { table, is_exclusive, .. }, columns, .. },
-            Some(path),
-        ) => (
+        (Tree::Leaf { source: Source::Table { table, lock, .. }, columns, .. }, Some(path)) => (
             Method::Lookup,
-            Plan::Scan(Scan {
-                table,
-                columns,
-                used: used.to_vec(),
-                is_exclusive,
-                terms: own,
-                path,
-            }),
+            Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms: own, path }),
         ),
         (Tree::Leaf { source, columns, captures }, _)
             if !captures.is_empty()
@@ -197,7 +186,7 @@ fn join(
 }
 
 impl Tree {
-    fn columns(&self) -> Vec<Range<usize>> {
+    pub(super) fn columns(&self) -> Vec<Range<usize>> {
         match self {
             Tree::Leaf { columns, .. } => vec![columns.clone()],
             Tree::Inner(items, _) => items.iter().flat_map(Tree::columns).collect(),
