@@ -45,7 +45,7 @@ impl Binder<'_> {
         {
             fail!(WRONG_OBJECT, "{name} is not an aggregate function");
         }
-        let typed = self.plain_call(call).map_err(|it| it.at(call.name.position))?;
+        let typed = self.scalar_call(call).map_err(|it| it.at(call.name.position))?;
         if let Some(Body::Set(_)) = body {
             let is_nested = typed.expr.columns().iter().any(|it| *it >= FIRST_SET);
             let Some(sets) = self.level().sets.as_mut().filter(|_| !is_nested) else {
@@ -58,19 +58,8 @@ impl Binder<'_> {
         Ok(typed)
     }
 
-    /// Binds a call in FROM, whose only column has the name of its alias.
-    pub(super) fn scalar_call(&mut self, call: &ast::Call) -> Result<Typed> {
-        let typed = self.plain_call(call)?;
-        let has_column = matches!(typed.expr, Expr::Call(Function { column: Some(_), .. }, _));
-        if has_column || typed.ty.is_record() {
-            return Err(Error::unsupported(format!("{} in FROM", call.name.name))
-                .with_hint("Call it in the select list of a subquery."));
-        }
-        Ok(typed)
-    }
-
     /// Binds a call that is neither an aggregate nor a window function.
-    fn plain_call(&mut self, call: &ast::Call) -> Result<Typed> {
+    pub(super) fn scalar_call(&mut self, call: &ast::Call) -> Result<Typed> {
         let name = call.name.name.as_str();
         if name.contains('/') {
             fail!(UNDEFINED_FUNCTION, "function {name} does not exist");

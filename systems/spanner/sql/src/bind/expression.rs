@@ -5,7 +5,7 @@ mod records;
 use spanner_syntax::ast::{self, Expr as Syntax};
 use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error, fail};
 
-pub(super) use self::records::record;
+pub(super) use self::records::{fields_of, record};
 use super::call::without_sets;
 use super::types::{common_type, comparison, comparison_type};
 use super::{Binder, Field, Typed};

@@ -5,6 +5,7 @@ use std::ops::Range;
 use spanner_syntax::ast::{self, Alias, JoinCondition, JoinKind};
 use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
+use super::expression::fields_of;
 use super::{Binder, Field, Typed};
 use crate::catalog::{Column, Relation, Table, View};
 use crate::plan::{Plan, RowLock, Source, Tree};
@@ -110,35 +111,46 @@ impl Binder<'_> {
                 self.leaf(alias, bound.fields, Source::Query(bound.query.into()), captures)
             }
             ast::From::Function(call, has_ordinality, alias) => {
-                let (typed, captures, _) =
-                    self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
-                if let Expr::Call(spanner_values::Function { body: Body::Aggregate(_), .. }, _) =
-                    typed.expr
-                {
-                    fail!(GROUPING, "aggregate functions are not allowed in functions in FROM");
-                }
-                if typed.ty == Type::Record || call.window.is_some() {
-                    return Err(Error::unsupported("this call in FROM"));
-                }
                 let alias = alias.clone().unwrap_or(named(&call.name.name));
                 self.refuse_lock_of(&alias.name, "a function")?;
-                let is_keywords = call.name.name == "pg_get_keywords";
-                self.has_system_table |= is_keywords;
-                let plan = Plan::Expand {
-                    input: Plan::Values(vec![Vec::new()]).into(),
-                    calls: vec![typed.expr.clone()],
-                    is_numbered: *has_ordinality,
-                };
-                let mut fields =
-                    vec![Field::new(if is_keywords { "word" } else { &alias.name }, typed)];
-                fields.extend(
-                    has_ordinality
-                        .then(|| Field::new("ordinality", Typed::constant(0, Type::Int8))),
-                );
-                self.leaf(&alias, fields, Source::Plan(plan.into()), captures)
+                self.function(call, *has_ordinality, &alias)
             }
             ast::From::Join(kind, pair, condition) => self.join(*kind, pair, condition),
         }
+    }
+
+    fn function(&mut self, call: &ast::Call, has_ordinality: bool, alias: &Alias) -> Result<Tree> {
+        let (typed, captures, _) = self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
+        let function = if let Expr::Call(function, _) = typed.expr { Some(function) } else { None };
+        if function.is_some_and(|it| matches!(it.body, Body::Aggregate(_))) {
+            fail!(GROUPING, "aggregate functions are not allowed in functions in FROM");
+        } else if typed.ty == Type::Record || call.window.is_some() {
+            return Err(Error::unsupported("this call in FROM"));
+        }
+        let is_keywords = call.name.name == "pg_get_keywords";
+        self.has_system_table |= is_keywords;
+        let own_name =
+            if is_keywords { Some("word") } else { function.and_then(|it| it.column.as_deref()) };
+        let value = Typed { expr: Expr::Column(0), ..typed };
+        let mut fields = match fields_of(&value) {
+            Some(fields) => fields,
+            None => vec![Field::new(own_name.unwrap_or(&alias.name), value)],
+        };
+        if has_ordinality {
+            fields.push(Field::new("ordinality", Typed::new(Expr::Column(1), Type::Int8)));
+        }
+        if fields.len() == 1 {
+            self.level().scalars.push(alias.name.clone());
+        }
+        let mut plan = Plan::Expand {
+            input: Plan::Values(vec![Vec::new()]).into(),
+            calls: vec![typed.expr],
+            is_numbered: has_ordinality,
+        };
+        if typed.ty.is_record() {
+            plan = plan.project(fields.iter().map(|it| it.value.expr.clone()).collect());
+        }
+        self.leaf(alias, fields, Source::Plan(plan.into()), captures)
     }
 
     fn relation(&mut self, name: &ast::Name, alias: &Alias) -> Result<Tree> {

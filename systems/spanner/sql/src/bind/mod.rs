@@ -58,6 +58,8 @@ pub struct Field {
 struct Level {
     /// The fields of each table, by its alias.
     tables: Vec<(String, Vec<Field>)>,
+    /// The aliases of the functions whose row is one value and not a record.
+    scalars: Vec<String>,
     /// The fields that need no qualifier, in the order of `*`.
     fields: Vec<Field>,
     /// For each column of the wide row, whether an expression reads it.

@@ -123,7 +123,8 @@ impl Binder<'_> {
                     continue;
                 }
                 Syntax::Column(table, name, position) => {
-                    self.column(table.as_deref(), name, *position).map_err(|it| it.at(*position))?
+                    let field = self.column_or_row(table.as_deref(), name, *position);
+                    field.map_err(|it| it.at(*position))?
                 }
                 _ => Field::new(
                     &column_name(expr).map_or("?column?".into(), |it| it.0),
@@ -312,6 +313,7 @@ fn column_name(expr: &Syntax) -> Option<(String, bool)> {
         Syntax::Case(_, _, otherwise) => or_weak(otherwise, "case".into()),
         Syntax::Subscript(pair) => column_name(&pair[0]),
         Syntax::Array(_) | Syntax::ArrayOf(_) => Some(("array".into(), true)),
+        Syntax::Row(_) => Some(("row".into(), true)),
         Syntax::Exists(_) => Some(("exists".into(), true)),
         Syntax::Subquery(query) => match first_body(&query.body) {
             ast::Body::Values(_) => Some(("column1".into(), true)),

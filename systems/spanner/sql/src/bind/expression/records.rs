@@ -30,9 +30,10 @@ impl Binder<'_> {
     /// Binds the whole row of a table.
     pub(super) fn whole_row(&mut self, table: &str) -> Result<Typed> {
         let (depth, fields) = self.find_table(table)?;
-        if let [Field { origin: (0, _), .. }] = fields[..] {
-            // It could be a function, whose row is its only value and not a record.
-            return Err(Error::unsupported("a whole row of one computed column as a value"));
+        if let ([only], true) =
+            (&fields[..], self.levels[depth].scalars.iter().any(|it| it == table))
+        {
+            return Ok(self.reach(depth, only.clone()).value);
         } else if fields.iter().any(|it| self.has_gained_columns(it.origin.0)) {
             return Err(Error::unsupported("a view with the whole row of an altered table")
                 .with_hint("Create the view again."));
