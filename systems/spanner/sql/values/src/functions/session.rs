@@ -23,6 +23,17 @@ const SESSION: &[(&str, &str)] = &[
     ("pg_get_serial_sequence", "text text: text"),
     ("pg_table_is_visible", "oid: bool"),
     ("pg_backend_pid", ": int4"),
+    (
+        "pg_advisory_lock pg_advisory_lock_shared pg_advisory_xact_lock \
+         pg_advisory_xact_lock_shared",
+        "int8: void volatile, int4 int4: void volatile",
+    ),
+    (
+        "pg_try_advisory_lock pg_try_advisory_lock_shared pg_try_advisory_xact_lock \
+         pg_try_advisory_xact_lock_shared pg_advisory_unlock pg_advisory_unlock_shared",
+        "int8: bool volatile, int4 int4: bool volatile",
+    ),
+    ("pg_advisory_unlock_all", ": void volatile"),
 ];
 
 pub(super) fn add(all: &mut Registry) {
@@ -75,9 +86,7 @@ fn add_catalog(all: &mut Registry) {
     let keywords =
         Body::Set(|_, _| Ok(Box::new(crate::deparse::keywords().map(|it| Ok(it.into())))));
     all.define("pg_get_keywords", ": text", keywords);
-    // There are no advisory locks, functions of users, comments, triggers, statistics, publications
-    // or partitions.
-    all.add("pg_advisory_unlock_all", ": void volatile", |_, _| Ok("".into()));
+    // There are no functions of users, comments, triggers, statistics, publications or partitions.
     all.add("pg_get_function_result pg_get_function_arguments", "oid: text", |_, _| {
         Ok(Value::Null)
     });
