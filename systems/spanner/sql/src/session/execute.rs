@@ -11,9 +11,10 @@ use spanner_syntax::ast::Statement;
 use spanner_values::{Environment, Error, Result, Row, Type, Value, code, fail};
 
 use super::Session;
-use super::compile::{Compiled, Prepared, Work};
+use super::compile::{Compiled, Prepared};
 use super::control::Block;
 use super::output::Output;
+use super::work::Work;
 use crate::bind::Action;
 use crate::copy::{Format, binary};
 use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator};

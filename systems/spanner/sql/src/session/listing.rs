@@ -5,7 +5,8 @@ use std::sync::Arc;
 use spanner_values::{Result, Row, Value, code};
 
 use super::Session;
-use super::compile::{Compiled, Work};
+use super::compile::Compiled;
+use super::work::Work;
 use crate::catalog::{Catalog, Relation};
 use crate::plan::{Plan, Subquery};
 use crate::run::{Context, Frame, Operator};

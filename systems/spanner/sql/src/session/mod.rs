@@ -7,6 +7,7 @@ mod execute;
 mod listing;
 mod output;
 mod room;
+mod work;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

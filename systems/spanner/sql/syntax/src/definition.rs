@@ -22,6 +22,10 @@ const SERIALS: &[(&str, Type)] = &[
 ];
 
 impl Parser<'_> {
+    pub fn is_definition(&self) -> bool {
+        ["create", "alter", "drop", "truncate"].iter().any(|word| self.is(word))
+    }
+
     pub fn definition(&mut self) -> Result<Statement> {
         let verb = self.label()?;
         if verb == "truncate" {

@@ -3,11 +3,13 @@
 //! The tree holds only what Spanner obeys. The parser refuses other clauses of PostgreSQL with
 //! 0A000, and bounds the depth of the tree, so that every later step can recurse over it.
 pub mod ast;
+mod change;
 mod definition;
 mod expression;
 mod lexer;
 mod locks;
 mod parser;
+mod planning;
 mod query;
 mod statement;
 mod types;

@@ -1,0 +1,14 @@
+//! The syntax tree. Its parts have the names of the clauses in PostgreSQL's manual.
+#![expect(missing_docs, reason = "PostgreSQL's manual explains the clauses")]
+
+mod change;
+mod definition;
+mod name;
+mod query;
+mod statement;
+
+pub use change::*;
+pub use definition::*;
+pub use name::*;
+pub use query::*;
+pub use statement::*;

@@ -1,0 +1,14 @@
+//! The names of objects and of types.
+
+use spanner_values::Type;
+
+/// A name of a relation or a function, and its position in the text.
+#[derive(Clone, Debug, Default)]
+pub struct Name {
+    pub schema: Option<String>,
+    pub name: String,
+    pub position: u32,
+}
+
+/// A type and its modifier, or -1.
+pub type TypeName = (Type, i32);

@@ -1,0 +1,209 @@
+//! Expressions and queries.
+
+use super::name::{Name, TypeName};
+
+#[derive(Clone, Debug)]
+pub enum Expr {
+    Null,
+    Bool(bool),
+    Number(String),
+    /// A string that the grammar implies, such as the unit of EXTRACT.
+    String(String),
+    Parameter(usize),
+    Default,
+    /// The qualifier, the name and the position.
+    Column(Option<String>, String, u32),
+    /// `*` with its table, and with its bytes in the text. They are empty if it is implied.
+    Star(Option<String>, std::ops::Range<usize>),
+    /// The symbol, one or two operands, and the position.
+    Operator(String, Vec<Expr>, u32),
+    And(Vec<Expr>),
+    Or(Vec<Expr>),
+    Not(Box<Expr>),
+    /// IS NULL, or with the flag IS NOT NULL. For rows, neither negates the other.
+    IsNull(Box<Expr>, bool),
+    Is(Box<Expr>, Option<bool>),
+    Distinct(Box<[Expr; 2]>),
+    Between(Box<[Expr; 3]>),
+    In(Box<Expr>, Vec<Expr>),
+    /// An operator with ANY, or with the flag ALL, over an array or an [`Expr::Subquery`].
+    Quantified(String, bool, Box<[Expr; 2]>),
+    Case(Option<Box<Expr>>, Vec<(Expr, Expr)>, Box<Expr>),
+    Cast(Box<Expr>, TypeName),
+    Call(Box<Call>),
+    Row(Vec<Expr>),
+    Array(Vec<Expr>),
+    Subscript(Box<[Expr; 2]>),
+    Field(Box<Expr>, String),
+    Subquery(Box<Query>),
+    Exists(Box<Query>),
+    ArrayOf(Box<Query>),
+    /// A quoted string, and its bytes in the text.
+    Literal(String, std::ops::Range<usize>),
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Call {
+    pub name: Name,
+    pub arguments: Vec<Expr>,
+    pub is_distinct: bool,
+    pub order: Vec<Order>,
+    pub filter: Option<Expr>,
+    pub window: Option<Window>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Window {
+    pub partition: Vec<Expr>,
+    pub order: Vec<Order>,
+    pub end: FrameEnd,
+}
+
+/// The last row of a frame, which always begins with its partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FrameEnd {
+    Row,
+    Peers,
+    Partition,
+}
+
+#[derive(Clone, Debug)]
+pub struct Order {
+    pub expr: Expr,
+    pub is_descending: bool,
+    pub has_nulls_first: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Query {
+    pub with: Vec<CommonTable>,
+    pub body: Body,
+    pub order: Vec<Order>,
+    pub limit: Option<Expr>,
+    pub offset: Option<Expr>,
+    /// Whether one of its `locks` is exclusive, if it has any.
+    pub locking: Option<bool>,
+    pub locks: Vec<LockingClause>,
+}
+
+/// FOR UPDATE, or a weaker clause of that kind.
+#[derive(Clone, Debug)]
+pub struct LockingClause {
+    pub strength: LockStrength,
+    /// The names after OF. Without any, it applies to all tables.
+    pub tables: Vec<Name>,
+    pub wait: LockWait,
+}
+
+/// The modes of row locks, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum LockStrength {
+    KeyShare,
+    Share,
+    NoKeyUpdate,
+    Update,
+}
+
+/// What a statement does with a locked row. If clauses differ, the greatest one applies.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum LockWait {
+    Wait,
+    SkipLocked,
+    NoWait,
+}
+
+/// The modes of LOCK TABLE, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum TableLock {
+    AccessShare,
+    RowShare,
+    RowExclusive,
+    ShareUpdateExclusive,
+    Share,
+    ShareRowExclusive,
+    Exclusive,
+    AccessExclusive,
+}
+
+#[derive(Clone, Debug)]
+pub struct CommonTable {
+    pub alias: Alias,
+    pub is_recursive: bool,
+    pub query: Query,
+}
+
+#[derive(Clone, Debug)]
+pub enum Body {
+    Select(Box<Select>),
+    Values(Vec<Vec<Expr>>),
+    /// The flag is ALL.
+    Set(SetOperator, bool, Box<[Query; 2]>),
+    Nested(Box<Query>),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SetOperator {
+    Union,
+    Intersect,
+    Except,
+}
+
+/// An expression of a select list, and its alias.
+pub type Item = (Expr, Option<String>);
+
+#[derive(Clone, Debug, Default)]
+pub struct Select {
+    /// DISTINCT, with the expressions of DISTINCT ON.
+    pub distinct: Option<Vec<Expr>>,
+    pub items: Vec<Item>,
+    pub from: Vec<From>,
+    pub filter: Option<Expr>,
+    pub groups: Vec<Expr>,
+    pub having: Option<Expr>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Alias {
+    pub name: String,
+    pub columns: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub enum From {
+    Table(Name, Option<Alias>),
+    /// The flag is LATERAL.
+    Query(Box<Query>, bool, Alias),
+    /// The flag is WITH ORDINALITY.
+    Function(Box<Call>, bool, Option<Alias>),
+    Join(JoinKind, Box<[From; 2]>, JoinCondition),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum JoinKind {
+    Inner,
+    Left,
+    Right,
+    Full,
+}
+
+#[derive(Clone, Debug)]
+pub enum JoinCondition {
+    On(Expr),
+    Using(Vec<String>),
+    /// NATURAL with its bytes in the text, and the end of its join there.
+    Natural(std::ops::Range<usize>, usize),
+}
+
+impl std::convert::From<Body> for Query {
+    fn from(body: Body) -> Query {
+        Query {
+            with: Vec::new(),
+            body,
+            order: Vec::new(),
+            limit: None,
+            offset: None,
+            locking: None,
+            locks: Vec::new(),
+        }
+    }
+}
