@@ -6,6 +6,7 @@ applications.py PORT[,PORT...] [NAME...] [--peer POSTGRES_PORT]
 Only the installation needs the network. The database `postgres` must be empty, and is emptied
 after each application. An application runs in a new directory, with libpq's variables for the
 first port, all ports in PORTS, the peer in PEER_PORT, and its installation in INSTALLED.
+The applications that have concurrent clients expect READ COMMITTED as the server's default.
 """
 
 import argparse
