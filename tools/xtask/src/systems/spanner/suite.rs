@@ -18,6 +18,7 @@ use crate::system::SuiteOptions;
 use crate::workspace::{kept_folder, root};
 
 const FOLDER: &str = "systems/spanner/conformance";
+const APPLICATIONS: &str = "applications";
 const PSYCOPG: &str = "3.3.11";
 const SQLALCHEMY: &str = "2.1.10";
 
@@ -36,6 +37,7 @@ const PARTS: &[Part] = &[
     ("migrations", |[own, _], _| python("migrations.py", &[own, own + 10, own + 20])?.run()),
     ("catalog", |ports, _| python("catalog.py", &ports)?.run()),
     ("isolation", |[own, peer], _| python("isolation.py", &[peer, own, own + 10, own + 20])?.run()),
+    (APPLICATIONS, applications),
     ("regress", |ports, pattern| {
         python("regress.py", &ports)?.arg(regression_scripts()?).arg(pattern).run()
     }),
@@ -51,14 +53,21 @@ const PARTS: &[Part] = &[
 /// Runs the chosen parts, each with new servers.
 pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
     ensure!(!options.build_only, "Spanner's suite takes only --package and --run");
-    let has_files = |name: &String| name == "regress" || name == "sqllogictest";
+    let has_files = |name: &String| ["regress", "sqllogictest", APPLICATIONS].contains(&&name[..]);
     let takes_pattern = !options.packages.is_empty() && options.packages.iter().all(has_files);
-    ensure!(options.run == "." || takes_pattern, "--run needs --package regress or sqllogictest");
+    ensure!(
+        options.run == "." || takes_pattern,
+        "--run needs --package regress, sqllogictest or applications"
+    );
     let mut steps = Steps::default();
     for (name, part) in choose(PARTS, |part| part.0, &options.packages)? {
         steps.run(name, || {
             let peer = Postgres::start(&postgres::program("postgres")?)?;
-            let cluster = Cluster::start(program, |_| {})?;
+            let cluster = Cluster::start(program, |node| {
+                if *name == *APPLICATIONS {
+                    node.args(["--default-transaction-isolation", "read committed"]);
+                }
+            })?;
             part([cluster.ports[0], peer.port], &options.run)
         });
     }
@@ -82,6 +91,17 @@ fn python(script: &str, ports: &[u16]) -> Result<Command> {
     let mut run = client(python, &format!("-B {FOLDER}/{script}"), ports[0]);
     run.current_dir(root()).args(ports.iter().map(u16::to_string));
     Ok(run)
+}
+
+/// Runs the applications with these names, which are separated by `|`, or else the default ones.
+fn applications([own, peer]: [u16; 2], names: &str) -> Result<()> {
+    let names = Vec::from_iter(names.split('|').filter(|name| *name != "."));
+    let runner = |words: &str| {
+        let mut run = command("python3", &format!("-B {FOLDER}/applications.py {words}"));
+        run.current_dir(root()).args(&names).run()
+    };
+    runner("--install")?;
+    runner(&format!("{own},{},{} --peer {peer}", own + 10, own + 20))
 }
 
 fn jdbc(ports: [u16; 2]) -> Result<()> {
