@@ -7,9 +7,10 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use spanner_keys::{Read, Request, SessionNumber, Timestamp, View};
+use spanner_keys::{Read, Refusal, Request, SessionNumber, Timestamp, View};
 use spanner_values::Result;
 
+use crate::login::Login;
 use crate::session::{PACKET_BYTES, Prepared};
 use crate::store::{Budget, PAGE_ROWS, Signal, Snapshot, within};
 use crate::{Limits, Map, Session};
@@ -74,7 +75,11 @@ impl Default for Sizes {
 
 /// SQL on one node. Its clones share the caches.
 #[derive(Clone)]
-pub struct Database(Arc<Shared>);
+pub struct Database {
+    shared: Arc<Shared>,
+    /// In the clones of a session, the database and the role with which it has logged in.
+    pub(crate) login: Arc<Login>,
+}
 
 pub struct Shared {
     pub(crate) map: Arc<dyn Map>,
@@ -104,7 +109,7 @@ impl Database {
     /// Creates the database of a simulated node.
     #[doc(hidden)]
     pub fn with_sizes(map: Arc<dyn Map>, limits: Limits, sizes: Sizes) -> Self {
-        Database(Arc::new(Shared {
+        let shared = Arc::new(Shared {
             instance: map.random(),
             map,
             limits,
@@ -117,7 +122,8 @@ impl Database {
             last_age: Mutex::default(),
             memory: Arc::default(),
             last_row: AtomicU64::new(0),
-        }))
+        });
+        Database { shared, login: Arc::default() }
     }
 
     /// Starts a session with the parameters of a StartupMessage.
@@ -136,13 +142,18 @@ impl Database {
 
     /// Keeps the snapshots of the node's sessions readable, even of idle ones. It never ends.
     pub async fn hold_snapshots(&self) {
+        let mut horizon = Timestamp::default();
         loop {
             self.map.sleep(HOLD_PERIOD).await;
-            let Some(time) = self.oldest_snapshot() else { continue };
+            let Some(time) = self.oldest_snapshot(horizon) else { continue };
             let reads = vec![Read::Get(bytes::Bytes::from_static(crate::catalog::HEADER_KEY))];
             let read = Request::Read { view: View::At(time), known: Timestamp(u64::MAX), reads };
             // After a failure the next round tries again.
-            within(&*self.map, HOLD_PERIOD, self.map.call(read)).await;
+            let outcome = within(&*self.map, HOLD_PERIOD, self.map.call(read)).await;
+            if let Some(Err(Refusal::TooOld(time))) = outcome {
+                // That snapshot is lost, but the later ones can still be kept.
+                horizon = time;
+            }
         }
     }
 
@@ -158,8 +169,10 @@ impl Database {
         signal
     }
 
-    fn oldest_snapshot(&self) -> Option<Timestamp> {
-        lock(&self.signals).iter().filter_map(|it| it.upgrade()?.held_time()).min()
+    fn oldest_snapshot(&self, horizon: Timestamp) -> Option<Timestamp> {
+        let signals = lock(&self.signals);
+        let times = signals.iter().filter_map(|it| it.upgrade()?.held_time());
+        times.filter(|time| *time >= horizon).min()
     }
 
     /// Returns the memory that its sessions count towards [`Limits::node_bytes`].
@@ -255,7 +268,7 @@ impl Deref for Database {
     type Target = Shared;
 
     fn deref(&self) -> &Shared {
-        &self.0
+        &self.shared
     }
 }
 

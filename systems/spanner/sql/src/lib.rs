@@ -8,6 +8,7 @@ mod copy;
 mod database;
 mod define;
 mod interface;
+mod login;
 mod plan;
 mod run;
 mod session;

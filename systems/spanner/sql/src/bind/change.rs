@@ -98,7 +98,7 @@ impl Binder<'_> {
     }
 
     pub fn change(&mut self, change: &ast::Change) -> Result<(Change, Vec<Field>)> {
-        let table = self.catalog.find_table(&change.table)?;
+        let table = &self.names.find_table(&change.table)?.clone();
         let alias =
             Alias { name: change.alias.clone().unwrap_or(table.name.clone()), columns: Vec::new() };
         let rules = self.rules(table)?;

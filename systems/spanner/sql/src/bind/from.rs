@@ -185,7 +185,7 @@ impl Binder<'_> {
         let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
             it == "pg_catalog" || it == "information_schema"
         });
-        match self.catalog.find(name) {
+        match self.names.clone().find(name) {
             Ok((Relation::Table(table), oid)) if table.oid == oid => {
                 let lock = self.lock_of(&alias.name);
                 self.stored_table(table, alias, lock)

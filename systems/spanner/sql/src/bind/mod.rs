@@ -14,6 +14,7 @@ mod select;
 mod sequence_calls;
 mod spelling;
 mod types;
+mod user_types;
 mod window;
 
 use std::sync::Arc;
@@ -22,9 +23,9 @@ pub use change::{Action, Change, Conflict, IndexRule, Rules};
 pub use literals::{Literals, neutral_environment};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
-pub use spelling::{spell_view, spell_views};
+pub use spelling::{show_expression, spell_view, spell_views};
 
-use crate::catalog::{Catalog, Relation, Table};
+use crate::catalog::{Catalog, Namespace, Relation, Table};
 use crate::plan::{Aggregate, Plan, Subquery, Window};
 
 /// The most parts of one statement, with its views. BETWEEN and CASE repeat their operands.
@@ -98,6 +99,8 @@ struct CommonTable {
 
 pub struct Binder<'a> {
     pub catalog: &'a Catalog,
+    /// The namespace of the text that is being bound.
+    pub names: Arc<Namespace>,
     pub environment: &'a Environment,
     /// The types of the parameters, as far as they are known.
     pub parameters: Vec<Type>,
@@ -132,9 +135,10 @@ pub struct Binder<'a> {
 }
 
 impl<'a> Binder<'a> {
-    pub fn new(catalog: &'a Catalog, environment: &'a Environment) -> Self {
+    pub fn new(names: &'a Arc<Namespace>, environment: &'a Environment) -> Self {
         Binder {
-            catalog,
+            catalog: &names.catalog,
+            names: names.clone(),
             environment,
             parameters: Vec::new(),
             subqueries: Vec::new(),

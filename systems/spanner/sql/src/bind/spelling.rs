@@ -10,7 +10,7 @@ use std::sync::Arc;
 use spanner_values::{Deparser, Expr, quote_name};
 
 use super::{Binder, Field, neutral_environment};
-use crate::catalog::{Catalog, Relation, View};
+use crate::catalog::{Catalog, Namespace, Relation, Table, View};
 
 /// The replacements in one text.
 pub(super) struct Spelling {
@@ -22,9 +22,9 @@ pub(super) struct Spelling {
 }
 
 /// Returns the definition of a view as clients see it.
-pub fn spell_view(catalog: &Arc<Catalog>, view: &View) -> String {
-    let environment = neutral_environment(catalog.clone());
-    let mut binder = Binder::new(catalog, &environment);
+pub fn spell_view(names: &Arc<Namespace>, view: &View) -> String {
+    let environment = neutral_environment(names.clone());
+    let mut binder = Binder::new(names, &environment);
     let offsets = view.text.char_indices().map(|it| it.0).collect();
     binder.spelling = Some(Spelling { text: view.text.clone(), offsets, edits: BTreeMap::new() });
     match (binder.view_definition(view), binder.spelling) {
@@ -34,11 +34,17 @@ pub fn spell_view(catalog: &Arc<Catalog>, view: &View) -> String {
     }
 }
 
+/// Returns a stored expression of a table as a session sees it.
+pub fn show_expression(names: &Arc<Namespace>, table: &Table, text: &str) -> String {
+    _ = (names, table);
+    text.into()
+}
+
 /// Returns a catalog whose views have the definitions that clients see.
-pub fn spell_views(catalog: &Arc<Catalog>) -> Catalog {
-    let mut shown = Catalog::clone(catalog);
-    for view in catalog.views() {
-        let text = spell_view(catalog, view);
+pub fn spell_views(names: &Arc<Namespace>) -> Catalog {
+    let mut shown = Catalog::clone(&names.catalog);
+    for view in names.views() {
+        let text = spell_view(names, view);
         shown.put(Relation::View(View { text, ..View::clone(view) }.into()));
     }
     shown

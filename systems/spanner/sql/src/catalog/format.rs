@@ -2,22 +2,35 @@
 //!
 //! Version 1 is postcard, whose fields have only a position. `version_1.rs` has its frozen layouts.
 //! Version 2 is the JSON of the current types, so a name in them is a part of the format.
+//! Version 3 is the JSON of an object that is not a relation, or the OID of a dropped built-in one.
 //!
 //! A relation is written as version 1 if that loses nothing. So the nodes of earlier releases read
 //! every catalog that uses no new feature. A node refuses a field or a kind that it does not know,
 //! because it could not obey it.
 //!
-//! A new field needs only `#[serde(skip_serializing_if = "format::is_default")]`, and a default
+//! A new field needs only `#[serde(skip_serializing_if = "is_default")]`, and a default
 //! that means what definitions meant without it. A new kind of object needs only a variant.
+
+use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use spanner_values::{Error, Result, error};
 
-use super::{Relation, version_1};
+use super::{Object, Relation, version_1};
 
 const POSITIONAL: u8 = 1;
 const NAMED: u8 = 2;
+const OBJECT: u8 = 3;
+
+/// The value of a key of the catalog.
+#[derive(Serialize, Deserialize)]
+pub enum Entry {
+    #[serde(skip)]
+    Relation(Relation),
+    Object(Arc<Object>),
+    Dropped(u32),
+}
 
 /// Encodes a value whose layout never changes, such as the header.
 pub fn encode(value: &impl Serialize) -> Bytes {
@@ -37,22 +50,37 @@ pub fn encode_relation(relation: &Relation) -> Bytes {
     {
         return encode(&old);
     }
-    let mut bytes = vec![NAMED];
-    serde_json::to_writer(&mut bytes, relation).expect("A definition can be encoded.");
-    bytes.into()
+    encode_json(NAMED, relation)
 }
 
-/// Decodes a relation of any version.
-pub fn decode_relation(bytes: &[u8]) -> Result<Relation> {
-    match bytes.strip_prefix(&[NAMED]) {
-        Some(json) => serde_json::from_slice(json).map_err(|_| unknown_format()),
-        None => decode(bytes).map(version_1::Relation::into_current),
-    }
+pub fn encode_object(object: &Arc<Object>) -> Bytes {
+    encode_json(OBJECT, &Entry::Object(object.clone()))
+}
+
+/// Encodes that a built-in object is gone.
+pub fn encode_dropped(oid: u32) -> Bytes {
+    encode_json(OBJECT, &Entry::Dropped(oid))
+}
+
+/// Decodes a definition of any version.
+pub fn decode_entry(bytes: &[u8]) -> Result<Entry> {
+    let entry = match bytes {
+        [NAMED, json @ ..] => serde_json::from_slice(json).map(Entry::Relation),
+        [OBJECT, json @ ..] => serde_json::from_slice(json),
+        _ => Ok(Entry::Relation(decode::<version_1::Relation>(bytes)?.into_current())),
+    };
+    entry.map_err(|_| unknown_format())
 }
 
 /// Returns whether a field can be left out.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
+}
+
+fn encode_json(version: u8, value: &impl Serialize) -> Bytes {
+    let mut bytes = vec![version];
+    serde_json::to_writer(&mut bytes, value).expect("A definition can be encoded.");
+    bytes.into()
 }
 
 fn unknown_format() -> Error {

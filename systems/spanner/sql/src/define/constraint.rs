@@ -68,7 +68,7 @@ impl Context {
             return Err(Error::unsupported("a deferrable constraint other than a foreign key"));
         };
         let oid = table.oid;
-        let parent = self.catalog().find_table(parent)?.clone();
+        let parent = self.namespace().find_table(parent)?.clone();
         let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
         let name =
             name.map_or_else(|| self.choose_name(table, &stem, "fkey"), |it| Ok(it.into()))?;
@@ -85,7 +85,7 @@ impl Context {
             on_delete,
             on_update,
             timing,
-        };
+        ..Default::default()};
         check_types(table, &parent, &key)?;
         self.edit_table(parent.oid, |_| {})?;
         let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
@@ -119,7 +119,7 @@ impl Context {
             "check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name
         );
         self.validate(table, &expr, error.with_constraint(&table.name, &name)).await?;
-        let check = Check { oid: self.new_oid(), name, text: self.deparse(table, &expr)? };
+        let check = Check { oid: self.new_oid(), name, text: self.deparse(table, &expr)?, ..Default::default() };
         self.edit_table(table.oid, |it| it.checks.push(check)).map(drop)
     }
 
@@ -177,7 +177,7 @@ impl Context {
             is_unique: new.is_unique,
             is_constraint: constraint.is_some(),
             predicate,
-        };
+        ..Default::default()};
         self.edit_table(oid, |table| {
             index
                 .columns()

@@ -144,7 +144,7 @@ impl Context {
             cache,
             cycles,
             owner,
-        };
+        ..Default::default()};
         self.start_sequence(oid, start)?;
         self.put(Relation::Sequence(sequence.into()));
         Ok(())
@@ -185,7 +185,7 @@ impl Context {
             self.catalog(),
             Vec::from_iter(relations.iter().map(|it| (it.oid(), it.columns().len()))),
         );
-        let oid = match catalog.find(name) {
+        let oid = match self.namespace().find(name) {
             Ok((Relation::View(old), oid)) if replaces => {
                 if !columns.starts_with(&old.columns) || uses.iter().any(|it| it.0 == oid) {
                     fail!(TABLE_DEFINITION, "a view must keep its columns, and cannot use itself");
@@ -204,7 +204,7 @@ impl Context {
             _ => self.is_free(name, false).map(|_| self.new_oid())?,
         };
         uses.sort_unstable();
-        self.put(Relation::View(View { oid, name: name.name.clone(), columns, text, uses }.into()));
+        self.put(Relation::View(View { oid, name: name.name.clone(), columns, text, uses, ..Default::default() }.into()));
         Ok(())
     }
 

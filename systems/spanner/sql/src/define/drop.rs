@@ -113,7 +113,7 @@ impl Context {
     ) -> Result<()> {
         let catalog = self.catalog();
         let mut oids =
-            names.iter().map(|it| Ok(catalog.find_table(it)?.oid)).collect::<Result<Vec<_>>>()?;
+            names.iter().map(|it| Ok(self.namespace().find_table(it)?.oid)).collect::<Result<Vec<_>>>()?;
         while let Some((child, _)) = catalog
             .foreign_keys()
             .find(|it| oids.contains(&it.1.parent) && !oids.contains(&it.0.oid))

@@ -29,7 +29,7 @@ impl Context {
                 self.transaction.lock_catalog().await?;
                 let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
                 self.edit().header.version = version + 1;
-                self.environment.names = self.catalog();
+                self.update_names();
                 let count = match self.transaction.outdated_listing() {
                     Some(_) => Box::pin(self.define_as_listed(definition)).await?,
                     None => self.define(definition).await?,
@@ -45,7 +45,7 @@ impl Context {
             // Old versions are collected by themselves, and there are no statistics.
             Statement::Maintain(tag, names) => names
                 .iter()
-                .try_for_each(|it| self.catalog().find(it).map(drop))
+                .try_for_each(|it| self.namespace().find(it).map(drop))
                 .map(|()| tag.to_string()),
             _ => fail!(INTERNAL, "the statement needs a plan"),
         }
@@ -85,7 +85,7 @@ impl Context {
                 self.create_sequence(&name.name, options, None)?
             }
             Definition::CreateIndex { table, is_optional, index } => {
-                let oid = self.catalog().find_table(table)?.oid;
+                let oid = self.namespace().find_table(table)?.oid;
                 if index
                     .name
                     .as_ref()
@@ -100,7 +100,7 @@ impl Context {
             Definition::Alter { kind, name, is_optional, alterations } => {
                 // ALTER TABLE and ALTER INDEX take a relation of any kind.
                 let is_general = matches!(kind, ast::ObjectKind::Table | ast::ObjectKind::Index);
-                let oids = match self.catalog().find(name) {
+                let oids = match self.namespace().find(name) {
                     Ok((relation, own)) if is_general => Some((relation.oid(), own)),
                     _ => self.existing(*kind, name, *is_optional)?,
                 };
@@ -145,7 +145,7 @@ impl Context {
 
     fn put(&mut self, relation: Relation) {
         self.edit().put(relation);
-        self.environment.names = self.catalog();
+        self.update_names();
     }
 
     fn new_oid(&mut self) -> u32 {
@@ -158,7 +158,7 @@ impl Context {
         self.transaction.check_listed_name(&name.name)?;
         if let Some(schema) = name.schema.as_ref().filter(|it| *it != "public") {
             fail!(UNDEFINED_SCHEMA, "schema \"{schema}\" does not exist, or cannot be changed");
-        } else if self.catalog().lookup(&name.name).is_none() {
+        } else if self.catalog().lookup(crate::catalog::PUBLIC, &name.name).is_none() {
             return Ok(true);
         }
         self.skip(
@@ -188,7 +188,7 @@ impl Context {
         name: &Name,
         is_optional: bool,
     ) -> Result<Option<(u32, u32)>> {
-        let (catalog, noun) = (self.catalog(), format!("{kind:?}").to_lowercase());
+        let (catalog, noun) = (self.namespace(), format!("{kind:?}").to_lowercase());
         let Ok((relation, own)) = catalog.find(name) else {
             let code = if kind == ast::ObjectKind::Index {
                 code::UNDEFINED_OBJECT
@@ -227,7 +227,7 @@ impl Context {
         loop {
             let name = name(number);
             self.transaction.check_listed_name(&name)?;
-            if self.catalog().lookup(&name).is_none() && !table.has_constraint(&name) {
+            if self.catalog().lookup(crate::catalog::PUBLIC, &name).is_none() && !table.has_constraint(&name) {
                 return Ok(name);
             }
             number += 1;
@@ -235,7 +235,8 @@ impl Context {
     }
 
     fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
-        let mut binder = Binder::new(&self.transaction.snapshot.catalog, &self.environment);
+        let names = self.namespace();
+let mut binder = Binder::new(&names, &self.environment);
         let bound = bind(&mut binder)?;
         if !binder.parameters.is_empty() {
             fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", binder.parameters.len());
@@ -319,7 +320,7 @@ impl Context {
 
     /// Begins a range at each of the primary keys, or of their prefixes, that a query returns.
     async fn split(&mut self, name: &Name, query: &ast::Query) -> Result<()> {
-        let table = self.catalog().find_table(name)?.clone();
+        let table = self.namespace().find_table(name)?.clone();
         let columns = table.primary_key().and_then(|it| it.columns()).unwrap_or_default();
         let plan = |binder: &mut Binder| {
             let bound = binder.settled_query(query)?;

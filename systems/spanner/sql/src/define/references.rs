@@ -53,7 +53,7 @@ impl Context {
         let mut left = Vec::from_iter(referents(before));
         loop {
             let catalog = self.catalog();
-            let gone = Vec::from_iter(left.extract_if(.., |it| catalog.lookup(it.name).is_none()));
+            let gone = Vec::from_iter(left.extract_if(.., |it| catalog.lookup(crate::catalog::PUBLIC, it.name).is_none()));
             if gone.is_empty() {
                 return Ok(());
             }
@@ -132,8 +132,8 @@ impl Referent<'_> {
         if !self.may_be_in(text) {
             return None;
         }
-        let environment = neutral_environment(self.catalog.clone());
-        let mut binder = Binder::new(self.catalog, &environment);
+        let names = crate::catalog::Namespace::of_stored_texts(self.catalog, 5);let environment = neutral_environment(names.clone());
+        let mut binder = Binder::new(&names, &environment);
         binder.literals = Some(Literals::default());
         // An earlier version may have left a name without its relation. That blocks no change.
         _ = bind(&mut binder);

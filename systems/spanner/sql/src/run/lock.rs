@@ -60,9 +60,9 @@ impl Context {
         let catalog = self.transaction.snapshot.catalog.clone();
         let mut oids = Vec::new();
         for name in names {
-            match catalog.find(name)? {
+            match self.namespace().find(name)? {
                 (Relation::View(view), _) => oids.extend(view.uses.iter().map(|it| it.0)),
-                _ => oids.push(catalog.find_table(name)?.oid),
+                _ => oids.push(self.namespace().find_table(name)?.oid),
             }
         }
         if self.is_read_only && mode == TableLock::AccessShare {

@@ -6,6 +6,7 @@ mod foreign;
 mod group;
 mod join;
 mod lock;
+mod names;
 mod operator;
 mod scan;
 mod sequence;
@@ -27,7 +28,7 @@ use spanner_values::{
 pub use write::{RowChange, duplicate_error};
 
 use crate::bind::spell_view;
-use crate::catalog::Catalog;
+use crate::catalog::{Catalog, Namespace};
 use crate::plan::{Subquery, SubqueryKind};
 use crate::settings::Settings;
 use crate::store::{Budget, Transaction};
@@ -46,6 +47,8 @@ pub struct Context {
     /// The settings that stay after a commit: those without SET LOCAL.
     pub lasting: Settings,
     pub environment: Environment,
+    /// The namespace of `environment`, in which the last statement was planned.
+    pub names: Arc<Namespace>,
     pub statement_start: i64,
     pub is_read_only: bool,
     /// Whether the statement is a whole transaction.
@@ -109,13 +112,16 @@ impl Frame {
 
 impl Context {
     pub fn new(transaction: Transaction, settings: &Settings) -> Context {
-        Context {
+        let database = transaction.database.login.database;
+        let names = Namespace::of_stored_texts(&transaction.snapshot.catalog, database);
+        let mut context = Context {
             environment: Environment {
                 zone: settings.zone().clone(),
                 transaction_start: 0,
-                names: transaction.snapshot.catalog.clone(),
+                names: names.clone(),
                 styles: Default::default(),
             },
+            names,
             frame: Frame::new(&transaction.database, Arc::default(), 0, Vec::new()),
             transaction,
             settings: settings.clone(),
@@ -132,7 +138,9 @@ impl Context {
             work: 0,
             resumed: 0,
             evaluations: 0,
-        }
+        };
+        context.update_names();
+        context
     }
 
     /// Evaluates expressions over a row, and performs their effects.
@@ -344,10 +352,10 @@ impl Context {
             ("pg_get_viewdef", [oid, ..]) if !arguments.contains(&Value::Null) => {
                 let catalog = &self.transaction.snapshot.catalog;
                 let view = catalog.views().find(|it| i64::from(it.oid) == oid.int());
-                view.map(|it| format!(" {};", spell_view(catalog, it))).into()
+                view.map(|it| format!(" {};", spell_view(&self.namespace(), it))).into()
             }
             (name, _) => {
-                system::call(name, arguments, &self.transaction.snapshot.catalog, &self.settings)?
+                system::call(name, arguments, &self.namespace(), &self.settings)?
             }
         })
     }

@@ -159,8 +159,9 @@ impl Operator {
             Plan::System(table) => {
                 let listed = &mut context.frame.listed;
                 let catalog = listed.get_or_insert_with(|| context.transaction.listed_catalog());
+                let catalog = &catalog.clone();
                 let rows = match table.name {
-                    "pg_views" => table.rows(&spell_views(catalog), &context.settings),
+                    "pg_views" => table.rows(&spell_views(&context.namespace_in(catalog)), &context.settings),
                     _ => table.rows(catalog, &context.settings),
                 };
                 self.output = rows.into();

@@ -15,7 +15,7 @@ use spanner_values::{Result, Value, code, error, fail};
 
 use super::Context;
 use crate::catalog::{self, Relation, Sequence, index_prefix};
-use crate::store::{Mark, Restart, Transaction, prefix_span, refusal_error};
+use crate::store::{Access, Mark, Restart, Transaction, prefix_span, refusal_error};
 
 /// A session's view of the sequences.
 #[derive(Default)]
@@ -166,6 +166,18 @@ impl Context {
         Ok(value)
     }
 
+    /// Returns the last value of a sequence, and whether `nextval` has returned it.
+    pub async fn sequence_state(&mut self, oid: u32) -> Result<(i64, bool)> {
+        let mut stored = self.buffered_state(oid);
+        if stored.is_none() {
+            // Like its steps, this read is outside the transaction.
+            let mut own = self.transaction.helper();
+            stored = own.get_all(&[state_key(oid)], Access::Latest).await?.remove(0);
+        }
+        let missing = || error!(UNDEFINED_TABLE, "the sequence with OID {oid} does not exist");
+        catalog::decode(&stored.ok_or_else(missing)?)
+    }
+
     fn note_restart(&mut self, oid: u32) {
         let previous = self.buffered_state(oid);
         self.transaction.restarts.push(Restart { oid, previous });
@@ -247,7 +259,7 @@ impl Context {
             };
             // A second `setval` would take back the values that others have got since the first.
             let leaves_gap = error.code == code::COMPLETION_UNKNOWN && state.is_none();
-            if ![code::SERIALIZATION, code::DEADLOCK].contains(&error.code) && !leaves_gap {
+            if error.code != code::SERIALIZATION && !leaves_gap {
                 return Err(error);
             }
             caller.pause(std::time::Duration::from_millis(1)).await?;

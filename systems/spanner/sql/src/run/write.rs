@@ -176,6 +176,10 @@ impl Context {
                 if entry.unique.is_some() && new.is_some() {
                     locks.push(key_lock(&entry.row_key));
                 }
+                if entry.key == entry.row_key && new.is_some() {
+                    // This tells a statement that waits for the row that it has another key now.
+                    removals.push(key_lock(&entry.row_key));
+                }
                 removals.push(entry.key);
             }
             self.tick(1).await?;
@@ -457,7 +461,7 @@ impl Context {
     pub fn rules(&mut self, table: &Arc<crate::catalog::Table>) -> Result<Rules> {
         self.transaction.check_listed(table.oid)?;
         self.transaction.note_use(&crate::catalog::Relation::Table(table.clone()));
-        crate::bind::Binder::new(&self.transaction.snapshot.catalog, &self.environment).rules(table)
+        crate::bind::Binder::new(&self.namespace(), &self.environment).rules(table)
     }
 }
 

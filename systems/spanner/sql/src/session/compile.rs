@@ -155,7 +155,7 @@ impl Session {
     pub(super) async fn refresh_names(&mut self, types: &[Type]) -> Result<()> {
         if types.iter().any(|ty| ty.element().unwrap_or(*ty) == Type::Regclass) {
             self.context.transaction.refresh(Default::default()).await?;
-            self.context.environment.names = self.context.transaction.snapshot.catalog.clone();
+            self.context.update_names();
         }
         Ok(())
     }
@@ -184,7 +184,7 @@ impl Session {
         literal_context: Option<&(Zone, i64)>,
     ) -> Result<Arc<Compiled>> {
         let catalog = self.context.transaction.snapshot.catalog.clone();
-        self.context.environment.names = catalog.clone();
+        let names = self.context.update_names();
         if let Some(compiled) =
             lock(&prepared.compiled).as_ref().filter(|it| Arc::ptr_eq(&it.catalog, &catalog))
         {
@@ -193,9 +193,8 @@ impl Session {
         let own = &self.context.environment;
         let (zone, transaction_start) =
             literal_context.cloned().unwrap_or_else(|| (own.zone.clone(), own.transaction_start));
-        let names = catalog.clone();
-        let environment = Environment { zone, transaction_start, names, styles: own.styles };
-        let mut binder = Binder::new(&catalog, &environment);
+        let environment = Environment { zone, transaction_start, ..own.clone() };
+        let mut binder = Binder::new(&names, &environment);
         binder.parameters = prepared.declared.clone();
         let (work, fields) = match &prepared.statement {
             // The query decides the types of the parameters.

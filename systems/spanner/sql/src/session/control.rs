@@ -503,8 +503,8 @@ impl Session {
             fail!(SYNTAX, "wrong number of parameters for prepared statement");
         }
         self.refresh_names(types).await?;
-        let mut binder =
-            Binder::new(&self.context.transaction.snapshot.catalog, &self.context.environment);
+        let names = self.context.update_names();
+        let mut binder = Binder::new(&names, &self.context.environment);
         let bind = |(it, ty): (&ast::Expr, &Type)| {
             let typed = binder.over_table(&Default::default(), it)?;
             binder.assign(typed, &Column::new("parameter", *ty, -1))

@@ -19,7 +19,7 @@ impl Session {
         output: &mut Output<'_>,
         is_single: bool,
     ) -> Result<usize> {
-        let table = self.context.transaction.snapshot.catalog.find_table(name)?.clone();
+        let table = self.context.update_names().find_table(name)?.clone();
         let (columns, rules) = (table.column_list(columns)?, self.context.rules(&table)?);
         let names = columns.iter().map(|it| table.columns[*it].name.clone()).collect();
         let format = Format::new(options, names, true)?;

@@ -305,8 +305,7 @@ impl Session {
             return Ok(false);
         }
         transaction.refresh(Timestamp::default()).await?;
-        let names: Arc<dyn spanner_values::Names> = transaction.snapshot.catalog.clone();
-        if Arc::ptr_eq(&names, &self.context.environment.names) {
+        if Arc::ptr_eq(&transaction.snapshot.catalog, &self.context.names.catalog) {
             return Ok(false);
         } else if !transaction.has_locks {
             // A commit that has failed has used up the transaction's number.

@@ -110,6 +110,10 @@ impl Transaction {
         writes.extend(changed.map(|(oid, new)| {
             Write::Put(catalog::relation_key(*oid), catalog::encode_relation(new))
         }));
+        writes.extend(own.object_changes(base).into_iter().map(|(key, value)| match value {
+            Some(value) => Write::Put(key, value),
+            None => Write::Delete(key),
+        }));
         writes.push(Write::Put(Bytes::from_static(HEADER_KEY), catalog::encode(&own.header)));
         writes
     }

@@ -21,9 +21,18 @@ impl Transaction {
         // A name can move between relations, so all old ones go first.
         differences(base, own).for_each(|oid| shown.remove(oid));
         for relation in differences(base, own).filter_map(|oid| own.relations.get(&oid)) {
-            let is_free = relation.names().all(|(name, _)| shown.lookup(name).is_none());
+            let schema = relation.properties().schema;
+            let is_free = relation.names().all(|(name, _)| shown.lookup(schema, name).is_none());
             assert!(is_free, "A transaction takes no name that its system tables show.");
             shown.put(relation.clone());
+        }
+        for oid in base.objects.keys().filter(|oid| !own.objects.contains_key(oid)) {
+            shown.remove(*oid);
+        }
+        for (oid, object) in &own.objects {
+            if base.objects.get(oid) != Some(object) {
+                shown.put_object(object.clone());
+            }
         }
         shown.into()
     }
@@ -35,7 +44,12 @@ impl Transaction {
 
     /// Fails unless a name means the same in the system tables, or is free there and now.
     pub fn check_listed_name(&self, name: &str) -> Result<()> {
-        self.check_alike(|listed, latest| listed.lookup(name) == latest.lookup(name))
+        self.check_alike(|listed, latest| listed.lookup_everywhere(name).eq(latest.lookup_everywhere(name)))
+    }
+
+    /// Fails unless the system tables show the latest schemas, types, roles and databases.
+    pub fn check_listed_objects(&self) -> Result<()> {
+        self.check_alike(|listed, latest| listed.objects == latest.objects)
     }
 
     /// Fails unless the system tables show what it has changed since `before`, and views of that.

@@ -339,6 +339,7 @@ impl Transaction {
         }
         if let Some(listing) = &mut self.listing
             && listing.catalog.relations == fresh.catalog.relations
+            && listing.catalog.objects == fresh.catalog.objects
         {
             listing.catalog = fresh.catalog.clone();
         }

@@ -4,16 +4,17 @@ use spanner_syntax::{parse_name, parse_type};
 use spanner_values::{Error, Names, Result, Type, Value, error, quote_name};
 
 use super::{OWNER, PG_CATALOG, SCHEMAS, TABLES, find};
-use crate::catalog::{Catalog, ForeignKey, Index, Key, Table, Timing};
+use crate::catalog::{Catalog, ForeignKey, Index, Key, Namespace, Table, Timing};
 use crate::settings::Settings;
 
 /// Calls a function that needs the catalog or the session's identity.
 pub fn call(
     name: &str,
     arguments: &[Value],
-    catalog: &Catalog,
+    names: &Namespace,
     settings: &Settings,
 ) -> Result<Value> {
+    let catalog = &*names.catalog;
     if arguments.iter().any(Value::is_null) {
         return Ok(Value::Null);
     }
@@ -52,7 +53,7 @@ pub fn call(
                 .into()
         }
         ("pg_get_serial_sequence", [table, column]) => {
-            let table = catalog.find_table(&parse_name(table.text())?)?;
+            let table = names.find_table(&parse_name(table.text())?)?;
             let owner = Some((table.oid, table.column(column.text())?));
             catalog
                 .sequences()
@@ -64,7 +65,7 @@ pub fn call(
     })
 }
 
-impl Names for Catalog {
+impl Names for Namespace {
     fn find(&self, ty: Type, name: &str) -> Result<u32> {
         if ty == Type::Regtype {
             return Ok(parse_type(name)?.0.oid());
@@ -78,7 +79,7 @@ impl Names for Catalog {
         }
         match find(name.schema.as_deref(), &name.name) {
             Some(table) => Ok(table.oid),
-            None => Catalog::find(self, &name).map(|it| it.1),
+            None => Namespace::find(self, &name).map(|it| it.1),
         }
     }
 
@@ -88,7 +89,7 @@ impl Names for Catalog {
             (Type::Regnamespace, _) => SCHEMAS.iter().find(|it| it.0 == oid).map(|it| it.1.into()),
             (_, Some(table)) if table.schema() == PG_CATALOG => Some(table.name.into()),
             (_, Some(table)) => Some(format!("information_schema.{}", table.name)),
-            (_, None) => own_name(self, oid).map(quote_name),
+            (_, None) => self.name_of(oid),
         }
     }
 }

@@ -15,4 +15,5 @@ mod statement;
 mod types;
 
 pub use lexer::{Template, template};
-pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type, token_length};
+pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type, parse_user_type, token_length};
+pub use types::is_built_in_type;

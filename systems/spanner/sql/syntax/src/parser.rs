@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use spanner_values::{Error, Result, error, fail, is_reserved};
 
-use crate::ast::{Expr, Name, Statement, TypeName};
+use crate::ast::{Expr, Name, Statement, TypeName, UserType};
 use crate::lexer::{Lexer, Token};
 
 /// The greatest depth of a tree. Every operator, join and parenthesis counts one.
@@ -59,6 +59,14 @@ pub fn parse_name(text: &str) -> Result<Name> {
 /// Parses the name of a type.
 pub fn parse_type(text: &str) -> Result<TypeName> {
     whole(text, Parser::type_name)
+}
+
+/// Parses the name of a type. Returns `None` if that is built in.
+pub fn parse_user_type(text: &str) -> Result<Option<UserType>> {
+    whole(text, |parser| match parser.user_type()? {
+        None => parser.type_name().map(|_| None),
+        found => Ok(found),
+    })
 }
 
 /// Returns the bytes up to the end of a text's first token, or 0 if that is malformed.

@@ -2,7 +2,7 @@
 
 use spanner_values::{Error, Result, Type, error, fail};
 
-use crate::ast::TypeName;
+use crate::ast::{TypeName, UserType};
 use crate::parser::Parser;
 
 const KEYWORDS: &[(&str, Type)] = &[
@@ -31,7 +31,26 @@ const MISSING: &str = "\
 /// The fields that can follow the literal of an interval.
 const INTERVAL_FIELDS: [&str; 6] = ["year", "month", "day", "hour", "minute", "second"];
 
+/// Returns whether a name without a schema means one of PostgreSQL's own types.
+pub fn is_built_in_type(name: &str) -> bool {
+    is_missing(name) || Type::from_name(name).is_some()
+}
+
 impl Parser<'_> {
+    /// Parses the name of a type, unless that is built in.
+    pub fn user_type(&mut self) -> Result<Option<UserType>> {
+        if !self.is_identifier() || KEYWORDS.iter().any(|it| self.is(it.0)) {
+            return Ok(None);
+        }
+        let start = self.next;
+        let name = self.name()?;
+        if name.schema.as_ref().map_or(is_built_in_type(&name.name), |it| it == "pg_catalog") {
+            self.next = start;
+            return Ok(None);
+        }
+        Ok(Some(UserType { name, is_array: self.array_suffix()? }))
+    }
+
     pub fn type_name(&mut self) -> Result<TypeName> {
         let (position, is_float) = (self.position(), self.is("float"));
         let keyword = self.choose(KEYWORDS);
@@ -66,11 +85,7 @@ impl Parser<'_> {
         if ty == Type::Interval {
             self.refuse_interval_fields()?;
         }
-        // PostgreSQL ignores the declared size of an array.
-        while self.eat("array [") || self.eat("[") || self.is("array") {
-            if !self.eat("array") && !self.eat("]") {
-                self.integer().and_then(|_| self.expect("]"))?;
-            }
+        if self.array_suffix()? {
             ty = ty.array().ok_or_else(|| self.refuse("an array of this type"))?;
         }
         Ok((ty, modifier as i32))
@@ -85,6 +100,17 @@ impl Parser<'_> {
         self.refuse_interval_fields().map(|()| None)
     }
 
+    /// Takes `[]` or its like. PostgreSQL ignores the declared size of an array.
+    fn array_suffix(&mut self) -> Result<bool> {
+        let is_array = self.eat("array");
+        if !self.eat("[") {
+            return Ok(is_array);
+        } else if !self.eat("]") {
+            self.integer().and_then(|_| self.expect("]"))?;
+        }
+        if self.is("[") { Err(self.refuse("an array of this type")) } else { Ok(true) }
+    }
+
     fn refuse_interval_fields(&self) -> Result<()> {
         if INTERVAL_FIELDS.iter().any(|field| self.is(field)) {
             return Err(self
@@ -97,14 +123,19 @@ impl Parser<'_> {
     fn named_type(&mut self) -> Result<Type> {
         self.eat("pg_catalog .");
         let name = self.identifier()?;
-        let element = name.trim_start_matches('_');
-        let is_of_family = element.starts_with("pg_") && element != "pg_node_tree"
-            || element.starts_with("any")
-            || element.ends_with("multirange");
-        if is_of_family || MISSING.split(' ').any(|missing| missing == element) {
+        if is_missing(&name) {
             return Err(Error::unsupported(format!("the type {name}")));
         }
         Type::from_name(&name)
             .ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))
     }
+}
+
+/// Returns whether only PostgreSQL has a type.
+fn is_missing(name: &str) -> bool {
+    let element = name.trim_start_matches('_');
+    element.starts_with("pg_") && element != "pg_node_tree"
+        || element.starts_with("any")
+        || element.ends_with("multirange")
+        || MISSING.split(' ').any(|missing| missing == element)
 }

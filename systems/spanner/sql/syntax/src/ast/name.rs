@@ -12,3 +12,10 @@ pub struct Name {
 
 /// A type and its modifier, or -1.
 pub type TypeName = (Type, i32);
+
+/// A type that is not built in, or an array of one. Only the catalog knows whether it exists.
+#[derive(Clone, Debug)]
+pub struct UserType {
+    pub name: Name,
+    pub is_array: bool,
+}

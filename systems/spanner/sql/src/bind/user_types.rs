@@ -1,0 +1,70 @@
+//! The names of the types and functions that users add.
+
+use spanner_syntax::ast::{self, Name, UserType};
+use spanner_values::{Error, Result, Type, fail};
+
+use super::{Binder, Typed};
+use crate::catalog::Kind;
+
+/// The functions of each extension, and whether they work.
+const EXTENSION_FUNCTIONS: [(&str, &str, bool); 4] = [
+    ("uuid-ossp", "uuid_generate_v4", true),
+    ("pgcrypto", "gen_random_uuid", true),
+    (
+        "uuid-ossp",
+        "uuid_generate_v1 uuid_generate_v1mc uuid_generate_v3 uuid_generate_v5 uuid_nil \
+         uuid_ns_dns uuid_ns_oid uuid_ns_url uuid_ns_x500",
+        false,
+    ),
+    (
+        "pgcrypto",
+        "armor crypt dearmor decrypt decrypt_iv digest encrypt encrypt_iv gen_random_bytes \
+         gen_salt hmac pgp_armor_headers pgp_key_id pgp_pub_decrypt pgp_pub_decrypt_bytea \
+         pgp_pub_encrypt pgp_pub_encrypt_bytea pgp_sym_decrypt pgp_sym_decrypt_bytea \
+         pgp_sym_encrypt pgp_sym_encrypt_bytea",
+        false,
+    ),
+];
+
+impl Binder<'_> {
+    /// Binds a cast to a type of a user.
+    pub(super) fn user_cast(&mut self, inner: &ast::Expr, to: &UserType) -> Result<Typed> {
+        let names = self.names.clone();
+        let found = names.find_type(&to.name)?;
+        let Kind::Enum(_) = found.kind else { return Err(Error::unsupported("a cast to a domain")) };
+        self.note_name(&to.name, found.oid, false);
+        let element = Type::Enum(found.oid);
+        let ty = if to.is_array { element.array().expect("An enum has arrays.") } else { element };
+        self.expr(&ast::Expr::Cast(inner.clone().into(), (ty, -1)))
+    }
+
+    /// Returns whether a name means a function of an installed extension. Fails if it cannot mean
+    /// any other, or if that function is missing here.
+    pub(super) fn is_of_extension(&mut self, name: &Name) -> Result<bool> {
+        let has_name = |it: &&(_, &str, _)| it.1.split(' ').any(|it| it == name.name);
+        let Some((extension, _, works)) = EXTENSION_FUNCTIONS.iter().find(has_name) else {
+            return Ok(false);
+        };
+        let is_built_in = name.name == "gen_random_uuid";
+        let names = self.names.clone();
+        let found = names.extension(extension).filter(|it| match &name.schema {
+            Some(schema) => names.catalog.object_name(it.properties.schema) == schema,
+            None => names.search_order().any(|schema| schema == it.properties.schema),
+        });
+        match found {
+            Some(_) if !works => Err(Error::unsupported(format!("function {}", name.name))),
+            Some(_) if is_built_in => Ok(true),
+            Some(extension) => {
+                self.note_name(name, extension.oid, false);
+                Ok(true)
+            }
+            None if is_built_in => Ok(false),
+            None => fail!(UNDEFINED_FUNCTION, "function {} does not exist", name.name),
+        }
+    }
+
+    /// Notes that a name in the text means an object.
+    pub(super) fn note_name(&mut self, name: &Name, oid: u32, needs_alias: bool) {
+        _ = (name, oid, needs_alias);
+    }
+}

@@ -1,0 +1,196 @@
+//! The catalog as one session sees it: one database, a search path, and the rights of a role.
+//!
+//! Stored texts are read in [`Namespace::stored`], which no session can change.
+
+use std::sync::Arc;
+
+use spanner_syntax::ast::Name;
+use spanner_values::{Error, Result, error, fail, quote_name};
+
+use super::object::{ALL_DATABASES, Class, FIRST_DATABASE, Object, PG_CATALOG};
+use super::relation::{ForeignKey, Index, Relation, Sequence, Table, View};
+use super::rights::{PUBLIC, SUPERUSER, Securable, privilege};
+use super::stored::Catalog;
+
+/// The name that stands for the session's temporary schema.
+pub const TEMPORARY_SCHEMA: &str = "pg_temp";
+
+/// The facts of a session on which the meaning of a name depends. Equal ones can share a plan.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Scope {
+    pub database: u32,
+    /// The role of `current_user`.
+    pub role: u32,
+    /// The schemas of `search_path` that exist, and that the role may use.
+    pub path: Vec<u32>,
+    /// The session's temporary schema, once it has one.
+    pub temporary: Option<u32>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Namespace {
+    pub catalog: Arc<Catalog>,
+    pub scope: Scope,
+}
+
+impl Default for Scope {
+    fn default() -> Scope {
+        Scope { database: FIRST_DATABASE, role: SUPERUSER, path: vec![PUBLIC], temporary: None }
+    }
+}
+
+impl Namespace {
+    /// Returns the namespace of the stored texts of this database: its path is `public`.
+    pub fn stored(&self) -> Arc<Namespace> {
+        Namespace::of_stored_texts(&self.catalog, self.scope.database)
+    }
+
+    pub fn of_stored_texts(catalog: &Arc<Catalog>, database: u32) -> Arc<Namespace> {
+        let public = catalog.object_named(Class::Schema(database), "public");
+        let path = public.iter().map(|it| it.oid).collect();
+        let scope = Scope { database, role: SUPERUSER, path, temporary: None };
+        Arc::new(Namespace { catalog: catalog.clone(), scope })
+    }
+
+    /// Returns the schemas in which a name is looked up, as `current_schemas(true)` does.
+    pub fn search_order(&self) -> impl Iterator<Item = u32> {
+        let path = &self.scope.path;
+        let implicit = self.scope.temporary.into_iter().chain([PG_CATALOG]);
+        implicit.filter(|it| !path.contains(it)).chain(path.iter().copied())
+    }
+
+    /// Returns a schema of this database, or of the system.
+    pub fn schema(&self, name: &str) -> Option<&Object> {
+        if name == TEMPORARY_SCHEMA {
+            return self.catalog.object(self.scope.temporary?);
+        }
+        let find = |database| self.catalog.object_named(Class::Schema(database), name);
+        find(self.scope.database).or_else(|| find(ALL_DATABASES))
+    }
+
+    pub fn find_schema(&self, name: &str) -> Result<&Object> {
+        self.schema(name).ok_or_else(|| error!(UNDEFINED_SCHEMA, "schema \"{name}\" does not exist"))
+    }
+
+    /// Returns the relation that has a name, or has an index with it, and the name's own OID.
+    pub fn find(&self, name: &Name) -> Result<(&Relation, u32)> {
+        self.search(name, |schema| self.catalog.lookup(schema, &name.name))?
+            .ok_or_else(|| undefined(name))
+    }
+
+    pub fn find_table(&self, name: &Name) -> Result<&Arc<Table>> {
+        match self.find(name)? {
+            (Relation::Table(table), oid) if oid == table.oid => Ok(table),
+            (Relation::View(_), _) => Err(Error::unsupported("this statement on a view")),
+            _ => fail!(WRONG_OBJECT, "\"{}\" is not a table", name.name),
+        }
+    }
+
+    /// Returns an enum or a domain.
+    pub fn find_type(&self, name: &Name) -> Result<&Object> {
+        let find = |schema| self.catalog.object_named(Class::Type(schema), &name.name);
+        if let Some(found) = self.search(name, find)? {
+            return Ok(found);
+        } else if let Some(schema) = &name.schema {
+            self.find_schema(schema)?;
+        }
+        if self.find(name).is_ok_and(|(it, own)| it.oid() == own) {
+            return Err(Error::unsupported("a table as a type"));
+        }
+        let error = error!(UNDEFINED_OBJECT, "type \"{}\" does not exist", written(name));
+        Err(if name.position > 0 { error.at(name.position) } else { error })
+    }
+
+    pub fn extension(&self, name: &str) -> Option<&Object> {
+        self.catalog.object_named(Class::Extension(self.scope.database), name)
+    }
+
+    /// Returns whether a relation, an index or a type is found by its name alone.
+    pub fn is_visible(&self, oid: u32) -> Option<bool> {
+        let (schema, name) = self.catalog.place_of(oid)?;
+        let has_name = |schema: &u32| match self.catalog.object(oid) {
+            Some(_) => self.catalog.object_named(Class::Type(*schema), name).is_some(),
+            None => self.catalog.lookup(*schema, name).is_some(),
+        };
+        Some(self.search_order().find(has_name) == Some(schema))
+    }
+
+    /// Returns the quoted name of a relation, an index or a type, with its schema if it needs that.
+    pub fn name_of(&self, oid: u32) -> Option<String> {
+        let (_, name) = self.catalog.place_of(oid)?;
+        // A table of the system, or a built-in type, comes first.
+        let may_be_hidden = match self.catalog.object(oid) {
+            Some(_) => spanner_syntax::is_built_in_type(name),
+            None => name.starts_with("pg_"),
+        };
+        if self.is_visible(oid)? && !may_be_hidden {
+            return Some(quote_name(name));
+        }
+        self.catalog.qualified_name(oid)
+    }
+
+    /// Returns whether a schema is in this database.
+    pub fn has_schema(&self, schema: u32) -> bool {
+        [self.scope.database, ALL_DATABASES].contains(&self.catalog.database_of(schema))
+    }
+
+    /// Returns all databases and roles, and the schemas, types and extensions of this database.
+    pub fn objects(&self) -> impl Iterator<Item = &Arc<Object>> {
+        self.catalog.objects.values().filter(|it| match it.class() {
+            Class::Database | Class::Role => true,
+            Class::Schema(_) => self.has_schema(it.oid),
+            Class::Extension(database) => database == self.scope.database,
+            Class::Type(schema) => self.has_schema(schema),
+        })
+    }
+
+    /// Returns the relations of this database.
+    pub fn relations(&self) -> impl Iterator<Item = &Relation> {
+        self.catalog.relations.values().filter(|it| self.has_schema(it.properties().schema))
+    }
+
+    pub fn tables(&self) -> impl Iterator<Item = &Arc<Table>> {
+        self.catalog.tables().filter(|it| self.has_schema(it.properties.schema))
+    }
+
+    pub fn sequences(&self) -> impl Iterator<Item = &Arc<Sequence>> {
+        self.catalog.sequences().filter(|it| self.has_schema(it.properties.schema))
+    }
+
+    pub fn views(&self) -> impl Iterator<Item = &Arc<View>> {
+        self.catalog.views().filter(|it| self.has_schema(it.properties.schema))
+    }
+
+    pub fn indexes(&self) -> impl Iterator<Item = (&Arc<Table>, &Index)> {
+        self.catalog.indexes().filter(|it| self.has_schema(it.0.properties.schema))
+    }
+
+    pub fn foreign_keys(&self) -> impl Iterator<Item = (&Arc<Table>, &ForeignKey)> {
+        self.catalog.foreign_keys().filter(|it| self.has_schema(it.0.properties.schema))
+    }
+
+    /// Looks in the schema of a name, or else in those of the path.
+    fn search<T>(&self, name: &Name, find: impl Fn(u32) -> Option<T>) -> Result<Option<T>> {
+        let Some(schema) = &name.schema else { return Ok(self.search_order().find_map(find)) };
+        let Some(schema) = self.schema(schema) else { return Ok(None) };
+        if self.scope.temporary != Some(schema.oid) {
+            let properties = &schema.properties;
+            if !self.allows(self.scope.role, properties, Securable::Schema, privilege::USAGE) {
+                fail!(PRIVILEGE, "permission denied for schema {}", schema.name);
+            }
+        }
+        Ok(find(schema.oid))
+    }
+}
+
+pub fn undefined(name: &Name) -> Error {
+    let error = error!(UNDEFINED_TABLE, "relation \"{}\" does not exist", written(name));
+    if name.position > 0 { error.at(name.position) } else { error }
+}
+
+fn written(name: &Name) -> String {
+    match &name.schema {
+        Some(schema) => format!("{schema}.{}", name.name),
+        None => name.name.clone(),
+    }
+}

@@ -1,0 +1,187 @@
+//! The objects that are not relations: databases, roles, schemas, types and extensions.
+
+use serde::{Deserialize, Serialize};
+use spanner_values::Enumeration;
+
+use super::relation::{Check, Column};
+use super::rights::{EVERYONE, PUBLIC, Properties, SUPERUSER, Securable};
+
+/// The database `postgres`.
+pub const FIRST_DATABASE: u32 = 5;
+/// The database of the system's schemas, and of a setting that applies in each.
+pub const ALL_DATABASES: u32 = 0;
+pub const PG_CATALOG: u32 = 11;
+pub const INFORMATION_SCHEMA: u32 = 13_000;
+/// The role whose only member is the owner of the current database.
+pub const DATABASE_OWNER: u32 = 6171;
+pub const READ_ALL_DATA: u32 = 6181;
+pub const WRITE_ALL_DATA: u32 = 6182;
+
+/// An object. The OID of a type is even, and its arrays have the next one.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Object {
+    pub oid: u32,
+    pub name: String,
+    pub properties: Properties,
+    pub kind: Kind,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum Kind {
+    Database { settings: Vec<Setting> },
+    Role(Role),
+    Schema { database: u32, is_temporary: bool },
+    Enum(Enumeration),
+    Domain(Domain),
+    Extension { database: u32, version: String },
+}
+
+/// The objects among which a name is unique, with the OID of their database or schema.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Class {
+    Database,
+    Role,
+    Schema(u32),
+    Extension(u32),
+    Type(u32),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Role {
+    pub is_superuser: bool,
+    pub inherits: bool,
+    pub creates_roles: bool,
+    pub creates_databases: bool,
+    pub logs_in: bool,
+    /// The flags REPLICATION and BYPASSRLS, which allow nothing here.
+    pub replicates: bool,
+    pub bypasses_policies: bool,
+    /// The verifier of SCRAM. Only a superuser may see it.
+    pub verifier: Option<String>,
+    /// The end of its password, as a `timestamptz`.
+    pub valid_until: Option<i64>,
+    pub member_of: Vec<u32>,
+    pub settings: Vec<Setting>,
+}
+
+/// A setting with which sessions start.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Setting {
+    /// The database of ALTER ROLE ... IN DATABASE, or [`ALL_DATABASES`].
+    pub database: u32,
+    pub name: String,
+    pub value: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Domain {
+    /// Its base type, NOT NULL and default, as a column with the name `value`.
+    pub base: Column,
+    /// Their texts read that column.
+    pub checks: Vec<Check>,
+}
+
+impl Object {
+    /// Returns the objects that a new cluster has. They are stored only once they change.
+    pub fn built_in() -> Vec<Object> {
+        let role = Role { inherits: true, ..Role::default() };
+        let superuser = Role {
+            is_superuser: true,
+            creates_roles: true,
+            creates_databases: true,
+            logs_in: true,
+            replicates: true,
+            bypasses_policies: true,
+            ..role.clone()
+        };
+        let mut database = Object::new(FIRST_DATABASE, "postgres", Kind::Database { settings: vec![] });
+        database.properties.comment = Some("default administrative connection database".into());
+        vec![
+            database,
+            Object::new(SUPERUSER, "postgres", Kind::Role(superuser)),
+            Object::new(DATABASE_OWNER, "pg_database_owner", Kind::Role(role.clone())),
+            Object::new(READ_ALL_DATA, "pg_read_all_data", Kind::Role(role.clone())),
+            Object::new(WRITE_ALL_DATA, "pg_write_all_data", Kind::Role(role)),
+            Object::open_schema(PG_CATALOG, "pg_catalog", ALL_DATABASES, SUPERUSER),
+            Object::open_schema(INFORMATION_SCHEMA, "information_schema", ALL_DATABASES, SUPERUSER),
+            Object::public_schema(PUBLIC, FIRST_DATABASE),
+        ]
+    }
+
+    /// Returns an object that is in no schema, and that `postgres` owns.
+    pub fn new(oid: u32, name: &str, kind: Kind) -> Object {
+        Object { oid, name: name.into(), properties: Properties::new(0, SUPERUSER), kind }
+    }
+
+    /// Returns the schema `public` of a new database.
+    pub fn public_schema(oid: u32, database: u32) -> Object {
+        let mut schema = Object::open_schema(oid, "public", database, DATABASE_OWNER);
+        schema.properties.comment = Some("standard public schema".into());
+        schema
+    }
+
+    pub fn class(&self) -> Class {
+        match &self.kind {
+            Kind::Database { .. } => Class::Database,
+            Kind::Role(_) => Class::Role,
+            Kind::Schema { database, .. } => Class::Schema(*database),
+            Kind::Extension { database, .. } => Class::Extension(*database),
+            Kind::Enum(_) | Kind::Domain(_) => Class::Type(self.properties.schema),
+        }
+    }
+
+    /// Returns the word for its kind in messages.
+    pub fn noun(&self) -> &'static str {
+        self.class().noun()
+    }
+
+    /// Returns its kind of privileges. Roles and extensions have no grants.
+    pub fn securable(&self) -> Securable {
+        match self.kind {
+            Kind::Database { .. } => Securable::Database,
+            Kind::Schema { .. } => Securable::Schema,
+            _ => Securable::Type,
+        }
+    }
+
+    pub fn role(&self) -> Option<&Role> {
+        if let Kind::Role(role) = &self.kind { Some(role) } else { None }
+    }
+
+    pub fn domain(&self) -> Option<&Domain> {
+        if let Kind::Domain(domain) = &self.kind { Some(domain) } else { None }
+    }
+
+    pub fn enumeration(&self) -> Option<&Enumeration> {
+        if let Kind::Enum(labels) = &self.kind { Some(labels) } else { None }
+    }
+
+    pub fn is_temporary_schema(&self) -> bool {
+        matches!(self.kind, Kind::Schema { is_temporary: true, .. })
+    }
+
+    /// Returns a schema that everyone may use.
+    fn open_schema(oid: u32, name: &str, database: u32, owner: u32) -> Object {
+        let mut schema = Object::new(oid, name, Kind::Schema { database, is_temporary: false });
+        schema.properties.owner = owner;
+        schema.properties.change(Securable::Schema, EVERYONE, "U", true);
+        schema
+    }
+}
+
+impl Class {
+    pub fn noun(self) -> &'static str {
+        match self {
+            Class::Database => "database",
+            Class::Role => "role",
+            Class::Schema(_) => "schema",
+            Class::Extension(_) => "extension",
+            Class::Type(_) => "type",
+        }
+    }
+}

@@ -1,0 +1,341 @@
+//! The definitions of tables, sequences and views.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use spanner_values::{Result, Type, error, fail};
+
+use super::format::is_default;
+use super::rights::{Properties, Securable};
+
+/// PostgreSQL's first OID for the objects of users.
+pub const FIRST_OID: u32 = 16_384;
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Relation {
+    Table(Arc<Table>),
+    Sequence(Arc<Sequence>),
+    View(Arc<View>),
+}
+
+/// A table. Its expressions are SQL text.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Table {
+    pub oid: u32,
+    pub name: String,
+    /// It grows when a foreign key or a view that uses the table changes.
+    pub revision: u64,
+    pub columns: Vec<Column>,
+    pub indexes: Vec<Index>,
+    pub checks: Vec<Check>,
+    pub foreign_keys: Vec<ForeignKey>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub properties: Properties,
+    /// Its storage parameters, as in `reloptions`. They have no effect.
+    #[serde(skip_serializing_if = "is_default")]
+    pub options: Vec<String>,
+    /// Whether it was declared UNLOGGED. It is replicated like any other.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_unlogged: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub on_commit: OnCommit,
+}
+
+/// The effect of each commit on a temporary table.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum OnCommit {
+    #[default]
+    PreserveRows,
+    DeleteRows,
+    Drop,
+}
+
+/// A column. A dropped one keeps its place, so rows need no rewriting.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Column {
+    pub name: String,
+    /// For a domain, it is the base type.
+    pub type_oid: u32,
+    pub modifier: i32,
+    pub is_not_null: bool,
+    pub default: Option<String>,
+    /// The code of `attidentity`.
+    pub identity: Option<char>,
+    pub is_dropped: bool,
+    /// Whether `default` is the expression of GENERATED ALWAYS AS.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_generated: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub domain: Option<u32>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub comment: Option<String>,
+}
+
+/// An index. The primary key has the number 0, and holds the rows.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Index {
+    pub oid: u32,
+    pub name: String,
+    pub number: u8,
+    /// Each key with the bits of `indoption`. Entries ascend, whatever order the user has named.
+    pub keys: Vec<(Key, u8)>,
+    pub is_unique: bool,
+    pub is_constraint: bool,
+    pub predicate: Option<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub method: Method,
+    /// The operator class of each key, unless it is the default. It is empty if all are.
+    #[serde(skip_serializing_if = "is_default")]
+    pub classes: Vec<Option<String>>,
+    /// The columns of INCLUDE. Entries do not hold them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub included: Vec<usize>,
+    /// Its storage parameters, as in `reloptions`. They have no effect.
+    #[serde(skip_serializing_if = "is_default")]
+    pub options: Vec<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub comment: Option<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub constraint_comment: Option<String>,
+}
+
+/// The access method that an index was declared with.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum Method {
+    #[default]
+    Btree,
+    Hash,
+    Gin,
+    Gist,
+    Brin,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Key {
+    Column(usize),
+    Expression(String),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Check {
+    pub oid: u32,
+    pub name: String,
+    pub text: String,
+    /// Whether rows from before it may violate it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_not_valid: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub comment: Option<String>,
+}
+
+/// A foreign key. Its actions have the codes of `pg_constraint`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ForeignKey {
+    pub oid: u32,
+    pub name: String,
+    pub columns: Vec<usize>,
+    pub parent: u32,
+    pub parent_columns: Vec<usize>,
+    pub parent_index: u32,
+    pub on_delete: char,
+    pub on_update: char,
+    #[serde(skip_serializing_if = "is_default")]
+    pub timing: Timing,
+    /// Whether rows from before it may violate it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_not_valid: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub comment: Option<String>,
+}
+
+/// The moment at which a constraint is checked.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum Timing {
+    /// After each statement.
+    #[default]
+    NotDeferrable,
+    /// After each statement, unless SET CONSTRAINTS defers it.
+    InitiallyImmediate,
+    /// At the commit, unless SET CONSTRAINTS makes it immediate.
+    InitiallyDeferred,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Sequence {
+    pub oid: u32,
+    pub name: String,
+    pub type_oid: u32,
+    pub start: i64,
+    pub increment: i64,
+    pub min: i64,
+    pub max: i64,
+    pub cache: i64,
+    pub cycles: bool,
+    /// The table and the column with which it is dropped.
+    pub owner: Option<(u32, usize)>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub properties: Properties,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct View {
+    pub oid: u32,
+    pub name: String,
+    pub columns: Vec<Column>,
+    pub text: String,
+    /// Each relation that it uses at any depth, and the number of columns that it had then.
+    pub uses: Vec<(u32, usize)>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub properties: Properties,
+}
+
+impl Relation {
+    pub fn oid(&self) -> u32 {
+        self.identity().1
+    }
+
+    pub fn identity(&self) -> (&str, u32) {
+        match self {
+            Relation::Table(it) => (&it.name, it.oid),
+            Relation::Sequence(it) => (&it.name, it.oid),
+            Relation::View(it) => (&it.name, it.oid),
+        }
+    }
+
+    pub fn properties(&self) -> &Properties {
+        match self {
+            Relation::Table(it) => &it.properties,
+            Relation::Sequence(it) => &it.properties,
+            Relation::View(it) => &it.properties,
+        }
+    }
+
+    /// Returns the word for its kind in messages.
+    pub fn noun(&self) -> &'static str {
+        match self {
+            Relation::Table(_) => "table",
+            Relation::Sequence(_) => "sequence",
+            Relation::View(_) => "view",
+        }
+    }
+
+    pub fn securable(&self) -> Securable {
+        if let Relation::Sequence(_) = self { Securable::Sequence } else { Securable::Table }
+    }
+
+    pub fn columns(&self) -> &[Column] {
+        match self {
+            Relation::Table(table) => &table.columns,
+            Relation::View(view) => &view.columns,
+            Relation::Sequence(_) => &[],
+        }
+    }
+
+    /// Returns its own name and OID, and those of its indexes.
+    pub fn names(&self) -> impl Iterator<Item = (&str, u32)> {
+        let indexes = if let Relation::Table(table) = self { &table.indexes[..] } else { &[] };
+        std::iter::once(self.identity()).chain(indexes.iter().map(|it| (it.name.as_str(), it.oid)))
+    }
+}
+
+impl Table {
+    pub fn live_columns(&self) -> impl Iterator<Item = (usize, &Column)> {
+        self.columns.iter().enumerate().filter(|(_, column)| !column.is_dropped)
+    }
+
+    pub fn column(&self, name: &str) -> Result<usize> {
+        let found = self.live_columns().find(|(_, column)| column.name == name);
+        let missing = || {
+            error!(
+                UNDEFINED_COLUMN,
+                "column \"{name}\" of relation \"{}\" does not exist", self.name
+            )
+        };
+        found.map(|(index, _)| index).ok_or_else(missing)
+    }
+
+    /// Resolves a list of distinct columns. An empty list stands for all.
+    pub fn column_list(&self, names: &[String]) -> Result<Vec<usize>> {
+        let mut columns = Vec::new();
+        for name in names {
+            let column = self.column(name)?;
+            if columns.contains(&column) {
+                fail!(DUPLICATE_COLUMN, "column \"{name}\" specified more than once");
+            }
+            columns.push(column);
+        }
+        Ok(if names.is_empty() { self.live_columns().map(|it| it.0).collect() } else { columns })
+    }
+
+    pub fn primary_key(&self) -> Option<&Index> {
+        self.indexes.iter().find(|index| index.number == 0)
+    }
+
+    pub fn quoted_columns(&self) -> Vec<String> {
+        self.columns.iter().map(|column| spanner_values::quote_name(&column.name)).collect()
+    }
+}
+
+impl Column {
+    pub fn new(name: &str, ty: Type, modifier: i32) -> Column {
+        Column { name: name.into(), type_oid: ty.oid(), modifier, ..Column::default() }
+    }
+
+    pub fn ty(&self) -> Type {
+        type_with_oid(self.type_oid).unwrap_or(Type::Unknown)
+    }
+}
+
+impl Method {
+    pub const ALL: [Method; 5] =
+        [Method::Btree, Method::Hash, Method::Gin, Method::Gist, Method::Brin];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Method::Btree => "btree",
+            Method::Hash => "hash",
+            Method::Gin => "gin",
+            Method::Gist => "gist",
+            Method::Brin => "brin",
+        }
+    }
+
+    /// Returns whether its indexes have entries. The others are only definitions.
+    pub fn has_entries(self) -> bool {
+        matches!(self, Method::Btree | Method::Hash)
+    }
+}
+
+impl Index {
+    /// Returns its columns, unless a key is an expression.
+    pub fn columns(&self) -> Option<Vec<usize>> {
+        self.keys
+            .iter()
+            .map(|key| if let Key::Column(it) = key.0 { Some(it) } else { None })
+            .collect()
+    }
+}
+
+/// Returns the built-in type, the enum or the array of an enum with an OID.
+pub fn type_with_oid(oid: u32) -> Option<Type> {
+    match oid {
+        ..FIRST_OID => Type::from_oid(oid),
+        _ if oid.is_multiple_of(2) => Some(Type::Enum(oid)),
+        _ => Type::Enum(oid - 1).array(),
+    }
+}
+
+/// Returns the start of the keys of one index.
+pub fn index_prefix(table: u32, number: u8) -> Vec<u8> {
+    let mut key = Vec::with_capacity(24);
+    key.extend(table.to_be_bytes().into_iter().chain([number]));
+    key
+}
+

@@ -1,0 +1,20 @@
+//! The identity of a session.
+
+use std::sync::Mutex;
+
+use crate::catalog::{FIRST_DATABASE, SUPERUSER};
+
+/// The OIDs that the names of a login had when it began. They stay, even if their objects go.
+pub struct Login {
+    pub database: u32,
+    /// The role of `session_user`.
+    pub role: u32,
+    /// The name of its temporary schema, once it has asked for one.
+    pub temporary: Mutex<Option<String>>,
+}
+
+impl Default for Login {
+    fn default() -> Login {
+        Login { database: FIRST_DATABASE, role: SUPERUSER, temporary: Mutex::default() }
+    }
+}
