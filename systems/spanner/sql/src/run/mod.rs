@@ -114,7 +114,7 @@ impl Context {
                 zone: settings.zone().clone(),
                 transaction_start: 0,
                 names: transaction.snapshot.catalog.clone(),
-                styles: Default::default(),
+                styles: settings.styles(),
             },
             frame: Frame::new(&transaction.database, Arc::default(), 0, Vec::new()),
             transaction,
@@ -186,8 +186,14 @@ impl Context {
 
     pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
         self.settings.set(name, value)?;
-        self.environment.zone = self.settings.zone().clone();
+        self.obey_settings();
         if is_local { Ok(()) } else { self.lasting.set(name, value) }
+    }
+
+    /// Brings the environment up to date after a change of the settings.
+    pub fn obey_settings(&mut self) {
+        self.environment.zone = self.settings.zone().clone();
+        self.environment.styles = self.settings.styles();
     }
 
     /// Returns the current settings, and those that stay after a commit.
@@ -198,7 +204,7 @@ impl Context {
     pub fn restore_settings(&mut self, [settings, lasting]: &[Settings; 2]) {
         self.settings = settings.clone();
         self.lasting = lasting.clone();
-        self.environment.zone = settings.zone().clone();
+        self.obey_settings();
     }
 
     pub fn show(&self, name: &str) -> Result<String> {

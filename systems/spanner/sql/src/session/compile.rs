@@ -234,13 +234,9 @@ impl Session {
     fn control_fields(&self, control: &Control) -> Option<Vec<Field>> {
         match control {
             Control::Show(name) if name == "all" => {
-                Some(vec![text_field("name"), text_field("setting")])
+                Some(vec![text_field("name"), text_field("setting"), text_field("description")])
             }
-            Control::Show(name) => {
-                let mut known = self.context.settings.all().map(|it| it.0);
-                let spelling = known.find(|it| it.eq_ignore_ascii_case(name));
-                Some(vec![text_field(spelling.unwrap_or(name))])
-            }
+            Control::Show(name) => Some(vec![text_field(crate::settings::spelling(name))]),
             Control::Execute(name, _) => self.statements.get(name)?.compiled.fields.clone(),
             Control::Fetch(name, _) => self.portals.get(name)?.described()?.fields.clone(),
             _ => None,

@@ -93,10 +93,11 @@ impl Session {
         if has_committed {
             self.committed = context.lasting.clone();
         }
+        context.lasting = self.committed.clone();
         if !context.settings.is_same(&self.committed) {
-            context.environment.zone = self.committed.zone().clone();
+            context.settings = self.committed.clone();
+            context.obey_settings();
         }
-        (context.settings, context.lasting) = (self.committed.clone(), self.committed.clone());
         self.block = Block::Closed;
         self.catalog_queries.clear();
         self.savepoints.clear();
@@ -172,12 +173,15 @@ impl Session {
                     ))?;
                     output.describe(&compiled);
                     let rows = match name.as_str() {
-                        "all" => self
-                            .context
-                            .settings
-                            .all()
-                            .map(|it| vec![it.0.into(), it.1.into()])
-                            .collect(),
+                        "all" => {
+                            let row = |name: &str| {
+                                Ok(vec![name.into(), self.show(name)?.into(), Value::Null])
+                            };
+                            crate::settings::listed()
+                                .iter()
+                                .map(|it| row(it.0))
+                                .collect::<Result<_>>()?
+                        }
                         _ => vec![vec![Value::from(self.show(name)?)]],
                     };
                     rows.iter().for_each(|row| {
@@ -331,10 +335,11 @@ impl Session {
                 }
                 self.context.settings.reset_all();
                 self.context.lasting.reset_all();
-                self.context.environment.zone = self.context.settings.zone().clone();
+                self.context.obey_settings();
                 if let Control::Reset(_) = control {
                     return Ok("RESET");
                 }
+                self.context.set("session_authorization", None, false)?;
                 (self.statements, self.context.sequences) = Default::default();
                 self.context.advisory.unlock_all();
                 "DISCARD ALL"

@@ -214,7 +214,7 @@ pub fn access_methods(_: &Catalog, _: &Settings) -> Vec<Row> {
 }
 
 pub fn settings(_: &Catalog, settings: &Settings) -> Vec<Row> {
-    settings.all().map(|(name, value)| row![name, value]).collect()
+    crate::settings::listed().iter().map(|it| row![it.0, settings.get(it.0).ok()]).collect()
 }
 
 pub fn table_names(catalog: &Catalog, _: &Settings) -> Vec<Row> {

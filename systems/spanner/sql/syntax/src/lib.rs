@@ -11,6 +11,7 @@ mod locks;
 mod parser;
 mod planning;
 mod query;
+mod settings;
 mod statement;
 mod types;
 

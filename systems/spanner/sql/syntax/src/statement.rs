@@ -110,34 +110,12 @@ impl Parser<'_> {
         }))
     }
 
-    /// Parses the modes of a transaction, as settings whose names have this prefix.
-    fn modes(&mut self, prefix: &str) -> Vec<(String, String)> {
-        let mut modes = Vec::new();
-        while let Some((name, value)) = self.choose(&[
-            ("isolation level serializable", ("isolation", "serializable")),
-            ("isolation level repeatable read", ("isolation", "repeatable read")),
-            ("isolation level read committed", ("isolation", "read committed")),
-            ("isolation level read uncommitted", ("isolation", "read uncommitted")),
-            ("read only", ("read_only", "on")),
-            ("read write", ("read_only", "off")),
-            ("deferrable", ("deferrable", "on")),
-            ("not deferrable", ("deferrable", "off")),
-        ]) {
-            modes.push((format!("{prefix}transaction_{name}"), value.into()));
-            self.eat(",");
-        }
-        modes
-    }
-
     fn control(&mut self) -> Result<Option<Control>> {
         let name_or_all = |it: &mut Self| (!it.eat("all")).then(|| it.identifier()).transpose();
         let resets = [
             ("discard temp", "DISCARD TEMP"),
             ("discard temporary", "DISCARD TEMP"),
             ("discard plans", "DISCARD PLANS"),
-            ("set session authorization default", "SET"),
-            ("reset session authorization", "RESET"),
-            ("reset role", "RESET"),
         ];
         Ok(Some(if let Some(tag) = self.choose(&resets) {
             Control::Nothing(tag)
@@ -206,12 +184,6 @@ impl Parser<'_> {
         }))
     }
 
-    fn set_constraints(&mut self) -> Result<Control> {
-        let names = if self.eat("all") { None } else { Some(self.list(Self::name)?) };
-        let is_deferred = self.choose(&[("deferred", true), ("immediate", false)]);
-        Ok(Control::SetConstraints(names, is_deferred.ok_or_else(|| self.unexpected())?))
-    }
-
     fn fetch(&mut self) -> Result<Control> {
         self.eat("forward");
         let is_counted = matches!(self.peek(), Token::Number(_) | Token::Operator("-"));
@@ -226,51 +198,5 @@ impl Parser<'_> {
             return Err(self.refuse("FETCH in this direction"));
         }
         Ok(Control::Fetch(self.identifier()?, count as usize))
-    }
-
-    fn setting(&mut self) -> Result<String> {
-        let phrases = [
-            ("time zone", "timezone"),
-            ("transaction isolation level", "transaction_isolation"),
-            ("names", "client_encoding"),
-        ];
-        if let Some(name) = self.choose(&phrases) {
-            return Ok(name.into());
-        }
-        let mut name = self.label()?;
-        while self.eat(".") {
-            name = name + "." + &self.label()?;
-        }
-        Ok(name.to_ascii_lowercase())
-    }
-
-    fn set(&mut self) -> Result<Control> {
-        let as_settings =
-            |modes: Vec<(String, String)>| modes.into_iter().map(|it| (it.0, Some(it.1))).collect();
-        if self.eat("session characteristics as transaction") {
-            return Ok(Control::Set(as_settings(self.modes("default_")), false));
-        }
-        if self.eat("constraints") {
-            return self.set_constraints();
-        }
-        let is_local = self.choose(&[("local", true), ("session", false)]).unwrap_or(false);
-        if self.eat("transaction snapshot") {
-            return Ok(Control::Set(
-                vec![("spanner.read_timestamp".into(), Some(self.option_value()?))],
-                true,
-            ));
-        } else if self.eat("transaction") {
-            return Ok(Control::Set(as_settings(self.modes("")), true));
-        } else if ["role", "authorization", "schema"].iter().any(|it| self.is(it)) {
-            return Err(self.refuse("this form of SET"));
-        }
-        let is_phrase = self.is("time zone") || self.is("names");
-        let name = self.setting()?;
-        if !is_phrase && !self.eat("to") {
-            self.expect("=")?;
-        }
-        let is_default = self.eat("default") || is_phrase && self.eat("local");
-        let value = (!is_default).then(|| self.list(Self::option_value)).transpose()?;
-        Ok(Control::Set(vec![(name, value.map(|parts| parts.join(", ")))], is_local))
     }
 }
