@@ -31,7 +31,9 @@ impl Binder<'_> {
     pub(super) fn user_cast(&mut self, inner: &ast::Expr, to: &UserType) -> Result<Typed> {
         let names = self.names.clone();
         let found = names.find_type(&to.name)?;
-        let Kind::Enum(_) = found.kind else { return Err(Error::unsupported("a cast to a domain")) };
+        let Kind::Enum(_) = found.kind else {
+            return Err(Error::unsupported("a cast to a domain"));
+        };
         self.note_name(&to.name, found.oid, false);
         let element = Type::Enum(found.oid);
         let ty = if to.is_array { element.array().expect("An enum has arrays.") } else { element };

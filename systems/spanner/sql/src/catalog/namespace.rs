@@ -69,7 +69,8 @@ impl Namespace {
     }
 
     pub fn find_schema(&self, name: &str) -> Result<&Object> {
-        self.schema(name).ok_or_else(|| error!(UNDEFINED_SCHEMA, "schema \"{name}\" does not exist"))
+        self.schema(name)
+            .ok_or_else(|| error!(UNDEFINED_SCHEMA, "schema \"{name}\" does not exist"))
     }
 
     /// Returns the relation that has a name, or has an index with it, and the name's own OID.

@@ -99,7 +99,8 @@ impl Object {
             bypasses_policies: true,
             ..role.clone()
         };
-        let mut database = Object::new(FIRST_DATABASE, "postgres", Kind::Database { settings: vec![] });
+        let mut database =
+            Object::new(FIRST_DATABASE, "postgres", Kind::Database { settings: vec![] });
         database.properties.comment = Some("default administrative connection database".into());
         vec![
             database,

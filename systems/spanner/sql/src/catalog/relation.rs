@@ -338,4 +338,3 @@ pub fn index_prefix(table: u32, number: u8) -> Vec<u8> {
     key.extend(table.to_be_bytes().into_iter().chain([number]));
     key
 }
-

@@ -125,7 +125,8 @@ impl Properties {
         }
         for grant in grants.iter_mut().filter(|it| it.grantee == grantee) {
             let old = std::mem::take(&mut grant.privileges);
-            let stays = |it: &char| if letters.contains(*it) { is_granted } else { old.contains(*it) };
+            let stays =
+                |it: &char| if letters.contains(*it) { is_granted } else { old.contains(*it) };
             grant.privileges.extend(kind.privileges().chars().filter(stays));
         }
         grants.retain(|it| !it.privileges.is_empty());

@@ -96,7 +96,10 @@ impl Catalog {
     /// Adds or replaces an object.
     pub fn put_object(&mut self, object: Arc<Object>) {
         self.remove(object.oid);
-        self.object_names.entry(object.class()).or_default().insert(object.name.clone(), object.oid);
+        self.object_names
+            .entry(object.class())
+            .or_default()
+            .insert(object.name.clone(), object.oid);
         self.objects.insert(object.oid, object);
     }
 

@@ -85,7 +85,8 @@ impl Context {
             on_delete,
             on_update,
             timing,
-        ..Default::default()};
+            ..Default::default()
+        };
         check_types(table, &parent, &key)?;
         self.edit_table(parent.oid, |_| {})?;
         let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
@@ -119,7 +120,12 @@ impl Context {
             "check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name
         );
         self.validate(table, &expr, error.with_constraint(&table.name, &name)).await?;
-        let check = Check { oid: self.new_oid(), name, text: self.deparse(table, &expr)?, ..Default::default() };
+        let check = Check {
+            oid: self.new_oid(),
+            name,
+            text: self.deparse(table, &expr)?,
+            ..Default::default()
+        };
         self.edit_table(table.oid, |it| it.checks.push(check)).map(drop)
     }
 
@@ -177,7 +183,8 @@ impl Context {
             is_unique: new.is_unique,
             is_constraint: constraint.is_some(),
             predicate,
-        ..Default::default()};
+            ..Default::default()
+        };
         self.edit_table(oid, |table| {
             index
                 .columns()

@@ -144,7 +144,8 @@ impl Context {
             cache,
             cycles,
             owner,
-        ..Default::default()};
+            ..Default::default()
+        };
         self.start_sequence(oid, start)?;
         self.put(Relation::Sequence(sequence.into()));
         Ok(())
@@ -204,7 +205,9 @@ impl Context {
             _ => self.is_free(name, false).map(|_| self.new_oid())?,
         };
         uses.sort_unstable();
-        self.put(Relation::View(View { oid, name: name.name.clone(), columns, text, uses, ..Default::default() }.into()));
+        self.put(Relation::View(
+            View { oid, name: name.name.clone(), columns, text, uses, ..Default::default() }.into(),
+        ));
         Ok(())
     }
 

@@ -227,7 +227,9 @@ impl Context {
         loop {
             let name = name(number);
             self.transaction.check_listed_name(&name)?;
-            if self.catalog().lookup(crate::catalog::PUBLIC, &name).is_none() && !table.has_constraint(&name) {
+            if self.catalog().lookup(crate::catalog::PUBLIC, &name).is_none()
+                && !table.has_constraint(&name)
+            {
                 return Ok(name);
             }
             number += 1;
@@ -236,7 +238,7 @@ impl Context {
 
     fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
         let names = self.namespace();
-let mut binder = Binder::new(&names, &self.environment);
+        let mut binder = Binder::new(&names, &self.environment);
         let bound = bind(&mut binder)?;
         if !binder.parameters.is_empty() {
             fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", binder.parameters.len());

@@ -161,7 +161,9 @@ impl Operator {
                 let catalog = listed.get_or_insert_with(|| context.transaction.listed_catalog());
                 let catalog = &catalog.clone();
                 let rows = match table.name {
-                    "pg_views" => table.rows(&spell_views(&context.namespace_in(catalog)), &context.settings),
+                    "pg_views" => {
+                        table.rows(&spell_views(&context.namespace_in(catalog)), &context.settings)
+                    }
                     _ => table.rows(catalog, &context.settings),
                 };
                 self.output = rows.into();

@@ -44,7 +44,9 @@ impl Transaction {
 
     /// Fails unless a name means the same in the system tables, or is free there and now.
     pub fn check_listed_name(&self, name: &str) -> Result<()> {
-        self.check_alike(|listed, latest| listed.lookup_everywhere(name).eq(latest.lookup_everywhere(name)))
+        self.check_alike(|listed, latest| {
+            listed.lookup_everywhere(name).eq(latest.lookup_everywhere(name))
+        })
     }
 
     /// Fails unless the system tables show the latest schemas, types, roles and databases.
