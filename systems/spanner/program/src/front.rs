@@ -49,6 +49,8 @@ impl Front {
         let database = Database::new(ranges.clone(), limits);
         let holder = database.clone();
         tokio::spawn(async move { holder.hold_snapshots().await });
+        let collector = database.clone();
+        tokio::spawn(async move { collector.keep_statistics().await });
         Front {
             database,
             sessions: Sessions::new(config.me),

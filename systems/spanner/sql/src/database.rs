@@ -11,6 +11,7 @@ use spanner_keys::{Read, Request, SessionNumber, Timestamp, View};
 use spanner_values::Result;
 
 use crate::session::{PACKET_BYTES, Prepared};
+use crate::statistics::{REFRESH_PERIOD, Statistics};
 use crate::store::{Budget, PAGE_ROWS, Signal, Snapshot, within};
 use crate::{Limits, Map, Session};
 
@@ -80,6 +81,7 @@ pub struct Shared {
     pub(crate) map: Arc<dyn Map>,
     pub(crate) limits: Limits,
     pub(crate) sizes: Sizes,
+    pub(crate) statistics: Statistics,
     snapshot: Mutex<Snapshot>,
     /// The node's time at the start of its last read of the current catalog.
     catalog_read_at: AtomicU64,
@@ -109,6 +111,7 @@ impl Database {
             map,
             limits,
             sizes,
+            statistics: Statistics::default(),
             snapshot: Mutex::default(),
             catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
@@ -123,6 +126,20 @@ impl Database {
     /// Starts a session with the parameters of a StartupMessage.
     pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
         Session::new(self, parameters)
+    }
+
+    /// Collects the statistics that plans ask for. It never ends.
+    pub async fn keep_statistics(&self) {
+        loop {
+            self.map.sleep(REFRESH_PERIOD).await;
+            self.refresh_statistics().await;
+        }
+    }
+
+    /// Runs one round of [`Self::keep_statistics`].
+    #[doc(hidden)]
+    pub async fn refresh_statistics(&self) {
+        self.statistics.refresh(&*self.map, &self.snapshot().catalog).await;
     }
 
     /// Returns a transaction with an unused number.

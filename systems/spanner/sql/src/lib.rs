@@ -12,6 +12,7 @@ mod plan;
 mod run;
 mod session;
 mod settings;
+mod statistics;
 mod store;
 mod survivor;
 mod system;

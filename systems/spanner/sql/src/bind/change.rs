@@ -7,7 +7,7 @@ use spanner_values::{Expr, Result, Type, Value, error, fail};
 
 use super::{Binder, Field};
 use crate::catalog::{Key, Relation, Table};
-use crate::plan::{Plan, Query, RowLock, Tree};
+use crate::plan::{Plan, RowLock, Tree};
 
 /// A table, with its stored expressions bound over its rows.
 pub struct Rules {
@@ -136,7 +136,7 @@ impl Binder<'_> {
                         _ => Action::Delete,
                     };
                     let fields = binder.returning(change)?;
-                    Ok((Query::plan_rows(from, &binder.level().used)?, action, fields))
+                    Ok((binder.plan_rows(from)?, action, fields))
                 })?
             }
         };

@@ -380,7 +380,7 @@ impl Binder<'_> {
         let fields = bound.fields.clone();
         let plan = match choose_types(&fields)? {
             Some(types) => self.converted(bound, &types)?,
-            None => bound.into_plan()?,
+            None => self.plan(bound.query)?,
         };
         let (slots, arguments) = captures.into_iter().unzip();
         self.subqueries.push(Subquery { kind, plan: plan.into(), slots, is_correlated });

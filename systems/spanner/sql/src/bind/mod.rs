@@ -9,6 +9,7 @@ mod expression;
 mod from;
 mod literals;
 mod locks;
+mod planning;
 mod query;
 mod select;
 mod sequence_calls;
@@ -68,6 +69,10 @@ struct Level {
     keys: Vec<(Vec<usize>, std::ops::Range<usize>)>,
     aggregates: Vec<Aggregate>,
     windows: Vec<Window>,
+    /// The definitions of its WINDOW clause.
+    named_windows: Vec<(String, ast::Window)>,
+    /// The arguments of each call of `grouping`.
+    groupings: Vec<Vec<Expr>>,
     /// The number of its tables and windows, each of which makes the plan one level deeper.
     operators: usize,
     /// The clause that is being bound, if it allows no aggregate.
@@ -103,6 +108,7 @@ pub struct Binder<'a> {
     pub parameters: Vec<Type>,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
+    pub basis: crate::statistics::PlanBasis,
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
     /// Whether the plan has a constant that depends on the time or the time zone.
@@ -139,6 +145,7 @@ impl<'a> Binder<'a> {
             parameters: Vec::new(),
             subqueries: Vec::new(),
             slots: 0,
+            basis: Default::default(),
             relations: Vec::new(),
             reads_catalog: false,
             is_transient: false,

@@ -17,12 +17,6 @@ pub struct Bound {
     pub fields: Vec<Field>,
 }
 
-impl Bound {
-    pub fn into_plan(self) -> Result<Plan> {
-        self.query.into_plan()
-    }
-}
-
 impl Binder<'_> {
     /// Binds a query, in which columns of unknown type become text.
     pub fn settled_query(&mut self, query: &ast::Query) -> Result<Bound> {
@@ -105,7 +99,7 @@ impl Binder<'_> {
             }
             exprs.push(adapt(self, index, typed)?);
         }
-        Ok(bound.into_plan()?.project(exprs))
+        Ok(self.plan(bound.query)?.project(exprs))
     }
 
     pub(super) fn with(&mut self, all: &[ast::CommonTable]) -> Result<()> {
@@ -128,9 +122,10 @@ impl Binder<'_> {
                     // A recursion marks the levels below its own, which this one is not.
                     it.within(|it| it.recursion(common, *is_all, pair))
                 }
-                _ => it
-                    .settled_query(&common.query)
-                    .and_then(|it| Ok((it.query.into_plan()?, it.fields))),
+                _ => {
+                    let bound = it.settled_query(&common.query)?;
+                    Ok((it.plan(bound.query)?, bound.fields))
+                }
             };
             let (((plan, mut fields), height), _, is_correlated) =
                 self.capturing(|it| it.measured(bind))?;

@@ -46,7 +46,7 @@ impl Context {
             let bound = binder.settled_query(query)?;
             columns = columns_of(&bound.fields, &[])?;
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
-            bound.into_plan()
+            binder.plan(bound.query)
         };
         let changes: Vec<_> = self
             .rows_of(plan)

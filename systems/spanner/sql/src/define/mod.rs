@@ -42,11 +42,7 @@ impl Context {
             Statement::Lock(names, mode, wait) => {
                 self.lock_tables(names, *mode, *wait).await.map(|()| "LOCK TABLE".into())
             }
-            // Old versions are collected by themselves, and there are no statistics.
-            Statement::Maintain(tag, names) => names
-                .iter()
-                .try_for_each(|it| self.catalog().find(it).map(drop))
-                .map(|()| tag.to_string()),
+            Statement::Maintain(tag, names) => self.maintain(tag, names).await,
             _ => fail!(INTERNAL, "the statement needs a plan"),
         }
     }

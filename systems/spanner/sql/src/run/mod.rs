@@ -1,14 +1,17 @@
 //! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
 
 mod advisory;
+mod analyze;
 mod deferred;
 mod foreign;
 mod group;
 mod join;
+mod kept;
 mod lock;
 mod operator;
 mod scan;
 mod sequence;
+mod subquery;
 mod window;
 mod write;
 
@@ -21,14 +24,14 @@ pub use deferred::{Deferred, Timings};
 pub use operator::Operator;
 pub use sequence::Sequences;
 use spanner_values::{
-    Comparison, Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop,
-    UNIX_EPOCH, Value, fail,
+    Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value,
+    fail,
 };
 pub use write::{RowChange, duplicate_error};
 
 use crate::bind::spell_view;
 use crate::catalog::Catalog;
-use crate::plan::{Subquery, SubqueryKind};
+use crate::plan::Subquery;
 use crate::settings::Settings;
 use crate::store::{Budget, Transaction};
 use crate::{Task, system};
@@ -81,8 +84,7 @@ pub struct Frame {
     known: Vec<Option<Value>>,
     /// The rows of each query of WITH so far, and the operator for the rest.
     tables: HashMap<usize, (Vec<Row>, Option<Operator>)>,
-    /// The rows of the subqueries of the kind `HasRow` that run once.
-    row_sets: HashMap<usize, Vec<Row>>,
+    kept: kept::Kept,
 }
 
 impl Frame {
@@ -102,7 +104,7 @@ impl Frame {
             known: vec![None; subqueries.len()],
             subqueries,
             tables: HashMap::new(),
-            row_sets: HashMap::new(),
+            kept: kept::Kept::default(),
         }
     }
 }
@@ -265,51 +267,6 @@ impl Context {
         })
     }
 
-    /// Runs a subquery. It returns `None` if it has made the result known for all rows.
-    async fn subquery(&mut self, number: usize, arguments: &[Value]) -> Result<Option<Value>> {
-        let all = self.frame.subqueries.clone();
-        let Subquery { kind, plan, slots, is_correlated } = &all[number];
-        slots
-            .iter()
-            .zip(arguments)
-            .for_each(|(slot, value)| self.frame.slots[*slot] = value.clone());
-        let most = match kind {
-            SubqueryKind::Exists => 1,
-            SubqueryKind::Scalar => 2,
-            _ => usize::MAX,
-        };
-        let held = self.frame.budget.used;
-        let rows = match self.frame.row_sets.remove(&number) {
-            Some(rows) => rows,
-            None => Operator::new(plan).collect(self, most).await?,
-        };
-        if *is_correlated {
-            self.frame.budget.shrink(held);
-        }
-        let column = || rows.iter().map(|row| row[0].clone());
-        let value = match kind {
-            SubqueryKind::Exists => (!rows.is_empty()).into(),
-            SubqueryKind::Scalar if rows.len() > 1 => {
-                fail!(CARDINALITY, "more than one row returned by a subquery used as an expression")
-            }
-            SubqueryKind::Scalar => column().next().into(),
-            SubqueryKind::Array => column().collect::<Vec<_>>().into(),
-            SubqueryKind::Set => {
-                Vec::from_iter(column().collect::<std::collections::BTreeSet<_>>()).into()
-            }
-            SubqueryKind::HasRow => {
-                let (value, count) = (has_row(&rows, &arguments[slots.len()..]), rows.len());
-                self.frame.row_sets.extend((!is_correlated).then_some((number, rows)));
-                return self.tick(count / 16).await.map(|()| Some(value));
-            }
-        };
-        Ok(if *is_correlated {
-            Some(value)
-        } else {
-            self.frame.known[number].replace(value).and(None)
-        })
-    }
-
     async fn call(&mut self, function: &Function, arguments: &[Value]) -> Result<Value> {
         let map = self.transaction.database.map.clone();
         Ok(match (function.name, arguments) {
@@ -357,17 +314,4 @@ impl Context {
             }
         })
     }
-}
-
-fn has_row(rows: &[Row], wanted: &[Value]) -> Value {
-    let mut result = Value::Bool(false);
-    for row in rows {
-        let mut tests = row.iter().zip(wanted).map(|(a, b)| Comparison::Equal.apply(a, b));
-        if tests.clone().all(|it| it.is_true()) {
-            return true.into();
-        } else if tests.all(|it| it != Value::Bool(false)) {
-            result = Value::Null;
-        }
-    }
-    result
 }

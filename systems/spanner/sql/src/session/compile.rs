@@ -13,6 +13,7 @@ use crate::bind::{Binder, Field};
 use crate::catalog::{Catalog, Relation};
 use crate::database::lock;
 use crate::plan::Subquery;
+use crate::statistics::PlanBasis;
 use crate::store::Budget;
 
 /// The greatest length in bytes of a prepared text whose plan the sessions of a node share.
@@ -46,6 +47,7 @@ pub struct Compiled {
     pub is_row_by_row: bool,
     pub subqueries: Arc<[Subquery]>,
     pub slots: usize,
+    basis: PlanBasis,
     pub parameters: Vec<Type>,
     pub fields: Option<Vec<Field>>,
     pub work: Work,
@@ -187,6 +189,7 @@ impl Session {
         self.context.environment.names = catalog.clone();
         if let Some(compiled) =
             lock(&prepared.compiled).as_ref().filter(|it| Arc::ptr_eq(&it.catalog, &catalog))
+            && compiled.basis.confirm()
         {
             return Ok(compiled.clone());
         }
@@ -196,6 +199,7 @@ impl Session {
         let names = catalog.clone();
         let environment = Environment { zone, transaction_start, names, styles: own.styles };
         let mut binder = Binder::new(&catalog, &environment);
+        binder.basis = PlanBasis::new(&self.database.statistics);
         binder.parameters = prepared.declared.clone();
         let (work, fields) = match &prepared.statement {
             // The query decides the types of the parameters.
@@ -223,10 +227,12 @@ impl Session {
             is_row_by_row,
             subqueries: binder.subqueries.into(),
             slots: binder.slots,
+            basis: binder.basis,
             parameters: binder.parameters.iter().map(settle).collect(),
             fields,
             work,
         });
+        compiled.basis.confirm();
         *lock(&prepared.compiled) = is_reusable.then(|| compiled.clone());
         Ok(compiled)
     }

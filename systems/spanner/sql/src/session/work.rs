@@ -20,7 +20,7 @@ pub fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<
     Ok(match statement {
         Statement::Query(query) | Statement::CopyOut(query, _) => {
             let bound = binder.settled_query(query)?;
-            let (plan, fields) = (bound.query.into_plan()?.into(), bound.fields);
+            let (plan, fields) = (binder.plan(bound.query)?.into(), bound.fields);
             match statement {
                 Statement::Query(_) => (Work::Query(plan), Some(fields)),
                 _ => (Work::CopyOut(plan, fields), None),

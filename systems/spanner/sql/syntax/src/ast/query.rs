@@ -194,6 +194,16 @@ pub enum JoinCondition {
     Natural(std::ops::Range<usize>, usize),
 }
 
+/// The options of EXPLAIN.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct ExplainOptions {
+    pub analyzes: bool,
+    pub has_timing: bool,
+    pub has_summary: bool,
+    pub is_json: bool,
+}
+
 impl std::convert::From<Body> for Query {
     fn from(body: Body) -> Query {
         Query {

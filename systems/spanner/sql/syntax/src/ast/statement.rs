@@ -12,6 +12,8 @@ pub enum Statement {
     Query(Box<Query>),
     Change(Box<Change>),
     Explain(Box<Statement>),
+    /// The statement within an EXPLAIN that has options.
+    Explained(super::query::ExplainOptions, Box<Statement>),
     CopyIn(Name, Vec<String>, Vec<(String, String)>),
     CopyOut(Box<Query>, Vec<(String, String)>),
     /// A change of the catalog, with its command tag.

@@ -1,0 +1,37 @@
+//! ANALYZE and VACUUM.
+
+use spanner_syntax::ast::Name;
+use spanner_values::{Result, code};
+
+use super::Context;
+use crate::statistics::sample_table;
+
+impl Context {
+    /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
+    /// ANALYZE has work to do. Without names, it covers all tables.
+    pub async fn maintain(&mut self, tag: &str, names: &[Name]) -> Result<String> {
+        let catalog = self.transaction.snapshot.catalog.clone();
+        let mut tables = Vec::new();
+        for name in names {
+            tables.extend(catalog.table(catalog.find(name)?.1).ok());
+        }
+        if names.is_empty() {
+            tables.extend(catalog.tables());
+        }
+        if !tag.ends_with("ANALYZE") {
+            return Ok(tag.into());
+        }
+        let database = self.transaction.database.clone();
+        for table in tables {
+            let scan = sample_table(&*database.map, self.transaction.id.session, table);
+            match self.transaction.race(Box::pin(scan)).await? {
+                Ok(figures) => database.statistics.record(table.oid, figures, database.map.now()),
+                Err(error) => {
+                    let message = format!("skipping \"{}\": {}", table.name, error.message);
+                    self.notify("WARNING", code::WARNING, message);
+                }
+            }
+        }
+        Ok(tag.split(' ').next().unwrap_or(tag).into())
+    }
+}
