@@ -9,7 +9,9 @@ mod expression;
 mod from;
 mod literals;
 mod locks;
+mod planning;
 mod query;
+mod rules;
 mod select;
 mod sequence_calls;
 mod spelling;
@@ -17,15 +19,17 @@ mod types;
 mod user_types;
 mod window;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use change::{Action, Change, Conflict, IndexRule, Rules};
-pub use literals::{Literals, neutral_environment};
+pub use change::{Action, Change, Conflict};
+pub use literals::Literals;
+pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
-pub use spelling::{show_expression, spell_view, spell_views};
+pub use spelling::{StoredText, show_expression, spell_view, spell_views};
 
-use crate::catalog::{Catalog, Namespace, Relation, Table};
+use crate::catalog::{Catalog, Namespace, Relation, Table, privilege};
 use crate::plan::{Aggregate, Plan, Subquery, Window};
 
 /// The most parts of one statement, with its views. BETWEEN and CASE repeat their operands.
@@ -69,6 +73,10 @@ struct Level {
     keys: Vec<(Vec<usize>, std::ops::Range<usize>)>,
     aggregates: Vec<Aggregate>,
     windows: Vec<Window>,
+    /// The definitions of its WINDOW clause.
+    named_windows: Vec<(String, ast::Window)>,
+    /// The arguments of each call of `grouping`.
+    groupings: Vec<Vec<Expr>>,
     /// The number of its tables and windows, each of which makes the plan one level deeper.
     operators: usize,
     /// The clause that is being bound, if it allows no aggregate.
@@ -101,11 +109,19 @@ pub struct Binder<'a> {
     pub catalog: &'a Catalog,
     /// The namespace of the text that is being bound.
     pub names: Arc<Namespace>,
+    /// The role whose privileges are checked. Within a view it is the view's owner.
+    pub role: u32,
+    /// Whether the owners of views need their privileges, as they do only in a statement.
+    pub checks_views: bool,
+    /// The origins of the fields that the text reads.
+    pub read_columns: BTreeSet<(u32, i16)>,
+    pub has_user_types: bool,
     pub environment: &'a Environment,
     /// The types of the parameters, as far as they are known.
     pub parameters: Vec<Type>,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
+    pub basis: crate::statistics::PlanBasis,
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
     /// Whether the plan has a constant that depends on the time or the time zone.
@@ -139,10 +155,15 @@ impl<'a> Binder<'a> {
         Binder {
             catalog: &names.catalog,
             names: names.clone(),
+            role: names.scope.role,
+            checks_views: !names.scope.is_stored,
+            read_columns: BTreeSet::new(),
+            has_user_types: false,
             environment,
             parameters: Vec::new(),
             subqueries: Vec::new(),
             slots: 0,
+            basis: Default::default(),
             relations: Vec::new(),
             reads_catalog: false,
             is_transient: false,
@@ -195,10 +216,28 @@ impl<'a> Binder<'a> {
     fn in_stored_text<T>(&mut self, bind: impl FnOnce(&mut Self) -> T) -> T {
         let literals = self.literals.take();
         let spelling = self.spelling.take();
+        let read_columns = std::mem::take(&mut self.read_columns);
+        let stored = self.names.stored();
+        let names = std::mem::replace(&mut self.names, stored);
         let bound = bind(self);
+        self.names = names;
+        self.read_columns = read_columns;
         self.literals = literals;
         self.spelling = spelling;
         bound
+    }
+
+    /// Fails unless the statement may use a relation in this way.
+    pub fn check_right(&self, relation: &Relation, privilege: char) -> Result<()> {
+        self.names.check_relation(self.role, relation, &[privilege])
+    }
+
+    /// Fails unless the statement may read each table of which it has read a column. A change needs
+    /// that right only if it does.
+    pub fn check_reads(&self) -> Result<()> {
+        let is_read = |it: &&Relation| self.read_columns.iter().any(|read| read.0 == it.oid());
+        let mut read = self.relations.iter().filter(is_read);
+        read.try_for_each(|it| self.check_right(it, privilege::SELECT))
     }
 
     fn level(&mut self) -> &mut Level {
@@ -324,6 +363,7 @@ impl<'a> Binder<'a> {
 
     /// Makes a field of the query at some depth readable in the innermost one.
     fn reach(&mut self, depth: usize, mut field: Field) -> Field {
+        self.read_columns.insert(field.origin);
         let (innermost, level) = (self.levels.len() - 1, &mut self.levels[depth]);
         field.value.expr.columns().into_iter().for_each(|column| level.used[column] = true);
         if depth < innermost {

@@ -3,6 +3,7 @@
 use spanner_syntax::ast::{self, Name, UserType};
 use spanner_values::{Error, Result, Type, fail};
 
+use super::literals::NameUse;
 use super::{Binder, Typed};
 use crate::catalog::Kind;
 
@@ -35,6 +36,7 @@ impl Binder<'_> {
             return Err(Error::unsupported("a cast to a domain"));
         };
         self.note_name(&to.name, found.oid, false);
+        self.has_user_types |= !names.scope.is_stored;
         let element = Type::Enum(found.oid);
         let ty = if to.is_array { element.array().expect("An enum has arrays.") } else { element };
         self.expr(&ast::Expr::Cast(inner.clone().into(), (ty, -1)))
@@ -49,8 +51,11 @@ impl Binder<'_> {
         };
         let is_built_in = name.name == "gen_random_uuid";
         let names = self.names.clone();
+        self.has_user_types |= !is_built_in && !names.scope.is_stored;
         let found = names.extension(extension).filter(|it| match &name.schema {
             Some(schema) => names.catalog.object_name(it.properties.schema) == schema,
+            // The deparser prints no schema.
+            None if names.scope.is_stored => true,
             None => names.search_order().any(|schema| schema == it.properties.schema),
         });
         match found {
@@ -67,6 +72,9 @@ impl Binder<'_> {
 
     /// Notes that a name in the text means an object.
     pub(super) fn note_name(&mut self, name: &Name, oid: u32, needs_alias: bool) {
-        _ = (name, oid, needs_alias);
+        let Some(literals) = &mut self.literals else { return };
+        let common = self.levels.iter().flat_map(|it| &it.common).map(|it| &it.name);
+        let hidden = common.chain(&self.recursive_names).cloned().collect();
+        literals.add_name(NameUse { name: name.clone(), oid, needs_alias, hidden });
     }
 }

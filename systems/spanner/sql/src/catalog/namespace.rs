@@ -7,9 +7,9 @@ use std::sync::Arc;
 use spanner_syntax::ast::Name;
 use spanner_values::{Error, Result, error, fail, quote_name};
 
-use super::object::{ALL_DATABASES, Class, FIRST_DATABASE, Object, PG_CATALOG};
+use super::object::{ALL_DATABASES, Class, Object, PG_CATALOG};
 use super::relation::{ForeignKey, Index, Relation, Sequence, Table, View};
-use super::rights::{PUBLIC, SUPERUSER, Securable, privilege};
+use super::rights::{SUPERUSER, Securable, privilege};
 use super::stored::Catalog;
 
 /// The name that stands for the session's temporary schema.
@@ -25,18 +25,14 @@ pub struct Scope {
     pub path: Vec<u32>,
     /// The session's temporary schema, once it has one.
     pub temporary: Option<u32>,
+    /// Whether it is that of stored texts, and not of a session.
+    pub is_stored: bool,
 }
 
 #[derive(Clone, Debug)]
 pub struct Namespace {
     pub catalog: Arc<Catalog>,
     pub scope: Scope,
-}
-
-impl Default for Scope {
-    fn default() -> Scope {
-        Scope { database: FIRST_DATABASE, role: SUPERUSER, path: vec![PUBLIC], temporary: None }
-    }
 }
 
 impl Namespace {
@@ -48,7 +44,7 @@ impl Namespace {
     pub fn of_stored_texts(catalog: &Arc<Catalog>, database: u32) -> Arc<Namespace> {
         let public = catalog.object_named(Class::Schema(database), "public");
         let path = public.iter().map(|it| it.oid).collect();
-        let scope = Scope { database, role: SUPERUSER, path, temporary: None };
+        let scope = Scope { database, role: SUPERUSER, path, temporary: None, is_stored: true };
         Arc::new(Namespace { catalog: catalog.clone(), scope })
     }
 
@@ -118,7 +114,10 @@ impl Namespace {
 
     /// Returns the quoted name of a relation, an index or a type, with its schema if it needs that.
     pub fn name_of(&self, oid: u32) -> Option<String> {
-        let (_, name) = self.catalog.place_of(oid)?;
+        let (schema, name) = self.catalog.place_of(oid)?;
+        if !self.has_schema(schema) {
+            return None;
+        }
         // A table of the system, or a built-in type, comes first.
         let may_be_hidden = match self.catalog.object(oid) {
             Some(_) => spanner_syntax::is_built_in_type(name),
@@ -174,7 +173,12 @@ impl Namespace {
     fn search<T>(&self, name: &Name, find: impl Fn(u32) -> Option<T>) -> Result<Option<T>> {
         let Some(schema) = &name.schema else { return Ok(self.search_order().find_map(find)) };
         let Some(schema) = self.schema(schema) else { return Ok(None) };
-        if self.scope.temporary != Some(schema.oid) {
+        if self.scope.temporary != Some(schema.oid) && !self.scope.is_stored {
+            if schema.is_temporary_schema() {
+                return Err(Error::unsupported(
+                    "access to the temporary tables of another session",
+                ));
+            }
             let properties = &schema.properties;
             if !self.allows(self.scope.role, properties, Securable::Schema, privilege::USAGE) {
                 fail!(PRIVILEGE, "permission denied for schema {}", schema.name);

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use spanner_values::Enumeration;
 
-use super::relation::{Check, Column};
+use super::relation::{Check, Column, Table};
 use super::rights::{EVERYONE, PUBLIC, Properties, SUPERUSER, Securable};
 
 /// The database `postgres`.
@@ -172,6 +172,18 @@ impl Object {
         schema.properties.owner = owner;
         schema.properties.change(Securable::Schema, EVERYONE, "U", true);
         schema
+    }
+}
+
+impl Domain {
+    /// Returns a table with its one column, over which its texts are bound.
+    pub fn as_table(&self) -> Table {
+        Table { columns: vec![self.base.clone()], checks: self.checks.clone(), ..Table::default() }
+    }
+
+    /// Reverses [`Self::as_table`].
+    pub fn from_table(mut table: Table) -> Domain {
+        Domain { base: table.columns.remove(0), checks: table.checks }
     }
 }
 

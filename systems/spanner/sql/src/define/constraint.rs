@@ -1,213 +1,225 @@
-//! Adds indexes and constraints, and checks the rows that exist.
+//! Adds and changes constraints, and checks the rows that exist.
+
+use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Constraint};
-use spanner_values::{Error, Expr, Result, Type, Value, Volatility, error, fail};
+use spanner_values::{Error, Expr, Result, Type, Value, error, fail};
 
-use super::{decoded, plain};
-use crate::catalog::{Check, ForeignKey, Index, Key, Table, Timing};
+use super::decoded;
+use super::index::Purpose;
+use crate::catalog::{Check, ForeignKey, Index, OnCommit, Relation, Table, Timing, privilege};
 use crate::run::{Context, RowChange};
-
-/// PostgreSQL's limit.
-const MAX_INDEX_KEYS: usize = 32;
 
 impl Context {
     pub(super) async fn add_constraint(
         &mut self,
         oid: u32,
         name: Option<&str>,
-        constraint: &Constraint,
+        mut constraint: &Constraint,
     ) -> Result<()> {
         let table = self.table(oid)?;
-        if let Some(name) = name.filter(|it| table.has_constraint(it)) {
-            fail!(
-                DUPLICATE_OBJECT,
-                "constraint \"{name}\" for relation \"{}\" already exists",
-                table.name
-            );
+        name.iter().try_for_each(|name| check_free(&table, name))?;
+        let mut is_not_valid = false;
+        let mut timing = Timing::NotDeferrable;
+        if let Constraint::NotValid(inner) = constraint {
+            is_not_valid = true;
+            constraint = inner;
         }
-        match constraint {
-            Constraint::Unique(columns, is_primary) => {
-                table.column_list(columns)?;
-                name.map(|it| self.is_free(&plain(it), false)).transpose()?;
-                let key = |it: &String| ast::Order {
-                    expr: ast::Expr::Column(None, it.clone(), 1),
-                    is_descending: false,
-                    has_nulls_first: false,
-                };
-                let index = ast::Index {
-                    name: name.map(String::from),
-                    keys: columns.iter().map(key).collect(),
-                    is_unique: true,
-                    predicate: None,
-                };
-                self.add_index(oid, &index, Some(*is_primary)).await
+        if let Constraint::Deferrable(inner, is_deferred) = constraint {
+            timing = timing_of(Some(*is_deferred));
+            constraint = inner;
+        }
+        let added = match constraint {
+            Constraint::Check(expr) => self.add_check(&table, name, expr)?,
+            Constraint::Foreign { .. } => self.add_foreign_key(&table, name, constraint, timing)?,
+            _ if is_not_valid => {
+                fail!(UNSUPPORTED, "a unique constraint cannot be marked NOT VALID")
             }
-            Constraint::Check(expr) => self.add_check(&table, name, expr).await,
-            Constraint::Foreign { .. } => {
-                self.add_foreign_key(&table, name, constraint, Timing::NotDeferrable).await
-            }
-            Constraint::Deferrable(key, is_deferred) => {
-                let timing = if *is_deferred {
-                    Timing::InitiallyDeferred
-                } else {
-                    Timing::InitiallyImmediate
-                };
-                self.add_foreign_key(&table, name, key, timing).await
-            }
+            _ => return self.add_unique(&table, name, constraint).await,
+        };
+        if is_not_valid {
+            Ok(())
+        } else {
+            self.validate_constraint(&self.table(oid)?, &added).await
         }
     }
 
-    async fn add_foreign_key(
+    /// Checks the existing rows against a constraint that is not valid yet.
+    pub(super) async fn validate_constraint(
+        &mut self,
+        table: &Arc<Table>,
+        name: &str,
+    ) -> Result<()> {
+        if let Some(place) = table.checks.iter().position(|it| it.name == name) {
+            let condition = self.bind(|it| it.stored(table, &table.checks[place].text))?.expr;
+            let error = error!(
+                CHECK,
+                "check constraint \"{name}\" of relation \"{}\" is violated by some row",
+                table.name
+            );
+            self.validate(table, &condition, error.with_constraint(&table.name, name)).await?;
+            return self
+                .edit_table(table.oid, |it| it.checks[place].is_not_valid = false)
+                .map(drop);
+        }
+        let place = foreign_key_place(table, name)?;
+        for page in self.entries_of(table.oid).await?.chunks(self.transaction.page_rows()) {
+            let row = |value| Ok(RowChange { old: None, new: Some(decoded(table, value)?) });
+            let rows = page.iter().map(|it| row(&it.1)).collect::<Result<Vec<_>>>()?;
+            self.check_parents(table, &table.foreign_keys[place], &rows).await?;
+        }
+        self.edit_table(table.oid, |it| it.foreign_keys[place].is_not_valid = false).map(drop)
+    }
+
+    /// Runs ALTER CONSTRAINT.
+    pub(super) async fn set_timing(
+        &mut self,
+        table: &Table,
+        name: &str,
+        timing: Option<bool>,
+    ) -> Result<()> {
+        let place = foreign_key_place(table, name)?;
+        self.edit_table(table.foreign_keys[place].parent, |_| {})?;
+        self.edit_table(table.oid, |it| it.foreign_keys[place].timing = timing_of(timing))?;
+        self.check_deferred(false).await
+    }
+
+    pub(super) fn rename_constraint(&mut self, table: &Table, old: &str, new: &str) -> Result<()> {
+        if !table.has_constraint(old) {
+            return Err(undefined_constraint(table, old));
+        } else if let Some(index) =
+            table.indexes.iter().find(|it| it.is_constraint && it.name == old)
+        {
+            return self.rename_index(table, index.oid, new);
+        }
+        check_free(table, new)?;
+        self.edit_table(table.oid, |table| {
+            let checks = table.checks.iter_mut().map(|it| &mut it.name);
+            let names = checks.chain(table.foreign_keys.iter_mut().map(|it| &mut it.name));
+            names.filter(|it| *it == old).for_each(|it| *it = new.into());
+        })?;
+        Ok(())
+    }
+
+    /// Renames an index, and with it its constraint.
+    pub(super) fn rename_index(&mut self, table: &Table, oid: u32, name: &str) -> Result<()> {
+        let place = table.indexes.iter().position(|it| it.oid == oid).expect("The table has it.");
+        self.is_free(table.properties.schema, name, false)?;
+        if table.indexes[place].is_constraint {
+            check_free(table, name)?;
+        }
+        let before = self.namespace().stored();
+        self.edit_table(table.oid, |it| it.indexes[place].name = name.into())?;
+        self.respell_references(&before, Some(&table.indexes[place].name))
+    }
+
+    async fn add_unique(
+        &mut self,
+        table: &Table,
+        name: Option<&str>,
+        unique: &Constraint,
+    ) -> Result<()> {
+        let (mut index, is_primary) = match unique {
+            Constraint::UsingIndex(index, is_primary) => {
+                return self
+                    .adopt_index(table, index, name, Purpose::of_constraint(*is_primary))
+                    .await;
+            }
+            Constraint::Unique(columns, is_primary) => (ast::Index::unique(columns), is_primary),
+            Constraint::Indexed(index, is_primary) => (ast::Index::clone(index), is_primary),
+            _ => return Err(Error::unsupported("this form of a constraint")),
+        };
+        let column = |key: &ast::Order| match &key.expr {
+            ast::Expr::Column(_, name, _) => Some(name.clone()),
+            _ => None,
+        };
+        table.column_list(&Vec::from_iter(index.keys.iter().filter_map(column)))?;
+        if let Some(name) = name {
+            self.is_free(table.properties.schema, name, false)?;
+            index.name = Some(name.into());
+        }
+        self.add_index(table.oid, &index, Purpose::of_constraint(*is_primary)).await
+    }
+
+    /// Adds a foreign key that is not valid yet, and returns its name.
+    fn add_foreign_key(
         &mut self,
         table: &Table,
         name: Option<&str>,
         constraint: &Constraint,
         timing: Timing,
-    ) -> Result<()> {
+    ) -> Result<String> {
         let Constraint::Foreign { columns, parent, keys, on_delete, on_update } = constraint else {
-            return Err(Error::unsupported("a deferrable constraint other than a foreign key"));
+            fail!(INTERNAL, "the constraint is not a foreign key");
         };
-        let oid = table.oid;
-        let parent = self.namespace().find_table(parent)?.clone();
+        let parent = self.referable_table(table, parent)?;
         let stem: Vec<&str> = columns.iter().map(String::as_str).collect();
         let name =
             name.map_or_else(|| self.choose_name(table, &stem, "fkey"), |it| Ok(it.into()))?;
-        let ((parent_columns, parent_index), columns) =
-            (referenced(&parent, keys)?, table.column_list(columns)?);
-        let (on_delete, on_update) = (*on_delete, *on_update);
+        let (parent_columns, parent_index) = referenced(&parent, keys)?;
         let key = ForeignKey {
             oid: self.new_oid(),
-            name,
-            columns,
+            name: name.clone(),
+            columns: table.column_list(columns)?,
             parent: parent.oid,
             parent_columns,
             parent_index,
-            on_delete,
-            on_update,
+            on_delete: *on_delete,
+            on_update: *on_update,
             timing,
-            ..Default::default()
+            is_not_valid: true,
+            comment: None,
         };
         check_types(table, &parent, &key)?;
-        self.edit_table(parent.oid, |_| {})?;
-        let table = self.edit_table(oid, |it| it.foreign_keys.push(key.clone()))?;
-        for page in self.entries_of(oid).await?.chunks(self.transaction.page_rows()) {
-            let rows = page
-                .iter()
-                .map(|it| Ok(RowChange { old: None, new: Some(decoded(&table, &it.1)?) }));
-            self.check_parents(&table, &key, &rows.collect::<Result<Vec<_>>>()?).await?;
+        let assigns = "cnd".contains(key.on_update) || "nd".contains(key.on_delete);
+        if assigns && key.columns.iter().any(|it| table.columns[*it].is_generated) {
+            fail!(SYNTAX, "invalid action for a foreign key that contains a generated column");
         }
-        Ok(())
+        self.edit_table(parent.oid, |_| {})?;
+        self.edit_table(table.oid, |it| it.foreign_keys.push(key)).map(|_| name)
     }
 
-    async fn add_check(
-        &mut self,
-        table: &Table,
-        name: Option<&str>,
-        expr: &ast::Expr,
-    ) -> Result<()> {
+    fn referable_table(&self, child: &Table, name: &ast::Name) -> Result<Arc<Table>> {
+        let names = self.namespace();
+        let parent = names.find_table(name)?.clone();
+        let relation = Relation::Table(parent.clone());
+        names.check_relation(names.scope.role, &relation, &[privilege::REFERENCES])?;
+        if names.catalog.is_temporary(&child.properties)
+            != names.catalog.is_temporary(&parent.properties)
+        {
+            fail!(TABLE_DEFINITION, "a foreign key cannot link a temporary and a permanent table");
+        }
+        if parent.on_commit == OnCommit::DeleteRows && child.on_commit == OnCommit::PreserveRows {
+            return Err(Error::unsupported(
+                "a foreign key to a table whose rows each commit deletes",
+            ));
+        }
+        Ok(parent)
+    }
+
+    /// Adds a check that is not valid yet, and returns its name.
+    fn add_check(&mut self, table: &Table, name: Option<&str>, expr: &ast::Expr) -> Result<String> {
         let expr = self.bind(|it| {
             it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
         })?;
         let mut columns: Vec<&str> =
             expr.columns().into_iter().map(|it| &*table.columns[it].name).collect();
         columns.dedup();
-        let name = name.map_or_else(
-            || self.choose_name(table, if columns.len() == 1 { &columns } else { &[] }, "check"),
-            |it| Ok(it.into()),
-        )?;
-        let error = error!(
-            CHECK,
-            "check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name
-        );
-        self.validate(table, &expr, error.with_constraint(&table.name, &name)).await?;
+        let name = match name {
+            Some(name) => name.into(),
+            None => {
+                self.choose_name(table, if columns.len() == 1 { &columns } else { &[] }, "check")?
+            }
+        };
+        let text = self.deparse(table, &expr)?;
         let check = Check {
             oid: self.new_oid(),
-            name,
-            text: self.deparse(table, &expr)?,
-            ..Default::default()
+            name: name.clone(),
+            text,
+            is_not_valid: true,
+            comment: None,
         };
-        self.edit_table(table.oid, |it| it.checks.push(check)).map(drop)
-    }
-
-    /// Adds an index. That of a constraint has a flag, which is true for the primary key.
-    pub(super) async fn add_index(
-        &mut self,
-        oid: u32,
-        new: &ast::Index,
-        constraint: Option<bool>,
-    ) -> Result<()> {
-        let (table, is_primary) = (self.table(oid)?, constraint == Some(true));
-        let (mut keys, mut stem) = (Vec::new(), Vec::new());
-        for key in &new.keys {
-            let expr = self.immutable(&table, &key.expr, None)?;
-            let (part, stored) = match expr {
-                Expr::Column(column) => (&*table.columns[column].name, Key::Column(column)),
-                Expr::Call(it, _) if it.name.starts_with(char::is_alphabetic) => {
-                    (it.name, Key::Expression(self.deparse(&table, &expr)?))
-                }
-                _ => ("expr", Key::Expression(self.deparse(&table, &expr)?)),
-            };
-            keys.push((stored, u8::from(key.is_descending) | u8::from(key.has_nulls_first) << 1));
-            stem.extend((!is_primary).then_some(part));
-        }
-        let predicate = new
-            .predicate
-            .as_ref()
-            .map(|it| self.deparse(&table, &self.immutable(&table, it, Some(Type::Bool))?))
-            .transpose()?;
-        let number = (u8::from(!is_primary)..=u8::MAX)
-            .find(|number| table.indexes.iter().all(|it| it.number != *number));
-        let Some(number) = number.filter(|_| keys.len() <= MAX_INDEX_KEYS) else {
-            fail!(
-                LIMIT_EXCEEDED,
-                "a table may have 255 secondary indexes of {MAX_INDEX_KEYS} keys each"
-            );
-        };
-        if is_primary && number != 0 {
-            fail!(
-                TABLE_DEFINITION,
-                "multiple primary keys for table \"{}\" are not allowed",
-                table.name
-            );
-        }
-        let suffix = constraint.map_or("idx", |it| if it { "pkey" } else { "key" });
-        let name = match &new.name {
-            Some(name) => name.clone(),
-            None => self.choose_name(&table, &stem, suffix)?,
-        };
-        let index = Index {
-            oid: self.new_oid(),
-            name,
-            number,
-            keys,
-            is_unique: new.is_unique,
-            is_constraint: constraint.is_some(),
-            predicate,
-            ..Default::default()
-        };
-        self.edit_table(oid, |table| {
-            index
-                .columns()
-                .into_iter()
-                .flatten()
-                .for_each(|it| table.columns[it].is_not_null |= is_primary);
-            table.indexes.push(index);
-        })?;
-        if is_primary { self.rewrite(oid, &[]).await } else { self.fill_index(oid).await }
-    }
-
-    /// Writes the entries of a table's last index.
-    async fn fill_index(&mut self, oid: u32) -> Result<()> {
-        let table = self.table(oid)?;
-        let (rules, last) = (self.rules(&table)?, table.indexes.len() - 1);
-        self.transaction
-            .buffer
-            .clear(&crate::catalog::index_prefix(oid, table.indexes[last].number));
-        for (key, value) in self.entries_of(oid).await? {
-            self.index_row(&rules, last, key, &decoded(&table, &value)?)?;
-            self.tick(1).await?;
-        }
-        Ok(())
+        self.edit_table(table.oid, |it| it.checks.push(check)).map(|_| name)
     }
 
     /// Fails with an error if a condition is false for any row.
@@ -226,18 +238,6 @@ impl Context {
             self.tick(1).await?;
         }
         Ok(())
-    }
-
-    fn immutable(&self, table: &Table, expr: &ast::Expr, ty: Option<Type>) -> Result<Expr> {
-        let expr = self.bind(|binder| {
-            let typed = binder.over_table(table, expr)?;
-            let ty = ty.unwrap_or(typed.ty);
-            binder.require(typed, ty, "WHERE")
-        })?;
-        if expr.volatility() != Volatility::Immutable {
-            fail!(OBJECT_DEFINITION, "functions in index expression must be marked IMMUTABLE");
-        }
-        Ok(expr)
     }
 }
 
@@ -286,4 +286,41 @@ fn check_types(table: &Table, parent: &Table, key: &ForeignKey) -> Result<()> {
         }
     }
     Ok(())
+}
+
+pub(super) fn undefined_constraint(table: &Table, name: &str) -> Error {
+    error!(UNDEFINED_OBJECT, "constraint \"{name}\" of relation \"{}\" does not exist", table.name)
+}
+
+pub(super) fn check_free(table: &Table, name: &str) -> Result<()> {
+    if table.has_constraint(name) {
+        fail!(
+            DUPLICATE_OBJECT,
+            "constraint \"{name}\" for relation \"{}\" already exists",
+            table.name
+        );
+    }
+    Ok(())
+}
+
+fn foreign_key_place(table: &Table, name: &str) -> Result<usize> {
+    match table.foreign_keys.iter().position(|it| it.name == name) {
+        Some(place) => Ok(place),
+        None if table.has_constraint(name) => {
+            fail!(
+                WRONG_OBJECT,
+                "constraint \"{name}\" of relation \"{}\" is not a foreign key",
+                table.name
+            )
+        }
+        None => Err(undefined_constraint(table, name)),
+    }
+}
+
+fn timing_of(is_deferred: Option<bool>) -> Timing {
+    match is_deferred {
+        None => Timing::NotDeferrable,
+        Some(false) => Timing::InitiallyImmediate,
+        Some(true) => Timing::InitiallyDeferred,
+    }
 }

@@ -1,20 +1,33 @@
 //! Changes of the catalog. A transaction changes its own copy, which its commit writes and fences.
 
 mod alter;
+mod columns;
+mod comments;
 mod constraint;
 mod create;
+mod databases;
 mod drop;
+mod grants;
+mod index;
+mod methods;
+mod objects;
+mod places;
 mod references;
+mod roles;
+mod sequences;
+mod temporary;
+mod types;
+mod views;
 
 use std::sync::Arc;
 
 use spanner_keys::{Lock, Request};
-use spanner_syntax::ast::{self, Definition, Name, Statement};
+use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
 use spanner_values::stored::{decode_row, encode_key};
-use spanner_values::{Deparser, Expr, Result, Value, code, fail};
+use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, Rules};
-use crate::catalog::{Catalog, FIRST_OID, Relation, Table, index_prefix};
+use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
 use crate::store::{Cursor, Entry, PAGE_ROWS, listing_conflict, prefix_span, refusal_error};
 
@@ -29,7 +42,7 @@ impl Context {
                 self.transaction.lock_catalog().await?;
                 let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
                 self.edit().header.version = version + 1;
-                self.update_names();
+                self.check_session()?;
                 let count = match self.transaction.outdated_listing() {
                     Some(_) => Box::pin(self.define_as_listed(definition)).await?,
                     None => self.define(definition).await?,
@@ -40,19 +53,17 @@ impl Context {
                 self.split(name, query).await.map(|()| "ALTER TABLE".into())
             }
             Statement::Lock(names, mode, wait) => {
+                self.check_lock_rights(names, *mode)?;
                 self.lock_tables(names, *mode, *wait).await.map(|()| "LOCK TABLE".into())
             }
-            // Old versions are collected by themselves, and there are no statistics.
-            Statement::Maintain(tag, names) => names
-                .iter()
-                .try_for_each(|it| self.namespace().find(it).map(drop))
-                .map(|()| tag.to_string()),
+            Statement::Maintain(tag, names) => self.maintain(tag, names).await,
             _ => fail!(INTERNAL, "the statement needs a plan"),
         }
     }
 
     /// Makes a change whose outcome must also be right under outdated system tables.
     async fn define_as_listed(&mut self, definition: &Definition) -> Result<Option<usize>> {
+        self.transaction.check_listed_objects()?;
         for name in subjects(definition) {
             self.transaction.check_listed_name(&name.name)?;
         }
@@ -67,58 +78,87 @@ impl Context {
         }
     }
 
-    async fn define(&mut self, definition: &Definition) -> Result<Option<usize>> {
+    /// Returns the number of rows, if the definition has a query.
+    async fn define(&mut self, mut definition: &Definition) -> Result<Option<usize>> {
+        if let Definition::Alone(inner) = definition {
+            definition = inner;
+        }
         match definition {
-            Definition::CreateTable { name, is_optional, parts }
-                if self.is_free(name, *is_optional)? =>
-            {
-                self.create_table(name, parts).await?
+            Definition::CreateTable { name, is_optional, parts } => {
+                if let Some(place) = self.free_place(name, *is_optional)? {
+                    self.create_table(&place, parts).await?;
+                }
             }
-            Definition::CreateTableAs { name, is_optional, query }
-                if self.is_free(name, *is_optional)? =>
-            {
-                return self.create_table_as(name, query).await.map(Some);
+            Definition::CreateTableAs { name, is_optional, query } => {
+                let table = ast::TableFromQuery {
+                    name: name.clone(),
+                    is_optional: *is_optional,
+                    columns: Vec::new(),
+                    parts: Vec::new(),
+                    query: query.clone(),
+                    has_data: true,
+                };
+                return self.create_table_from(&table).await;
             }
-            Definition::CreateSequence { name, is_optional, options }
-                if self.is_free(name, *is_optional)? =>
-            {
-                self.create_sequence(&name.name, options, None)?
+            Definition::CreateTableFrom(table) => return self.create_table_from(table).await,
+            Definition::CreateSequence { name, is_optional, options } => {
+                if let Some(place) = self.free_place(name, *is_optional)? {
+                    self.create_free_sequence(&place, options)?;
+                }
             }
             Definition::CreateIndex { table, is_optional, index } => {
-                let oid = self.namespace().find_table(table)?.oid;
-                if index
-                    .name
-                    .as_ref()
-                    .map_or(Ok(true), |it| self.is_free(&plain(it), *is_optional))?
-                {
-                    self.add_index(oid, index, None).await?;
-                }
+                self.create_index(table, *is_optional, index).await?
             }
             Definition::CreateView { name, replaces, columns, text } => {
                 self.create_view(name, *replaces, columns, text)?
             }
-            Definition::Alter { kind, name, is_optional, alterations } => {
-                // ALTER TABLE and ALTER INDEX take a relation of any kind.
-                let is_general = matches!(kind, ast::ObjectKind::Table | ast::ObjectKind::Index);
-                let oids = match self.namespace().find(name) {
-                    Ok((relation, own)) if is_general => Some((relation.oid(), own)),
-                    _ => self.existing(*kind, name, *is_optional)?,
-                };
-                if let Some(oids) = oids {
-                    self.alter_all(oids, alterations).await?;
-                }
+            Definition::Alter { kind, name, is_optional, alterations } if is_relation(*kind) => {
+                self.alter_relation(*kind, name, *is_optional, alterations).await?
             }
             Definition::Drop { kind, names, is_optional, cascades } => {
-                let before = self.catalog();
-                self.drop_all(*kind, names, *is_optional, *cascades).await?;
-                self.drop_references(&before, *cascades).await?
+                self.drop_all(*kind, names, *is_optional, *cascades).await?
             }
             Definition::Truncate { names, restarts, cascades } => {
                 self.truncate(names, *restarts, *cascades).await?
             }
-            _ => {}
+            _ => self.define_object(definition).await?,
         }
         Ok(None)
+    }
+
+    async fn define_object(&mut self, definition: &Definition) -> Result<()> {
+        match definition {
+            Definition::Alter { kind, name, is_optional, alterations } => {
+                self.alter_object(*kind, name, *is_optional, alterations).await
+            }
+            Definition::CreateSchema { name, is_optional, owner } => {
+                self.create_schema(name.as_deref(), *is_optional, owner.as_ref())
+            }
+            Definition::CreateDatabase { name, options } => self.create_database(name, options),
+            Definition::CreateRole { name, options } => self.create_role(name, options),
+            Definition::CreateEnum { name, labels } => self.create_enum(name, labels),
+            Definition::CreateDomain { name, base } => self.create_domain(name, base),
+            Definition::CreateExtension { name, is_optional, schema, version } => {
+                self.create_extension(name, *is_optional, schema.as_deref(), version.as_deref())
+            }
+            Definition::Comment { target, text } => self.comment(target, text.clone()),
+            Definition::Grant(grant) => self.grant(grant),
+            Definition::GrantRoles { roles, members, is_granted } => {
+                self.grant_roles(roles, members, *is_granted)
+            }
+            _ => fail!(INTERNAL, "the definition is of a relation"),
+        }
+    }
+
+    /// Fails if the session's database or role is gone, since new objects would refer to it.
+    fn check_session(&self) -> Result<()> {
+        let names = self.namespace();
+        if names.catalog.object(names.scope.database).is_none() {
+            fail!(UNDEFINED_DATABASE, "the database of this session was dropped");
+        } else if names.catalog.object(names.scope.role).is_none() {
+            fail!(PRIVILEGE, "the role of this session was dropped or revoked");
+        }
+        Ok(())
     }
 
     fn catalog(&self) -> Arc<Catalog> {
@@ -145,28 +185,30 @@ impl Context {
 
     fn put(&mut self, relation: Relation) {
         self.edit().put(relation);
-        self.update_names();
+    }
+
+    /// Changes the name or the properties of a relation or an object.
+    fn edit_header(&mut self, oid: u32, change: impl FnOnce(&mut String, &mut Properties)) {
+        let catalog = &self.transaction.snapshot.catalog;
+        if let Some(mut relation) = catalog.relations.get(&oid).cloned() {
+            let (name, properties) = relation.header_mut();
+            change(name, properties);
+            self.put(relation);
+        } else {
+            self.edit_object(oid, |it| change(&mut it.name, &mut it.properties));
+        }
+    }
+
+    fn edit_object(&mut self, oid: u32, change: impl FnOnce(&mut Object)) {
+        let found = self.transaction.snapshot.catalog.object(oid);
+        let mut object = found.expect("The statement has found it.").clone();
+        change(&mut object);
+        self.edit().put_object(object.into());
     }
 
     fn new_oid(&mut self) -> u32 {
         self.edit().header.assigned_oids += 1;
         FIRST_OID + self.edit().header.assigned_oids
-    }
-
-    /// Returns whether a name is free. If it is not, that is an error or a notice.
-    fn is_free(&mut self, name: &Name, is_optional: bool) -> Result<bool> {
-        self.transaction.check_listed_name(&name.name)?;
-        if let Some(schema) = name.schema.as_ref().filter(|it| *it != "public") {
-            fail!(UNDEFINED_SCHEMA, "schema \"{schema}\" does not exist, or cannot be changed");
-        } else if self.catalog().lookup(crate::catalog::PUBLIC, &name.name).is_none() {
-            return Ok(true);
-        }
-        self.skip(
-            is_optional,
-            code::DUPLICATE_TABLE,
-            format!("relation \"{}\" already exists", name.name),
-        )
-        .map(|()| false)
     }
 
     fn skip(&mut self, is_optional: bool, code: &'static str, message: String) -> Result<()> {
@@ -181,64 +223,10 @@ impl Context {
         Ok(())
     }
 
-    /// Returns the OID of the relation that holds a name, and the name's own.
-    fn existing(
-        &mut self,
-        kind: ast::ObjectKind,
-        name: &Name,
-        is_optional: bool,
-    ) -> Result<Option<(u32, u32)>> {
-        let (catalog, noun) = (self.namespace(), format!("{kind:?}").to_lowercase());
-        let Ok((relation, own)) = catalog.find(name) else {
-            let code = if kind == ast::ObjectKind::Index {
-                code::UNDEFINED_OBJECT
-            } else {
-                code::UNDEFINED_TABLE
-            };
-            return self
-                .skip(is_optional, code, format!("{noun} \"{}\" does not exist", name.name))
-                .map(|()| None);
-        };
-        let found = match relation {
-            Relation::Table(table) if table.oid != own => ast::ObjectKind::Index,
-            Relation::Table(_) => ast::ObjectKind::Table,
-            Relation::Sequence(_) => ast::ObjectKind::Sequence,
-            Relation::View(_) => ast::ObjectKind::View,
-        };
-        if found != kind {
-            fail!(
-                WRONG_OBJECT,
-                "\"{}\" is not {} {noun}",
-                name.name,
-                if noun == "index" { "an" } else { "a" }
-            );
-        }
-        Ok(Some((relation.oid(), own)))
-    }
-
-    /// Returns a name like `t_a_key` that no relation and no constraint of the table has.
-    fn choose_name(&self, table: &Table, columns: &[&str], suffix: &str) -> Result<String> {
-        let stem = [&[table.name.as_str()], columns].concat().join("_");
-        let name = |number: usize| {
-            let suffix = if number == 0 { suffix.into() } else { format!("{suffix}{number}") };
-            format!("{}_{suffix}", &stem[..stem.floor_char_boundary(62 - suffix.len())])
-        };
-        let mut number = 0;
-        loop {
-            let name = name(number);
-            self.transaction.check_listed_name(&name)?;
-            if self.catalog().lookup(crate::catalog::PUBLIC, &name).is_none()
-                && !table.has_constraint(&name)
-            {
-                return Ok(name);
-            }
-            number += 1;
-        }
-    }
-
     fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
         let names = self.namespace();
-        let mut binder = Binder::new(&names, &self.environment);
+        let environment = Environment { names: names.clone(), ..self.environment.clone() };
+        let mut binder = Binder::new(&names, &environment);
         let bound = bind(&mut binder)?;
         if !binder.parameters.is_empty() {
             fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", binder.parameters.len());
@@ -249,8 +237,13 @@ impl Context {
 
     /// Returns the text under which an expression is stored.
     fn deparse(&self, table: &Table, expr: &Expr) -> Result<String> {
-        let text = Deparser { environment: &self.environment, columns: &table.quoted_columns() }
-            .text(expr);
+        self.deparse_over(&table.quoted_columns(), expr)
+    }
+
+    fn deparse_over(&self, columns: &[String], expr: &Expr) -> Result<String> {
+        let environment =
+            Environment { names: self.namespace().stored(), ..self.environment.clone() };
+        let text = Deparser { environment: &environment, columns }.text(expr);
         spanner_syntax::parse_expression(&text).map(|_| text)
     }
 
@@ -281,7 +274,10 @@ impl Context {
     /// compute new values for some columns.
     async fn rewrite(&mut self, oid: u32, assignments: &[(usize, Expr)]) -> Result<()> {
         let (table, entries) = (self.table(oid)?, self.entries_of(oid).await?);
-        let rules: Rules = self.rules(&table)?;
+        let mut rules: Rules = self.rules(&table)?;
+        for (rule, _) in rules.checks.iter_mut().zip(&table.checks).filter(|it| it.1.is_not_valid) {
+            *rule = Expr::Constant(true.into(), Type::Bool);
+        }
         let mut exprs: Vec<_> = (0..table.columns.len()).map(Expr::Column).collect();
         assignments.iter().for_each(|(column, expr)| exprs[*column] = expr.clone());
         self.transaction.buffer.clear(&oid.to_be_bytes());
@@ -289,7 +285,7 @@ impl Context {
             let mut rows =
                 page.iter().map(|it| decoded(&table, &it.1)).collect::<Result<Vec<_>>>()?;
             if !assignments.is_empty() {
-                rows = self.complete_rows(&exprs, rows).await?;
+                rows = self.complete_rows(&rules, &exprs, rows).await?;
             }
             self.apply(
                 &rules,
@@ -322,7 +318,7 @@ impl Context {
 
     /// Begins a range at each of the primary keys, or of their prefixes, that a query returns.
     async fn split(&mut self, name: &Name, query: &ast::Query) -> Result<()> {
-        let table = self.namespace().find_table(name)?.clone();
+        let table = self.own_table(name)?;
         let columns = table.primary_key().and_then(|it| it.columns()).unwrap_or_default();
         let plan = |binder: &mut Binder| {
             let bound = binder.settled_query(query)?;
@@ -347,33 +343,6 @@ impl Context {
     }
 }
 
-impl Table {
-    pub(crate) fn has_constraint(&self, name: &str) -> bool {
-        let indexes = self.indexes.iter().filter(|it| it.is_constraint).map(|it| &it.name);
-        indexes
-            .chain(self.checks.iter().map(|it| &it.name))
-            .chain(self.foreign_keys.iter().map(|it| &it.name))
-            .any(|it| it == name)
-    }
-
-    /// Returns its stored expressions, to change them.
-    fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        let indexes = self.indexes.iter_mut().flat_map(|index| {
-            let keys = index.keys.iter_mut().filter_map(|it| {
-                if let crate::catalog::Key::Expression(text) = &mut it.0 {
-                    Some(text)
-                } else {
-                    None
-                }
-            });
-            keys.chain(&mut index.predicate)
-        });
-        indexes
-            .chain(self.checks.iter_mut().map(|it| &mut it.text))
-            .chain(self.columns.iter_mut().flat_map(|it| &mut it.default))
-    }
-}
-
 /// Returns the names of the relations that a definition is about.
 fn subjects(definition: &Definition) -> &[Name] {
     match definition {
@@ -384,11 +353,15 @@ fn subjects(definition: &Definition) -> &[Name] {
         | Definition::CreateView { name, .. }
         | Definition::Alter { name, .. } => std::slice::from_ref(name),
         Definition::Drop { names, .. } | Definition::Truncate { names, .. } => names,
+        Definition::CreateTableFrom(table) => std::slice::from_ref(&table.name),
+        Definition::Alone(inner) => subjects(inner),
+        Definition::Grant(grant) => &grant.names,
+        _ => &[],
     }
 }
 
-fn plain(name: &str) -> Name {
-    Name { name: name.into(), ..Name::default() }
+fn is_relation(kind: ObjectKind) -> bool {
+    matches!(kind, ObjectKind::Table | ObjectKind::Index | ObjectKind::Sequence | ObjectKind::View)
 }
 
 fn decoded(table: &Table, bytes: &[u8]) -> Result<Vec<Value>> {

@@ -155,7 +155,7 @@ impl Context {
                         return Err(self.orphan_error(&rules.table, child, key, &old));
                     }
                     'c' if target.is_none() => None,
-                    _ => Some(self.assigned(&assignments, &row, row.len()).await?),
+                    _ => Some(self.assigned(&child_rules, &assignments, &row).await?),
                 };
                 caused.push(RowChange { old: Some((row_key, row)), new });
             }
@@ -244,7 +244,7 @@ impl Context {
             (key.columns.iter().enumerate().map(term).collect(), table.columns.len() + 1);
         let source = Source::Table {
             table: table.clone(),
-            indexes: self.rules(table)?.indexes,
+            indexes: self.rules(table)?.indexes.into_iter().filter(|it| it.has_entries).collect(),
             lock: Some(RowLock { is_current: true, ..RowLock::waiting(LockStrength::Update) }),
         };
         let tree = Tree::Inner(

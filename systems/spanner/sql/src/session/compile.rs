@@ -2,27 +2,34 @@
 
 use std::sync::{Arc, Mutex};
 
-use spanner_syntax::ast::{Control, Statement};
-use spanner_values::{Environment, Result, Type, Zone, fail};
+use spanner_syntax::ast::{Control, Definition, Statement};
+use spanner_values::{Environment, Result, Styles, Type, Zone, fail};
 
+use super::control::Block;
+use super::copy_in::without_generated_columns;
 use super::execute::{Arguments, Portal};
 use super::work::{Work, plan, text_field};
 use super::{Session, check_count};
 use crate::Column;
 use crate::bind::{Binder, Field};
-use crate::catalog::{Catalog, Relation};
+use crate::catalog::{Catalog, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
+use crate::statistics::PlanBasis;
 use crate::store::Budget;
 
 /// The greatest length in bytes of a prepared text whose plan the sessions of a node share.
 pub const MAX_SHARED_TEXT: usize = 2048;
 
+/// The most plans of one statement. Each database, role and search path needs its own.
+const MAX_PLANS: usize = 4;
+
 /// A parsed statement. The sessions of a node may share it.
 pub struct Prepared {
     pub(super) statement: Option<Statement>,
     declared: Vec<Type>,
-    compiled: Mutex<Option<Arc<Compiled>>>,
+    /// Its plans for different scopes and styles, from the newest to the oldest.
+    plans: Mutex<Vec<Arc<Compiled>>>,
 }
 
 /// A statement, and the plan by which the client knows its parameters and columns.
@@ -39,21 +46,40 @@ pub struct Compiled {
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
     pub has_system_table: bool,
-    /// The time zone and the time in which its literals were read, if they depend on those.
-    literal_context: Option<(Zone, i64)>,
+    scope: Scope,
+    styles: Styles,
+    /// Whether it names an enum or a label, whose changes no fence may show.
+    pub has_user_types: bool,
+    /// The context in which its literals were read, if they depend on it.
+    literal_context: Option<LiteralContext>,
     pub takes_locks: bool,
     pub needs_literals: bool,
     pub is_row_by_row: bool,
     pub subqueries: Arc<[Subquery]>,
     pub slots: usize,
+    basis: PlanBasis,
     pub parameters: Vec<Type>,
     pub fields: Option<Vec<Field>>,
     pub work: Work,
 }
 
+#[derive(Clone)]
+struct LiteralContext {
+    zone: Zone,
+    transaction_start: i64,
+    styles: Styles,
+}
+
+impl LiteralContext {
+    fn of(environment: &Environment) -> LiteralContext {
+        let Environment { zone, transaction_start, styles, .. } = environment.clone();
+        LiteralContext { zone, transaction_start, styles }
+    }
+}
+
 impl Prepared {
     pub(super) fn new(statement: Option<Statement>, declared: Vec<Type>) -> Arc<Prepared> {
-        Arc::new(Prepared { statement, declared, compiled: Mutex::default() })
+        Arc::new(Prepared { statement, declared, plans: Mutex::default() })
     }
 }
 
@@ -133,7 +159,7 @@ impl Session {
     ) -> Result<Described> {
         self.open(&prepared)?;
         let compiled = match self.compile(&prepared) {
-            Ok(compiled) if compiled.relations.is_empty() => compiled,
+            Ok(compiled) if compiled.relations.is_empty() && !compiled.has_user_types => compiled,
             Ok(compiled) if !must_be_current => {
                 self.context.transaction.revalidate().await?;
                 let catalog = &self.context.transaction.snapshot.catalog;
@@ -145,7 +171,16 @@ impl Session {
             }
             _ => {
                 self.context.transaction.refresh(Default::default()).await?;
-                self.compile(&prepared)?
+                match self.compile(&prepared) {
+                    // The name may be newer than the snapshot of a transaction that has only read.
+                    Err(error)
+                        if error.code.starts_with("42")
+                            && self.context.transaction.leave_outdated_snapshot().await? =>
+                    {
+                        self.compile(&prepared)?
+                    }
+                    compiled => compiled?,
+                }
             }
         };
         Ok(Described { prepared, compiled, memory: None })
@@ -153,8 +188,12 @@ impl Session {
 
     /// Reads the current catalog if values of these types are names in it.
     pub(super) async fn refresh_names(&mut self, types: &[Type]) -> Result<()> {
-        if types.iter().any(|ty| ty.element().unwrap_or(*ty) == Type::Regclass) {
+        let mut elements = types.iter().map(|ty| ty.element().unwrap_or(*ty));
+        if elements.clone().any(|ty| ty == Type::Regclass) {
             self.context.transaction.refresh(Default::default()).await?;
+            self.context.update_names();
+        } else if elements.any(|ty| ty.is_oid_alias() || matches!(ty, Type::Enum(_))) {
+            self.context.transaction.revalidate().await?;
             self.context.update_names();
         }
         Ok(())
@@ -181,20 +220,23 @@ impl Session {
     fn compile_in(
         &mut self,
         prepared: &Prepared,
-        literal_context: Option<&(Zone, i64)>,
+        literal_context: Option<&LiteralContext>,
     ) -> Result<Arc<Compiled>> {
-        let catalog = self.context.transaction.snapshot.catalog.clone();
         let names = self.context.update_names();
-        if let Some(compiled) =
-            lock(&prepared.compiled).as_ref().filter(|it| Arc::ptr_eq(&it.catalog, &catalog))
-        {
-            return Ok(compiled.clone());
-        }
         let own = &self.context.environment;
-        let (zone, transaction_start) =
-            literal_context.cloned().unwrap_or_else(|| (own.zone.clone(), own.transaction_start));
-        let environment = Environment { zone, transaction_start, ..own.clone() };
+        let is_current = |plan: &Compiled| Arc::ptr_eq(&plan.catalog, &names.catalog);
+        let fits = |plan: &Compiled| plan.scope == names.scope && plan.styles == own.styles;
+        if let Some(plan) = lock(&prepared.plans).iter().find(|it| is_current(it) && fits(it))
+            && plan.basis.confirm()
+        {
+            return Ok(plan.clone());
+        }
+        let mut environment = own.clone();
+        if let Some(LiteralContext { zone, transaction_start, styles }) = literal_context.cloned() {
+            environment = Environment { zone, transaction_start, styles, ..environment };
+        }
         let mut binder = Binder::new(&names, &environment);
+        binder.basis = PlanBasis::new(&self.database.statistics);
         binder.parameters = prepared.declared.clone();
         let (work, fields) = match &prepared.statement {
             // The query decides the types of the parameters.
@@ -202,31 +244,49 @@ impl Session {
                 binder.settled_query(query).map(|_| (Work::Direct, None))?
             }
             Some(Statement::Control(control)) => (Work::Direct, self.control_fields(control)),
-            Some(statement) => plan(&mut binder, statement)?,
+            Some(Statement::Define(tag, definition))
+                if matches!(**definition, Definition::Alone(_))
+                    && self.block == Block::Explicit =>
+            {
+                fail!(ACTIVE_TRANSACTION, "this {tag} cannot run inside a transaction block")
+            }
+            Some(statement) => {
+                let copy = without_generated_columns(&names, statement);
+                plan(&mut binder, copy.as_ref().unwrap_or(statement))?
+            }
             None => (Work::Direct, None),
         };
+        binder.check_reads()?;
         let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
         let is_row_by_row = binder.sequence_calls.is_ordered();
         let settle = |ty: &Type| if *ty == Type::Unknown { Type::Text } else { *ty };
         let compiled = Arc::new(Compiled {
-            catalog: catalog.clone(),
+            catalog: names.catalog.clone(),
+            scope: names.scope.clone(),
+            styles: environment.styles,
+            has_user_types: binder.has_user_types,
             relations: binder.relations,
             reads_catalog: binder.reads_catalog || binder.parameters.contains(&Type::Regclass),
             has_system_table: binder.has_system_table,
-            literal_context: binder
-                .is_transient
-                .then(|| (environment.zone.clone(), transaction_start)),
+            literal_context: binder.is_transient.then(|| LiteralContext::of(&environment)),
             takes_locks: binder.takes_locks,
             // The literals may show that the sequences differ.
             needs_literals: binder.needs_literals || is_row_by_row,
             is_row_by_row,
             subqueries: binder.subqueries.into(),
             slots: binder.slots,
+            basis: binder.basis,
             parameters: binder.parameters.iter().map(settle).collect(),
             fields,
             work,
         });
-        *lock(&prepared.compiled) = is_reusable.then(|| compiled.clone());
+        compiled.basis.confirm();
+        let mut plans = lock(&prepared.plans);
+        plans.retain(|it| is_current(it) && !fits(it));
+        if is_reusable {
+            plans.truncate(MAX_PLANS - 1);
+            plans.insert(0, compiled.clone());
+        }
         Ok(compiled)
     }
 

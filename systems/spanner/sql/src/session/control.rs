@@ -115,6 +115,7 @@ impl Session {
         if !self.context.deferred.is_empty() {
             Box::pin(self.context.check_deferred(true)).await?;
         }
+        self.context.end_temporary_rows().await?;
         self.context.guard_before_commit().await?;
         if !self.context.advisory.is_empty() {
             Box::pin(self.context.fence_advisory_locks()).await?;
@@ -318,6 +319,10 @@ impl Session {
                 self.portals.clear();
                 "CLOSE CURSOR ALL"
             }
+            Control::Nothing(tag @ "DISCARD TEMP") => {
+                self.database.login.abandon_temporary_schema();
+                tag
+            }
             Control::Nothing(tag) => tag,
             Control::Listen(_) => return Err(Error::unsupported("LISTEN")),
             Control::Notify(..) => return Err(Error::unsupported("NOTIFY")),
@@ -342,6 +347,7 @@ impl Session {
                 self.context.set("session_authorization", None, false)?;
                 (self.statements, self.context.sequences) = Default::default();
                 self.context.advisory.unlock_all();
+                self.database.login.abandon_temporary_schema();
                 "DISCARD ALL"
             }
         })

@@ -1,12 +1,12 @@
 //! COPY FROM STDIN.
 
-use spanner_syntax::ast::Name;
+use spanner_syntax::ast::{self, Body, Expr, Name, Statement};
 use spanner_values::{Error, Result, Row, Type, Value, fail, fit};
 
 use super::Session;
 use super::output::Output;
 use crate::Message;
-use crate::catalog::Table;
+use crate::catalog::{Namespace, Relation, Table, privilege};
 use crate::copy::{Fields, Format, Reader};
 use crate::run::RowChange;
 
@@ -19,8 +19,12 @@ impl Session {
         output: &mut Output<'_>,
         is_single: bool,
     ) -> Result<usize> {
-        let table = self.context.update_names().find_table(name)?.clone();
-        let (columns, rules) = (table.column_list(columns)?, self.context.rules(&table)?);
+        let visible = self.context.update_names();
+        let table = visible.find_table(name)?.clone();
+        let relation = Relation::Table(table.clone());
+        visible.check_relation(visible.scope.role, &relation, &[privilege::INSERT])?;
+        let columns = copied_columns(&table, columns)?;
+        let rules = self.context.rules(&table)?;
         let names = columns.iter().map(|it| table.columns[*it].name.clone()).collect();
         let format = Format::new(options, names, true)?;
         let (is_binary, mut reader) = (format.is_binary, Reader::new(format));
@@ -50,7 +54,8 @@ impl Session {
                 rows.push(row.map_err(|error| locate(error, reader.line))?);
                 self.context.tick(1).await?;
             }
-            let complete = self.context.complete_rows(&exprs, std::mem::take(&mut rows)).await?;
+            let complete =
+                self.context.complete_rows(&rules, &exprs, std::mem::take(&mut rows)).await?;
             let changes: Vec<_> =
                 complete.into_iter().map(|row| RowChange { old: None, new: Some(row) }).collect();
             self.context.apply(&rules, &changes, is_single).await?;
@@ -90,4 +95,34 @@ impl Session {
         };
         fields.iter().zip(columns).zip(types).map(parse).collect()
     }
+}
+
+/// Returns `COPY t TO` with a list of columns, if its table has generated ones that it must skip.
+pub fn without_generated_columns(names: &Namespace, statement: &Statement) -> Option<Statement> {
+    let Statement::CopyOut(query, options) = statement else { return None };
+    let Body::Select(select) = &query.body else { return None };
+    let ([(Expr::Star(None, bytes), _)], [ast::From::Table(name, _)]) =
+        (&select.items[..], &select.from[..])
+    else {
+        return None;
+    };
+    let table = names.find_table(name).ok()?;
+    // A `*` that the client has written is in the text.
+    if !bytes.is_empty() || !table.columns.iter().any(|it| it.is_generated) {
+        return None;
+    }
+    let item = |column: usize| (Expr::Column(None, table.columns[column].name.clone(), 0), None);
+    let items = copied_columns(table, &[]).ok()?.into_iter().map(item).collect();
+    let body = Body::Select(ast::Select { items, ..*select.clone() }.into());
+    Some(Statement::CopyOut(Box::new(body.into()), options.clone()))
+}
+
+/// Resolves the columns of COPY. An empty list stands for all that are not generated.
+fn copied_columns(table: &Table, names: &[String]) -> Result<Vec<usize>> {
+    let mut columns = table.column_list(names)?;
+    let generated = columns.extract_if(.., |it| table.columns[*it].is_generated).last();
+    if let (Some(column), [_, ..]) = (generated, names) {
+        fail!(COLUMN_REFERENCE, "column \"{}\" is a generated column", table.columns[column].name);
+    }
+    Ok(columns)
 }

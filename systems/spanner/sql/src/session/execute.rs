@@ -318,11 +318,16 @@ impl Session {
     /// stop an outdated plan before the statement ends.
     async fn current_plan(&mut self, portal: &Portal, is_single: bool) -> Result<Arc<Compiled>> {
         let compiled = self.compile_portal(portal)?;
+        let needs_lease = compiled.has_user_types
+            || !compiled.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);
         if compiled.reads_catalog || (has_no_catalog && !compiled.relations.is_empty()) {
             transaction.refresh(Timestamp::default()).await?;
-        } else if may_miss_fence(&compiled, is_single) || transaction.listing.is_some() {
+        } else if needs_lease
+            || may_miss_fence(&compiled, is_single)
+            || transaction.listing.is_some()
+        {
             // System tables have no fence.
             transaction.revalidate().await?;
         }

@@ -22,6 +22,7 @@ fn adds_data(statement: &Statement) -> bool {
         Statement::Change(change) => !matches!(change.kind, ChangeKind::Delete(..)),
         Statement::CopyIn(..) => true,
         Statement::Define(_, definition) => match &**definition {
+            Definition::Alone(inner) => !matches!(**inner, Definition::Drop { .. }),
             Definition::Drop { .. } | Definition::Truncate { .. } => false,
             Definition::Alter { alterations, .. } => !alterations.iter().all(drops),
             _ => true,
