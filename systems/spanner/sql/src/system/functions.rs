@@ -1,164 +1,167 @@
-//! The functions that read the catalog, and the names that OIDs stand for.
+//! The functions that read the catalog or the session's identity.
 
-use spanner_syntax::{parse_name, parse_type};
-use spanner_values::{Error, Names, Result, Type, Value, error, quote_name};
+use spanner_syntax::parse_name;
+use spanner_values::{Error, Record, Result, Type, Value, overloads, quote_name};
 
-use super::{OWNER, PG_CATALOG, SCHEMAS, TABLES, find};
-use crate::catalog::{Catalog, ForeignKey, Index, Key, Namespace, Table, Timing};
+use super::definitions::{
+    constraint_definition, expression, index_column, index_definition, view_definition,
+};
+use super::layout::{self, class};
+use super::objects::{class_of, comment};
+use super::privileges::{default_acl, has_privilege};
+use super::{Names, classes, constraints};
+use crate::catalog::{FIRST_OID, PG_CATALOG, Relation, Table};
 use crate::settings::Settings;
 
-/// Calls a function that needs the catalog or the session's identity.
-pub fn call(
-    name: &str,
-    arguments: &[Value],
-    names: &Namespace,
-    settings: &Settings,
-) -> Result<Value> {
-    let catalog = &*names.catalog;
-    if arguments.iter().any(Value::is_null) {
-        return Ok(Value::Null);
-    }
+const VERSION: &str = concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")");
+
+/// Returns whether a function needs the latest catalog.
+pub fn reads_catalog(name: &str) -> bool {
+    let prefixes = ["pg_get_", "pg_has_", "pg_identify_", "has_", "to_reg", "current_schema"];
+    let suffixes = ["_is_visible", "_description", "_size", "format_type", "_last_value"];
+    prefixes.iter().any(|it| name.starts_with(it)) || suffixes.iter().any(|it| name.ends_with(it))
+}
+
+/// Calls a function whose arguments are not NULL.
+pub fn call(name: &str, arguments: &[Value], names: &Names, settings: &Settings) -> Result<Value> {
+    let oid = arguments.first().map_or(0, |it| it.int() as u32);
+    let schema_name = |oid: u32| Value::from(names.catalog.object_name(oid));
+    Ok(match (name, arguments) {
+        ("version", _) => VERSION.into(),
+        ("current_user" | "user" | "current_role", _) => settings.user().into(),
+        ("session_user", _) => settings.session_user().into(),
+        ("current_database" | "current_catalog", _) => settings.database().into(),
+        ("current_schema", _) => names.scope.path.first().copied().map(schema_name).into(),
+        ("current_schemas", [Value::Bool(true)]) => {
+            Vec::from_iter(names.search_order().map(schema_name)).into()
+        }
+        ("current_schemas", _) => {
+            Vec::from_iter(names.scope.path.iter().copied().map(schema_name)).into()
+        }
+        ("pg_my_temp_schema", _) => names.scope.temporary.unwrap_or(0).into(),
+        ("pg_is_other_temp_schema", _) => {
+            let is_temporary = names.catalog.object(oid).is_some_and(|it| it.is_temporary_schema());
+            (is_temporary && names.scope.temporary != Some(oid)).into()
+        }
+        ("pg_backend_pid", _) => settings.process_id().into(),
+        ("pg_client_encoding", _) => settings.get("client_encoding")?.into(),
+        ("pg_get_userbyid", _) => match names.catalog.object(oid) {
+            Some(object) if object.role().is_some() => (&object.name).into(),
+            _ => format!("unknown (OID={oid})").into(),
+        },
+        ("pg_table_is_visible", _) => match layout::with_oid(oid) {
+            Some(table) => (table.properties.schema == PG_CATALOG).into(),
+            None => names.is_visible(oid).into(),
+        },
+        ("pg_type_is_visible", _) if oid < FIRST_OID => Type::from_oid(oid).map(|_| true).into(),
+        // An array has the OID after that of its elements, which is even.
+        ("pg_type_is_visible", _) => names.is_visible(oid & !1).into(),
+        ("obj_description" | "shobj_description", [_, rest @ ..]) => {
+            let class = rest.first().map(|it| match it.text() {
+                "pg_authid" => class::ROLE,
+                name => layout::find(None, name).map_or(0, |it| it.oid),
+            });
+            comment(names, oid, class, name == "shobj_description").into()
+        }
+        ("col_description", [_, number]) => column_comment(names, oid, number.int()).into(),
+        ("acldefault", [kind, owner]) => default_acl(names, kind.text(), owner.int() as u32)?,
+        ("pg_identify_object", [_, object, number]) => {
+            identify(names, oid, object.int() as u32, number.int())?
+        }
+        _ if name.contains("has_") => has_privilege(names, name, arguments)?,
+        _ => definition(name, arguments, names)?.into(),
+    })
+}
+
+/// Calls one of the functions that return SQL.
+fn definition(name: &str, arguments: &[Value], names: &Names) -> Result<Option<String>> {
     let oid = arguments.first().map_or(0, |it| it.int() as u32);
     let is_pretty = arguments.last().is_some_and(Value::is_true);
     Ok(match (name, arguments) {
-        ("version", _) => {
-            concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")").into()
+        ("pg_get_expr", [text, relation, ..]) => {
+            let no_table = Table::default();
+            let table = names.catalog.table(relation.int() as u32).map_or(&no_table, |it| it);
+            Some(expression(names, table, text.text(), is_pretty))
         }
-        ("current_user" | "session_user" | "user" | "current_role", _) => settings.user().into(),
-        ("pg_backend_pid", _) => Value::Int(settings.process_id().into()),
-        ("pg_get_userbyid", _) if oid == OWNER => "postgres".into(),
-        ("pg_get_userbyid", _) => format!("unknown (OID={oid})").into(),
-        ("pg_table_is_visible", _) => match TABLES.iter().find(|it| it.oid == oid) {
-            Some(table) => (table.schema() == PG_CATALOG).into(),
-            None => own_name(catalog, oid).map(|_| true).into(),
-        },
-        ("pg_get_expr", [text, ..]) => bare(text.text(), is_pretty).into(),
         ("pg_get_constraintdef", _) => {
-            catalog.tables().find_map(|it| constraint(catalog, it, oid, is_pretty)).into()
+            let found = constraints::all(names).find(|it| it.oid == oid);
+            found.and_then(|it| constraint_definition(names, &it, is_pretty))
         }
         ("pg_get_indexdef", _) => {
-            let describe =
-                |table: &Table, index: &Index| match arguments.get(1).map_or(0, Value::int) {
-                    0 => index_definition(table, index, is_pretty),
-                    place => index
-                        .keys
-                        .get((place - 1) as usize)
-                        .map(|it| key(table, &it.0))
-                        .unwrap_or_default(),
-                };
-            catalog
-                .indexes()
-                .find(|it| it.1.oid == oid)
-                .map(|(table, index)| describe(table, index))
-                .into()
+            let number = arguments.get(1).map_or(0, Value::int) as usize;
+            names.indexes().find(|it| it.1.oid == oid).map(|(table, index)| match number {
+                0 => index_definition(names, table, index, is_pretty),
+                _ => index_column(names, table, index, number - 1, is_pretty),
+            })
         }
+        ("pg_get_viewdef", [Value::Text(view), ..]) => {
+            view_definition(names, names.find(&parse_name(view)?)?.1)
+        }
+        ("pg_get_viewdef", _) => view_definition(names, oid),
+        ("pg_get_ruledef", _) => view_definition(names, oid).map(|query| {
+            let view = names.catalog.qualified_name(oid).unwrap_or_default();
+            format!("CREATE RULE \"_RETURN\" AS\n    ON SELECT TO {view} DO INSTEAD {query}")
+        }),
         ("pg_get_serial_sequence", [table, column]) => {
-            let table = names.find_table(&parse_name(table.text())?)?;
+            let (relation, _) = names.find(&parse_name(table.text())?)?;
+            let Relation::Table(table) = relation else { return Ok(None) };
             let owner = Some((table.oid, table.column(column.text())?));
-            catalog
-                .sequences()
-                .find(|it| it.owner == owner)
-                .map(|it| format!("public.{}", quote_name(&it.name)))
-                .into()
+            let found = names.sequences().find(|it| it.owner == owner);
+            found.and_then(|it| names.catalog.qualified_name(it.oid))
         }
         _ => return Err(Error::unsupported(format!("the function {name} in this place"))),
     })
 }
 
-impl Names for Namespace {
-    fn find(&self, ty: Type, name: &str) -> Result<u32> {
-        if ty == Type::Regtype {
-            return Ok(parse_type(name)?.0.oid());
-        }
-        let name = parse_name(name)?;
-        if ty == Type::Regnamespace {
-            let schema = SCHEMAS.iter().find(|it| it.1 == name.name).map(|it| it.0);
-            return schema.ok_or_else(|| {
-                error!(UNDEFINED_SCHEMA, "schema \"{}\" does not exist", name.name)
-            });
-        }
-        match find(name.schema.as_deref(), &name.name) {
-            Some(table) => Ok(table.oid),
-            None => Namespace::find(self, &name).map(|it| it.1),
-        }
-    }
-
-    fn name(&self, ty: Type, oid: u32) -> Option<String> {
-        match (ty, TABLES.iter().find(|it| it.oid == oid)) {
-            (Type::Regtype, _) => Type::from_oid(oid).map(|ty| ty.to_string()),
-            (Type::Regnamespace, _) => SCHEMAS.iter().find(|it| it.0 == oid).map(|it| it.1.into()),
-            (_, Some(table)) if table.schema() == PG_CATALOG => Some(table.name.into()),
-            (_, Some(table)) => Some(format!("information_schema.{}", table.name)),
-            (_, None) => self.name_of(oid),
-        }
-    }
-}
-
-/// Returns the statement that creates an index.
-pub(super) fn index_definition(table: &Table, index: &Index, is_pretty: bool) -> String {
-    let orders = ["", " DESC NULLS LAST", " NULLS FIRST", " DESC"];
-    let keys = Vec::from_iter(
-        index.keys.iter().map(|it| key(table, &it.0) + orders[usize::from(it.1 & 3)]),
-    );
-    let (unique, schema) =
-        (if index.is_unique { "UNIQUE " } else { "" }, if is_pretty { "" } else { "public." });
-    let predicate = index
-        .predicate
-        .as_ref()
-        .map(|it| format!(" WHERE {}", bare(it, is_pretty)))
-        .unwrap_or_default();
-    let (name, table, keys) = (quote_name(&index.name), quote_name(&table.name), keys.join(", "));
-    format!("CREATE {unique}INDEX {name} ON {schema}{table} USING btree ({keys}){predicate}")
-}
-
-fn constraint(catalog: &Catalog, table: &Table, oid: u32, is_pretty: bool) -> Option<String> {
-    if let Some(index) = table.indexes.iter().find(|it| it.oid == oid && it.is_constraint) {
-        let kind = if index.number == 0 { "PRIMARY KEY" } else { "UNIQUE" };
-        return Some(format!("{kind} ({})", list(table, &index.columns()?)));
-    }
-    if let Some(check) = table.checks.iter().find(|it| it.oid == oid) {
-        return Some(format!("CHECK ({})", bare(&check.text, is_pretty)));
-    }
-    let ForeignKey { columns, parent, parent_columns, on_update, on_delete, timing, .. } =
-        table.foreign_keys.iter().find(|it| it.oid == oid)?;
-    let parent = catalog.table(*parent).ok()?;
-    let (own, name, other) =
-        (list(table, columns), quote_name(&parent.name), list(parent, parent_columns));
-    let mut text = format!("FOREIGN KEY ({own}) REFERENCES {name}({other})");
-    for (event, code) in [("UPDATE", on_update), ("DELETE", on_delete)] {
-        let actions =
-            [('r', "RESTRICT"), ('c', "CASCADE"), ('n', "SET NULL"), ('d', "SET DEFAULT")];
-        text.extend(
-            actions.iter().find(|it| it.0 == *code).map(|it| format!(" ON {event} {}", it.1)),
-        );
-    }
-    text += match timing {
-        Timing::NotDeferrable => "",
-        Timing::InitiallyImmediate => " DEFERRABLE",
-        Timing::InitiallyDeferred => " DEFERRABLE INITIALLY DEFERRED",
+fn column_comment(names: &Names, relation: u32, number: i64) -> Option<&String> {
+    let Ok(place) = usize::try_from(number - 1) else {
+        return if number == 0 { comment(names, relation, Some(class::RELATION), false) } else { None };
     };
-    Some(text)
+    let column = names.catalog.relations.get(&relation)?.columns().get(place)?;
+    if column.is_dropped { None } else { column.comment.as_ref() }
 }
 
-fn own_name(catalog: &Catalog, oid: u32) -> Option<&str> {
-    let relation = catalog.relations.get(&oid).map(|it| it.identity().0);
-    relation.or_else(|| catalog.indexes().find(|it| it.1.oid == oid).map(|it| it.1.name.as_str()))
-}
-
-fn key(table: &Table, key: &Key) -> String {
-    match key {
-        Key::Column(place) => list(table, &[*place]),
-        Key::Expression(text) => text.clone(),
+/// Returns the record of `pg_identify_object`: the kind, the schema, the name and the identity.
+fn identify(names: &Names, class: u32, oid: u32, number: i64) -> Result<Value> {
+    let catalog = &names.catalog;
+    let whole = |oid| catalog.qualified_name(oid).unwrap_or_default();
+    let place = catalog.place_of(oid);
+    let schema = place.map(|it| quote_name(catalog.object_name(it.0)));
+    let name = place.map(|it| quote_name(it.1));
+    let relation = catalog.relations.get(&oid);
+    let column = relation.and_then(|it| it.columns().get(usize::try_from(number - 1).ok()?));
+    let fields = match (class, catalog.object(oid)) {
+        (class::RELATION, _) if let Some(column) = column => {
+            let kind = format!("{} column", relation.map_or("table", Relation::noun));
+            row![kind, schema, name, format!("{}.{}", whole(oid), quote_name(&column.name))]
+        }
+        (class::RELATION, _) if place.is_some() => {
+            row![relation.map_or("index", Relation::noun), schema, name, whole(oid)]
+        }
+        (class::TYPE, Some(_)) => row!["type", schema, name, whole(oid)],
+        (_, Some(it)) if class_of(it) == class => {
+            row![it.noun(), Value::Null, quote_name(&it.name), quote_name(&it.name)]
+        }
+        (class::RULE, _) => {
+            row!["rule", Value::Null, Value::Null, format!("\"_RETURN\" on {}", whole(oid))]
+        }
+        (class::DEFAULT, _) if let Some(it) = classes::defaults(names).find(|it| it.0 == oid) => {
+            let column = quote_name(&it.1.columns[it.2].name);
+            let identity = format!("for {}.{column}", whole(it.1.oid));
+            row!["default value", Value::Null, Value::Null, identity]
+        }
+        (class::CONSTRAINT, _) if let Some(it) = constraints::all(names).find(|it| it.oid == oid) => {
+            let (kind, holder) = match it.holder {
+                constraints::Holder::Table(table) => ("table constraint", table.oid),
+                constraints::Holder::Domain(domain) => ("domain constraint", domain.oid),
+            };
+            let schema = quote_name(catalog.object_name(it.properties().schema));
+            row![kind, schema, Value::Null, format!("{} on {}", quote_name(it.name), whole(holder))]
+        }
+        _ => return Err(Error::unsupported("pg_identify_object of this object")),
+    };
+    match overloads("pg_identify_object")[0].result {
+        Type::Composite(columns) => Record::value(&columns.shape(), fields),
+        _ => unreachable!("The function returns a record."),
     }
-}
-
-fn list(table: &Table, places: &[usize]) -> String {
-    Vec::from_iter(places.iter().map(|it| quote_name(&table.columns[*it].name))).join(", ")
-}
-
-/// Returns an expression, without the parentheses around the whole if it is to be pretty.
-fn bare(text: &str, is_pretty: bool) -> &str {
-    // Without the outer ones, the text of `(a)::b + (c)` does not parse.
-    let inner = text.strip_prefix('(').and_then(|it| it.strip_suffix(')')).filter(|_| is_pretty);
-    inner.filter(|it| spanner_syntax::parse_expression(it).is_ok()).unwrap_or(text)
 }

@@ -1,94 +1,93 @@
-//! The tables of `pg_catalog` and `information_schema`, as far as drivers and psql read them. Their
-//! rows are computed from the catalog.
+//! The tables of `pg_catalog` and `information_schema`, and the functions that read the catalog.
+//!
+//! `layouts.txt` has a paragraph for each table: its name, its OID, its kind and its columns. A
+//! column is `NAME:TYPE`, or `NAME:TYPE=VALUE` if all rows agree, where `~` is NULL. The other
+//! values come from the table's source, in order. With `NAME:TYPE@FUNCTION` the source gives the
+//! argument of a function, which runs only if a query reads the column. A table without a source is
+//! empty. A column whose true value is unknown is left out, and so refused.
 
+/// Makes a row of values of several Rust types.
+macro_rules! row {
+    ($($value:expr),* $(,)?) => { vec![$(spanner_values::Value::from($value)),*] };
+}
+
+mod classes;
+mod constraints;
+mod definitions;
+mod dependencies;
 mod functions;
-mod rows;
-mod tables;
+mod layout;
+mod names;
+mod objects;
+mod pretty;
+mod privileges;
+mod relations;
+mod session;
+mod standard;
+mod types;
 
-use spanner_values::{Row, Type, Value};
+pub use functions::{call, reads_catalog};
+pub use layout::{SystemTable, find};
+pub use session::{SessionRows, SessionState};
+use spanner_values::Row;
 
-use crate::catalog::{Catalog, Column};
-use crate::settings::Settings;
-pub use functions::call;
-use tables::TABLES;
+use crate::catalog::Namespace;
 
-const PG_CATALOG: u32 = 11;
-const PUBLIC: u32 = 2200;
-const INFORMATION_SCHEMA: u32 = 13_000;
-const SCHEMAS: [(u32, &str); 3] =
-    [(PG_CATALOG, "pg_catalog"), (PUBLIC, "public"), (INFORMATION_SCHEMA, "information_schema")];
-
-/// The OID of the role `postgres`, which owns everything.
-const OWNER: u32 = 10;
-
-/// A table of the system.
-#[derive(Debug)]
-pub struct SystemTable {
-    pub oid: u32,
-    pub name: &'static str,
-    /// Each column as `NAME:TYPE`, or `NAME:TYPE=VALUE` if all rows agree. `~` is NULL.
-    layout: &'static str,
-    /// Returns the values of the other columns.
-    source: fn(&Catalog, &Settings) -> Vec<Row>,
-}
-
-impl PartialEq for SystemTable {
-    fn eq(&self, other: &SystemTable) -> bool {
-        self.oid == other.oid
-    }
-}
-
-/// Returns the table with this name. Those of `information_schema` need their schema.
-pub fn find(schema: Option<&str>, name: &str) -> Option<&'static SystemTable> {
-    let (schema, _) = SCHEMAS.iter().find(|it| it.1 == schema.unwrap_or("pg_catalog"))?;
-    TABLES.iter().find(|table| table.name == name && table.schema() == *schema)
-}
+type Names = std::sync::Arc<Namespace>;
 
 impl SystemTable {
-    pub fn columns(&self) -> Vec<Column> {
-        self.fields().map(|(name, ty, _)| Column::new(name, ty, -1)).collect()
-    }
-
-    pub fn rows(&self, catalog: &Catalog, settings: &Settings) -> Vec<Row> {
-        self.complete((self.source)(catalog, settings))
-    }
-
-    /// Adds the constant columns to rows that have all others.
-    pub fn complete(&self, rows: Vec<Row>) -> Vec<Row> {
-        let constants =
-            Vec::from_iter(self.fields().map(|(_, ty, text)| text.map(|it| constant(ty, it))));
-        let complete = |row: Row| {
-            let mut row = row.into_iter();
-            let whole = constants
-                .iter()
-                .map(|it| it.clone().or_else(|| row.next()))
-                .collect::<Option<Row>>();
-            whole
-                .filter(|_| row.next().is_none())
-                .expect("A source has a value for each other column.")
-        };
-        rows.into_iter().map(complete).collect()
-    }
-
-    fn schema(&self) -> u32 {
-        if self.name.starts_with("pg_") { PG_CATALOG } else { INFORMATION_SCHEMA }
-    }
-
-    fn fields(&self) -> impl Iterator<Item = (&'static str, Type, Option<&'static str>)> {
-        self.layout.split_whitespace().map(|field| {
-            let (name, rest) = field.split_once(':').expect("A column has a type.");
-            let (ty, text) = rest.split_once('=').map_or((rest, None), |it| (it.0, Some(it.1)));
-            (name, Type::from_name(ty).expect("The type exists."), text)
+    /// Returns the rows that a session sees.
+    pub fn rows(&self, names: &Names, session: &SessionState) -> Vec<Row> {
+        self.complete(match self.name {
+            "pg_class" => relations::classes(names),
+            "pg_attribute" => relations::attributes(names),
+            "pg_attrdef" => relations::defaults(names),
+            "pg_index" => relations::indexes(names),
+            "pg_sequence" => relations::sequences(names),
+            "pg_rewrite" => names.views().map(|it| row![it.oid, it.oid]).collect(),
+            "pg_tables" => relations::named_tables(names),
+            "pg_views" => relations::named_views(names),
+            "pg_indexes" => relations::named_indexes(names),
+            "pg_sequences" => relations::named_sequences(names),
+            "pg_stat_all_tables" | "pg_statio_all_tables" => relations::counted_tables(names, true),
+            "pg_stat_user_tables" | "pg_statio_user_tables" => {
+                relations::counted_tables(names, false)
+            }
+            "pg_stat_all_indexes" | "pg_stat_user_indexes" => relations::counted_indexes(names),
+            "pg_constraint" => constraints::rows(names),
+            "pg_depend" => dependencies::rows(names),
+            "pg_type" => types::rows(names),
+            "pg_enum" => types::labels(names),
+            "pg_am" => types::access_methods(),
+            "pg_opclass" => types::operator_classes(),
+            "pg_collation" => types::collations(),
+            "pg_namespace" => objects::schemas(names),
+            "pg_database" => objects::databases(names),
+            "pg_tablespace" => vec![Row::new()],
+            "pg_extension" => objects::extensions(names),
+            "pg_roles" => objects::roles(names),
+            "pg_user" => objects::users(names),
+            "pg_auth_members" => objects::memberships(names),
+            "pg_db_role_setting" => objects::stored_settings(names),
+            "pg_description" => objects::descriptions(names),
+            "pg_shdescription" => objects::shared_descriptions(names),
+            "pg_init_privs" => objects::initial_privileges(names),
+            "pg_settings" => session.settings(),
+            "pg_cursors" => session.rows.cursors.clone(),
+            "pg_prepared_statements" => session.rows.statements.clone(),
+            "information_schema_catalog_name" => vec![row![standard::database(names)]],
+            "schemata" => standard::schemas(names),
+            "tables" => standard::tables(names),
+            "columns" => standard::columns(names),
+            "views" => standard::views(names),
+            "sequences" => standard::sequences(names),
+            "table_privileges" => standard::table_privileges(names),
+            "table_constraints" => standard::table_constraints(names),
+            "key_column_usage" => standard::key_columns(names),
+            "constraint_column_usage" => standard::constrained_columns(names),
+            "referential_constraints" => standard::foreign_keys(names),
+            "check_constraints" => standard::checks(names),
+            _ => Vec::new(),
         })
-    }
-}
-
-fn constant(ty: Type, text: &str) -> Value {
-    match ty {
-        _ if text == "~" => Value::Null,
-        Type::Bool => Value::Bool(text == "t"),
-        Type::Float4 => Value::Float(text.parse().expect("It is a number.")),
-        _ if ty.is_integer() || ty.is_oid() => Value::Int(text.parse().expect("It is a number.")),
-        _ => text.into(),
     }
 }

@@ -1,0 +1,120 @@
+//! Everything that `pg_class` lists, in one form: tables, views, sequences and indexes.
+
+use std::borrow::Cow;
+
+use spanner_values::{Expr, Type};
+
+use super::Names;
+use super::layout::TABLES;
+use crate::bind::{Binder, neutral_environment};
+use crate::catalog::{Column, Index, Key, Properties, Relation, Table};
+
+/// The first OID of the things that the catalog gives none: defaults, and labels of enums. They are
+/// numbered in order, so a change of the schema can renumber them.
+pub const FIRST_DERIVED_OID: u32 = 2_000_000_000;
+
+pub struct Class<'a> {
+    pub oid: u32,
+    pub name: &'a str,
+    /// Its letter in `relkind`.
+    pub kind: &'static str,
+    pub properties: &'a Properties,
+    /// It is `None` for a table of the system, and for an index.
+    pub relation: Option<&'a Relation>,
+    pub index: Option<(&'a Table, &'a Index)>,
+    own_columns: &'a [Column],
+}
+
+/// Returns the relations of users, their indexes, and the tables of the system.
+pub fn all(names: &Names) -> impl Iterator<Item = Class<'_>> {
+    let own = names.relations().map(|relation| Class {
+        oid: relation.oid(),
+        name: relation.identity().0,
+        kind: match relation {
+            Relation::Table(_) => "r",
+            Relation::Sequence(_) => "S",
+            Relation::View(_) => "v",
+        },
+        properties: relation.properties(),
+        relation: Some(relation),
+        index: None,
+        own_columns: relation.columns(),
+    });
+    let indexes = names.indexes().map(|(table, index)| Class {
+        oid: index.oid,
+        name: &index.name,
+        kind: "i",
+        properties: &table.properties,
+        relation: None,
+        index: Some((table, index)),
+        own_columns: &[],
+    });
+    let system = TABLES.iter().map(|table| Class {
+        oid: table.oid,
+        name: table.name,
+        kind: if table.is_view { "v" } else { "r" },
+        properties: &table.properties,
+        relation: None,
+        index: None,
+        own_columns: &table.columns,
+    });
+    own.chain(indexes).chain(system)
+}
+
+impl Class<'_> {
+    pub fn table(&self) -> Option<&Table> {
+        if let Some(Relation::Table(table)) = self.relation { Some(table) } else { None }
+    }
+
+    pub fn columns(&self, names: &Names) -> Cow<'_, [Column]> {
+        if let Some((table, index)) = self.index {
+            let keys = index.keys.iter().map(|it| key_column(names, table, &it.0));
+            let included = index.included.iter().map(|it| bare(&table.columns[*it]));
+            return keys.chain(included).collect();
+        } else if self.kind == "S" {
+            let fields = [("last_value", Type::Int8), ("log_cnt", Type::Int8), ("is_called", Type::Bool)];
+            let column = |(name, ty)| Column { is_not_null: true, ..Column::new(name, ty, -1) };
+            return fields.into_iter().map(column).collect();
+        }
+        self.own_columns.into()
+    }
+}
+
+/// Returns each default or generated column with its OID in `pg_attrdef`, its table and its place.
+pub fn defaults(names: &Names) -> impl Iterator<Item = (u32, &Table, usize, &str)> {
+    let columns = names.tables().flat_map(|table| table.live_columns().map(move |it| (table, it)));
+    let found = columns.filter_map(|(table, (place, it))| Some((table, place, default(it)?)));
+    found.zip(FIRST_DERIVED_OID..).map(|((table, place, text), oid)| (oid, &**table, place, text))
+}
+
+/// Returns the default of a column. That of an identity column is hidden, as in PostgreSQL.
+pub fn default(column: &Column) -> Option<&str> {
+    if column.identity.is_some() || column.is_dropped { None } else { column.default.as_deref() }
+}
+
+/// Returns the name and the type of a key of an index.
+pub fn key_column(names: &Names, table: &Table, key: &Key) -> Column {
+    let text = match key {
+        Key::Column(place) => return bare(&table.columns[*place]),
+        Key::Expression(text) => text,
+    };
+    let Some((expr, ty)) = bind(names, table, text) else {
+        return Column::new("expr", Type::Unknown, -1);
+    };
+    match expr {
+        Expr::Call(it, _) if it.name.starts_with(char::is_alphabetic) => Column::new(it.name, ty, -1),
+        _ => Column::new("expr", ty, -1),
+    }
+}
+
+/// Binds a stored expression of a table.
+pub fn bind(names: &Names, table: &Table, text: &str) -> Option<(Expr, Type)> {
+    let names = names.stored();
+    let environment = neutral_environment(names.clone());
+    let typed = Binder::new(&names, &environment).stored(table, text).ok()?;
+    Some((typed.expr, typed.ty))
+}
+
+fn bare(column: &Column) -> Column {
+    Column { domain: column.domain, ..Column::new(&column.name, column.ty(), column.modifier) }
+}

@@ -1,0 +1,168 @@
+//! The constraints of tables and domains in one form, and the rows of `pg_constraint`.
+
+use spanner_values::{Row, Value};
+
+use super::{Names, classes};
+use crate::catalog::{Check, ForeignKey, Index, Object, Properties, Table, Timing};
+
+pub struct Constraint<'a> {
+    /// One that an index enforces has that index's OID.
+    pub oid: u32,
+    pub name: &'a str,
+    pub holder: Holder<'a>,
+    pub rule: Rule<'a>,
+}
+
+#[derive(Clone, Copy)]
+pub enum Holder<'a> {
+    Table(&'a Table),
+    Domain(&'a Object),
+}
+
+#[derive(Clone, Copy)]
+pub enum Rule<'a> {
+    /// A primary key or a unique constraint.
+    Key(&'a Index),
+    Reference(&'a ForeignKey),
+    Check(&'a Check),
+}
+
+pub fn all(names: &Names) -> impl Iterator<Item = Constraint<'_>> {
+    let of_tables = names.tables().flat_map(|table| {
+        let keys = table.indexes.iter().filter(|it| it.is_constraint).map(Rule::Key);
+        let references = table.foreign_keys.iter().map(Rule::Reference);
+        let rules = keys.chain(references).chain(table.checks.iter().map(Rule::Check));
+        rules.map(|rule| Constraint::new(Holder::Table(table), rule))
+    });
+    let of_domains = names.objects().flat_map(|object| {
+        let checks = object.domain().into_iter().flat_map(|it| &it.checks);
+        checks.map(|check| Constraint::new(Holder::Domain(object), Rule::Check(check)))
+    });
+    of_tables.chain(of_domains)
+}
+
+pub fn rows(names: &Names) -> Vec<Row> {
+    all(names).map(|it| it.row(names)).collect()
+}
+
+impl<'a> Constraint<'a> {
+    pub fn table(&self) -> Option<&'a Table> {
+        if let Holder::Table(table) = self.holder { Some(table) } else { None }
+    }
+
+    pub fn properties(&self) -> &'a Properties {
+        match self.holder {
+            Holder::Table(table) => &table.properties,
+            Holder::Domain(domain) => &domain.properties,
+        }
+    }
+
+    /// Returns its letter in `contype`, and its kind in SQL.
+    pub fn kind(&self) -> (&'static str, &'static str) {
+        match self.rule {
+            Rule::Key(index) if index.number == 0 => ("p", "PRIMARY KEY"),
+            Rule::Key(_) => ("u", "UNIQUE"),
+            Rule::Reference(_) => ("f", "FOREIGN KEY"),
+            Rule::Check(_) => ("c", "CHECK"),
+        }
+    }
+
+    pub fn timing(&self) -> Timing {
+        if let Rule::Reference(key) = self.rule { key.timing } else { Timing::NotDeferrable }
+    }
+
+    pub fn is_valid(&self) -> bool {
+        match self.rule {
+            Rule::Key(_) => true,
+            Rule::Reference(key) => !key.is_not_valid,
+            Rule::Check(check) => !check.is_not_valid,
+        }
+    }
+
+    pub fn comment(&self) -> Option<&'a String> {
+        match self.rule {
+            Rule::Key(index) => index.constraint_comment.as_ref(),
+            Rule::Reference(key) => key.comment.as_ref(),
+            Rule::Check(check) => check.comment.as_ref(),
+        }
+    }
+
+    /// Returns the places of the columns of its own table that it reads.
+    pub fn columns(&self, names: &Names) -> Vec<usize> {
+        match self.rule {
+            Rule::Key(index) => index.columns().unwrap_or_default(),
+            Rule::Reference(key) => key.columns.clone(),
+            Rule::Check(check) => {
+                let bound = self.table().and_then(|it| classes::bind(names, it, &check.text));
+                let mut distinct = Vec::new();
+                for column in bound.iter().flat_map(|it| it.0.columns()) {
+                    if !distinct.contains(&column) {
+                        distinct.push(column);
+                    }
+                }
+                distinct
+            }
+        }
+    }
+
+    fn new(holder: Holder<'a>, rule: Rule<'a>) -> Self {
+        let (oid, name) = match rule {
+            Rule::Key(it) => (it.oid, &it.name),
+            Rule::Reference(it) => (it.oid, &it.name),
+            Rule::Check(it) => (it.oid, &it.name),
+        };
+        Constraint { oid, name, holder, rule }
+    }
+
+    fn row(&self, names: &Names) -> Row {
+        let (table, domain) = match self.holder {
+            Holder::Table(table) => (table.oid, 0),
+            Holder::Domain(domain) => (0, domain.oid),
+        };
+        let own = numbers(&self.columns(names));
+        let mut row = row![
+            self.oid,
+            self.name,
+            self.properties().schema,
+            self.kind().0,
+            self.timing() != Timing::NotDeferrable,
+            self.timing() == Timing::InitiallyDeferred,
+            self.is_valid(),
+            table,
+            domain,
+        ];
+        row.extend(match self.rule {
+            Rule::Key(_) => row![self.oid, 0, " ", " ", " ", true, own, Value::Null, Value::Null],
+            Rule::Check(it) => row![0, 0, " ", " ", " ", false, own, Value::Null, &it.text],
+            Rule::Reference(it) => row![
+                it.parent_index,
+                it.parent,
+                it.on_update.to_string(),
+                it.on_delete.to_string(),
+                "s",
+                true,
+                own,
+                numbers(&it.parent_columns),
+                Value::Null,
+            ],
+        });
+        row
+    }
+}
+
+/// Returns the name in SQL of a foreign key's action.
+pub fn action_name(code: char) -> &'static str {
+    match code {
+        'r' => "RESTRICT",
+        'c' => "CASCADE",
+        'n' => "SET NULL",
+        'd' => "SET DEFAULT",
+        _ => "NO ACTION",
+    }
+}
+
+/// Returns the numbers of some columns, or NULL for none.
+fn numbers(places: &[usize]) -> Value {
+    let numbers = Vec::from_iter(places.iter().map(|it| Value::from(it + 1)));
+    if numbers.is_empty() { Value::Null } else { numbers.into() }
+}

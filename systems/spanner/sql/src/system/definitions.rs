@@ -1,0 +1,122 @@
+//! The definitions of indexes, constraints and views as SQL.
+
+use spanner_values::{quote_literal, quote_name};
+
+use super::constraints::{Constraint, Holder, Rule, action_name};
+use super::{Names, pretty};
+use crate::bind::{show_expression, spell_view};
+use crate::catalog::{Index, Key, Relation, Table, Timing};
+
+/// The order of a key, by its bits in `indoption`.
+const ORDERS: [&str; 4] = ["", " DESC NULLS LAST", " NULLS FIRST", " DESC"];
+
+/// Returns a stored expression of a table for the session's search path.
+pub fn expression(names: &Names, table: &Table, text: &str, is_pretty: bool) -> String {
+    let shown = show_expression(names, table, text);
+    if is_pretty { pretty::simplify(&shown) } else { shown }
+}
+
+pub fn view_definition(names: &Names, oid: u32) -> Option<String> {
+    let Relation::View(view) = names.catalog.relations.get(&oid)? else { return None };
+    Some(format!(" {};", spell_view(names, view)))
+}
+
+/// Returns the statement that creates an index.
+pub fn index_definition(names: &Names, table: &Table, index: &Index, is_pretty: bool) -> String {
+    let keys = index.keys.iter().enumerate().map(|(place, (_, option))| {
+        let class = index.classes.get(place).and_then(Option::as_ref);
+        let class = class.map_or(String::new(), |it| format!(" {it}"));
+        index_column(names, table, index, place, is_pretty) + &class + ORDERS[usize::from(option & 3)]
+    });
+    let holder =
+        if is_pretty { names.name_of(table.oid) } else { names.catalog.qualified_name(table.oid) };
+    let mut text = format!(
+        "CREATE {}INDEX {} ON {} USING {} ({}){}",
+        if index.is_unique { "UNIQUE " } else { "" },
+        quote_name(&index.name),
+        holder.unwrap_or_default(),
+        index.method.name(),
+        Vec::from_iter(keys).join(", "),
+        included(table, index),
+    );
+    if !index.options.is_empty() {
+        let options = Vec::from_iter(index.options.iter().map(|it| option(it)));
+        text += &format!(" WITH ({})", options.join(", "));
+    }
+    if let Some(predicate) = &index.predicate {
+        text += &format!(" WHERE {}", expression(names, table, predicate, is_pretty));
+    }
+    text
+}
+
+/// Returns a key or an included column of an index. It is empty beyond the last one.
+pub fn index_column(
+    names: &Names,
+    table: &Table,
+    index: &Index,
+    place: usize,
+    is_pretty: bool,
+) -> String {
+    match index.keys.get(place) {
+        Some((Key::Column(column), _)) => list(table, &[*column]),
+        Some((Key::Expression(text), _)) => {
+            let shown = expression(names, table, text, is_pretty);
+            if pretty::is_call(&shown) { shown } else { format!("({shown})") }
+        }
+        None => list(table, index.included.get(place - index.keys.len()).copied().as_slice()),
+    }
+}
+
+pub fn constraint_definition(names: &Names, it: &Constraint, is_pretty: bool) -> Option<String> {
+    let mut text = match (it.holder, it.rule) {
+        (Holder::Table(table), Rule::Key(index)) => {
+            let columns = list(table, &index.columns()?);
+            format!("{} ({columns}){}", it.kind().1, included(table, index))
+        }
+        (Holder::Table(table), Rule::Check(check)) => {
+            format!("CHECK ({})", expression(names, table, &check.text, is_pretty))
+        }
+        (Holder::Table(table), Rule::Reference(key)) => {
+            let own = list(table, &key.columns);
+            let other = list(names.catalog.table(key.parent).ok()?, &key.parent_columns);
+            let mut text =
+                format!("FOREIGN KEY ({own}) REFERENCES {}({other})", names.name_of(key.parent)?);
+            for (event, code) in [("UPDATE", key.on_update), ("DELETE", key.on_delete)] {
+                if code != 'a' {
+                    text += &format!(" ON {event} {}", action_name(code));
+                }
+            }
+            text
+        }
+        (Holder::Domain(domain), Rule::Check(check)) => {
+            let table = Table { columns: vec![domain.domain()?.base.clone()], ..Table::default() };
+            let shown = expression(names, &table, &check.text, is_pretty);
+            format!("CHECK ({})", pretty::replace_word(&shown, "value", "VALUE"))
+        }
+        (Holder::Domain(_), _) => return None,
+    };
+    text += match it.timing() {
+        Timing::NotDeferrable => "",
+        Timing::InitiallyImmediate => " DEFERRABLE",
+        Timing::InitiallyDeferred => " DEFERRABLE INITIALLY DEFERRED",
+    };
+    Some(if it.is_valid() { text } else { text + " NOT VALID" })
+}
+
+fn included(table: &Table, index: &Index) -> String {
+    match &index.included[..] {
+        [] => String::new(),
+        columns => format!(" INCLUDE ({})", list(table, columns)),
+    }
+}
+
+/// Writes an entry of `reloptions` as in WITH.
+fn option(entry: &str) -> String {
+    let (name, value) = entry.split_once('=').unwrap_or((entry, ""));
+    let value = if quote_name(value) == value { value.into() } else { quote_literal(value) };
+    format!("{}={value}", quote_name(name))
+}
+
+fn list(table: &Table, places: &[usize]) -> String {
+    Vec::from_iter(places.iter().map(|it| quote_name(&table.columns[*it].name))).join(", ")
+}

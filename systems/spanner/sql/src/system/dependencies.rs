@@ -1,0 +1,183 @@
+//! The rows of `pg_depend`, by which pg_dump orders its statements.
+
+use std::sync::Arc;
+
+use spanner_syntax::parse_name;
+use spanner_values::Row;
+
+use super::constraints::{self, Holder, Rule};
+use super::layout::class;
+use super::{Names, classes};
+use crate::bind::{Binder, neutral_environment};
+use crate::catalog::{Catalog, Column, FIRST_OID, Key, Kind, Namespace, Relation, Table, View};
+
+/// The codes of `deptype`.
+const NORMAL: &str = "n";
+const AUTOMATIC: &str = "a";
+const INTERNAL: &str = "i";
+
+/// The class and the OID of an object, and the number of a column or 0.
+type Address = (u32, u32, usize);
+
+struct Dependencies<'a> {
+    names: &'a Names,
+    rows: Vec<Row>,
+}
+
+pub fn rows(names: &Names) -> Vec<Row> {
+    let mut all = Dependencies { names, rows: Vec::new() };
+    for relation in names.relations() {
+        all.add_relation(relation);
+    }
+    for (oid, table, place, text) in classes::defaults(names) {
+        let own = (class::DEFAULT, oid, 0);
+        let kind = if table.columns[place].is_generated { INTERNAL } else { AUTOMATIC };
+        all.add(own, column(table.oid, place), kind);
+        all.add_names(own, text);
+    }
+    all.add_constraints();
+    for object in names.objects() {
+        let schema = (class::SCHEMA, object.properties.schema, 0);
+        match &object.kind {
+            Kind::Enum(_) => {
+                all.add((class::TYPE, object.oid, 0), schema, NORMAL);
+                all.add((class::TYPE, object.oid + 1, 0), (class::TYPE, object.oid, 0), INTERNAL);
+            }
+            Kind::Domain(domain) => {
+                let own = (class::TYPE, object.oid, 0);
+                all.add(own, schema, NORMAL);
+                all.add_type(own, &domain.base);
+                all.add_names(own, domain.base.default.as_deref().unwrap_or_default());
+            }
+            Kind::Extension { .. } => all.add((class::EXTENSION, object.oid, 0), schema, NORMAL),
+            _ => {}
+        }
+    }
+    all.rows
+}
+
+impl Dependencies<'_> {
+    fn add(&mut self, own: Address, other: Address, kind: &str) {
+        self.rows.push(row![own.0, own.1, own.2, other.0, other.1, other.2, kind]);
+    }
+
+    fn add_relation(&mut self, relation: &Relation) {
+        let own = whole(relation.oid());
+        self.add(own, (class::SCHEMA, relation.properties().schema, 0), NORMAL);
+        for (place, it) in relation.columns().iter().enumerate().filter(|it| !it.1.is_dropped) {
+            self.add_type(column(relation.oid(), place), it);
+        }
+        match relation {
+            Relation::Table(table) => self.add_indexes(table),
+            Relation::View(view) => self.add_view(view),
+            Relation::Sequence(sequence) => {
+                if let Some((oid, place)) = sequence.owner
+                    && let Ok(table) = self.names.catalog.table(oid)
+                {
+                    let is_identity = table.columns[place].identity.is_some();
+                    self.add(own, column(oid, place), if is_identity { INTERNAL } else { AUTOMATIC });
+                }
+            }
+        }
+    }
+
+    fn add_indexes(&mut self, table: &Table) {
+        for index in &table.indexes {
+            let own = whole(index.oid);
+            if index.is_constraint {
+                self.add(own, (class::CONSTRAINT, index.oid, 0), INTERNAL);
+                continue;
+            }
+            for (key, _) in &index.keys {
+                match key {
+                    Key::Column(place) => self.add(own, column(table.oid, *place), AUTOMATIC),
+                    Key::Expression(_) => self.add(own, whole(table.oid), AUTOMATIC),
+                }
+            }
+        }
+    }
+
+    fn add_view(&mut self, view: &View) {
+        let rule = (class::RULE, view.oid, 0);
+        self.add(rule, whole(view.oid), INTERNAL);
+        self.add_names(rule, &view.text);
+        let has_groups = view.text.to_ascii_lowercase().contains("group");
+        for (oid, _) in &view.uses {
+            if self.names.catalog.relations.contains_key(oid) {
+                self.add(rule, whole(*oid), NORMAL);
+            }
+            if has_groups
+                && let Ok(table) = self.names.catalog.table(*oid)
+                && let Some(key) = table.primary_key()
+                && needs_primary_key(self.names, view, table)
+            {
+                self.add(rule, (class::CONSTRAINT, key.oid, 0), NORMAL);
+            }
+        }
+    }
+
+    fn add_constraints(&mut self) {
+        for constraint in constraints::all(self.names) {
+            let own = (class::CONSTRAINT, constraint.oid, 0);
+            match constraint.holder {
+                Holder::Domain(domain) => self.add(own, (class::TYPE, domain.oid, 0), AUTOMATIC),
+                Holder::Table(table) => {
+                    for place in constraint.columns(self.names) {
+                        self.add(own, column(table.oid, place), AUTOMATIC);
+                    }
+                }
+            }
+            match constraint.rule {
+                Rule::Key(_) => {}
+                Rule::Check(check) => self.add_names(own, &check.text),
+                Rule::Reference(key) => {
+                    for place in &key.parent_columns {
+                        self.add(own, column(key.parent, *place), NORMAL);
+                    }
+                    self.add(own, whole(key.parent_index), NORMAL);
+                }
+            }
+        }
+    }
+
+    /// Adds the type of a column, if a user has defined it.
+    fn add_type(&mut self, own: Address, column: &Column) {
+        let oid = column.domain.unwrap_or(column.type_oid);
+        if oid >= FIRST_OID {
+            self.add(own, (class::TYPE, oid, 0), NORMAL);
+        }
+    }
+
+    /// Adds the relations that a stored text names in a `regclass` or a call of `nextval`.
+    fn add_names(&mut self, own: Address, text: &str) {
+        let parts = Vec::from_iter(text.split('\''));
+        for around in parts.windows(3).step_by(2) {
+            if (around[2].starts_with("::regclass") || around[0].ends_with("val("))
+                && let Ok(name) = parse_name(around[1])
+                && let Ok((_, oid)) = self.names.stored().find(&name)
+            {
+                self.add(own, whole(oid), NORMAL);
+            }
+        }
+    }
+}
+
+/// Returns whether a view groups by the primary key of a table, and reads its other columns.
+fn needs_primary_key(names: &Names, view: &View, table: &Table) -> bool {
+    let mut without_key = table.clone();
+    without_key.indexes.retain(|it| it.number != 0);
+    let mut catalog = Catalog::clone(&names.catalog);
+    catalog.put(Relation::Table(without_key.into()));
+    let names = Namespace::of_stored_texts(&Arc::new(catalog), names.scope.database);
+    let environment = neutral_environment(names.clone());
+    let bound = Binder::new(&names, &environment).view_definition(view);
+    bound.is_err_and(|it| it.code == spanner_values::code::GROUPING)
+}
+
+fn whole(relation: u32) -> Address {
+    (class::RELATION, relation, 0)
+}
+
+fn column(relation: u32, place: usize) -> Address {
+    (class::RELATION, relation, place + 1)
+}

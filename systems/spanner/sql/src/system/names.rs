@@ -1,0 +1,102 @@
+//! The names that `regclass` and the other aliases of `oid` stand for.
+
+use spanner_syntax::{parse_name, parse_type, parse_user_type};
+use spanner_values::{
+    Enumeration, Error, Names, Result, Type, fail, is_in_postgres, overloads, quote_name,
+};
+
+use super::layout;
+use super::types::{PROCEDURES, procedure};
+use crate::catalog::{Class, Namespace, PG_CATALOG};
+
+impl Names for Namespace {
+    fn find(&self, ty: Type, text: &str) -> Result<u32> {
+        match ty {
+            _ if text == "-" => return Ok(0),
+            Type::Regtype => return self.type_oid(text),
+            Type::Regprocedure => return Err(Error::unsupported("the signature of a function")),
+            _ => {}
+        }
+        let name = self.parse_relation(text)?;
+        let bare = name.name.as_str();
+        match ty {
+            Type::Regnamespace => Ok(self.find_schema(bare)?.oid),
+            Type::Regrole => match self.catalog.object_named(Class::Role, bare) {
+                Some(role) => Ok(role.oid),
+                None => fail!(UNDEFINED_OBJECT, "role \"{bare}\" does not exist"),
+            },
+            Type::Regproc => match procedure(bare) {
+                Some(oid) => Ok(oid),
+                None if is_in_postgres(bare) || !overloads(bare).is_empty() => {
+                    Err(Error::unsupported("the OID of a built-in function"))
+                }
+                None => fail!(UNDEFINED_FUNCTION, "function \"{text}\" does not exist"),
+            },
+            _ => match layout::find(name.schema.as_deref(), bare) {
+                Some(table) => Ok(table.oid),
+                None => Namespace::find(self, &name).map(|it| it.1),
+            },
+        }
+    }
+
+    fn name(&self, ty: Type, oid: u32) -> Option<String> {
+        let object = self.catalog.object(oid);
+        let own_name = || object.map(|it| quote_name(&it.name));
+        match (ty, object.map(|it| it.class())) {
+            _ if oid == 0 => Some("-".into()),
+            (Type::Regnamespace, Some(Class::Schema(_))) | (Type::Regrole, Some(Class::Role)) => {
+                own_name()
+            }
+            (Type::Regtype, Some(Class::Type(_))) => self.name_of(oid),
+            (Type::Regtype, _) if self.enumeration(oid - 1).is_some() => {
+                Some(self.name_of(oid - 1)? + "[]")
+            }
+            (Type::Regtype, _) => Type::from_oid(oid).map(|ty| ty.to_string()),
+            (Type::Regproc, _) => PROCEDURES.iter().find(|it| it.1 == oid).map(|it| it.0.into()),
+            (Type::Regclass, None) => match layout::with_oid(oid) {
+                Some(table) if table.properties.schema == PG_CATALOG => Some(table.name.into()),
+                Some(table) => Some(format!("information_schema.{}", table.name)),
+                None => self.name_of(oid),
+            },
+            _ => None,
+        }
+    }
+
+    fn has_names_of(&self, ty: Type) -> bool {
+        use Type::{Regclass, Regnamespace, Regproc, Regprocedure, Regrole, Regtype};
+        matches!(ty, Regclass | Regtype | Regnamespace | Regrole | Regproc | Regprocedure)
+    }
+
+    fn enumeration(&self, oid: u32) -> Option<&Enumeration> {
+        self.catalog.object(oid)?.enumeration()
+    }
+}
+
+impl Namespace {
+    /// Parses a name, which may begin with the current database.
+    fn parse_relation(&self, text: &str) -> Result<spanner_syntax::ast::Name> {
+        parse_name(text).or_else(|error| {
+            let database = self.catalog.object_name(self.scope.database);
+            let prefixes = [format!("\"{database}\"."), format!("{}.", quote_name(database))];
+            prefixes.iter().find_map(|it| text.strip_prefix(it)).map_or(Err(error), parse_name)
+        })
+    }
+
+    fn type_oid(&self, text: &str) -> Result<u32> {
+        let Some(user_type) = parse_user_type(text)? else { return Ok(parse_type(text)?.0.oid()) };
+        let mut name = user_type.name;
+        name.position = 0;
+        match self.find_type(&name) {
+            Ok(found) if !user_type.is_array => Ok(found.oid),
+            Ok(found) if found.enumeration().is_some() => Ok(found.oid + 1),
+            Ok(_) => Err(Error::unsupported("an array of a domain")),
+            Err(error) => {
+                // In `pg_type`, an array has the name of its elements after an underscore.
+                let Some(element) = name.name.strip_prefix('_') else { return Err(error) };
+                name.name = element.into();
+                let found = self.find_type(&name).ok().filter(|it| it.enumeration().is_some());
+                found.map(|it| it.oid + 1).ok_or(error)
+            }
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! The rows of the tables that describe relations, their columns and their indexes.
+
+use std::collections::BTreeSet;
+
+use spanner_values::{Row, Value};
+
+use super::classes::{self, Class, default, key_column};
+use super::definitions::{index_definition, view_definition};
+use super::privileges::acl;
+use super::types::{HEAP, Storage, collation, method_oid, operator_class};
+use super::Names;
+use crate::catalog::{Column, Index, Key, Table, privilege};
+
+pub fn classes(names: &Names) -> Vec<Row> {
+    let with_keys = tables_with_foreign_keys(names);
+    let describe = |class: Class| {
+        let table = class.table();
+        let (method, options) = match class.index {
+            Some((_, index)) => (method_oid(index.method), &index.options[..]),
+            None if class.kind == "r" => (HEAP, table.map_or(&[][..], |it| &it.options)),
+            None => (0, &[][..]),
+        };
+        let holder = table.or(class.index.map(|it| it.0));
+        let persistence = match holder {
+            _ if names.catalog.is_temporary(class.properties) => "t",
+            Some(table) if table.is_unlogged => "u",
+            _ => "p",
+        };
+        let width = match class.index {
+            Some((_, index)) => index.keys.len() + index.included.len(),
+            None => class.columns(names).len(),
+        };
+        let options = Vec::from_iter(options.iter().map(Value::from));
+        row![
+            class.oid,
+            class.name,
+            class.properties.schema,
+            class.properties.owner,
+            method,
+            table.is_some_and(|it| !it.indexes.is_empty()),
+            persistence,
+            class.kind,
+            width,
+            table.map_or(0, |it| it.checks.len()),
+            class.kind == "v",
+            with_keys.contains(&class.oid),
+            if table.is_some() { "d" } else { "n" },
+            class.relation.map(|it| acl(names, it.properties())),
+            if options.is_empty() { None } else { Some(options) },
+        ]
+    };
+    classes::all(names).map(describe).collect()
+}
+
+pub fn attributes(names: &Names) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for class in classes::all(names) {
+        let columns = class.columns(names);
+        rows.extend(columns.iter().enumerate().map(|(place, it)| attribute(class.oid, place, it)));
+    }
+    rows
+}
+
+pub fn defaults(names: &Names) -> Vec<Row> {
+    let describe = |(oid, table, place, text): (u32, &Table, usize, &str)| {
+        row![oid, table.oid, place + 1, text]
+    };
+    classes::defaults(names).map(describe).collect()
+}
+
+pub fn indexes(names: &Names) -> Vec<Row> {
+    names.indexes().map(|(table, index)| index_row(names, table, index)).collect()
+}
+
+pub fn sequences(names: &Names) -> Vec<Row> {
+    let rows = names.sequences().map(|it| {
+        row![it.oid, it.type_oid, it.start, it.increment, it.max, it.min, it.cache, it.cycles]
+    });
+    rows.collect()
+}
+
+pub fn named_tables(names: &Names) -> Vec<Row> {
+    let with_keys = tables_with_foreign_keys(names);
+    let describe = |it: Class| {
+        let has_indexes = it.table().is_some_and(|it| !it.indexes.is_empty());
+        [identity(names, &it), row![has_indexes, with_keys.contains(&it.oid)]].concat()
+    };
+    classes::all(names).filter(|it| it.kind == "r").map(describe).collect()
+}
+
+pub fn named_views(names: &Names) -> Vec<Row> {
+    let views = classes::all(names).filter(|it| it.kind == "v" && it.relation.is_some());
+    views.map(|it| [identity(names, &it), row![view_definition(names, it.oid)]].concat()).collect()
+}
+
+pub fn named_indexes(names: &Names) -> Vec<Row> {
+    let rows = names.indexes().map(|(table, index)| {
+        let schema = names.catalog.object_name(table.properties.schema);
+        row![schema, &table.name, &index.name, index_definition(names, table, index, false)]
+    });
+    rows.collect()
+}
+
+pub fn named_sequences(names: &Names) -> Vec<Row> {
+    let rows = names.sequences().map(|it| {
+        let schema = names.catalog.object_name(it.properties.schema);
+        let owner = names.catalog.object_name(it.properties.owner);
+        let relation = &names.catalog.relations[&it.oid];
+        let needed = [privilege::SELECT, privilege::USAGE];
+        let is_readable = names.check_relation(names.scope.role, relation, &needed).is_ok();
+        let options = row![it.start, it.min, it.max, it.increment, it.cycles, it.cache];
+        let last = row![is_readable.then_some(it.oid)];
+        [row![schema, &it.name, owner, it.type_oid], options, last].concat()
+    });
+    rows.collect()
+}
+
+/// Returns the tables of the views of statistics, which have no counters here.
+pub fn counted_tables(names: &Names, includes_system: bool) -> Vec<Row> {
+    let is_shown = |it: &Class| it.kind == "r" && (includes_system || it.relation.is_some());
+    let describe = |it: Class| row![it.oid, names.catalog.object_name(it.properties.schema), it.name];
+    classes::all(names).filter(is_shown).map(describe).collect()
+}
+
+pub fn counted_indexes(names: &Names) -> Vec<Row> {
+    let rows = names.indexes().map(|(table, index)| {
+        let schema = names.catalog.object_name(table.properties.schema);
+        row![table.oid, index.oid, schema, &table.name, &index.name]
+    });
+    rows.collect()
+}
+
+fn attribute(relation: u32, place: usize, column: &Column) -> Row {
+    let ty = column.ty();
+    let storage = Storage::of(ty);
+    let name = if column.is_dropped {
+        format!("........pg.dropped.{}........", place + 1).into()
+    } else {
+        Value::from(&column.name)
+    };
+    row![
+        relation,
+        name,
+        if column.is_dropped { 0 } else { column.domain.unwrap_or(column.type_oid) },
+        i32::from(ty.size()),
+        place + 1,
+        i32::from(matches!(ty, spanner_values::Type::Array(_))),
+        if column.domain.is_some() { -1 } else { column.modifier },
+        storage.is_by_value,
+        storage.alignment,
+        storage.strategy,
+        column.is_not_null && !column.is_dropped,
+        default(column).is_some(),
+        String::from_iter(column.identity),
+        if column.is_generated { "s" } else { "" },
+        column.is_dropped,
+        collation(ty),
+    ]
+}
+
+fn index_row(names: &Names, table: &Table, index: &Index) -> Row {
+    let [mut numbers, mut collations, mut classes, mut options] = [const { Row::new() }; 4];
+    let mut texts = Vec::new();
+    for (place, (key, option)) in index.keys.iter().enumerate() {
+        match key {
+            Key::Column(column) => numbers.push((column + 1).into()),
+            Key::Expression(text) => {
+                numbers.push(0.into());
+                texts.push(text.as_str());
+            }
+        }
+        let ty = key_column(names, table, key).ty();
+        let class = index.classes.get(place).and_then(Option::as_deref);
+        collations.push(collation(ty).into());
+        classes.push(operator_class(index.method, ty, class).into());
+        options.push(i32::from(*option).into());
+    }
+    numbers.extend(index.included.iter().map(|it| Value::from(it + 1)));
+    row![
+        index.oid,
+        table.oid,
+        numbers.len(),
+        index.keys.len(),
+        index.is_unique,
+        index.number == 0,
+        numbers,
+        collations,
+        classes,
+        options,
+        if texts.is_empty() { None } else { Some(texts.join(", ")) },
+        index.predicate.as_deref(),
+    ]
+}
+
+/// Returns the names of a relation's schema, of itself and of its owner.
+fn identity(names: &Names, class: &Class) -> Row {
+    let name = |oid| names.catalog.object_name(oid);
+    row![name(class.properties.schema), class.name, name(class.properties.owner)]
+}
+
+/// Returns the tables that have triggers in PostgreSQL. psql lists foreign keys only for these.
+fn tables_with_foreign_keys(names: &Names) -> BTreeSet<u32> {
+    names.foreign_keys().flat_map(|(table, key)| [table.oid, key.parent]).collect()
+}

@@ -1,0 +1,238 @@
+//! The rows of the tables that describe types, and how indexes order them.
+
+use std::sync::LazyLock;
+
+use spanner_values::{Row, Type, Value};
+
+use super::Names;
+use super::classes::FIRST_DERIVED_OID;
+use super::definitions::expression;
+use super::privileges::acl;
+use crate::catalog::{Column, Kind, Method, PG_CATALOG, Properties, SUPERUSER, Table};
+
+/// The access method of tables.
+pub const HEAP: u32 = 2;
+
+const DEFAULT_COLLATION: u32 = 100;
+const C_COLLATION: u32 = 950;
+const ANY_ENCODING: i32 = -1;
+const UTF8: i32 = 6;
+const FIRST_OPERATOR_CLASS: u32 = 10_000;
+
+/// The operator classes that an index can name besides those of the types.
+const NAMED_CLASSES: [(Method, &str, Type); 6] = [
+    (Method::Btree, "text_pattern_ops", Type::Text),
+    (Method::Btree, "varchar_pattern_ops", Type::Text),
+    (Method::Btree, "bpchar_pattern_ops", Type::Bpchar),
+    (Method::Btree, "varchar_ops", Type::Text),
+    (Method::Btree, "cidr_ops", Type::Inet),
+    (Method::Gin, "jsonb_path_ops", Type::Jsonb),
+];
+
+/// The functions that a `regproc` in a system table can name, with PostgreSQL's OIDs.
+pub static PROCEDURES: LazyLock<Vec<(&str, u32)>> = LazyLock::new(|| {
+    let pairs = include_str!("procedures.txt").split_whitespace().filter_map(|it| it.split_once('='));
+    pairs.map(|(name, oid)| (name, oid.parse().expect("It is a number."))).collect()
+});
+
+static OPERATOR_CLASSES: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
+    let mut all = Vec::new();
+    let mut add = |method, name, input, is_default| {
+        let oid = FIRST_OPERATOR_CLASS + all.len() as u32;
+        all.push(OperatorClass { oid, method, name, input, is_default });
+    };
+    let has_own_class = |it: &Type| it.is_ordered() && it.is_comparable() && class_input(*it) == *it;
+    for method in Method::ALL {
+        add(method, "array_ops".into(), Type::Array(&Type::Any), true);
+        add(method, "enum_ops".into(), Type::ANY_ENUM, true);
+        for ty in Type::all().filter(has_own_class) {
+            add(method, ty.name() + "_ops", ty, true);
+        }
+    }
+    for (method, name, input) in NAMED_CLASSES {
+        add(method, name.into(), input, false);
+    }
+    all
+});
+
+struct OperatorClass {
+    oid: u32,
+    method: Method,
+    name: String,
+    input: Type,
+    is_default: bool,
+}
+
+/// How PostgreSQL stores a type. pg_dump and psql print it, and it means nothing here.
+pub struct Storage {
+    pub is_by_value: bool,
+    pub alignment: &'static str,
+    pub strategy: &'static str,
+}
+
+impl Storage {
+    pub fn of(ty: Type) -> Storage {
+        let alignment = match ty.size() {
+            _ if matches!(ty, Type::Name | Type::Uuid | Type::Unknown) => "c",
+            _ if matches!(ty, Type::Array(it) if Storage::of(*it).alignment == "d") => "d",
+            _ if matches!(ty, Type::Interval | Type::TimeTz | Type::Record) => "d",
+            1 => "c",
+            2 => "s",
+            8 => "d",
+            _ => "i",
+        };
+        let strategy = match ty {
+            Type::Numeric | Type::Inet | Type::Cidr => "m",
+            Type::Int2Vector | Type::OidVector => "p",
+            _ if ty.size() == -1 => "x",
+            _ => "p",
+        };
+        Storage { is_by_value: matches!(ty.size(), 1 | 2 | 4 | 8), alignment, strategy }
+    }
+}
+
+pub fn rows(names: &Names) -> Vec<Row> {
+    let system = Properties::new(PG_CATALOG, SUPERUSER);
+    let built_in = Type::all().chain(Type::all().filter_map(Type::array));
+    let mut rows = Vec::from_iter(built_in.map(|ty| type_row(names, &ty.name(), &system, ty, None)));
+    for object in names.objects() {
+        let properties = &object.properties;
+        match &object.kind {
+            Kind::Enum(_) => {
+                let ty = Type::Enum(object.oid);
+                let inherited = Properties::new(properties.schema, properties.owner);
+                let array_name = format!("_{}", object.name);
+                rows.push(type_row(names, &object.name, properties, ty, None));
+                rows.extend(ty.array().map(|it| type_row(names, &array_name, &inherited, it, None)));
+            }
+            Kind::Domain(it) => {
+                let domain = Some((object.oid, &it.base));
+                rows.push(type_row(names, &object.name, properties, it.base.ty(), domain));
+            }
+            _ => {}
+        }
+    }
+    rows
+}
+
+pub fn labels(names: &Names) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for object in names.objects() {
+        for (label, order) in object.enumeration().iter().flat_map(|it| it.labels()).zip(1..) {
+            let oid = FIRST_DERIVED_OID + rows.len() as u32;
+            rows.push(row![oid, object.oid, f64::from(order), label]);
+        }
+    }
+    rows
+}
+
+pub fn access_methods() -> Vec<Row> {
+    let of_indexes = Method::ALL.map(|it| {
+        let prefix = if it == Method::Btree { "bt" } else { it.name() };
+        row![method_oid(it), it.name(), procedure(&format!("{prefix}handler")), "i"]
+    });
+    [&[row![HEAP, "heap", procedure("heap_tableam_handler"), "t"]], &of_indexes[..]].concat()
+}
+
+pub fn operator_classes() -> Vec<Row> {
+    let all = OPERATOR_CLASSES.iter();
+    all.map(|it| row![it.oid, method_oid(it.method), &it.name, it.input.oid(), it.is_default]).collect()
+}
+
+pub fn collations() -> Vec<Row> {
+    vec![
+        row![DEFAULT_COLLATION, "default", "d", ANY_ENCODING, Value::Null, Value::Null],
+        row![C_COLLATION, "C", "c", ANY_ENCODING, "C", "C"],
+        row![951, "POSIX", "c", ANY_ENCODING, "POSIX", "POSIX"],
+        row![12_340, "ucs_basic", "c", UTF8, "C", "C"],
+    ]
+}
+
+pub fn method_oid(method: Method) -> u32 {
+    match method {
+        Method::Btree => 403,
+        Method::Hash => 405,
+        Method::Gist => 783,
+        Method::Gin => 2742,
+        Method::Brin => 3580,
+    }
+}
+
+/// Returns the OID of the operator class of a key: the named one, or else that of its type.
+pub fn operator_class(method: Method, ty: Type, name: Option<&str>) -> u32 {
+    let found = OPERATOR_CLASSES.iter().find(|it| match name {
+        Some(name) => it.name == name,
+        None => it.method == method && it.is_default && it.input == class_input(ty),
+    });
+    found.map_or(0, |it| it.oid)
+}
+
+pub fn collation(ty: Type) -> u32 {
+    match ty.element().unwrap_or(ty) {
+        Type::Name => C_COLLATION,
+        base if base.is_string() => DEFAULT_COLLATION,
+        _ => 0,
+    }
+}
+
+pub fn procedure(name: &str) -> Option<u32> {
+    PROCEDURES.iter().find(|it| it.0 == name).map(|it| it.1)
+}
+
+/// Returns the type whose operator class serves a type.
+fn class_input(ty: Type) -> Type {
+    match ty {
+        Type::Varchar | Type::Unknown | Type::Any => Type::Text,
+        Type::Cidr => Type::Inet,
+        Type::Enum(_) => Type::ANY_ENUM,
+        Type::Array(_) | Type::Int2Vector => Type::Array(&Type::Any),
+        _ if ty.is_oid() => Type::Oid,
+        _ => ty,
+    }
+}
+
+/// Describes a type, or the domain over it that has an OID and a definition.
+fn type_row(
+    names: &Names,
+    name: &str,
+    properties: &Properties,
+    ty: Type,
+    domain: Option<(u32, &Column)>,
+) -> Row {
+    let own_input = || procedure(&format!("{name}in")).or_else(|| procedure(&format!("{name}_in")));
+    let (kind, input) = match ty {
+        _ if domain.is_some() => ("d", procedure("domain_in")),
+        Type::Enum(_) => ("e", procedure("enum_in")),
+        Type::Array(Type::Record | Type::Any) => ("p", procedure("array_in")),
+        Type::Array(_) => ("b", procedure("array_in")),
+        Type::Record | Type::Void | Type::Unknown | Type::Any => ("p", own_input()),
+        _ => ("b", own_input()),
+    };
+    let related = |it: Option<Type>| if domain.is_some() { 0 } else { it.map_or(0, Type::oid) };
+    let storage = Storage::of(ty);
+    let base = domain.map(|it| it.1);
+    let default = base.and_then(|it| it.default.as_deref());
+    row![
+        domain.map_or(ty.oid(), |it| it.0),
+        if ty == Type::Array(&Type::Any) { "anyarray" } else { name },
+        properties.schema,
+        properties.owner,
+        i32::from(ty.size()),
+        storage.is_by_value,
+        kind,
+        ty.category().0.to_string(),
+        ty.is_preferred() && domain.is_none(),
+        related(ty.element()),
+        related(ty.array()),
+        input.unwrap_or(0),
+        storage.alignment,
+        storage.strategy,
+        base.is_some_and(|it| it.is_not_null),
+        base.map_or(0, |it| it.domain.unwrap_or(it.type_oid)),
+        base.filter(|it| it.domain.is_none()).map_or(-1, |it| it.modifier),
+        collation(ty),
+        default,
+        default.map(|text| expression(names, &Table::default(), text, false)),
+        acl(names, properties),
+    ]
+}
