@@ -7,8 +7,8 @@ use spanner_values::{
 
 use super::expression::record;
 use super::types::choose;
-use super::{Binder, Typed};
-use crate::plan::{Aggregate, SortKey};
+use super::{Binder, Field, Typed};
+use crate::plan::{Aggregate, Plan, SortKey, Source, Tree};
 
 /// Until a query is complete, its calls that return rows have column numbers from here.
 pub const FIRST_SET: usize = usize::MAX / 2;
@@ -30,10 +30,11 @@ impl Binder<'_> {
         let name = call.name.name.as_str();
         let body = overloads(name).first().map(|it| it.body);
         let home = if name.starts_with("_pg_") { "information_schema" } else { "pg_catalog" };
-        if call.name.schema.as_deref() == Some("public") {
-            fail!(UNDEFINED_FUNCTION, "function public.{name} does not exist");
-        } else if call.name.schema.as_ref().is_some_and(|schema| schema != home) {
-            return Err(Error::unsupported("a function outside pg_catalog"));
+        if !self.is_of_extension(&call.name)?
+            && let Some(schema) = call.name.schema.as_ref().filter(|it| *it != home)
+        {
+            self.names.find_schema(schema)?;
+            fail!(UNDEFINED_FUNCTION, "function {schema}.{name} does not exist");
         } else if name == "pg_get_keywords" {
             return Err(Error::unsupported("a row as a value"));
         } else if let Some(over) = &call.window {
@@ -68,7 +69,7 @@ impl Binder<'_> {
             "make_interval" => self.named_arguments(&call.arguments, &INTERVAL_PARTS)?,
             _ => self.exprs(&call.arguments)?,
         };
-        self.reads_catalog |= name.starts_with("pg_get_") || name == "to_regclass";
+        self.reads_catalog |= crate::system::reads_catalog(name);
         let count = arguments.len();
         if let Some(first @ Typed { ty: Type::Unknown, .. }) = arguments.first_mut()
             && let Some((.., ty)) = ASSUMED_TYPES.iter().find(|it| (it.0, it.1) == (name, count))
@@ -76,7 +77,6 @@ impl Binder<'_> {
             *first = self.cast(first.clone(), (*ty, -1))?;
         }
         match (name, &mut arguments[..]) {
-            ("unnest", [_, _, ..]) => return Err(Error::unsupported("unnest of several arrays")),
             ("coalesce", [_, ..]) => {
                 let (choices, ty, modifier) = self.unify(arguments, "COALESCE")?;
                 return Ok(Typed { expr: without_sets(Expr::Coalesce(choices))?, ty, modifier });
@@ -118,6 +118,28 @@ impl Binder<'_> {
             _ => {}
         }
         self.apply(name, arguments)
+    }
+
+    /// Binds `unnest` of several arrays in FROM. NULLs fill up the shorter ones.
+    pub(super) fn unnest_together(
+        &mut self,
+        call: &ast::Call,
+        is_numbered: bool,
+        alias: &ast::Alias,
+    ) -> Result<Tree> {
+        let bind = |binder: &mut Self| {
+            let arrays = binder.exprs(&call.arguments)?.into_iter();
+            arrays.map(|it| binder.apply("unnest", vec![it])).collect::<Result<Vec<_>>>()
+        };
+        let (sets, captures, _) = self.capturing(|it| it.within(bind))?;
+        let mut fields = Vec::from_iter(sets.iter().map(|it| Field::new("unnest", it.clone())));
+        if is_numbered {
+            fields.push(Field::new("ordinality", Typed::constant(0, Type::Int8)));
+        }
+        let input = Plan::Values(vec![Vec::new()]).into();
+        let calls = sets.into_iter().map(|it| it.expr).collect();
+        let plan = Plan::Expand { input, calls, is_numbered };
+        self.leaf(alias, fields, Source::Plan(plan.into()), captures)
     }
 
     /// Calls the best overload of a function or an operator.

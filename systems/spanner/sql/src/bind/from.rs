@@ -77,7 +77,7 @@ impl Binder<'_> {
         Ok(offset..level.used.len())
     }
 
-    fn leaf(
+    pub(super) fn leaf(
         &mut self,
         alias: &Alias,
         fields: Vec<Field>,
@@ -120,6 +120,9 @@ impl Binder<'_> {
     }
 
     fn function(&mut self, call: &ast::Call, has_ordinality: bool, alias: &Alias) -> Result<Tree> {
+        if call.name.name == "unnest" && call.arguments.len() > 1 {
+            return self.unnest_together(call, has_ordinality, alias);
+        }
         let (typed, captures, _) = self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
         let function = if let Expr::Call(function, _) = typed.expr { Some(function) } else { None };
         if function.is_some_and(|it| matches!(it.body, Body::Aggregate(_))) {
@@ -178,9 +181,7 @@ impl Binder<'_> {
                 name.name
             )));
         } else if let Some(table) = system::find(name.schema.as_deref(), &name.name) {
-            (self.reads_catalog, self.has_system_table) = (true, true);
-            let fields = stored_fields(table.oid, &table.columns());
-            return self.leaf(alias, fields, Source::Plan(Plan::System(table).into()), Vec::new());
+            return self.system_table(table, alias);
         }
         let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
             it == "pg_catalog" || it == "information_schema"
@@ -340,7 +341,7 @@ fn query_of(view: &View) -> Result<Box<ast::Query>> {
     }
 }
 
-fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {
+pub(super) fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {
     let field = |(index, column): (usize, &Column)| Field {
         name: column.name.clone(),
         value: Typed { expr: Expr::Column(index), ty: column.ty(), modifier: column.modifier },

@@ -13,6 +13,7 @@ mod query;
 mod select;
 mod sequence_calls;
 mod spelling;
+mod system;
 mod types;
 mod user_types;
 mod window;
@@ -23,7 +24,7 @@ pub use change::{Action, Change, Conflict, IndexRule, Rules};
 pub use literals::{Literals, neutral_environment};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
-pub use spelling::{show_expression, spell_view, spell_views};
+pub use spelling::{show_expression, spell_view};
 
 use crate::catalog::{Catalog, Namespace, Relation, Table};
 use crate::plan::{Aggregate, Plan, Subquery, Window};
@@ -61,6 +62,8 @@ struct Level {
     tables: Vec<(String, Vec<Field>)>,
     /// The aliases of the functions whose row is one value and not a record.
     scalars: Vec<String>,
+    /// The aliases of the system tables, each with its column `tableoid`.
+    table_oids: Vec<(String, usize)>,
     /// The fields that need no qualifier, in the order of `*`.
     fields: Vec<Field>,
     /// For each column of the wide row, whether an expression reads it.
@@ -275,6 +278,9 @@ impl<'a> Binder<'a> {
 
     /// Finds a column in the innermost query that has it.
     fn column(&mut self, table: Option<&str>, name: &str, position: u32) -> Result<Field> {
+        if let Some(field) = self.table_oid(table, name) {
+            return Ok(field);
+        }
         for depth in (0..self.levels.len()).rev() {
             let level = &self.levels[depth];
             let fields = match table.map(|table| level.tables.iter().find(|it| it.0 == table)) {

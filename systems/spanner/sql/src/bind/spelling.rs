@@ -10,7 +10,7 @@ use std::sync::Arc;
 use spanner_values::{Deparser, Expr, quote_name};
 
 use super::{Binder, Field, neutral_environment};
-use crate::catalog::{Catalog, Namespace, Relation, Table, View};
+use crate::catalog::{Namespace, Table, View};
 
 /// The replacements in one text.
 pub(super) struct Spelling {
@@ -38,16 +38,6 @@ pub fn spell_view(names: &Arc<Namespace>, view: &View) -> String {
 pub fn show_expression(names: &Arc<Namespace>, table: &Table, text: &str) -> String {
     _ = (names, table);
     text.into()
-}
-
-/// Returns a catalog whose views have the definitions that clients see.
-pub fn spell_views(names: &Arc<Namespace>) -> Catalog {
-    let mut shown = Catalog::clone(&names.catalog);
-    for view in names.views() {
-        let text = spell_view(names, view);
-        shown.put(Relation::View(View { text, ..View::clone(view) }.into()));
-    }
-    shown
 }
 
 impl Binder<'_> {

@@ -10,6 +10,7 @@ mod names;
 mod operator;
 mod scan;
 mod sequence;
+mod system;
 mod window;
 mod write;
 
@@ -27,12 +28,12 @@ use spanner_values::{
 };
 pub use write::{RowChange, duplicate_error};
 
-use crate::bind::spell_view;
+use crate::Task;
 use crate::catalog::{Catalog, Namespace};
 use crate::plan::{Subquery, SubqueryKind};
-use crate::settings::Settings;
-use crate::store::{Budget, Transaction};
-use crate::{Task, system};
+use crate::settings::{Settings, is_identity};
+use crate::store::{Budget, Isolation, Transaction};
+use crate::system::SessionRows;
 
 /// The time in microseconds after which slow expressions let other sessions run.
 const MAX_TURN: u64 = 5_000;
@@ -51,6 +52,8 @@ pub struct Context {
     pub names: Arc<Namespace>,
     pub statement_start: i64,
     pub is_read_only: bool,
+    /// The isolation level of a block that has failed, and whether it was read-only.
+    pub failed_modes: Option<(Isolation, bool)>,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// Whether the statement can begin again with its locks, because the client has seen nothing.
@@ -77,6 +80,7 @@ pub struct Frame {
     pub is_row_by_row: bool,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
+    pub session: SessionRows,
     /// Whether a row that refers to another was gone when it was to be locked.
     has_missed_row: bool,
     subqueries: Arc<[Subquery]>,
@@ -100,6 +104,7 @@ impl Frame {
             budget: database.budget(database.limits.statement_bytes),
             is_row_by_row: false,
             listed: None,
+            session: SessionRows::default(),
             has_missed_row: false,
             slots: vec![Value::Null; slots],
             known: vec![None; subqueries.len()],
@@ -128,6 +133,7 @@ impl Context {
             lasting: settings.clone(),
             statement_start: 0,
             is_read_only: false,
+            failed_modes: None,
             is_single: false,
             may_restart: false,
             must_restart: false,
@@ -193,15 +199,36 @@ impl Context {
     }
 
     pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
+        if is_identity(name)
+            && let Some(role) = value
+            && (name, role) != ("role", "none")
+        {
+            self.check_identity(name, role)?;
+        }
         self.settings.set(name, value)?;
         self.obey_settings();
-        if is_local { Ok(()) } else { self.lasting.set(name, value) }
+        if !is_local {
+            self.lasting.set(name, value)?;
+            self.lasting.set_superuser(self.is_superuser(self.lasting.user()));
+        }
+        Ok(())
+    }
+
+    /// Returns the isolation level of the transaction, and whether it is read-only.
+    pub fn modes(&self) -> (Isolation, bool) {
+        (self.transaction.isolation, self.is_read_only)
+    }
+
+    fn is_superuser(&self, user: &str) -> bool {
+        self.session_role(&self.names.catalog, user).is_some_and(|it| self.names.is_superuser(it))
     }
 
     /// Brings the environment up to date after a change of the settings.
     pub fn obey_settings(&mut self) {
         self.environment.zone = self.settings.zone().clone();
         self.environment.styles = self.settings.styles();
+        self.update_names();
+        self.settings.set_superuser(self.is_superuser(self.settings.user()));
     }
 
     /// Returns the current settings, and those that stay after a commit.
@@ -326,7 +353,7 @@ impl Context {
             }
             (name, _) if name.contains("_advisory_") => self.advisory_call(name, arguments).await?,
             ("random", _) => ((map.random() >> 11) as f64 / (1u64 << 53) as f64).into(),
-            ("gen_random_uuid", _) => {
+            ("gen_random_uuid" | "uuid_generate_v4", _) => {
                 let mut bytes = [map.random().to_be_bytes(), map.random().to_be_bytes()].concat();
                 (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
                 bytes.into()
@@ -355,12 +382,7 @@ impl Context {
                 self.set(&name, (!value.is_null()).then(|| value.text()), is_local.is_true())?;
                 self.show(&name)?.into()
             }
-            ("pg_get_viewdef", [oid, ..]) if !arguments.contains(&Value::Null) => {
-                let catalog = &self.transaction.snapshot.catalog;
-                let view = catalog.views().find(|it| i64::from(it.oid) == oid.int());
-                view.map(|it| format!(" {};", spell_view(&self.namespace(), it))).into()
-            }
-            (name, _) => system::call(name, arguments, &self.namespace(), &self.settings)?,
+            (name, _) => Box::pin(self.system_call(name, arguments)).await?,
         })
     }
 }

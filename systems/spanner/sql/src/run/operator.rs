@@ -10,7 +10,6 @@ use super::Context;
 use super::join::JoinState;
 use super::scan::ScanState;
 use crate::Task;
-use crate::bind::spell_views;
 use crate::plan::Plan;
 use crate::store::PAGE_ROWS;
 
@@ -157,16 +156,7 @@ impl Operator {
                 self.is_done = self.count + want >= rows.len();
             }
             Plan::System(table) => {
-                let listed = &mut context.frame.listed;
-                let catalog = listed.get_or_insert_with(|| context.transaction.listed_catalog());
-                let catalog = &catalog.clone();
-                let rows = match table.name {
-                    "pg_views" => {
-                        table.rows(&spell_views(&context.namespace_in(catalog)), &context.settings)
-                    }
-                    _ => table.rows(catalog, &context.settings),
-                };
-                self.output = rows.into();
+                self.output = context.system_rows(table).into();
                 self.is_done = true;
             }
             Plan::Shared(slot, _) | Plan::Working(slot) => {

@@ -32,6 +32,7 @@ pub struct Described {
     pub compiled: Arc<Compiled>,
     /// The memory of a plan that only this session has.
     pub memory: Option<Arc<Budget>>,
+    pub origin: Option<Arc<super::cursors::Origin>>,
 }
 
 pub struct Compiled {
@@ -148,7 +149,7 @@ impl Session {
                 self.compile(&prepared)?
             }
         };
-        Ok(Described { prepared, compiled, memory: None })
+        Ok(Described { prepared, compiled, memory: None, origin: None })
     }
 
     /// Reads the current catalog if values of these types are names in it.
@@ -198,8 +199,8 @@ impl Session {
         binder.parameters = prepared.declared.clone();
         let (work, fields) = match &prepared.statement {
             // The query decides the types of the parameters.
-            Some(Statement::Control(Control::Declare(_, query))) => {
-                binder.settled_query(query).map(|_| (Work::Direct, None))?
+            Some(Statement::Control(Control::Open(cursor))) => {
+                binder.settled_query(&cursor.query).map(|_| (Work::Direct, None))?
             }
             Some(Statement::Control(control)) => (Work::Direct, self.control_fields(control)),
             Some(statement) => plan(&mut binder, statement)?,
@@ -237,7 +238,9 @@ impl Session {
             }
             Control::Show(name) => Some(vec![text_field(crate::settings::spelling(name))]),
             Control::Execute(name, _) => self.statements.get(name)?.compiled.fields.clone(),
-            Control::Fetch(name, _) => self.portals.get(name)?.described()?.fields.clone(),
+            Control::Step { cursor, returns_rows: true, .. } => {
+                self.portals.get(cursor)?.described()?.fields.clone()
+            }
             _ => None,
         }
     }

@@ -10,12 +10,12 @@ use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, 
 use super::execute::{Arguments, Portal};
 use super::output::Output;
 use super::{Prepared, Session, check_count, undefined_portal};
+use crate::Task;
 use crate::bind::Binder;
 use crate::catalog::{Catalog, Column};
 use crate::run::{Deferred, Timings, duplicate_error, release};
-use crate::settings::{Settings, parse_isolation};
+use crate::settings::{self, Settings, is_identity, parse_isolation};
 use crate::store::{Mark, Mode, Transaction, refusal_error};
-use crate::{CHANGED_RESULT, Client, Task};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Block {
@@ -47,7 +47,7 @@ impl Session {
         let is_end = matches!(
             prepared.statement,
             None | Some(Statement::Control(
-                Control::Commit | Control::Rollback | Control::RollbackTo(_)
+                Control::Commit | Control::Rollback | Control::RollbackTo(_) | Control::Chain(_)
             ))
         );
         if self.block == Block::Failed && !is_end { Err(aborted()) } else { Ok(()) }
@@ -68,6 +68,7 @@ impl Session {
                 self.inherited_age.take().unwrap_or_else(|| self.database.new_age());
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
+            context.failed_modes = None;
             self.block = Block::Fresh;
             if let Some(time) = context.settings.read_timestamp() {
                 self.read_at(time);
@@ -84,6 +85,9 @@ impl Session {
         if !has_committed && context.transaction.base.is_some() {
             context.sequences.forget_all();
         }
+        // A block that has failed ends only later, and AND CHAIN then needs its modes.
+        context.failed_modes =
+            (self.block == Block::Explicit && !has_committed).then(|| context.modes());
         let age = context.transaction.id.age;
         context.transaction = Transaction::new(&self.database, &context.transaction.signal);
         context.transaction.id.age = age;
@@ -101,7 +105,7 @@ impl Session {
         self.block = Block::Closed;
         self.catalog_queries.clear();
         self.savepoints.clear();
-        self.portals.clear();
+        self.close_portals(has_committed);
     }
 
     pub(super) async fn end_implicit(&mut self) -> Result<()> {
@@ -112,6 +116,9 @@ impl Session {
     }
 
     pub(super) async fn commit(&mut self) -> Result<()> {
+        if self.portals.values().any(|it| it.outlives(true) && it.stored.is_none()) {
+            Box::pin(self.store_held_cursors()).await?;
+        }
         if !self.context.deferred.is_empty() {
             Box::pin(self.context.check_deferred(true)).await?;
         }
@@ -167,38 +174,21 @@ impl Session {
                     self.savepoint(control).map(String::from)
                 }
                 Control::Show(name) => {
-                    let compiled = self.compile(&Prepared::new(
-                        Some(Statement::Control(control.clone())),
-                        Vec::new(),
-                    ))?;
-                    output.describe(&compiled);
-                    let rows = match name.as_str() {
-                        "all" => {
-                            let row = |name: &str| {
-                                Ok(vec![name.into(), self.show(name)?.into(), Value::Null])
-                            };
-                            crate::settings::listed()
-                                .iter()
-                                .map(|it| row(it.0))
-                                .collect::<Result<_>>()?
-                        }
-                        _ => vec![vec![Value::from(self.show(name)?)]],
-                    };
-                    rows.iter().for_each(|row| {
-                        output.add_row(
-                            row,
-                            &compiled.types(),
-                            &portal.formats,
-                            &self.context.environment,
-                        )
-                    });
-                    Ok("SHOW".into())
+                    self.send_settings(name, portal, output).map(|()| "SHOW".into())
                 }
-                Control::Execute(..)
-                | Control::Fetch(..)
-                | Control::Declare(..)
-                | Control::Prepare(..) => {
+                Control::Execute(..) | Control::Written(..) => {
                     Box::pin(self.indirect(control, portal, output, is_last)).await
+                }
+                Control::Open(cursor) => {
+                    Box::pin(self.declare(cursor, portal, output.client)).await?;
+                    Ok("DECLARE CURSOR".into())
+                }
+                Control::Step { cursor, direction, returns_rows } => {
+                    Box::pin(self.step(cursor, *direction, *returns_rows, &portal.formats, output))
+                        .await
+                }
+                Control::Chain(commits) => {
+                    Box::pin(self.chain(*commits, portal)).await.map(String::from)
                 }
                 Control::SetConstraints(names, defers) => {
                     if self.block == Block::Fresh && is_last {
@@ -208,7 +198,14 @@ impl Session {
                     self.context.set_constraints(names.as_deref(), *defers).await?;
                     Ok("SET CONSTRAINTS".into())
                 }
-                _ => self.adjust(control).map(String::from),
+                _ => {
+                    if matches!(control, Control::Set(pairs, _) if pairs.iter().any(|it| is_identity(&it.0)))
+                    {
+                        // Another node may have created the role.
+                        self.context.transaction.revalidate().await?;
+                    }
+                    self.adjust(control).map(String::from)
+                }
             }
         })
     }
@@ -240,6 +237,45 @@ impl Session {
         // A COMMIT that fails ends the block too.
         self.block = Block::Implicit;
         self.commit().await.map(|()| "COMMIT")
+    }
+
+    /// Ends a transaction block, and begins another with the same modes.
+    async fn chain(&mut self, commits: bool, portal: &Portal) -> Result<&'static str> {
+        if !matches!(self.block, Block::Explicit | Block::Failed) {
+            fail!(NO_TRANSACTION, "AND CHAIN can only be used in transaction blocks");
+        }
+        let (isolation, is_read_only) =
+            self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
+        let tag =
+            self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
+        self.open(portal.prepared())?;
+        self.block = Block::Explicit;
+        self.set("transaction_isolation", Some(isolation.name()), true)?;
+        self.set("transaction_read_only", Some(if is_read_only { "on" } else { "off" }), true)?;
+        Ok(tag)
+    }
+
+    /// Runs SHOW.
+    fn send_settings(
+        &mut self,
+        name: &str,
+        portal: &Portal,
+        output: &mut Output<'_>,
+    ) -> Result<()> {
+        let compiled = self.compile(portal.prepared())?;
+        output.describe(&compiled);
+        let mut rows = Vec::new();
+        if name == "all" {
+            for (name, ..) in settings::listed() {
+                rows.push(vec![Value::from(*name), self.show(name)?.into(), Value::Null]);
+            }
+        } else {
+            rows.push(vec![self.show(name)?.into()]);
+        }
+        for row in rows {
+            output.add_row(&row, &compiled.types(), &portal.formats, &self.context.environment);
+        }
+        Ok(())
     }
 
     fn savepoint(&mut self, control: &Control) -> Result<&'static str> {
@@ -319,9 +355,6 @@ impl Session {
                 "CLOSE CURSOR ALL"
             }
             Control::Nothing(tag) => tag,
-            Control::Listen(_) => return Err(Error::unsupported("LISTEN")),
-            Control::Notify(..) => return Err(Error::unsupported("NOTIFY")),
-            Control::Unlisten(_) => "UNLISTEN",
             Control::DiscardSequences => {
                 self.context.sequences = Default::default();
                 "DISCARD SEQUENCES"
@@ -341,6 +374,7 @@ impl Session {
                 }
                 self.context.set("session_authorization", None, false)?;
                 (self.statements, self.context.sequences) = Default::default();
+                self.portals.clear();
                 self.context.advisory.unlock_all();
                 "DISCARD ALL"
             }
@@ -433,7 +467,7 @@ impl Session {
         Ok(time.map(format).unwrap_or_default())
     }
 
-    /// Runs the statements that make or use a prepared statement or a cursor.
+    /// Runs the statements that make or use a prepared statement.
     async fn indirect(
         &mut self,
         control: &Control,
@@ -442,9 +476,12 @@ impl Session {
         is_last: bool,
     ) -> Result<String> {
         let tag = match control {
-            Control::Prepare(name, types, statement) => {
+            Control::Written(inner, text)
+                if let Control::Prepare(name, types, statement) = &**inner =>
+            {
                 self.prepare(name, Prepared::new(Some((**statement).clone()), types.clone()), true)
                     .await?;
+                self.note_origin(name, text, true);
                 Some("PREPARE".into())
             }
             Control::Execute(name, arguments) => {
@@ -456,47 +493,9 @@ impl Session {
                 (portal.formats, output.limit) = (outer.formats.clone(), usize::MAX);
                 self.advance(&mut portal, output, is_last).await?
             }
-            Control::Declare(..) if self.block != Block::Explicit => {
-                fail!(NO_TRANSACTION, "DECLARE CURSOR can only be used in transaction blocks")
-            }
-            Control::Declare(name, query) => {
-                let portal = self.open_cursor(query, outer, output.client).await?;
-                self.add_portal(name, portal).map(|()| Some("DECLARE CURSOR".into()))?
-            }
-            Control::Fetch(name, count) => {
-                let mut portal = self.portals.remove(name).ok_or_else(|| undefined_portal(name))?;
-                portal.described().inspect(|compiled| output.describe(compiled));
-                (portal.formats, output.limit, output.verb) =
-                    (outer.formats.clone(), *count, Some("FETCH"));
-                let tag = self.advance(&mut portal, output, false).await?;
-                self.add_portal(name, portal).map(|()| tag)?
-            }
             _ => None,
         };
         Ok(tag.unwrap_or_default())
-    }
-
-    /// Starts a cursor's query. The client has seen no columns yet, so they may still change.
-    async fn open_cursor(
-        &mut self,
-        query: &ast::Query,
-        outer: &Portal,
-        client: &mut dyn Client,
-    ) -> Result<Portal> {
-        loop {
-            let (types, values) = outer.parameters();
-            let prepared = Prepared::new(Some(Statement::Query(query.clone().into())), types);
-            let described = self.describe(prepared, true).await?;
-            if described.compiled.parameters.len() > values.len() {
-                fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", values.len() + 1);
-            }
-            let mut portal =
-                Portal::new(described.prepared, Arguments::Values(values, described.compiled));
-            match self.advance(&mut portal, &mut Output::new(client, false, 0), false).await {
-                Err(error) if error.message == CHANGED_RESULT => {}
-                started => return started.map(|_| portal),
-            }
-        }
     }
 
     async fn argument_values(

@@ -7,17 +7,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use spanner_keys::Timestamp;
-use spanner_syntax::ast::Statement;
+use spanner_syntax::ast::{Direction, Statement};
 use spanner_values::{Environment, Error, Result, Row, Type, Value, code, fail};
 
 use super::Session;
 use super::compile::{Compiled, Prepared};
 use super::control::Block;
+use super::cursors::{Declaration, StoredRows};
 use super::output::Output;
 use super::work::Work;
 use crate::bind::Action;
 use crate::copy::{Format, binary};
-use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator};
+use crate::run::{CONFIRMED_AT_ONCE, Context, Frame, Operator};
 use crate::store::{Budget, Isolation, Mark, Mode};
 use crate::{CHANGED_RESULT, Client, Message, Task};
 
@@ -36,6 +37,8 @@ pub struct Portal {
     is_spent: bool,
     /// The memory of its parameters, if it has a name.
     pub memory: Option<Budget>,
+    pub declaration: Option<Declaration>,
+    pub stored: Option<StoredRows>,
 }
 
 pub enum Arguments {
@@ -55,6 +58,9 @@ struct Running {
     copy: Option<Format>,
     /// The command tag, and whether the number of rows follows it.
     tag: (String, bool),
+    /// The number of its rows so far, and whether it has found their end.
+    passed: usize,
+    is_done: bool,
 }
 
 impl Portal {
@@ -66,7 +72,29 @@ impl Portal {
             running: None,
             is_spent: false,
             memory: None,
+            declaration: None,
+            stored: None,
         }
+    }
+
+    /// Computes the remaining rows of a portal that has started, and ends its query.
+    pub async fn store_rows(&mut self, context: &mut Context) -> Result<()> {
+        let Some(mut running) = self.running.take() else { return Ok(()) };
+        let database = &context.transaction.database;
+        let mut frame =
+            running.frame.unwrap_or_else(|| Frame::new(database, Arc::default(), 0, Vec::new()));
+        let mut memory = database.budget(database.limits.statement_bytes);
+        std::mem::swap(&mut frame, &mut context.frame);
+        let time = std::mem::replace(&mut context.transaction.statement_time, running.time);
+        let rows = running.rows.collect(context, usize::MAX).await;
+        context.transaction.statement_time = time;
+        context.frame = frame;
+        let rows = rows?;
+        rows.iter().try_for_each(|row| memory.take_row(row))?;
+        let skipped = running.passed as i64;
+        let position = skipped + i64::from(running.is_done);
+        self.stored = Some(StoredRows { skipped, rows, position, _memory: memory });
+        Ok(())
     }
 
     pub fn prepared(&self) -> &Prepared {
@@ -155,6 +183,12 @@ impl Session {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {
                 self.control(control, portal, output, is_last).await.map(Some)
+            }
+            Some(_) if portal.stored.is_some() => {
+                let limit = output.limit;
+                let direction = Direction::Forward(i64::try_from(limit).unwrap_or(i64::MAX));
+                let moved = Box::pin(self.move_in_rows(portal, direction, Some(output))).await;
+                moved.map(|count| (count < limit).then(|| format!("SELECT {count}")))
             }
             Some(_) if portal.running.is_some() => self.stream(portal, output).await,
             Some(statement) => self.repeat(statement, portal, output, is_last).await,
@@ -412,6 +446,7 @@ impl Session {
             Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
         frame.is_row_by_row = compiled.is_row_by_row;
         if compiled.has_system_table && compiled.reads_catalog {
+            frame.session = self.session_rows();
             frame.listed = Some(self.list_catalog(compiled, &frame.parameters).await?);
         }
         for relation in &compiled.relations {
@@ -473,7 +508,7 @@ impl Session {
             }
             _ => (Box::pin(self.context.utility(statement)).await?, false),
         };
-        Ok(Running { rows, frame: None, time: None, types, copy, tag })
+        Ok(Running { rows, frame: None, time: None, types, copy, tag, passed: 0, is_done: false })
     }
 
     async fn stream(
@@ -516,6 +551,8 @@ impl Session {
                 }
             }
         }
+        running.passed += count;
+        running.is_done |= is_done;
         if is_binary_copy {
             output.bytes.extend(binary::TRAILER);
             output.ends.push(output.bytes.len());
@@ -540,7 +577,9 @@ impl Session {
     fn start_portals<'a>(&'a mut self, client: &'a mut dyn Client) -> Task<'a, Result<()>> {
         Box::pin(async move {
             let is_waiting = |it: &Portal| {
-                it.running.is_none() && matches!(it.prepared.statement, Some(Statement::Query(_)))
+                it.running.is_none()
+                    && it.stored.is_none()
+                    && matches!(it.prepared.statement, Some(Statement::Query(_)))
             };
             for (name, mut portal) in
                 Vec::from_iter(self.portals.extract_if(.., |_, it| is_waiting(it)))

@@ -3,6 +3,7 @@
 mod compile;
 mod control;
 mod copy_in;
+mod cursors;
 mod execute;
 mod listing;
 mod output;
@@ -123,6 +124,7 @@ impl Session {
             let prepared = self.cached(text, types.iter().map(find).collect::<Result<_>>()?)?;
             // The columns of `*` must be current, since the client is about to learn them.
             self.prepare(name, prepared, !name.is_empty() || text.contains('*')).await?;
+            self.note_origin(name, text, false);
             if let Some((memory, described)) = memory.zip(self.statements.get_mut(name)) {
                 described.memory = Some(Arc::new(memory));
             }
@@ -218,7 +220,7 @@ impl Session {
         }
         let limit = if max_rows == 0 { usize::MAX } else { max_rows as usize };
         let result = self.run(&mut taken, &mut Output::new(client, false, limit), is_last).await;
-        if result.is_ok() && self.block != Block::Closed {
+        if result.is_ok() && (self.block != Block::Closed || taken.outlives(false)) {
             self.portals.insert(portal.into(), taken);
         }
         self.settle(result)

@@ -238,6 +238,11 @@ impl Settings {
     }
 }
 
+/// Returns whether a setting names a role that the session takes.
+pub fn is_identity(key: &str) -> bool {
+    key == "role" || key == "session_authorization"
+}
+
 /// Returns the name of a setting in PostgreSQL's spelling, such as `TimeZone`.
 pub fn spelling(name: &str) -> &str {
     find(&name.to_ascii_lowercase()).map_or(name, |it| it.0)

@@ -72,7 +72,8 @@ impl Class<'_> {
             let included = index.included.iter().map(|it| bare(&table.columns[*it]));
             return keys.chain(included).collect();
         } else if self.kind == "S" {
-            let fields = [("last_value", Type::Int8), ("log_cnt", Type::Int8), ("is_called", Type::Bool)];
+            let fields =
+                [("last_value", Type::Int8), ("log_cnt", Type::Int8), ("is_called", Type::Bool)];
             let column = |(name, ty)| Column { is_not_null: true, ..Column::new(name, ty, -1) };
             return fields.into_iter().map(column).collect();
         }
@@ -102,7 +103,9 @@ pub fn key_column(names: &Names, table: &Table, key: &Key) -> Column {
         return Column::new("expr", Type::Unknown, -1);
     };
     match expr {
-        Expr::Call(it, _) if it.name.starts_with(char::is_alphabetic) => Column::new(it.name, ty, -1),
+        Expr::Call(it, _) if it.name.starts_with(char::is_alphabetic) => {
+            Column::new(it.name, ty, -1)
+        }
         _ => Column::new("expr", ty, -1),
     }
 }

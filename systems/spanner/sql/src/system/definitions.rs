@@ -26,7 +26,9 @@ pub fn index_definition(names: &Names, table: &Table, index: &Index, is_pretty: 
     let keys = index.keys.iter().enumerate().map(|(place, (_, option))| {
         let class = index.classes.get(place).and_then(Option::as_ref);
         let class = class.map_or(String::new(), |it| format!(" {it}"));
-        index_column(names, table, index, place, is_pretty) + &class + ORDERS[usize::from(option & 3)]
+        index_column(names, table, index, place, is_pretty)
+            + &class
+            + ORDERS[usize::from(option & 3)]
     });
     let holder =
         if is_pretty { names.name_of(table.oid) } else { names.catalog.qualified_name(table.oid) };

@@ -75,7 +75,11 @@ impl Dependencies<'_> {
                     && let Ok(table) = self.names.catalog.table(oid)
                 {
                     let is_identity = table.columns[place].identity.is_some();
-                    self.add(own, column(oid, place), if is_identity { INTERNAL } else { AUTOMATIC });
+                    self.add(
+                        own,
+                        column(oid, place),
+                        if is_identity { INTERNAL } else { AUTOMATIC },
+                    );
                 }
             }
         }

@@ -115,7 +115,11 @@ fn definition(name: &str, arguments: &[Value], names: &Names) -> Result<Option<S
 
 fn column_comment(names: &Names, relation: u32, number: i64) -> Option<&String> {
     let Ok(place) = usize::try_from(number - 1) else {
-        return if number == 0 { comment(names, relation, Some(class::RELATION), false) } else { None };
+        return if number == 0 {
+            comment(names, relation, Some(class::RELATION), false)
+        } else {
+            None
+        };
     };
     let column = names.catalog.relations.get(&relation)?.columns().get(place)?;
     if column.is_dropped { None } else { column.comment.as_ref() }
@@ -150,7 +154,9 @@ fn identify(names: &Names, class: u32, oid: u32, number: i64) -> Result<Value> {
             let identity = format!("for {}.{column}", whole(it.1.oid));
             row!["default value", Value::Null, Value::Null, identity]
         }
-        (class::CONSTRAINT, _) if let Some(it) = constraints::all(names).find(|it| it.oid == oid) => {
+        (class::CONSTRAINT, _)
+            if let Some(it) = constraints::all(names).find(|it| it.oid == oid) =>
+        {
             let (kind, holder) = match it.holder {
                 constraints::Holder::Table(table) => ("table constraint", table.oid),
                 constraints::Holder::Domain(domain) => ("domain constraint", domain.oid),

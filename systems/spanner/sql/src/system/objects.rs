@@ -108,7 +108,9 @@ pub fn descriptions(names: &Names) -> Vec<Row> {
 
 pub fn shared_descriptions(names: &Names) -> Vec<Row> {
     let shared = names.objects().filter(|it| is_shared(it));
-    shared.filter_map(|it| Some(row![it.oid, class_of(it), it.properties.comment.as_ref()?])).collect()
+    shared
+        .filter_map(|it| Some(row![it.oid, class_of(it), it.properties.comment.as_ref()?]))
+        .collect()
 }
 
 /// Returns the grants that the system's schemas begin with. pg_dump writes only what differs.
@@ -118,7 +120,12 @@ pub fn initial_privileges(names: &Names) -> Vec<Row> {
 }
 
 /// Returns the comment on the object with an OID. Without a class, it can be of any kind.
-pub fn comment(names: &Names, oid: u32, wanted: Option<u32>, is_of_cluster: bool) -> Option<&String> {
+pub fn comment(
+    names: &Names,
+    oid: u32,
+    wanted: Option<u32>,
+    is_of_cluster: bool,
+) -> Option<&String> {
     let accepts = |class| wanted.is_none_or(|it| it == class);
     if let Some(object) = names.catalog.object(oid) {
         let is_wanted = accepts(class_of(object)) && is_shared(object) == is_of_cluster;
@@ -126,7 +133,9 @@ pub fn comment(names: &Names, oid: u32, wanted: Option<u32>, is_of_cluster: bool
     } else if is_of_cluster {
         return None;
     } else if !accepts(class::RELATION) {
-        return constraints::all(names).find(|it| it.oid == oid && accepts(class::CONSTRAINT))?.comment();
+        return constraints::all(names)
+            .find(|it| it.oid == oid && accepts(class::CONSTRAINT))?
+            .comment();
     }
     match names.catalog.relations.get(&oid).map(Relation::properties) {
         Some(properties) => properties.comment.as_ref(),

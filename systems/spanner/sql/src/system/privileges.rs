@@ -48,15 +48,18 @@ pub fn has_privilege(names: &Names, function: &str, arguments: &[Value]) -> Resu
     {
         return Ok(Value::Null);
     }
-    let is_system = kind == Securable::Table && layout::with_oid(find_relation(names, object)?).is_some();
+    let is_system =
+        kind == Securable::Table && layout::with_oid(find_relation(names, object)?).is_some();
     let mut is_allowed = false;
     for word in wanted {
         let bare = word.strip_suffix(" with grant option").unwrap_or(word);
         let full = if bare == "temp" { "temporary" } else { bare };
-        let found = privilege::ALL.iter().find(|it| it.1 == full && kind.privileges().contains(it.0));
+        let found =
+            privilege::ALL.iter().find(|it| it.1 == full && kind.privileges().contains(it.0));
         let (letter, _) = found.ok_or_else(|| unknown_privilege(word))?;
         is_allowed |= if bare == word {
-            names.allows(role, properties, kind, *letter) || is_system && *letter == privilege::SELECT
+            names.allows(role, properties, kind, *letter)
+                || is_system && *letter == privilege::SELECT
         } else {
             names.has_rights_of(role, properties.owner)
         };
@@ -139,7 +142,9 @@ fn find_role(names: &Names, role: &Value) -> Result<u32> {
 fn items(names: &Names, grants: &[Grant], owner: u32) -> Vec<Value> {
     let name = |oid: u32| match names.catalog.object(oid).map(|it| &it.name) {
         _ if oid == EVERYONE => String::new(),
-        Some(name) if name.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_') => name.clone(),
+        Some(name) if name.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_') => {
+            name.clone()
+        }
         _ => names.name(Type::Regrole, oid).unwrap_or_else(|| oid.to_string()),
     };
     let item = |it: &Grant| format!("{}={}/{}", name(it.grantee), it.privileges, name(owner));

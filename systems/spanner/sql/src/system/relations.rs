@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use spanner_values::{Row, Value};
 
+use super::Names;
 use super::classes::{self, Class, default, key_column};
 use super::definitions::{index_definition, view_definition};
 use super::privileges::acl;
 use super::types::{HEAP, Storage, collation, method_oid, operator_class};
-use super::Names;
 use crate::catalog::{Column, Index, Key, Table, privilege};
 
 pub fn classes(names: &Names) -> Vec<Row> {
@@ -118,7 +118,8 @@ pub fn named_sequences(names: &Names) -> Vec<Row> {
 /// Returns the tables of the views of statistics, which have no counters here.
 pub fn counted_tables(names: &Names, includes_system: bool) -> Vec<Row> {
     let is_shown = |it: &Class| it.kind == "r" && (includes_system || it.relation.is_some());
-    let describe = |it: Class| row![it.oid, names.catalog.object_name(it.properties.schema), it.name];
+    let describe =
+        |it: Class| row![it.oid, names.catalog.object_name(it.properties.schema), it.name];
     classes::all(names).filter(is_shown).map(describe).collect()
 }
 

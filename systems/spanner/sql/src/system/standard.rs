@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use spanner_values::{Row, Type, Value};
 
+use super::Names;
 use super::classes::{self, Class, default};
 use super::constraints::{self, Constraint, Rule, action_name};
 use super::definitions::{constraint_definition, expression, view_definition};
-use super::Names;
 use crate::catalog::{
     Column, EVERYONE, Kind, Properties, Securable, Sequence, Table, Timing, privilege,
 };
@@ -41,7 +41,8 @@ pub fn tables(names: &Names) -> Vec<Row> {
 }
 
 pub fn columns(names: &Names) -> Vec<Row> {
-    let sequences = BTreeMap::from_iter(names.sequences().filter_map(|it| Some((it.owner?, &**it))));
+    let sequences =
+        BTreeMap::from_iter(names.sequences().filter_map(|it| Some((it.owner?, &**it))));
     let no_table = Table::default();
     let mut rows = Vec::new();
     for class in shown_tables(names) {
@@ -69,7 +70,8 @@ pub fn columns(names: &Names) -> Vec<Row> {
 pub fn views(names: &Names) -> Vec<Row> {
     let views = shown_tables(names).filter(|it| it.kind == "v" && it.relation.is_some());
     let describe = |it: Class| {
-        let text = if is_owned(names, it.properties) { view_definition(names, it.oid) } else { None };
+        let text =
+            if is_owned(names, it.properties) { view_definition(names, it.oid) } else { None };
         [path(names, it.properties, it.name), row![text]].concat()
     };
     views.map(describe).collect()
@@ -102,9 +104,11 @@ pub fn table_privileges(names: &Names) -> Vec<Row> {
             if !is_public && !is_own && !is_owned(names, class.properties) {
                 continue;
             }
-            let grantee = if is_public { "PUBLIC" } else { names.catalog.object_name(grant.grantee) };
+            let grantee =
+                if is_public { "PUBLIC" } else { names.catalog.object_name(grant.grantee) };
             let is_grantable = names.has_rights_of(grant.grantee, owner);
-            for (letter, name) in privilege::ALL.iter().filter(|it| grant.privileges.contains(it.0)) {
+            for (letter, name) in privilege::ALL.iter().filter(|it| grant.privileges.contains(it.0))
+            {
                 let mut row = row![names.catalog.object_name(owner), grantee];
                 row.extend(path(names, class.properties, class.name));
                 row.push(name.to_uppercase().into());
@@ -125,11 +129,15 @@ pub fn table_constraints(names: &Names) -> Vec<Row> {
             word(it.timing() == Timing::InitiallyDeferred),
             (it.kind().0 == "u").then_some("YES"),
         ];
-        rows.push([path(names, &table.properties, it.name), table_path(names, table), facts].concat());
+        rows.push(
+            [path(names, &table.properties, it.name), table_path(names, table), facts].concat(),
+        );
     }
     for (name, table, _) in not_null_checks(names) {
         let facts = row!["CHECK", "NO", "NO", Value::Null];
-        rows.push([path(names, &table.properties, &name), table_path(names, table), facts].concat());
+        rows.push(
+            [path(names, &table.properties, &name), table_path(names, table), facts].concat(),
+        );
     }
     rows
 }
@@ -142,10 +150,13 @@ pub fn key_columns(names: &Names) -> Vec<Row> {
             let in_parent = || {
                 let Rule::Reference(key) = it.rule else { return None };
                 let parent = names.catalog.table(key.parent).ok()?;
-                let columns = parent.indexes.iter().find(|it| it.oid == key.parent_index)?.columns()?;
+                let columns =
+                    parent.indexes.iter().find(|it| it.oid == key.parent_index)?.columns()?;
                 Some(columns.iter().position(|it| *it == key.parent_columns[place])? + 1)
             };
-            rows.push([start.clone(), row![&table.columns[column].name, place + 1, in_parent()]].concat());
+            rows.push(
+                [start.clone(), row![&table.columns[column].name, place + 1, in_parent()]].concat(),
+            );
         }
     }
     rows
@@ -280,7 +291,8 @@ fn shown_tables(names: &Names) -> impl Iterator<Item = Class<'_>> {
 }
 
 fn is_shown(names: &Names, object: &Properties, kind: Securable) -> bool {
-    let is_foreign = names.catalog.is_temporary(object) && names.scope.temporary != Some(object.schema);
+    let is_foreign =
+        names.catalog.is_temporary(object) && names.scope.temporary != Some(object.schema);
     let allows = |letter| names.allows(names.scope.role, object, kind, letter);
     !is_foreign && (is_owned(names, object) || kind.privileges().chars().any(allows))
 }

@@ -31,7 +31,8 @@ const NAMED_CLASSES: [(Method, &str, Type); 6] = [
 
 /// The functions that a `regproc` in a system table can name, with PostgreSQL's OIDs.
 pub static PROCEDURES: LazyLock<Vec<(&str, u32)>> = LazyLock::new(|| {
-    let pairs = include_str!("procedures.txt").split_whitespace().filter_map(|it| it.split_once('='));
+    let pairs =
+        include_str!("procedures.txt").split_whitespace().filter_map(|it| it.split_once('='));
     pairs.map(|(name, oid)| (name, oid.parse().expect("It is a number."))).collect()
 });
 
@@ -41,7 +42,8 @@ static OPERATOR_CLASSES: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
         let oid = FIRST_OPERATOR_CLASS + all.len() as u32;
         all.push(OperatorClass { oid, method, name, input, is_default });
     };
-    let has_own_class = |it: &Type| it.is_ordered() && it.is_comparable() && class_input(*it) == *it;
+    let has_own_class =
+        |it: &Type| it.is_ordered() && it.is_comparable() && class_input(*it) == *it;
     for method in Method::ALL {
         add(method, "array_ops".into(), Type::Array(&Type::Any), true);
         add(method, "enum_ops".into(), Type::ANY_ENUM, true);
@@ -94,7 +96,8 @@ impl Storage {
 pub fn rows(names: &Names) -> Vec<Row> {
     let system = Properties::new(PG_CATALOG, SUPERUSER);
     let built_in = Type::all().chain(Type::all().filter_map(Type::array));
-    let mut rows = Vec::from_iter(built_in.map(|ty| type_row(names, &ty.name(), &system, ty, None)));
+    let mut rows =
+        Vec::from_iter(built_in.map(|ty| type_row(names, &ty.name(), &system, ty, None)));
     for object in names.objects() {
         let properties = &object.properties;
         match &object.kind {
@@ -103,7 +106,9 @@ pub fn rows(names: &Names) -> Vec<Row> {
                 let inherited = Properties::new(properties.schema, properties.owner);
                 let array_name = format!("_{}", object.name);
                 rows.push(type_row(names, &object.name, properties, ty, None));
-                rows.extend(ty.array().map(|it| type_row(names, &array_name, &inherited, it, None)));
+                rows.extend(
+                    ty.array().map(|it| type_row(names, &array_name, &inherited, it, None)),
+                );
             }
             Kind::Domain(it) => {
                 let domain = Some((object.oid, &it.base));
@@ -136,7 +141,8 @@ pub fn access_methods() -> Vec<Row> {
 
 pub fn operator_classes() -> Vec<Row> {
     let all = OPERATOR_CLASSES.iter();
-    all.map(|it| row![it.oid, method_oid(it.method), &it.name, it.input.oid(), it.is_default]).collect()
+    all.map(|it| row![it.oid, method_oid(it.method), &it.name, it.input.oid(), it.is_default])
+        .collect()
 }
 
 pub fn collations() -> Vec<Row> {

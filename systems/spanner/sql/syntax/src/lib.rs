@@ -4,6 +4,7 @@
 //! 0A000, and bounds the depth of the tree, so that every later step can recurse over it.
 pub mod ast;
 mod change;
+mod cursors;
 mod definition;
 mod expression;
 mod lexer;

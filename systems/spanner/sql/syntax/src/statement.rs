@@ -14,8 +14,6 @@ impl Parser<'_> {
             return Ok(Statement::Control(control));
         } else if self.is_definition() {
             return self.definition();
-        } else if let Some(control) = self.notification()? {
-            return Ok(Statement::Control(control));
         } else if self.eat("lock") {
             return self.lock_table();
         } else if self.eat("copy") {
@@ -104,7 +102,8 @@ impl Parser<'_> {
             's' => Control::Begin("START TRANSACTION", self.modes("")),
             'p' => Control::Savepoint(self.identifier()?),
             'l' => Control::Release(savepoint(self)?),
-            _ if self.is("and chain") => return Err(self.refuse("AND CHAIN")),
+            _ if self.eat("and chain") => Control::Chain(verb == 'c'),
+            _ if self.eat("and no chain") && verb == 'r' => Control::Rollback,
             'c' => Control::Commit,
             _ => self.after("to", savepoint)?.map_or(Control::Rollback, Control::RollbackTo),
         }))
@@ -136,15 +135,7 @@ impl Parser<'_> {
         } else if self.is("prepare transaction") {
             return Err(self.refuse("PREPARE TRANSACTION"));
         } else if self.eat("prepare") {
-            let name = self.identifier()?;
-            let types =
-                self.is("(").then(|| self.enclosed(|it| it.list(Self::type_name))).transpose()?;
-            self.expect("as")?;
-            Control::Prepare(
-                name,
-                types.into_iter().flatten().map(|it| it.0).collect(),
-                self.plannable()?.into(),
-            )
+            self.prepare()?
         } else if self.eat("execute") {
             let name = self.identifier()?;
             Control::Execute(
@@ -152,51 +143,28 @@ impl Parser<'_> {
                 if self.is("(") { self.enclosed(Self::exprs)? } else { Vec::new() },
             )
         } else if self.eat("declare") {
-            let name = self.identifier()?;
-            self.eat("no scroll");
-            self.expect("cursor")?;
-            self.eat("without hold");
-            Control::Declare(name, self.expect("for").and_then(|()| self.query())?.into())
-        } else if self.eat("fetch") {
-            self.fetch()?
-        } else {
-            return Ok(None);
-        }))
-    }
-
-    /// Parses LISTEN, UNLISTEN or NOTIFY, if one comes next.
-    fn notification(&mut self) -> Result<Option<Control>> {
-        Ok(Some(if self.eat("listen") {
-            Control::Listen(self.identifier()?)
-        } else if self.eat("unlisten *") {
-            Control::Unlisten(None)
+            self.declare()?
+        } else if let Some(returns_rows) = self.choose(&[("fetch", true), ("move", false)]) {
+            self.fetch(returns_rows)?
         } else if self.eat("unlisten") {
-            Control::Unlisten(Some(self.identifier()?))
-        } else if self.eat("notify") {
-            let channel = self.identifier()?;
-            let payload = self.after(",", |parser| match parser.peek() {
-                Token::String(_) => parser.option_value(),
-                _ => Err(parser.unexpected()),
-            })?;
-            Control::Notify(channel, payload.unwrap_or_default())
+            if !self.eat("*") {
+                self.identifier()?;
+            }
+            Control::Nothing("UNLISTEN")
         } else {
             return Ok(None);
         }))
     }
 
-    fn fetch(&mut self) -> Result<Control> {
-        self.eat("forward");
-        let is_counted = matches!(self.peek(), Token::Number(_) | Token::Operator("-"));
-        let count = self.choose(&[("all", i64::MAX), ("next", 1)]);
-        let count = if is_counted { self.integer()? } else { count.unwrap_or(1) };
-        if count < 1
-            || !(self.eat("from")
-                || self.eat("in")
-                || self.is_at(1, ";")
-                || *self.ahead(1) == Token::End)
-        {
-            return Err(self.refuse("FETCH in this direction"));
-        }
-        Ok(Control::Fetch(self.identifier()?, count as usize))
+    fn prepare(&mut self) -> Result<Control> {
+        let start = self.last_bytes().start;
+        let name = self.identifier()?;
+        let types =
+            if self.is("(") { self.enclosed(|it| it.list(Self::type_name))? } else { vec![] };
+        self.expect("as")?;
+        let types = types.into_iter().map(|it| it.0).collect();
+        let prepare = Control::Prepare(name, types, self.plannable()?.into());
+        let end = if self.is(";") { self.tokens[self.next].1.end } else { self.last_bytes().end };
+        Ok(Control::Written(prepare.into(), self.text[start..end].into()))
     }
 }

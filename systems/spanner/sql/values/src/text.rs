@@ -67,7 +67,7 @@ impl Type {
         match self {
             Type::Array(element) => format!("{}[]", element.format_in(modifier, environment)),
             Type::Enum(oid) if let Some(found) = environment.names.enumeration(oid) => {
-                found.name.clone()
+                environment.names.name(Type::Regtype, oid).unwrap_or_else(|| found.name.clone())
             }
             _ => self.format(modifier),
         }

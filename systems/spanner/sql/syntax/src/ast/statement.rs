@@ -40,18 +40,49 @@ pub enum Control {
     Prepare(String, Vec<Type>, Box<Statement>),
     Execute(String, Vec<Expr>),
     Deallocate(Option<String>),
+    /// The parser returns [`Control::Open`] in its place.
     Declare(String, Box<Query>),
+    /// The parser returns [`Control::Step`] in its place.
     Fetch(String, usize),
     Close(Option<String>),
     DiscardAll,
     DiscardSequences,
     /// A reset of something that no session has here, with its command tag.
     Nothing(&'static str),
-    Listen(String),
-    /// `None` is `*`.
-    Unlisten(Option<String>),
-    /// The channel and the payload.
-    Notify(String, String),
     /// `None` is ALL. The flag is DEFERRED.
     SetConstraints(Option<Vec<Name>>, bool),
+    /// DECLARE.
+    Open(Box<Cursor>),
+    /// FETCH, or MOVE.
+    Step {
+        cursor: String,
+        direction: Direction,
+        returns_rows: bool,
+    },
+    /// COMMIT AND CHAIN, or without the flag ROLLBACK AND CHAIN.
+    Chain(bool),
+    /// A [`Control::Prepare`] with its text.
+    Written(Box<Control>, String),
+}
+
+#[derive(Clone, Debug)]
+pub struct Cursor {
+    pub name: String,
+    pub query: Query,
+    /// SCROLL or NO SCROLL, if it says either.
+    pub scrolls: Option<bool>,
+    pub is_held: bool,
+    /// The whole statement.
+    pub text: String,
+}
+
+/// The movement of a cursor. A negative number counts backward.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Direction {
+    /// Over this many rows. 0 is the current row.
+    Forward(i64),
+    /// To the row with this number.
+    Absolute(i64),
+    /// To the row at this distance.
+    Relative(i64),
 }

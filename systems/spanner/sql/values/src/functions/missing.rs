@@ -21,7 +21,7 @@ const OVERLOADS: &[(&str, &str)] = &[
     ("gcd lcm", "numeric numeric: numeric"),
     ("length", "bytea name: int4"),
     ("overlaps", "timetz timetz timetz timetz: bool"),
-    ("pg_get_viewdef", "text: text, text bool: text, oid int4: text"),
+    ("pg_relation_size", "regclass text: int8"),
     ("position", "bytea bytea: int4"),
     ("regexp_count", "text text int4: int4, text text int4 text: int4"),
     ("regexp_replace", "text text text int4: text, text text text int4 int4: text"),

@@ -4,6 +4,7 @@
 
 mod arrays;
 mod bytes;
+mod catalog;
 mod json;
 mod jsonb;
 mod matches;
@@ -109,6 +110,7 @@ impl Function {
 const PARTS: &[fn(&mut Registry)] = &[
     arrays::add,
     bytes::add,
+    catalog::add,
     json::add,
     jsonb::add,
     matches::add,
@@ -196,6 +198,11 @@ impl Registry {
         body: Set,
     ) {
         self.add_set(name, signatures, body);
+        self.return_records(name, columns);
+    }
+
+    /// Names the columns of the records that a function returns.
+    fn return_records(&mut self, name: &'static str, columns: &'static Columns) {
         for function in self.0.entry(name).or_default() {
             function.result = Type::Composite(columns);
         }

@@ -1,27 +1,20 @@
 //! The signatures of the functions that the session implements, and of aggregates.
 
 use super::{Body, Registry};
-use crate::{AggregateKind, Regression, Type, Value};
+use crate::{AggregateKind, Regression};
 
 const SESSION: &[(&str, &str)] = &[
     ("nextval currval", "regclass: int8 volatile"),
     ("lastval", ": int8 volatile"),
     ("setval", "regclass int8: int8 volatile, regclass int8 bool: int8 volatile"),
     ("random", ": float8 volatile"),
-    ("gen_random_uuid", ": uuid volatile"),
+    ("gen_random_uuid uuid_generate_v4", ": uuid volatile"),
     ("clock_timestamp", ": timestamptz volatile"),
     ("statement_timestamp", ": timestamptz"),
     ("pg_sleep", "float8: void volatile"),
     ("current_setting", "text: text, text bool: text"),
     ("set_config", "text text bool: text volatile nullable"),
-    ("current_user session_user user current_role", ": name"),
-    ("pg_get_userbyid", "oid: name"),
     ("version", ": text"),
-    ("pg_get_indexdef", "oid: text, oid int4 bool: text"),
-    ("pg_get_constraintdef pg_get_viewdef", "oid: text, oid bool: text"),
-    ("pg_get_expr", "text oid: text, text oid bool: text"),
-    ("pg_get_serial_sequence", "text text: text"),
-    ("pg_table_is_visible", "oid: bool"),
     ("pg_backend_pid", ": int4"),
     (
         "pg_advisory_lock pg_advisory_lock_shared pg_advisory_xact_lock \
@@ -40,63 +33,13 @@ pub(super) fn add(all: &mut Registry) {
     for (names, signatures) in SESSION {
         all.define(names, signatures, Body::Session);
     }
-    add_catalog(all);
     add_aggregates(all);
     all.define("row_number rank dense_rank", ": int8", Body::Window);
+    all.define("percent_rank cume_dist", ": float8", Body::Window);
+    all.define("ntile", "int4: int4", Body::Window);
+    all.define("nth_value", "any int4: any", Body::Window);
     all.define("lag lead", "any: any, any int4: any, any int4 any: any", Body::Window);
     all.define("first_value last_value", "any: any", Body::Window);
-}
-
-/// Adds the functions of the catalog that need no session.
-fn add_catalog(all: &mut Registry) {
-    all.add("current_database current_catalog", ": name stable", |_, _| Ok("postgres".into()));
-    all.add("current_schema", ": name stable", |_, _| Ok("public".into()));
-    all.add("current_schemas", "bool: _name stable", |a, _| {
-        Ok(["pg_catalog".into(), Value::from("public")][usize::from(!a[0].is_true())..]
-            .to_vec()
-            .into())
-    });
-    all.add("pg_encoding_to_char", "int4: name", |a, _| {
-        Ok(if a[0].int() == 6 { "UTF8" } else { "" }.into())
-    });
-    all.add("pg_collation_is_visible pg_function_is_visible", "oid: bool", |_, _| Ok(true.into()));
-    all.add("pg_is_in_recovery", ": bool stable", |_, _| Ok(false.into()));
-    all.add("pg_type_is_visible", "oid: bool", |a, _| {
-        Ok(Type::from_oid(a[0].int() as u32).map(|_| true).into())
-    });
-    all.add("format_type", "oid int4: text nullable stable", |a, e| {
-        let oid = a[0].int() as u32;
-        Ok(match Type::from_oid(oid) {
-            _ if a[0].is_null() => Value::Null,
-            None if let Some(found) = e.names.enumeration(oid) => (&found.name).into(),
-            None if let Some(found) = e.names.enumeration(oid.wrapping_sub(1)) => {
-                format!("{}[]", found.name).into()
-            }
-            Some(ty) if a[1].is_null() => ty.to_string().into(),
-            Some(ty) => ty.format(a[1].int() as i32).into(),
-            None => if a[0].int() == 0 { "-" } else { "???" }.into(),
-        })
-    });
-    all.add("to_regclass", "text: regclass stable", |a, environment| {
-        Ok(environment.names.find(Type::Regclass, a[0].text()).ok().into())
-    });
-    all.add("to_regtype", "text: regtype stable", |a, environment| {
-        Ok(environment.names.find(Type::Regtype, a[0].text()).ok().into())
-    });
-    let keywords =
-        Body::Set(|_, _| Ok(Box::new(crate::deparse::keywords().map(|it| Ok(it.into())))));
-    all.define("pg_get_keywords", ": text", keywords);
-    // There are no functions of users, comments, triggers, statistics, publications or partitions.
-    all.add("pg_get_function_result pg_get_function_arguments", "oid: text", |_, _| {
-        Ok(Value::Null)
-    });
-    all.add("obj_description", "oid: text, oid name: text", |_, _| Ok(Value::Null));
-    all.add("col_description", "oid int4: text", |_, _| Ok(Value::Null));
-    all.add("pg_get_triggerdef", "oid: text, oid bool: text", |_, _| Ok(Value::Null));
-    all.add("pg_get_statisticsobjdef_columns", "oid: text", |_, _| Ok(Value::Null));
-    all.add("pg_relation_is_publishable", "regclass: bool", |_, _| Ok(false.into()));
-    let nothing = Body::Set(|_, _| Ok(Box::new(std::iter::empty())));
-    all.define("pg_partition_ancestors", "regclass: regclass", nothing);
 }
 
 fn add_aggregates(all: &mut Registry) {

@@ -1,0 +1,42 @@
+//! The system's tables in FROM.
+
+use spanner_syntax::ast::Alias;
+use spanner_values::{Expr, Result, Type, overloads};
+
+use super::from::stored_fields;
+use super::{Binder, Field, Typed};
+use crate::plan::{Plan, Source, Tree};
+use crate::system::SystemTable;
+
+impl Binder<'_> {
+    /// Adds a table of the system. The column after its own is `tableoid`, which `*` leaves out.
+    pub(super) fn system_table(
+        &mut self,
+        table: &'static SystemTable,
+        alias: &Alias,
+    ) -> Result<Tree> {
+        self.reads_catalog = true;
+        self.has_system_table = true;
+        let mut fields = stored_fields(table.oid, &table.columns);
+        for (place, function) in &table.computed {
+            let call = Expr::Call(&overloads(function)[0], vec![Expr::Column(*place)]);
+            fields[*place].value.expr = call;
+        }
+        let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
+        self.level().table_oids.push((alias.name.clone(), columns.end - 1));
+        let source = Source::Plan(Plan::System(table).into());
+        Ok(Tree::Leaf { source, columns, captures: Vec::new() })
+    }
+
+    /// Returns the column `tableoid` of a system table in the innermost query, if a name means it.
+    pub(super) fn table_oid(&mut self, table: Option<&str>, name: &str) -> Option<Field> {
+        let level = self.levels.last()?;
+        let is_meant = |alias: &str| table.map_or(level.tables.len() == 1, |it| it == alias);
+        let is_in_scope = |alias: &str| level.tables.iter().any(|it| it.0 == alias);
+        let mut all = level.table_oids.iter();
+        let (_, column) =
+            all.find(|it| name == "tableoid" && is_meant(&it.0) && is_in_scope(&it.0))?;
+        let field = Field::new(name, Typed::new(Expr::Column(*column), Type::Oid));
+        Some(self.reach(self.levels.len() - 1, field))
+    }
+}

@@ -1,0 +1,116 @@
+//! Reads the system's tables, and runs the functions of the catalog that read stored data.
+
+use spanner_values::{Result, Row, Value, error, fail};
+
+use super::Context;
+use crate::catalog::{Class, Namespace, Relation, Scope, index_prefix, privilege};
+use crate::store::{Access, Cursor, prefix_span};
+use crate::system::{self, SessionState, SystemTable};
+
+impl Context {
+    pub(super) fn system_rows(&mut self, table: &SystemTable) -> Vec<Row> {
+        let catalog =
+            self.frame.listed.get_or_insert_with(|| self.transaction.listed_catalog()).clone();
+        let show = |name: &str| self.show(name).unwrap_or_default();
+        let session =
+            SessionState { settings: &self.settings, show: &show, rows: &self.frame.session };
+        table.rows(&self.namespace_in(&catalog), &session)
+    }
+
+    /// Calls a function of the catalog, whose arguments are not NULL.
+    pub(super) async fn system_call(&mut self, name: &str, arguments: &[Value]) -> Result<Value> {
+        let oid = arguments.first().map_or(0, |it| it.int() as u32);
+        let names = self.namespace();
+        Ok(match name {
+            "sequence/last_value" => self.sequence_state(oid).await?.0.into(),
+            "sequence/is_called" => self.sequence_state(oid).await?.1.into(),
+            "pg_sequence_last_value" => {
+                let Some(sequence @ Relation::Sequence(_)) = names.catalog.relations.get(&oid)
+                else {
+                    fail!(WRONG_OBJECT, "the relation with OID {oid} is not a sequence");
+                };
+                names.check_relation(
+                    names.scope.role,
+                    sequence,
+                    &[privilege::SELECT, privilege::USAGE],
+                )?;
+                let (value, is_called) = self.sequence_state(oid).await?;
+                is_called.then_some(value).into()
+            }
+            "pg_database_size" => {
+                self.count_bytes(database_prefixes(&names, &arguments[0])?).await?
+            }
+            _ if name.ends_with("_size") => match relation_prefixes(&names, name, oid)? {
+                Some(prefixes) => self.count_bytes(prefixes).await?,
+                None => Value::Null,
+            },
+            _ => system::call(name, arguments, &names, &self.settings)?,
+        })
+    }
+
+    /// Returns the bytes of the committed keys with some prefixes, and of their latest values.
+    async fn count_bytes(&mut self, prefixes: Vec<Vec<u8>>) -> Result<Value> {
+        let mut bytes = 0;
+        for prefix in prefixes {
+            let mut cursor = [Cursor::scan(prefix_span(&prefix), false, None)];
+            while !cursor[0].is_done() {
+                // A transaction of its own takes no lock for the caller.
+                let mut own = self.transaction.helper();
+                let page = own.fetch(&mut cursor, usize::MAX, Access::Latest).await?.remove(0);
+                bytes += page.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
+                self.tick(page.len()).await?;
+            }
+        }
+        Ok(bytes.into())
+    }
+}
+
+/// Returns the prefixes of the keys that a function of sizes counts. A primary key has none of its
+/// own, because it holds the rows.
+fn relation_prefixes(names: &Namespace, function: &str, oid: u32) -> Result<Option<Vec<Vec<u8>>>> {
+    let counts_rows = function != "pg_indexes_size";
+    let counts_indexes = matches!(function, "pg_indexes_size" | "pg_total_relation_size");
+    if oid < crate::catalog::FIRST_OID {
+        // The rows of the system's tables are computed.
+        return Ok(Some(Vec::new()));
+    } else if let Some(relation) = names.relations().find(|it| it.oid() == oid) {
+        let is_counted = |number: &u8| if *number == 0 { counts_rows } else { counts_indexes };
+        let numbers = index_numbers(relation).into_iter().filter(is_counted);
+        return Ok(Some(numbers.map(|number| index_prefix(oid, number)).collect()));
+    }
+    Ok(names.indexes().find(|it| it.1.oid == oid).map(|(table, index)| {
+        Vec::from_iter(
+            (counts_rows && index.number != 0).then(|| index_prefix(table.oid, index.number)),
+        )
+    }))
+}
+
+fn database_prefixes(names: &Namespace, database: &Value) -> Result<Vec<Vec<u8>>> {
+    let found = match database {
+        Value::Int(oid) => {
+            names.catalog.object(*oid as u32).filter(|it| it.class() == Class::Database)
+        }
+        _ => names.catalog.object_named(Class::Database, database.text()),
+    };
+    let found = found.ok_or_else(|| error!(UNDEFINED_DATABASE, "the database does not exist"))?;
+    names.check_object(found, privilege::CONNECT)?;
+    let scope = Scope { database: found.oid, ..Scope::default() };
+    let other = Namespace { catalog: names.catalog.clone(), scope };
+    let of_relation = |it: &Relation| {
+        let oid = it.oid();
+        index_numbers(it).into_iter().map(move |number| index_prefix(oid, number))
+    };
+    Ok(other.relations().flat_map(of_relation).collect())
+}
+
+/// Returns 0 for the rows of a relation, and the numbers of its other indexes.
+fn index_numbers(relation: &Relation) -> Vec<u8> {
+    match relation {
+        Relation::Table(table) => {
+            let others = table.indexes.iter().map(|it| it.number).filter(|it| *it != 0);
+            std::iter::once(0).chain(others).collect()
+        }
+        Relation::Sequence(_) => vec![0],
+        Relation::View(_) => Vec::new(),
+    }
+}
