@@ -11,7 +11,7 @@ use spanner_values::{Deparser, Expr, quote_name};
 
 use super::literals::{Literals, append_tokens, neutral_environment};
 use super::{Binder, Field};
-use crate::catalog::{Catalog, Namespace, Relation, Table, View};
+use crate::catalog::{Namespace, Table, View};
 
 /// The replacements in one text.
 pub(super) struct Spelling {
@@ -92,16 +92,6 @@ pub fn spell_view(names: &Arc<Namespace>, view: &View) -> String {
 /// Returns a stored expression of a table as a session sees it.
 pub fn show_expression(names: &Arc<Namespace>, table: &Table, text: &str) -> String {
     StoredText::Expression(table, text).show(names)
-}
-
-/// Returns a catalog whose views have the definitions that clients see.
-pub fn spell_views(names: &Arc<Namespace>) -> Catalog {
-    let mut shown = Catalog::clone(&names.catalog);
-    for view in names.views() {
-        let text = spell_view(names, view);
-        shown.put(Relation::View(View { text, ..View::clone(view) }.into()));
-    }
-    shown
 }
 
 impl Binder<'_> {

@@ -5,6 +5,7 @@
 mod alteration;
 pub mod ast;
 mod change;
+mod cursors;
 mod definition;
 mod expression;
 mod lexer;
