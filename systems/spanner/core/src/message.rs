@@ -118,11 +118,25 @@ pub enum Attempt {
 pub struct Status {
     pub replicas: u64,
     pub leaders: u64,
-    /// The size of its replicas in MiB.
+    /// The size of its replicas in MiB, and [`Status::KNOWS_PATIENCE`].
     pub mebibytes: u64,
     /// The oldest time that its clients have recently read.
     pub hold: Option<Timestamp>,
     pub is_stopping: bool,
+}
+
+impl Status {
+    /// The bit in `mebibytes` of a node that knows patient transactions. Earlier versions could not
+    /// decode another field, but they shift this bit out.
+    pub const KNOWS_PATIENCE: u64 = 1 << 63;
+
+    pub fn bytes(&self) -> u64 {
+        (self.mebibytes & !Status::KNOWS_PATIENCE) << 20
+    }
+
+    pub fn knows_patience(&self) -> bool {
+        self.mebibytes & Status::KNOWS_PATIENCE != 0
+    }
 }
 
 /// A request to the leader of a range. Each may be lost, repeated or late.

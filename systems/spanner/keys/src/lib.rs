@@ -79,6 +79,8 @@ pub enum Request {
     /// Lets a transaction's call in flight fail with [`Refusal::Busy`] as soon as it waits for a
     /// lock, and returns [`Response::Done`]. After a read, the transaction keeps its locks.
     Withdraw(TransactionNumber),
+    /// Returns [`Response::IsUpgraded`].
+    IsUpgraded,
 }
 
 /// A read-write transaction.
@@ -239,6 +241,9 @@ pub enum Response {
     Now(Timestamp, Timestamp),
     /// Any other call has succeeded.
     Done,
+    /// Whether all nodes run a version that knows [`PATIENT`] transactions. Until then, those have
+    /// none of their guarantees.
+    IsUpgraded(bool),
 }
 
 /// The result of one read.

@@ -88,6 +88,9 @@ impl ModelMap {
                 let arrival = now + self.delay();
                 self.replies.insert((arrival, id), (node, Ok(Response::Now(time, time))));
             }
+            Request::IsUpgraded => {
+                self.replies.insert((now, id), (node, Ok(Response::IsUpgraded(true))));
+            }
             // The model has no ranges, and its clients set no `lock_timeout`.
             Request::Split(_) | Request::Withdraw(_) => {}
         }

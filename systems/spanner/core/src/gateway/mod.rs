@@ -23,7 +23,7 @@ use served::Output;
 use spanner_keys::{Refusal, Request, Response, SessionNumber, Timestamp, TransactionNumber};
 use truetime::{Status, TrueTime};
 
-use crate::message::{Answer, Message, RangeId, RangeRequest, RequestId};
+use crate::message::{self, Answer, Message, RangeId, RangeRequest, RequestId};
 use crate::mutant::Mutant;
 use crate::node::{Counts, Local, Node, Reply, Timer};
 use crate::range::Range;
@@ -49,6 +49,7 @@ pub struct Context<'a> {
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
     pub time: &'a TrueTime,
+    pub statuses: &'a BTreeMap<NodeId, message::Status>,
     /// The size of the replicas on the fullest node.
     pub fullest: u64,
     pub counts: &'a mut Counts,
@@ -143,7 +144,7 @@ impl Gateway {
             }
             Request::Read { view, .. } => (view.locker().map(|(it, _)| it.number), view.session()),
             Request::Commit { transaction, .. } => (Some(transaction.number), transaction.session),
-            Request::Now | Request::Split(_) => (None, 0),
+            Request::Now | Request::Split(_) | Request::IsUpgraded => (None, 0),
         };
         if let Some(number) = transaction {
             self.begin_call(number, session, id, cx);
@@ -352,6 +353,9 @@ impl Gateway {
                 }
             }
             Request::Split(key) => Job::Split(Bytes::copy_from_slice(key)),
+            Request::IsUpgraded => {
+                return Some((Ok(Response::IsUpgraded(cx.is_upgraded()?)), Timestamp(0)));
+            }
             Request::Now | Request::Abort(_) | Request::Withdraw(_) => {
                 return Some((Ok(Response::Now(earliest, now)), Timestamp(0)));
             }
@@ -369,6 +373,19 @@ impl Gateway {
 impl Context<'_> {
     fn is_mutant(&self, mutant: Mutant) -> bool {
         self.local.mutant == Some(mutant)
+    }
+
+    /// Returns whether all nodes know patient transactions, or `None` while a status is due.
+    fn is_upgraded(&self) -> Option<bool> {
+        let mut is_upgraded = true;
+        for peer in self.groups.peers() {
+            match self.statuses.get(&peer) {
+                Some(status) => is_upgraded &= status.knows_patience(),
+                None if self.groups.silence(peer)? > self.local.settings.groups.election => {}
+                None => return None,
+            }
+        }
+        Some(is_upgraded)
     }
 
     fn has_passed(&self, time: Timestamp) -> bool {

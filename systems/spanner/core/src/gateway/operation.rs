@@ -125,7 +125,7 @@ fn check(request: &Request) -> Result<(), Refusal> {
             }
         }),
         Request::Split(it) => key(it),
-        Request::Abort(_) | Request::Withdraw(_) | Request::Now => Ok(()),
+        Request::Abort(_) | Request::Withdraw(_) | Request::Now | Request::IsUpgraded => Ok(()),
     }
 }
 
@@ -183,6 +183,7 @@ impl Display for Operation {
             Request::Abort(number) => write!(f, "abort {number}"),
             Request::Withdraw(number) => write!(f, "withdraw {number}"),
             Request::Now => f.write_str("now"),
+            Request::IsUpgraded => f.write_str("is upgraded"),
             Request::Split(key) => write!(f, "split at {}", Key(key)),
         }
     }

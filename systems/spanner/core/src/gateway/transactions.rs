@@ -71,12 +71,6 @@ impl Gateway {
         id.boot != boot || self.transactions.get(&id.number).is_none_or(|open| open.is_aborted)
     }
 
-    /// Returns the transactions that may have locks, each with its session.
-    pub fn lockers(&self) -> impl Iterator<Item = (TransactionNumber, SessionNumber)> {
-        let live = self.transactions.iter().filter(|(_, open)| !open.is_aborted);
-        live.map(|(number, open)| (*number, open.session))
-    }
-
     /// Notes the next call of a transaction. It ends an earlier read, whose caller has left.
     pub(super) fn begin_call(
         &mut self,

@@ -1,14 +1,15 @@
 //! Ends the calls that wait for locks: at the wish of their client, or to break a deadlock.
 //!
-//! Wound-wait allows no deadlock, but patient transactions take no part in it. So leaders search
-//! for cycles by *edge chasing* (Chandy, Misra and Haas, 1983). The path of a search goes from a
-//! request that waits to the gateway of each holder, from there to the requests of that holder's
-//! session, and so on. A path that returns to its first request is a cycle.
+//! Wound-wait allows no deadlock, but patient transactions and reads without locks take no part in
+//! it. So leaders search for cycles by *edge chasing* (Chandy, Misra and Haas, 1983). The path of a
+//! search goes from a request that waits to the gateway of each holder, from there to the requests
+//! of that holder's session, and so on. A path that returns to its first request is a cycle.
 
 use spanner_keys::{Refusal, Timestamp, TransactionNumber};
 
 use super::{Context, Gateway, Job, Requests, Task};
 use crate::message::{Message, RangeRequest, RequestId, TransactionId, Waiter};
+use crate::mutant::Mutant;
 
 impl Gateway {
     /// Continues a search for a deadlock at the holder of a lock.
@@ -86,13 +87,17 @@ impl Requests {
 /// Interrupts one request of a cycle. Every search that finds the cycle chooses the same one.
 ///
 /// It prefers a transaction that is not patient, whose client expects conflicts. Next comes a
-/// commit, which may block reads, and last the youngest transaction.
+/// commit, which may block reads, and last the youngest transaction. A cycle without a patient
+/// transaction ends with a wound, like any other conflict among its members.
 fn break_cycle(cycle: &[Waiter], cx: &mut Context<'_>) {
-    let rank =
-        |waiter: &&Waiter| waiter.owner.map(|it| (!it.id.is_patient(), waiter.is_commit, it));
-    let lockers = cycle.iter().filter(|waiter| waiter.owner.is_some());
-    if let Some(victim) = lockers.max_by_key(rank) {
+    let lockers = || cycle.iter().filter_map(|waiter| Some((waiter, waiter.owner?)));
+    let last = lockers().max_by_key(|(it, owner)| (!owner.id.is_patient(), it.is_commit, *owner));
+    let Some((victim, owner)) = last else { return };
+    if lockers().any(|(_, owner)| owner.id.is_patient()) {
         // Harmless to forget: any call may fail.
         cx.out.send(victim.gateway, Message::Interrupt(victim.request, Refusal::Deadlock));
+    } else if !cx.is_mutant(Mutant::NoWounds) {
+        // Harmless to forget: any transaction may be aborted.
+        cx.out.send(victim.gateway, Message::Wounded(owner.id));
     }
 }

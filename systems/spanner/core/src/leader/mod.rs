@@ -295,7 +295,6 @@ impl Leader {
                 waiter: parked.contender().map(|it| it.id),
                 holder: *holders.last()?,
                 time,
-                holders: holders.clone(),
             })
         })
     }

@@ -2,6 +2,7 @@
 //!
 //! Transactions that are not patient follow wound-wait among each other (Rosenkrantz et al., 1978).
 //! A wait of or for a patient one has no limit, so it begins the searches of `gateway/waits.rs`.
+//! So does a read without locks: the prepared commit that it waits for may wait for its session.
 
 use alloc::vec::Vec;
 
@@ -172,7 +173,7 @@ impl Parked {
         let overdue = (cx.local.now - self.since).checked_sub(settings.wound_delay);
         self.searches.clear();
         if overdue.is_some_and(|it| it.is_multiple_of(settings.retry.max(1)))
-            && self.involves_patience()
+            && (self.involves_patience() || self.contender().is_none())
         {
             self.pass_search(Vec::new(), cx);
         }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use model::{Moment, NodeId, Process};
 use replica::{ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
-use spanner_keys::{Refusal, Request, Response, SessionNumber, TransactionNumber};
+use spanner_keys::{Refusal, Request, Response};
 use truetime::MachineTime;
 
 use super::Member;
@@ -85,8 +85,6 @@ pub struct Overview {
     pub waits: Vec<Wait>,
     /// Half of the width of TrueTime's interval, unless the node has no time.
     pub epsilon: Option<Duration>,
-    /// The transactions of this node's clients that may have locks, each with its session.
-    pub lockers: Vec<(TransactionNumber, SessionNumber)>,
 }
 
 /// A request that waits for a lock.
@@ -102,8 +100,6 @@ pub struct Wait {
     pub holder: TransactionId,
     /// How long the request has waited.
     pub time: Duration,
-    /// All transactions whose locks exclude the request, with `holder`.
-    pub holders: Vec<TransactionId>,
 }
 
 /// A timer of a node or of one of its parts.
@@ -199,6 +195,7 @@ impl Display for Reply {
             Reply::Keys(Ok(Response::Committed(at))) => write!(f, "committed at {}", at.0),
             Reply::Keys(Ok(Response::Now(from, to))) => write!(f, "now {}..{}", from.0, to.0),
             Reply::Keys(Ok(Response::Done)) => f.write_str("done"),
+            Reply::Keys(Ok(Response::IsUpgraded(answer))) => write!(f, "upgraded: {answer}"),
             Reply::Keys(Err(refusal)) => write!(f, "{refusal:?}"),
             Reply::Later(_) => f.write_str("later"),
             Reply::Member(reply) => reply.fmt(f),

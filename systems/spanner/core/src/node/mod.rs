@@ -191,11 +191,12 @@ impl Node {
         out: &mut Out<Node>,
         run: impl FnOnce(&mut Gateway, &mut gateway::Context<'_>),
     ) {
-        let Node { local, groups, time, counts, .. } = self;
+        let Node { local, groups, time, counts, statuses, .. } = self;
         // The size of a dead node never falls.
-        let live = self.statuses.iter().filter(|(node, _)| groups.is_live(**node));
-        let fullest = live.map(|(_, status)| status.mebibytes << 20).fold(groups.size(), Ord::max);
-        run(&mut self.gateway, &mut gateway::Context { local, groups, time, fullest, counts, out });
+        let live = statuses.iter().filter(|(node, _)| groups.is_live(**node));
+        let fullest = live.map(|(_, status)| status.bytes()).fold(groups.size(), Ord::max);
+        let mut cx = gateway::Context { local, groups, time, statuses, fullest, counts, out };
+        run(&mut self.gateway, &mut cx);
     }
 
     /// Sends a message to all other members.

@@ -81,7 +81,6 @@ impl Node {
             ranges: self.local.routes.all().cloned().collect(),
             waits: waits.take(MAX_WAITS).collect(),
             epsilon: self.time.now(now).map(truetime::Interval::epsilon),
-            lockers: self.gateway.lockers().collect(),
         }
     }
 }

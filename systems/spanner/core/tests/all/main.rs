@@ -8,5 +8,6 @@ mod members;
 mod ranges;
 mod reads;
 mod takeover;
+mod waits;
 
 pinned::tests!(&spanner::lab::entries()[..1]);

@@ -139,6 +139,7 @@ impl Context {
         if self.advisory.held.len() >= MAX_LOCKS {
             fail!(LIMIT_EXCEEDED, "a session may have at most {MAX_LOCKS} advisory locks");
         }
+        self.transaction.require_upgrade("advisory locks").await?;
         let mut passer = self.patient_helper();
         let mut new = self.patient_helper();
         let holder = match self.advisory.held.get_mut(name) {

@@ -18,6 +18,9 @@ use crate::store::{
     Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
 };
 
+/// The rows that SKIP LOCKED first tests in one call, once it has met a locked one.
+const FIRST_PEEK: usize = 16;
+
 impl Operator {
     /// Locks no more rows than its reader wants.
     pub(super) async fn lock(
@@ -33,11 +36,39 @@ impl Operator {
         }
         self.inputs[0].keeps_all = !tables.is_empty();
         let mut rows = self.pull(context, want).await?;
-        for table in tables {
+        for table in &tables {
             rows = context.lock_rows(table, &locking.conditions, rows).await?;
+        }
+        if let Some(table) = tables.first()
+            && table.lock.wait == LockWait::SkipLocked
+            && rows.is_empty()
+            && !self.is_done
+            && !context.frame.is_row_by_row
+        {
+            self.skip_locked_rows(table, context).await?;
         }
         self.output.extend(rows);
         Ok(())
+    }
+
+    /// Drops locked rows from the input until it finds a free one. Each call tests many rows.
+    async fn skip_locked_rows(&mut self, table: &LockedTable, context: &mut Context) -> Result<()> {
+        let input = &mut self.inputs[0];
+        let mut count = FIRST_PEEK;
+        loop {
+            let rows = input.next(context, count).await?;
+            let keys = row_keys(table, &rows);
+            let access = Access::Peeked(table.lock.mode());
+            let outcomes = context.transaction.lock_all(&keys, access).await?;
+            let locked = outcomes.iter().take_while(|it| **it == Locked::Busy).count();
+            if rows.is_empty() || locked < rows.len() {
+                for row in rows.into_iter().skip(locked).rev() {
+                    input.output.push_front(row);
+                }
+                return Ok(());
+            }
+            count = count.saturating_mul(2);
+        }
     }
 }
 
@@ -71,6 +102,7 @@ impl Context {
         } else if self.is_read_only {
             fail!(READ_ONLY, "cannot execute LOCK TABLE in a read-only transaction");
         }
+        self.transaction.require_upgrade("LOCK TABLE").await?;
         self.transaction.become_patient();
         self.transaction.begin_writing()?;
         self.transaction.lock_reads().await?;
@@ -126,7 +158,7 @@ impl Context {
         rows: Vec<Row>,
     ) -> Result<Vec<Row>> {
         let last = table.columns.end - 1;
-        let keys = Vec::from_iter(rows.iter().map(|row| Bytes::copy_from_slice(row[last].bytes())));
+        let keys = row_keys(table, &rows);
         let outcomes = self.take_row_locks(&keys, table.lock).await?;
         if !table.lock.is_current {
             let is_key_share = table.lock.strength == LockStrength::KeyShare;
@@ -141,11 +173,12 @@ impl Context {
         }
         let keeps_versions = self.transaction.is_repeatable() && !table.lock.is_current;
         let mut kept = Vec::with_capacity(rows.len());
-        for (row, outcome) in rows.into_iter().zip(outcomes) {
+        let mut changed = Vec::new();
+        for ((row, key), outcome) in rows.into_iter().zip(keys).zip(outcomes) {
             match outcome {
                 Locked::Busy if table.lock.wait == LockWait::SkipLocked => {}
                 Locked::Busy => return Err(row_is_locked(&table.table.name)),
-                Locked::Found(None) => self.note_vanished_row(table)?,
+                Locked::Found(None) => changed.push(key),
                 Locked::Found(Some(_)) if keeps_versions => kept.push(row),
                 Locked::Found(Some(value)) => {
                     let mut latest = row.clone();
@@ -153,12 +186,16 @@ impl Context {
                     own.fill(Value::Null);
                     decode_row(&value, |column| table.used[column], own)?;
                     let is_same = latest.iter().zip(&row).all(|(new, old)| new.is_identical(old));
+                    if !is_same {
+                        changed.push(key);
+                    }
                     if is_same || self.passes_again(conditions, &mut latest).await? {
                         kept.push(latest);
                     }
                 }
             }
         }
+        self.follow_moved_rows(table, &changed).await?;
         Ok(kept)
     }
 
@@ -193,16 +230,16 @@ impl Context {
         }
     }
 
-    /// Lets the statement begin again if a row that is gone may live on under another primary key.
-    fn note_vanished_row(&mut self, table: &LockedTable) -> Result<()> {
+    /// Fails if one of these changed rows lives on under another primary key, where the statement
+    /// would miss it. The statement then begins again, if it can.
+    async fn follow_moved_rows(&mut self, table: &LockedTable, changed: &[Bytes]) -> Result<()> {
         if table.lock.is_current {
-            self.frame.has_missed_row = true;
+            self.frame.has_missed_row |= !changed.is_empty();
         } else if table.may_move
             && table.lock.wait != LockWait::SkipLocked
-            && self.may_restart
-            && !self.sequences.has_set
+            && self.transaction.has_moved(changed).await?
         {
-            self.must_restart = true;
+            self.must_restart = self.may_restart && !self.sequences.has_set;
             return Err(concurrent_update());
         }
         Ok(())
@@ -233,4 +270,9 @@ impl Context {
             }
         })
     }
+}
+
+/// Returns the keys of one table's parts of wide rows.
+fn row_keys(table: &LockedTable, rows: &[Row]) -> Vec<Bytes> {
+    rows.iter().map(|row| Bytes::copy_from_slice(row[table.columns.end - 1].bytes())).collect()
 }

@@ -12,7 +12,11 @@
 //!
 //! A reader could lose that race for ever. So the transaction after a conflict locks its reads at
 //! once, with the age of the loser. It returns to a snapshot unless it soon writes.
+//!
+//! Earlier versions run every transaction as a serializable one, and take no locks that the weaker
+//! levels could rely on. So all transactions are serializable until the last node is upgraded.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Request, Response, Scan, Timestamp, View};
@@ -89,6 +93,14 @@ impl Transaction {
         }
     }
 
+    /// Fails unless all nodes know patient transactions.
+    pub async fn require_upgrade(&self, feature: &str) -> Result<()> {
+        if !self.is_upgraded().await? {
+            fail!(PREREQUISITE, "{feature} cannot be used until all nodes are upgraded");
+        }
+        Ok(())
+    }
+
     /// Takes the transaction out of wound-wait, unless it has locks already.
     pub fn become_patient(&mut self) {
         if !self.has_locks {
@@ -104,6 +116,7 @@ impl Transaction {
 
     /// Takes the snapshot of a repeatable transaction, unless it has one.
     pub async fn begin_snapshot(&mut self, may_write: bool) -> Result<()> {
+        self.settle_isolation().await?;
         if self.isolation == Isolation::RepeatableRead && self.mode == Mode::Strong {
             self.log = may_write.then(ReadLog::default);
             self.read(Vec::new(), Access::Query).await?;
@@ -151,6 +164,7 @@ impl Transaction {
 
     /// Prepares for a change of the schema.
     pub async fn begin_defining(&mut self) -> Result<()> {
+        self.settle_isolation().await?;
         if self.mode == Mode::Committed {
             return self.begin_writing();
         }
@@ -268,6 +282,23 @@ impl Transaction {
             buffer.range(&prefix_span(&oid.to_be_bytes())).next().is_some()
                 || unguarded.values().any(|table| *table == oid)
         });
+    }
+
+    /// Makes the transaction serializable if the cluster cannot serve its level yet.
+    async fn settle_isolation(&mut self) -> Result<()> {
+        if self.isolation != Isolation::Serializable && !self.is_upgraded().await? {
+            self.set_isolation(Isolation::Serializable);
+        }
+        Ok(())
+    }
+
+    async fn is_upgraded(&self) -> Result<bool> {
+        if !self.signal.is_upgraded.load(Relaxed) {
+            let call = self.race(self.database.map.call(Request::IsUpgraded));
+            let response = call.await?.map_err(refusal_error)?;
+            self.signal.is_upgraded.store(response == Response::IsUpgraded(true), Relaxed);
+        }
+        Ok(self.signal.is_upgraded.load(Relaxed))
     }
 
     /// Makes the transaction a writer whose reads take locks.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use spanner_keys::{Lock, Page, Read, Request, Scan, Span, Timestamp, View, successor};
+use spanner_keys::{Lock, Page, Read, Refusal, Request, Scan, Span, Timestamp, View, successor};
 use spanner_values::{Expr, Result, Type};
 
 use super::cursor::{Cursor, PAGE_ROWS, prefix_span};
@@ -48,7 +48,8 @@ impl LockSpace {
 /// Returns the key whose lock protects the existence and the unique values of a row.
 ///
 /// A foreign key shares it, so the row's other columns can still change. It directly follows the
-/// row, so one request takes both locks, and a lock on a span of rows covers it.
+/// row, so one request takes both locks, and a lock on a span of rows covers it. It never has a
+/// value. A transaction that gives the row another key deletes it, which leaves a version.
 pub fn key_lock(row: &[u8]) -> Bytes {
     successor(row)
 }
@@ -90,6 +91,30 @@ impl Transaction {
     pub async fn check_unchanged(&mut self, keys: &[Bytes]) -> Result<()> {
         if let (true, Mode::At(time)) = (self.is_repeatable(), self.mode) {
             self.get_all(keys, Access::Unchanged(time)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether one of these locked rows has got another key since the statement's snapshot.
+    pub async fn has_moved(&mut self, rows: &[Bytes]) -> Result<bool> {
+        let Some(time) = self.statement_time else { return Ok(false) };
+        for rows in rows.chunks(self.page_rows()) {
+            let view = View::Unchanged(self.id.session, time);
+            let reads = rows.iter().map(|row| Read::Get(key_lock(row))).collect();
+            match self.call_read(view, self.snapshot.known, reads).await? {
+                Ok(_) => {}
+                Err(Refusal::Changed) => return Ok(true),
+                Err(refusal) => return Err(refusal_error(refusal)),
+            }
+        }
+        Ok(false)
+    }
+
+    /// Fails if the transaction has lost a lock. At the weaker levels no other read finds that out.
+    pub async fn confirm_kept_locks(&mut self) -> Result<()> {
+        if self.has_locks {
+            let view = View::Locked(self.id, Lock::Shared);
+            self.call_read(view, self.snapshot.known, Vec::new()).await?.map_err(refusal_error)?;
         }
         Ok(())
     }

@@ -54,6 +54,7 @@ impl Map for MemoryMap {
                 Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done))
             }
             Request::Now => Ok(Response::Now(now, now)),
+            Request::IsUpgraded => Ok(Response::IsUpgraded(true)),
             Request::Split(_) | Request::Withdraw(_) => Ok(Response::Done),
         }))
     }

@@ -33,6 +33,8 @@ pub enum Access {
     Locked(Lock),
     /// Like `Locked`, but a read that would wait is skipped.
     Tried(Lock),
+    /// Like `Tried`, but it takes no lock.
+    Peeked(Lock),
 }
 
 impl From<Lock> for Access {
@@ -60,6 +62,10 @@ impl Transaction {
         self.reads += 1;
         let is_locking =
             self.mode == Mode::Locking && matches!(access, Access::Locked(_) | Access::Tried(_));
+        if is_locking && self.id.is_patient() {
+            // The map does not keep the reads of a patient transaction in one state.
+            Box::pin(self.confirm_kept_locks()).await?;
+        }
         if locks_log {
             let is_same = self.log.as_ref().is_some_and(|log| log.agrees_with(&reads, &pages));
             self.end_unlocked_reads(is_same)?;
@@ -156,6 +162,7 @@ impl Transaction {
             (Access::Unchanged(time), _) => View::Unchanged(self.id.session, time),
             (Access::Locked(lock), _) => View::Locked(self.id, lock),
             (Access::Tried(lock), _) => View::Tried(self.id, lock),
+            (Access::Peeked(lock), _) => View::Peeked(self.id, lock),
         }
     }
 

@@ -22,6 +22,8 @@ pub struct Signal {
     waker: Mutex<Option<Waker>>,
     /// The earliest time that the session may still read, or 0.
     held_time: AtomicU64,
+    /// Whether the session has learned that all nodes know patient transactions.
+    pub(super) is_upgraded: AtomicBool,
 }
 
 impl Signal {

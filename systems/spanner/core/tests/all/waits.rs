@@ -1,0 +1,51 @@
+//! Stories of waits that no wound ends, and of the nodes that know nothing about them.
+
+use spanner::{Message, Mutant};
+use spanner_keys::{PATIENT, Refusal, Request, Response, Transaction, View};
+
+use crate::cluster::{commit, exclusive, get, put, value};
+use crate::commits::{catches, two_ranges};
+
+#[test]
+fn a_read_without_locks_aborts_a_prepared_commit_that_waits_for_its_session() {
+    catches(Mutant::NoWounds, |mut cluster| {
+        let old = Transaction { session: 7, ..cluster.begin() };
+        let young = cluster.begin();
+        cluster.get(2, exclusive(old), "a");
+        let writer = cluster.submit(1, commit(young, vec![put("a", "1"), put("z", "1")]));
+        cluster.run_for(50);
+        let reader = cluster.submit(2, get(View::Unlocked(old.session, None), "z"));
+        cluster.run_for(1000);
+        matches!(
+            [writer, reader].map(|mut it| cluster.poll(&mut it)),
+            [Some(Err(Refusal::Aborted(_))), Some(Ok(_))]
+        )
+    });
+}
+
+#[test]
+fn the_younger_of_two_patient_transactions_loses_their_deadlock() {
+    let mut cluster = two_ranges(None);
+    let [old, young] = [cluster.begin(), cluster.begin()]
+        .map(|it| Transaction { number: it.number | PATIENT, ..it });
+    cluster.get(0, exclusive(old), "a");
+    cluster.get(2, exclusive(young), "z");
+    let winner = cluster.submit(0, get(exclusive(old), "z"));
+    assert_eq!(cluster.call(2, get(exclusive(young), "a")), Err(Refusal::Deadlock));
+    assert_eq!(cluster.call(2, Request::Abort(young.number)), Ok(Response::Done));
+    assert_eq!(value(cluster.finish(winner)).as_deref(), Some("0"));
+}
+
+#[test]
+fn a_cluster_is_upgraded_once_no_status_is_of_an_earlier_version() {
+    let mut cluster = two_ranges(None);
+    cluster.hold("n1>n0 Status");
+    cluster.deliver(&[(1, 0, Message::Status(Default::default()))]);
+    cluster.run_for(10);
+    assert_eq!(cluster.call(0, Request::IsUpgraded), Ok(Response::IsUpgraded(false)));
+    cluster.take_held();
+    cluster.until("n1 has sent its status", |it| {
+        it.run_for(100);
+        it.call(0, Request::IsUpgraded) == Ok(Response::IsUpgraded(true))
+    });
+}
