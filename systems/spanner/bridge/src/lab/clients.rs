@@ -1,7 +1,8 @@
 //! The clients of a random run.
 //!
 //! One history runs on the simulated nodes, while the plan's operations split, merge and move the
-//! ranges. Before it, each operation also stands for some short histories without nodes.
+//! ranges. Before it, each operation also stands for some short histories without nodes. A run
+//! whose clients mix isolation levels has none of those.
 
 use std::collections::VecDeque;
 
@@ -11,16 +12,22 @@ use simulator::{Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Operation,
 use spanner::{Advice, Call, Reply};
 
 use super::host::Request;
+use super::levels::Levels;
+use super::link::Shared;
 use super::mix::{Mix, pick};
+use super::scripted::Scripted;
 use super::sessions::Sessions;
-use super::{replay, short};
+use super::short;
 
 /// The short histories of each operation. They then take most of the time of a run.
 const SHORT_HISTORIES: u64 = 3;
 
 /// Clients with served sessions on all nodes.
 #[derive(Default)]
-pub struct SqlClients;
+pub struct SqlClients {
+    /// The percentage of runs whose clients mix isolation levels.
+    pub levels: u64,
+}
 
 struct RunClients {
     sessions: Sessions,
@@ -41,6 +48,13 @@ impl Workload<Request, Output<Reply>> for SqlClients {
         plan: &Plan,
         _: DrawRequest<'a, Request>,
     ) -> Box<dyn Clients<Request, Output<Reply>> + 'a> {
+        let mut random = Random::child(plan.seed, "levels");
+        if random.chance(self.levels, 100) {
+            let count = plan.nodes.max(pick(&mut random, &[3, 4, 6]));
+            let world = Shared::new(random);
+            let levels = Levels::draw(&world, plan);
+            return RunClients::start(Sessions::start(world, levels, plan.nodes, count), plan);
+        }
         for operation in &plan.operations {
             let mut seeds = Random::child(plan.seed, &format!("histories {}", operation.count));
             for seed in (0..SHORT_HISTORIES).map(|_| seeds.bits()) {
@@ -55,12 +69,7 @@ impl Workload<Request, Output<Reply>> for SqlClients {
         let mut random = Random::child(plan.seed, "sessions");
         let mix = Mix::draw(&mut random);
         let count = plan.nodes.max(pick(&mut random, &[3, 4, 6]));
-        Box::new(RunClients {
-            sessions: Sessions::start(random, mix, plan.nodes, count, "serializable"),
-            seed: plan.seed,
-            nodes: plan.nodes,
-            operations: plan.operations.iter().copied().collect(),
-        })
+        RunClients::start(Scripted::start(random, mix, plan.nodes, count, "serializable"), plan)
     }
 }
 
@@ -104,7 +113,7 @@ impl Clients<Request, Output<Reply>> for RunClients {
     }
 
     fn check_history(&self) -> HistoryVerdict {
-        replay::check(&self.sessions.world.lock().history, None)
+        self.sessions.check_history()
     }
 
     fn settled(&self) -> Result<(), String> {
@@ -113,6 +122,11 @@ impl Clients<Request, Output<Reply>> for RunClients {
 }
 
 impl RunClients {
+    fn start(sessions: Sessions, plan: &Plan) -> Box<RunClients> {
+        let operations = plan.operations.iter().copied().collect();
+        Box::new(RunClients { sessions, seed: plan.seed, nodes: plan.nodes, operations })
+    }
+
     fn change_range(&mut self, operation: Operation) {
         let mut random = Random::child(self.seed, &format!("range {}", operation.count));
         let node = NodeId(random.below(self.nodes as u64) as u16);

@@ -17,7 +17,7 @@ pub struct History {
     /// The commits with writes, except the steps of sequences.
     pub commits: Vec<Commit>,
     /// The first violation that a client has noticed itself.
-    violation: Option<String>,
+    pub violation: Option<String>,
     pub draws: Draws,
     /// The state after the commits, in the order in which their clients learned of them. It guides
     /// the authors of scripts, and no check uses it.

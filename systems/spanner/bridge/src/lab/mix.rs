@@ -202,7 +202,7 @@ pub fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 }
 
 /// Draws one choice, a few, or many.
-fn some<T: Copy>(random: &mut Random, choices: &[T]) -> Vec<T> {
+pub fn some<T: Copy>(random: &mut Random, choices: &[T]) -> Vec<T> {
     (0..pick(random, &[1, 2, 3, 8])).map(|_| pick(random, choices)).collect()
 }
 

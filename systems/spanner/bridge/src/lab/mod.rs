@@ -4,6 +4,7 @@
 //! savepoints, cursors and sequences, cancel statements, and let them time out. A session is a
 //! future, which cannot be cloned, so it belongs to the workload. A crash of its node drops it,
 //! with that node's caches. Each run also has many short histories on a model of the map.
+//! All of that is serializable. In some runs the clients mix isolation levels instead (`levels/`).
 //!
 //! | what is checked | where |
 //! |---|---|
@@ -16,7 +17,7 @@
 //! | no sequence without a cache returns a value during an open restart | `restarts.rs` |
 //! | a block's status, savepoints, cursor and settings follow its statements | `expectation.rs` |
 //! | a cancelled statement ends, and no transaction keeps its locks | `connection/` |
-//! | after the faults, clients read the tables and indexes, and leave no memory | `sessions.rs` |
+//! | after the faults, clients read the tables and indexes, and leave no memory | `scripted.rs` |
 
 mod author;
 mod clients;
@@ -28,6 +29,7 @@ mod executor;
 mod expectation;
 mod history;
 mod host;
+mod levels;
 mod link;
 mod map;
 mod mix;
@@ -38,6 +40,7 @@ mod replay;
 mod report;
 mod restarts;
 mod script;
+mod scripted;
 mod sessions;
 mod short;
 mod statement;
@@ -51,7 +54,7 @@ use model::{Moment, NodeId, NodeSet, Random};
 use monitors::Monitor;
 use served::Output;
 use simulator::timed::SECONDS;
-use simulator::{Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
+use simulator::{AnySubject, Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
 use spanner::{Reply, Settings};
 
 use clients::SqlClients;
@@ -106,8 +109,10 @@ impl Family<Host> for SqlDatabases {
 }
 
 parameters! {
-    /// The settings of the nodes.
+    /// The clients, and the settings of the nodes.
     pub struct Tuning {
+        /// The percentage of runs whose clients mix isolation levels and take explicit locks.
+        levels: u64 = 50,
         /// The size above which a range splits, in bytes.
         split_bytes: u64 = 4_000 => [1_000, 100_000],
         /// The size of a page, of a piece of a commit, and of a part of a snapshot, in bytes.
@@ -149,8 +154,14 @@ impl Exhibit for Host {
         Host::new(node, lab.nodes, settings)
     }
 
+    fn with_clients(lab: Lab<Self>) -> AnySubject {
+        let clients = SqlClients { levels: lab.own.levels };
+        AnySubject::new(lab, clients)
+    }
+
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         match lab.own {
+            Tuning { levels: 101.., .. } => Err("levels takes at most 100".into()),
             Tuning { split_bytes: 0, .. } => Err("split_bytes takes a number above 0".into()),
             Tuning { part_bytes: 0, .. } => Err("part_bytes takes a number above 0".into()),
             Tuning { scan_versions: 0, .. } => Err("scan_versions takes a number above 0".into()),

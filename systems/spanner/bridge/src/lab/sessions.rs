@@ -1,40 +1,37 @@
-//! The clients of one history. Each runs one transaction after another, as its seed decides.
+//! The clients of one history, as tasks on their nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::{NodeId, Random};
-use simulator::catch_panic;
-use simulator::timed::MILLIS;
-use spanner_sql::{Database, Limits, Sizes, code};
+use simulator::{HistoryVerdict, catch_panic};
+use spanner_sql::{Database, Limits, Sizes};
 
-use super::author::Author;
-use super::connection::Connection;
 use super::executor::Task;
-use super::history::{Answer, Step, Told};
+use super::history::History;
 use super::host::Request;
 use super::link::{Link, Shared};
-use super::mix::{Mix, Subject, pick};
-use super::reference::State;
-use super::script::{Block, Script};
-use super::statement::Statement;
+use super::mix::pick;
 
-/// The most transactions of a history. Their unique values stay below those of sequences, and a
-/// fast network does not use up the time that other mixes need.
-const MAX_TRANSACTIONS: usize = 400;
+/// What the clients of a history do, and how that is checked.
+pub trait Application {
+    fn limits(&self) -> Limits {
+        Limits::default()
+    }
 
-const RETRY_PAUSE: u64 = 50 * MILLIS;
+    /// Returns a task for each of the clients of a node that has just started.
+    fn connect(&self, link: &Link, database: &Database, clients: &[usize]) -> Vec<Task>;
+
+    fn check(&self, history: &History) -> HistoryVerdict;
+}
 
 /// Served sessions on some nodes.
 pub struct Sessions {
     pub world: Shared,
-    mix: Mix,
-    limits: Limits,
+    application: Box<dyn Application>,
     nodes: usize,
     /// The number of clients. They take the nodes in turn.
     count: usize,
-    /// The isolation level of all clients.
-    level: &'static str,
     /// The task of each client that is connected and has not ended.
     tasks: BTreeMap<usize, Task>,
     databases: Vec<Database>,
@@ -42,29 +39,14 @@ pub struct Sessions {
 
 impl Sessions {
     pub fn start(
-        mut random: Random,
-        mix: Mix,
+        world: Shared,
+        application: impl Application + 'static,
         nodes: usize,
         count: usize,
-        level: &'static str,
     ) -> Sessions {
-        let mut limits = Limits::default();
-        match random.below(16) {
-            0 => limits.statement_bytes = pick(&mut random, &[400, 1_000]),
-            1 => limits.transaction_bytes = pick(&mut random, &[1_000, 3_000]),
-            2 => limits.node_bytes = 4_000,
-            _ => {}
-        }
-        let shared = Shared::new(random);
-        let mut world = shared.lock();
-        world.has_small_limits = limits != Limits::default();
-        world.history.has_primary_keys = mix.has_primary_keys();
-        world.history.draws.may_repeat = mix.subjects.contains(&Subject::Reset);
-        world.history.draws.is_cached = mix.counter > Some(1);
-        drop(world);
+        let application = Box::new(application);
         let (tasks, databases) = Default::default();
-        let mut sessions =
-            Sessions { world: shared, mix, limits, nodes, count, level, tasks, databases };
+        let mut sessions = Sessions { world, application, nodes, count, tasks, databases };
         NodeId::first(nodes).for_each(|node| sessions.connect(node));
         sessions
     }
@@ -82,15 +64,16 @@ impl Sessions {
         sizes.reserved_values =
             pick(&mut random, &[2, sizes.reserved_values, sizes.reserved_values]);
         sizes.logged_bytes = pick(&mut random, &[0, 200, sizes.logged_bytes, sizes.logged_bytes]);
-        let database = Database::with_sizes(Arc::new(link.clone()), self.limits, sizes);
-        let is_narrow = node.index() > 0 && random.chance(2, 5);
-        let mix = if is_narrow { self.mix.narrow(&mut random) } else { self.mix.clone() };
-        for client in (node.index()..self.count).step_by(self.nodes) {
-            let connection = Connection::open(link.clone(), database.clone(), client, self.level);
-            let task = run_client(client, connection, link.clone(), mix.clone());
-            self.tasks.insert(client, Task::new(task));
-        }
+        let limits = self.application.limits();
+        let database = Database::with_sizes(Arc::new(link.clone()), limits, sizes);
+        let clients = Vec::from_iter((node.index()..self.count).step_by(self.nodes));
+        let tasks = self.application.connect(&link, &database, &clients);
+        self.tasks.extend(clients.into_iter().zip(tasks));
         self.databases.push(database);
+    }
+
+    pub fn check_history(&self) -> HistoryVerdict {
+        self.application.check(&self.world.lock().history)
     }
 
     /// Drops the sessions of a node, and the calls that it has not got.
@@ -151,53 +134,5 @@ impl Sessions {
             }
         }
         self.tasks.remove(&client);
-    }
-}
-
-/// Runs random transactions until the faults heal, and then reads its tables.
-async fn run_client(client: usize, mut connection: Connection, link: Link, mix: Mix) {
-    let mut random = Random::new(link.world.lock().random.bits());
-    if let Some(cache) = mix.counter {
-        let script = Script::plain(Block::Single, vec![Statement::CreateCounter(cache)]);
-        insist(&mut connection, &link, &script).await;
-    }
-    let mut seen = State::default();
-    while !link.world.lock().has_healed {
-        let number = link.world.lock().history.transactions.len();
-        if number < MAX_TRANSACTIONS {
-            let state = link.world.lock().history.recent.clone();
-            let script = Author::new(&mix, &mut random, number, state.clone()).script(&seen);
-            seen = state;
-            connection.run(&script).await;
-        }
-        // A client that goes on at once finds the caches as its last transaction has left them.
-        let pause = pick(&mut random, &[0, mix.pause, mix.pause]);
-        link.wait(random.below(pause)).await;
-    }
-    let own_table = mix.tables[client % mix.tables.len()];
-    let tables = if client == 0 { mix.tables } else { vec![own_table] };
-    for table in BTreeSet::from_iter(tables) {
-        insist(&mut connection, &link, &Script::audit(table, &mix.shapes)).await;
-    }
-}
-
-/// Repeats a transaction until no fault or conflict ends it.
-async fn insist(connection: &mut Connection, link: &Link, script: &Script) {
-    loop {
-        let number = connection.run(script).await;
-        let is_done = {
-            let transaction = &link.world.lock().history.transactions[number];
-            let is_final = |it: &Step| match it.answer {
-                Answer::Failure(code) => {
-                    code == code::OUT_OF_MEMORY && script.block != Block::Single
-                }
-                _ => matches!(it.answer, Answer::Error(_)),
-            };
-            transaction.told == Told::Committed || transaction.steps.iter().any(is_final)
-        };
-        if is_done {
-            return;
-        }
-        link.wait(RETRY_PAUSE).await;
     }
 }

@@ -14,7 +14,7 @@ use super::link::SKEW;
 use super::map::ModelMap;
 use super::mix::{Mix, pick};
 use super::replay;
-use super::sessions::Sessions;
+use super::scripted::Scripted;
 
 /// The number of statements after which the faults heal.
 const STEPS: usize = 160;
@@ -45,7 +45,7 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
         mix.percent.interrupted = 0;
     }
     let mut map = ModelMap::new(Random::new(random.bits()));
-    let mut sessions = Sessions::start(Random::new(random.bits()), mix, nodes, clients, level);
+    let mut sessions = Scripted::start(Random::new(random.bits()), mix, nodes, clients, level);
     let shared = sessions.world.clone();
     shared.lock().is_traced = lines.is_some();
     shared.lock().model_inbox = Some(Vec::new());
