@@ -112,8 +112,10 @@ impl Context {
         cascades: bool,
     ) -> Result<()> {
         let catalog = self.catalog();
-        let mut oids =
-            names.iter().map(|it| Ok(catalog.find_table(it)?.oid)).collect::<Result<Vec<_>>>()?;
+        let mut oids = names
+            .iter()
+            .map(|it| Ok(self.namespace().find_table(it)?.oid))
+            .collect::<Result<Vec<_>>>()?;
         while let Some((child, _)) = catalog
             .foreign_keys()
             .find(|it| oids.contains(&it.1.parent) && !oids.contains(&it.0.oid))

@@ -9,7 +9,7 @@ use spanner_values::{
     Body, Comparison, Environment, Evaluator, Expr, Type, Value, Volatility, Zone, overloads,
 };
 
-use crate::catalog::{self, Catalog};
+use crate::catalog::{self, FIRST_DATABASE, Namespace};
 
 /// The most steps of a filter, which also bounds its depth.
 const MAX_STEPS: usize = 128;
@@ -149,7 +149,7 @@ impl spanner_keys::Filters for RowFilters {
         let environment = Environment {
             zone: Zone::default(),
             transaction_start: 0,
-            names: Arc::new(Catalog::default()),
+            names: Namespace::of_stored_texts(&Arc::default(), FIRST_DATABASE),
             styles: Default::default(),
         };
         let mut row = vec![Value::Null; needed.len()];

@@ -1,0 +1,79 @@
+//! Finds the namespace of a session, from its login and its settings.
+
+use std::sync::Arc;
+
+use spanner_values::{Result, fail};
+
+use super::Context;
+use crate::catalog::{Catalog, Class, Namespace, Scope, Securable, TEMPORARY_SCHEMA, privilege};
+use crate::database::lock;
+
+/// The role of a session whose role is gone. It has only the rights of everyone.
+const NO_ROLE: u32 = u32::MAX;
+
+impl Context {
+    /// Returns the session's namespace in the catalog of its transaction.
+    pub fn namespace(&self) -> Arc<Namespace> {
+        self.namespace_in(&self.transaction.snapshot.catalog)
+    }
+
+    /// Returns the session's namespace in any catalog, such as that of its system tables.
+    pub fn namespace_in(&self, catalog: &Arc<Catalog>) -> Arc<Namespace> {
+        let login = &self.transaction.database.login;
+        let role = self.session_role(catalog, self.settings.user()).unwrap_or(NO_ROLE);
+        let find = |name: &str| catalog.object_named(Class::Schema(login.database), name);
+        let temporary = lock(&login.temporary).as_deref().and_then(find).map(|it| it.oid);
+        let scope = Scope { database: login.database, role, path: Vec::new(), temporary };
+        let mut names = Namespace { catalog: catalog.clone(), scope };
+        if role != login.role && !names.is_member(login.role, role) {
+            names.scope.role = NO_ROLE;
+        }
+        for name in self.settings.search_path().iter() {
+            let name = if name == "$user" { self.settings.user() } else { name };
+            let Some(schema) = names.schema(name) else { continue };
+            let role = names.scope.role;
+            let is_usable = name == TEMPORARY_SCHEMA
+                || !schema.is_temporary_schema()
+                    && names.allows(role, &schema.properties, Securable::Schema, privilege::USAGE);
+            let oid = schema.oid;
+            if is_usable && !names.scope.path.contains(&oid) {
+                names.scope.path.push(oid);
+            }
+        }
+        names.into()
+    }
+
+    /// Makes values such as `regclass` use the present catalog and settings.
+    pub fn update_names(&mut self) -> Arc<Namespace> {
+        self.names = self.namespace();
+        self.environment.names = self.names.clone();
+        self.names.clone()
+    }
+
+    /// Fails unless the session may give `role` or `session_authorization` a value.
+    pub fn check_identity(&self, setting: &str, name: &str) -> Result<()> {
+        let names = self.namespace();
+        let login = self.transaction.database.login.role;
+        let Some(role) = self.session_role(&names.catalog, name) else {
+            fail!(INVALID_PARAMETER, "role \"{name}\" does not exist");
+        };
+        let is_allowed = if setting == "role" {
+            let user = self.session_role(&names.catalog, self.settings.session_user());
+            user.is_some_and(|user| names.is_member(user, role))
+        } else {
+            role == login || names.is_superuser(login)
+        };
+        if !is_allowed {
+            fail!(PRIVILEGE, "permission denied to set {} \"{name}\"", setting.replace('_', " "));
+        }
+        Ok(())
+    }
+
+    /// Returns the role with a name. The name of the login keeps its meaning, also without a role.
+    pub fn session_role(&self, catalog: &Catalog, name: &str) -> Option<u32> {
+        if name == self.settings.authenticated_user() {
+            return Some(self.transaction.database.login.role);
+        }
+        catalog.object_named(Class::Role, name).map(|it| it.oid)
+    }
+}
