@@ -113,7 +113,8 @@ impl Context {
     pub(super) async fn advisory_call(&mut self, function: &str, key: &[Value]) -> Result<Value> {
         // A statement that began again would count its locks twice.
         self.sequences.has_set = true;
-        let name = Vec::from_iter(key.iter().flat_map(|part| part.int().to_be_bytes()));
+        let mut name = self.transaction.database.login.database.to_be_bytes().to_vec();
+        name.extend(key.iter().flat_map(|part| part.int().to_be_bytes()));
         let mode = if function.ends_with("_shared") { Lock::Shared } else { Lock::Exclusive };
         if function.ends_with("_all") {
             release(self.advisory.unlock_all()).await;

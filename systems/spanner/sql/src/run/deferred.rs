@@ -55,17 +55,25 @@ impl Context {
     /// Runs SET CONSTRAINTS, for all keys if there are no names.
     pub async fn set_constraints(&mut self, names: Option<&[Name]>, defers: bool) -> Result<()> {
         self.transaction.revalidate().await?;
-        let catalog = self.transaction.snapshot.catalog.clone();
+        let namespace = self.namespace();
         if names.is_none() {
             self.deferred.timings = Timings { all: Some(defers), by_oid: BTreeMap::new() };
         }
-        for Name { name, .. } in names.unwrap_or_default() {
-            if !catalog.tables().any(|table| table.has_constraint(name)) {
+        for Name { schema, name, .. } in names.unwrap_or_default() {
+            let schemas = match schema {
+                Some(schema) => vec![namespace.find_schema(schema)?.oid],
+                None => namespace.search_order().collect(),
+            };
+            let tables_in =
+                |schema| namespace.tables().filter(move |it| it.properties.schema == schema);
+            let has_name = |schema: &u32| tables_in(*schema).any(|it| it.has_constraint(name));
+            let Some(schema) = schemas.into_iter().find(has_name) else {
                 fail!(UNDEFINED_OBJECT, "constraint \"{name}\" does not exist");
-            }
+            };
             let is_meant =
                 |key: &&ForeignKey| key.name == *name && key.timing != Timing::NotDeferrable;
-            let keys = Vec::from_iter(catalog.foreign_keys().map(|it| it.1).filter(is_meant));
+            let keys =
+                Vec::from_iter(tables_in(schema).flat_map(|it| &it.foreign_keys).filter(is_meant));
             if keys.is_empty() && defers {
                 fail!(WRONG_OBJECT, "constraint \"{name}\" is not deferrable");
             }
