@@ -254,11 +254,15 @@ impl Leader {
         }
     }
 
-    /// Examines the parked requests again, the oldest transaction first, if anything has changed.
+    /// Examines the parked requests again if anything has changed. The oldest transaction comes
+    /// first. Age gives no right against a patient one, so with those the earliest request does.
     pub fn wake(&mut self, cx: &mut Context<'_>) {
         while mem::take(&mut self.is_stirred) && !self.parked.is_empty() {
             let mut waiting = mem::take(&mut self.parked);
             waiting.sort_by_key(Parked::contender);
+            if waiting.iter().any(Parked::is_patient) {
+                waiting.sort_by_key(|parked| parked.since);
+            }
             for parked in waiting {
                 let blocker = parked.blockage.as_ref().and_then(|it| it.holders.last());
                 let is_blocked = blocker.is_some_and(|it| self.locks.owners.contains_key(it));
@@ -365,6 +369,10 @@ impl Leader {
 }
 
 impl Parked {
+    fn is_patient(&self) -> bool {
+        self.contender().is_some_and(|it| it.id.is_patient())
+    }
+
     fn contender(&self) -> Option<Contender> {
         match &self.request {
             RangeRequest::Read(reads) | RangeRequest::Try(reads, _) => {

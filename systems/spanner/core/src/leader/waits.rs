@@ -144,25 +144,39 @@ impl Leader {
     ///
     /// Without wounds, a stream of short transactions would starve a change of a whole table. The
     /// courtesy lasts for one retry period, so it causes no deadlock.
+    ///
+    /// The victims of deadlocks are not patient, and soon return for the same locks. So such a
+    /// transaction waits for a patient one without a limit, as if that had its lock already.
     fn gives_way(
         &self,
         (me, mode): (Contender, Lock),
         target: &Target,
-        parked: &Parked,
+        parked: &mut Parked,
         cx: &Context<'_>,
     ) -> bool {
-        if cx.local.now - parked.since >= cx.local.settings.retry {
-            return false;
-        }
-        self.parked.iter().any(|other| {
-            let Some(blockage) = &other.blockage else { return false };
-            other.involves_patience()
+        // A step of a sequence has the age of the transaction that waits for it.
+        let is_own = |id: &TransactionId| {
+            let has_my_age = self.locks.owners.get(id).is_some_and(|it| it.age == me.age);
+            *id == me.id || (id.gateway == me.id.gateway && has_my_age)
+        };
+        let mut has_rival = false;
+        for other in &self.parked {
+            let Some((rival, blockage)) = other.contender().zip(other.blockage.as_ref()) else {
+                continue;
+            };
+            let is_ahead = other.involves_patience()
                 && other.since <= parked.since
-                && other.contender().is_some_and(|it| it.id != me.id)
+                && rival.id != me.id
                 && mode.max(blockage.mode) == Lock::Exclusive
-                && !blockage.holders.contains(&me.id)
-                && target.overlaps(&blockage.target.to_span())
-        })
+                && !blockage.holders.iter().any(is_own)
+                && target.overlaps(&blockage.target.to_span());
+            if is_ahead && rival.id.is_patient() && !me.id.is_patient() {
+                parked.blockage = Some(Blockage::new(rival.id, target, mode));
+                return true;
+            }
+            has_rival |= is_ahead;
+        }
+        has_rival && cx.local.now - parked.since < cx.local.settings.retry
     }
 }
 

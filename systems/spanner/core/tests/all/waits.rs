@@ -3,7 +3,7 @@
 use spanner::{Message, Mutant};
 use spanner_keys::{PATIENT, Refusal, Request, Response, Transaction, View};
 
-use crate::cluster::{commit, exclusive, get, put, value};
+use crate::cluster::{commit, exclusive, get, put, shared, value};
 use crate::commits::{catches, two_ranges};
 
 #[test]
@@ -34,6 +34,23 @@ fn the_younger_of_two_patient_transactions_loses_their_deadlock() {
     assert_eq!(cluster.call(2, get(exclusive(young), "a")), Err(Refusal::Deadlock));
     assert_eq!(cluster.call(2, Request::Abort(young.number)), Ok(Response::Done));
     assert_eq!(value(cluster.finish(winner)).as_deref(), Some("0"));
+}
+
+#[test]
+fn an_older_transaction_does_not_overtake_a_patient_one() {
+    for view in [exclusive, shared] {
+        let mut cluster = two_ranges(None);
+        let [holder, old, young] = [cluster.begin(), cluster.begin(), cluster.begin()];
+        let patient = Transaction { number: young.number | PATIENT, ..young };
+        cluster.get(0, view(holder), "a");
+        let first = cluster.submit(1, get(exclusive(patient), "a"));
+        cluster.run_for(100);
+        let mut second = cluster.submit(2, get(view(old), "a"));
+        cluster.run_for(1000);
+        assert_eq!(cluster.call(0, Request::Abort(holder.number)), Ok(Response::Done));
+        assert_eq!(value(cluster.finish(first)).as_deref(), Some("0"));
+        assert_eq!(cluster.poll(&mut second), None);
+    }
 }
 
 #[test]
