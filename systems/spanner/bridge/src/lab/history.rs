@@ -24,6 +24,8 @@ pub struct History {
     pub recent: State,
     /// Whether every table has a primary key, so that every INSERT in a block reads its table.
     pub has_primary_keys: bool,
+    /// Whether a client may use locks of several transactions, which have their own ages.
+    pub ignores_ages: bool,
     pub step_count: usize,
     last_tick: Tick,
 }
@@ -154,7 +156,7 @@ impl History {
     /// Records the age in a call of a client. Only a transaction that keeps it is sure to win.
     pub fn note_age(&mut self, client: usize, age: Timestamp) {
         let number = self.current(client);
-        if age > *self.transactions[number].age.get_or_insert(age) {
+        if age > *self.transactions[number].age.get_or_insert(age) && !self.ignores_ages {
             self.report(number, "A transaction makes a call with a later age, so it can starve");
         }
     }

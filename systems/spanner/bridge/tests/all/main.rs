@@ -55,13 +55,29 @@ fn sessions_agree_with_the_reference_model() {
     pinned::simulate(&[lab::entry()]);
 }
 
+/// Returns the hash of a run, which must have no violation. `levels` chooses its clients.
+fn simulate(levels: &str, seed: u64) -> u64 {
+    let runs = lab::entry().runs.unwrap();
+    let parameters = vec![("levels".into(), levels.into())];
+    let settings = exhibit::Settings { nodes: Some(3), parameters, ..Default::default() };
+    let mut plan = runs.plan(&settings, seed).unwrap();
+    // Each operation costs some short histories.
+    plan.operations.truncate(5);
+    let outcome = runs.replay(&settings, &plan, 1000, 0).unwrap();
+    assert_eq!(outcome.violation, None, "seed {seed}");
+    outcome.hash
+}
+
+#[test]
+fn each_level_keeps_its_promises() {
+    for seed in 1..=4 {
+        simulate("100", seed);
+    }
+}
+
 #[test]
 fn a_seed_decides_a_run() {
-    let runs = lab::entry().runs.unwrap();
-    let settings = exhibit::Settings { nodes: Some(3), ..Default::default() };
-    let mut plan = runs.plan(&settings, 2).unwrap();
-    // Each operation costs some short histories.
-    plan.operations.truncate(1);
-    let hash = || runs.replay(&settings, &plan, 1000, 0).unwrap().hash;
-    assert_eq!(hash(), hash());
+    for levels in ["0", "100"] {
+        assert_eq!(simulate(levels, 2), simulate(levels, 2));
+    }
 }

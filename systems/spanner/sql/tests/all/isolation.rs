@@ -1,6 +1,15 @@
 //! The isolation levels and deferred keys, in stories without waits.
 
-use crate::client::run;
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use spanner_keys::{Page, Read, Refusal, Request, Response, Span, Timestamp, View};
+use spanner_sql::{CATALOG_END, Database, Limits, Map, Session, Task};
+
+use crate::client::{TestMap, connect, run, wait};
 use crate::transactions::two_nodes;
 
 #[test]
@@ -37,4 +46,114 @@ fn another_node_reads_a_deferred_key_and_checks_it_at_the_commit() {
     assert_eq!(run(&mut b, "commit"), "ERROR:  23503");
     run(&mut b, "begin; insert into child values (0); insert into t values (0, 0)");
     assert_eq!(run(&mut b, "commit"), "COMMIT");
+}
+
+#[test]
+fn a_statement_follows_a_row_to_its_new_key_or_fails() {
+    let update = "update t set v = v + 10 where v = 1 returning k";
+    // A statement that has taken an advisory lock cannot begin again.
+    let once = "select k from t where v = 1 and pg_try_advisory_xact_lock(1) for update";
+    for (rival, statement, result) in [
+        ("update t set k = 7 where k = 1", update, "7\nUPDATE 1"),
+        ("update t set k = 3 - k", update, "2\nUPDATE 1"),
+        ("update t set k = 7 where k = 1", once, "ERROR:  40001"),
+        ("delete from t where k = 1", once, ""),
+    ] {
+        let (map, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+        run(&mut b, "set default_transaction_isolation = 'read committed'");
+        *map.before_row_lock.lock().unwrap() = Some(Box::new(move || _ = run(&mut a, rival)));
+        assert_eq!(run(&mut b, statement), result, "{rival}");
+    }
+}
+
+#[test]
+fn skip_locked_passes_many_rows_in_a_few_calls() {
+    let (map, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+    run(&mut a, "insert into t select i, i from generate_series(3, 500) i");
+    run(&mut a, "begin isolation level read committed; select from t where k < 400 for update");
+    let calls = map.inner.calls.load(SeqCst);
+    assert_eq!(run(&mut b, "select k from t order by k limit 1 for update skip locked"), "400");
+    assert!(map.inner.calls.load(SeqCst) - calls < 30);
+}
+
+#[test]
+fn every_transaction_is_serializable_until_all_nodes_are_upgraded() {
+    let (map, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+    for (has_earlier_node, written) in [(true, "ERROR:  40001"), (false, "UPDATE 1")] {
+        map.has_earlier_node.store(has_earlier_node, SeqCst);
+        run(&mut b, "begin isolation level read committed; select sum(v) from t");
+        run(&mut a, "update t set v = v + 1 where k = 1");
+        assert_eq!(run(&mut b, "update t set v = 0 where k = 2"), written);
+        run(&mut b, "rollback");
+        let locked = if has_earlier_node { "ERROR:  55000" } else { "t" };
+        assert_eq!(run(&mut b, "select pg_try_advisory_lock(1)"), locked);
+    }
+}
+
+/// Returns a map, and two sessions on different nodes that share a table with two rows.
+fn on_two_nodes(map: Arc<RowLocks>) -> (Arc<RowLocks>, Session, Session) {
+    let databases = [(); 2].map(|()| Database::new(map.clone(), Limits::default()));
+    // The map knows a transaction only by its number.
+    for _ in 0..1000 {
+        databases[1].begin();
+    }
+    let [mut a, b] = databases.each_ref().map(connect);
+    run(&mut a, "create table t (k int primary key, v int); insert into t values (1, 1), (2, 2)");
+    (map, a, b)
+}
+
+/// A map on which patient transactions keep the rows that they lock, so that others skip them.
+#[derive(Default)]
+struct RowLocks {
+    inner: TestMap,
+    locked: Mutex<BTreeSet<Span>>,
+    before_row_lock: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    has_earlier_node: AtomicBool,
+}
+
+impl Map for RowLocks {
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        let mut skipped = Vec::new();
+        match &request {
+            Request::IsUpgraded => {
+                let is_upgraded = !self.has_earlier_node.load(SeqCst);
+                return Box::pin(ready(Ok(Response::IsUpgraded(is_upgraded))));
+            }
+            Request::Read { view: View::Locked(locker, _), reads, .. } if locker.is_patient() => {
+                // The keys of advisory locks follow the catalog, before those of all tables.
+                if reads.iter().any(|read| !read.span().start.starts_with(CATALOG_END)) {
+                    let action = self.before_row_lock.lock().unwrap().take();
+                    action.into_iter().for_each(|action| action());
+                    self.locked.lock().unwrap().extend(reads.iter().map(Read::span));
+                }
+            }
+            Request::Read { view: View::Tried(..) | View::Peeked(..), reads, .. } => {
+                let locked = self.locked.lock().unwrap();
+                let taken = reads.iter().enumerate().filter(|it| locked.contains(&it.1.span()));
+                skipped.extend(taken.map(|(place, read)| (place, Page::skipped(read))));
+            }
+            _ => {}
+        }
+        let mut outcome = wait(self.inner.call(request));
+        if let Ok(Response::Read { pages, .. }) = &mut outcome {
+            skipped.into_iter().for_each(|(place, page)| pages[place] = page);
+        }
+        Box::pin(ready(outcome))
+    }
+
+    fn abort(&self, number: u64) {
+        self.inner.abort(number);
+    }
+
+    fn now(&self) -> Timestamp {
+        self.inner.now()
+    }
+
+    fn random(&self) -> u64 {
+        self.inner.random()
+    }
+
+    fn sleep(&self, time: Duration) -> Task<'_, ()> {
+        self.inner.sleep(time)
+    }
 }

@@ -41,6 +41,8 @@ pub struct Client {
     number: usize,
     session: Session,
     has_timeouts: bool,
+    /// Whether a deadlock has cost the transaction its locks. No savepoint brings them back.
+    has_deadlocked: bool,
     calm_from: u64,
     /// The time at which it has begun its transaction, or taken a lock of its session.
     began: u64,
@@ -93,6 +95,7 @@ impl Client {
             number,
             session: database.connect(&parameters).expect("The parameters are valid."),
             has_timeouts: timeouts != ["0", "0"],
+            has_deadlocked: false,
             calm_from,
             began: 0,
             story: Vec::new(),
@@ -102,6 +105,7 @@ impl Client {
     /// Begins a new story. Its transactions follow without a pause.
     pub fn begin(&mut self) {
         self.story.clear();
+        self.has_deadlocked = false;
         self.began = self.link.world.lock().clock.now;
         self.open = Open { floors: self.ledger.borrow().floors.clone(), ..Open::default() };
     }
@@ -226,7 +230,9 @@ impl Client {
         let says = |words: &str| error.message.contains(words);
         let is_allowed = match error.code {
             code::SERIALIZATION if self.level != Level::Committed || says("definition of") => true,
-            code::SERIALIZATION => !self.is_calm() && !CONFLICTS.into_iter().any(says),
+            code::SERIALIZATION => {
+                (!self.is_calm() || self.has_deadlocked) && !CONFLICTS.into_iter().any(says)
+            }
             code::DEADLOCK => true,
             code::LOCK_NOT_AVAILABLE => self.has_timeouts || text.ends_with("nowait"),
             code::CANCELED => self.has_timeouts,
@@ -245,6 +251,7 @@ impl Client {
         if error.code == code::COMPLETION_UNKNOWN && !self.is_in_block() {
             self.open.increments.clear();
         }
+        self.has_deadlocked |= error.code == code::DEADLOCK;
         self.must_end |= error.code == code::TERMINATED;
         Failed
     }

@@ -13,7 +13,7 @@
 //! | SKIP LOCKED hands out each job once | no two commits take the same job |
 //! | advisory and table locks exclude | a counter that only they protect loses no update |
 //! | every deadlock ends | all clients end after the faults |
-//! | READ COMMITTED has no conflicts | `40001` needs a lost lock, or a change of the schema |
+//! | READ COMMITTED has no conflicts | `40001` needs a fault, `40P01`, or a change of the schema |
 //! | without faults, no lock and no snapshot is lost | no error says so once the run is calm |
 
 mod client;
@@ -63,6 +63,7 @@ pub struct Levels {
 impl Levels {
     pub fn draw(world: &Shared, plan: &Plan) -> Levels {
         use Level::{Committed, Repeatable, Serializable};
+        world.lock().history.ignores_ages = true;
         let random = &mut world.lock().random;
         let mut steps = some(random, &Step::ALL);
         steps.push(pick(random, &[Step::Transfer, Step::Read]));
@@ -97,6 +98,10 @@ impl Levels {
             let draw = |_| pick(&mut link.world.lock().random, &self.steps);
             let steps = Vec::from_iter((0..count).map(draw));
             client.run(&steps).await;
+            if steps.contains(&Step::Family) && !client.must_end {
+                // A later change could repair the damage.
+                client.run(&[Step::Inspect]).await;
+            }
             if client.must_end || link.draw(8) == 0 {
                 client = connect();
             }

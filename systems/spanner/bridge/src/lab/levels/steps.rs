@@ -32,15 +32,16 @@ const DAMAGE: &str = "select
 
 const LATE_ORPHANS: &str = "select count(*) from late where p not in (select u from parent)";
 
-const SCHEMA_CHANGES: [&str; 7] = [
+const SCHEMA_CHANGES: [&str; 6] = [
     "create index if not exists account_v on account (v)",
     "drop index if exists account_v",
     "create index if not exists child_p on child (p)",
     "drop index if exists child_p",
     "alter table account add column if not exists w int default 1",
     "alter table account drop column if exists w",
-    "truncate note restart identity",
 ];
+
+const RESTART: &str = "truncate note restart identity";
 
 const ACCOUNTS: u64 = 4;
 
@@ -66,6 +67,8 @@ pub enum Step {
     Read,
     /// Changes parents or children.
     Family,
+    /// Looks for broken keys and indexes.
+    Inspect,
     /// Adds a job, or takes one.
     Job,
     /// Uses a counter under an advisory lock.
@@ -77,11 +80,11 @@ pub enum Step {
 
 impl Step {
     /// A repeated step is more likely.
-    pub const ALL: [Step; 13] = {
-        use Step::{Advisory, Family, Job, Move, Note, Read, Schema, Transfer};
+    pub const ALL: [Step; 14] = {
+        use Step::{Advisory, Family, Inspect, Job, Move, Note, Read, Schema, Transfer};
         [
             Transfer, Transfer, Move, Read, Family, Family, Family, Job, Job, Advisory, Advisory,
-            Schema, Note,
+            Inspect, Schema, Note,
         ]
     };
 }
@@ -155,18 +158,17 @@ impl Client {
                 self.pause(if self.chance(20) { LONG_PAUSE } else { PAUSE }).await?;
                 self.read_accounts().await
             }
-            Step::Family if self.chance(5) => self.read_families().await,
             Step::Family => self.change_family().await,
+            Step::Inspect => self.read_families().await,
             Step::Job if self.chance(2) => self.add_job().await,
             Step::Job => self.take_job().await,
             Step::Advisory => self.use_advisory_lock().await,
             Step::Schema => self.write(self.pick(&SCHEMA_CHANGES)).await.map(drop),
+            Step::Note if self.chance(3) => self.write(RESTART).await.map(drop),
             Step::Note => {
                 self.write("insert into note (x) values (0)").await?;
-                if self.chance(4) {
-                    self.write("truncate note restart identity").await?;
-                }
-                Ok(())
+                self.pause(4 * PAUSE).await?;
+                self.write("insert into note (x) values (1)").await.map(drop)
             }
         }
     }
@@ -261,7 +263,8 @@ impl Client {
             11 => format!("delete from late where p <> {a}"),
             _ => format!("set constraints all {}", self.pick(&["immediate", "deferred"])),
         };
-        self.write(&text).await.map(drop)
+        self.write(&text).await?;
+        self.pause(if self.is_in_block() { 6 * PAUSE } else { 0 }).await
     }
 
     async fn read_families(&mut self) -> Outcome {
@@ -315,6 +318,8 @@ impl Client {
         if mode.is_empty() {
             let change = format!("update guarded set n = {} where u = {counter}", value + 1);
             self.increment(&[counter], &format!("{change} returning u, n")).await?;
+            // The lock may be lost between its last confirmation and the commit.
+            self.pause(if self.is_in_block() { 10 * PAUSE } else { 0 }).await?;
         } else {
             let repeats = self.ask(&query).await? == [[value]];
             self.expect(repeats || !self.is_calm(), "A shared advisory lock lets a writer pass");
