@@ -5,8 +5,10 @@
 
 mod call;
 mod change;
+mod common_changes;
 mod expression;
 mod from;
+mod grouping;
 mod literals;
 mod locks;
 mod planning;
@@ -24,7 +26,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict};
-pub use literals::Literals;
+pub use common_changes::CommonChange;
+pub use literals::{Literals, neutral_environment};
 pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
@@ -124,6 +127,7 @@ pub struct Binder<'a> {
     pub parameters: Vec<Type>,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
+    pub changes: common_changes::CommonChanges,
     pub basis: crate::statistics::PlanBasis,
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
@@ -166,6 +170,7 @@ impl<'a> Binder<'a> {
             parameters: Vec::new(),
             subqueries: Vec::new(),
             slots: 0,
+            changes: Default::default(),
             basis: Default::default(),
             relations: Vec::new(),
             reads_catalog: false,

@@ -40,45 +40,51 @@ impl Binder<'_> {
                 binder.refuse_locks_with("UNION, INTERSECT or EXCEPT")?;
             }
             binder.with(&query.with)?;
-            if let Body::Nested(_) = query.body {
-                binder.inherited_locks = std::mem::take(&mut binder.level().locks);
-            }
-            let (source, fields) = match &query.body {
-                Body::Select(select) => {
-                    let from = binder.tables(&select.from)?;
-                    return binder.select(query, select, from);
-                }
-                Body::Nested(inner)
-                    if query.order.is_empty()
-                        && query.limit.is_none()
-                        && query.offset.is_none() =>
-                {
-                    return binder.query(inner);
-                }
-                Body::Nested(inner) => binder
-                    .settled_query(inner)
-                    .map(|it| (Source::Query(it.query.into()), it.fields))?,
-                Body::Values(rows) => {
-                    binder.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?
-                }
-                Body::Set(operator, is_all, pair) => {
-                    let (left, right) = (binder.query(&pair[0])?, binder.query(&pair[1])?);
-                    let (pair, fields) = binder.matched(*operator, left, right)?;
-                    (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
-                }
-            };
-            let width = fields.len();
-            let columns = binder.add_fields(&ast::Alias::default(), numbered(fields), width)?;
-            let all = ast::Select {
-                items: vec![(ast::Expr::Star(None, 0..0), None)],
-                ..ast::Select::default()
-            };
-            binder.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
+            let bound = binder.body(query)?;
+            binder.check_returning(&query.with)?;
+            Ok(bound)
         })
     }
 
+    /// Binds a query without its WITH.
+    fn body(&mut self, query: &ast::Query) -> Result<Bound> {
+        if let Body::Nested(_) = query.body {
+            self.inherited_locks = std::mem::take(&mut self.level().locks);
+        }
+        let (source, fields) = match &query.body {
+            Body::Select(select) => {
+                let from = self.tables(&select.from)?;
+                return self.select(query, select, from);
+            }
+            Body::Nested(inner)
+                if query.order.is_empty() && query.limit.is_none() && query.offset.is_none() =>
+            {
+                return self.query(inner);
+            }
+            Body::Nested(inner) => {
+                self.settled_query(inner).map(|it| (Source::Query(it.query.into()), it.fields))?
+            }
+            Body::Values(rows) => self.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?,
+            Body::Set(operator, is_all, pair) => {
+                let (left, right) = (self.query(&pair[0])?, self.query(&pair[1])?);
+                let (pair, fields) = self.matched(*operator, left, right)?;
+                if !is_all || *operator != SetOperator::Union {
+                    fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
+                }
+                (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
+            }
+        };
+        let width = fields.len();
+        let columns = self.add_fields(&ast::Alias::default(), numbered(fields), width)?;
+        let all = ast::Select {
+            items: vec![(ast::Expr::Star(None, 0..0), None)],
+            ..ast::Select::default()
+        };
+        self.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
+    }
+
     /// Plans a query whose columns are converted to these types.
-    pub(super) fn converted(&mut self, bound: Bound, types: &[Type]) -> Result<Plan> {
+    fn converted(&mut self, bound: Bound, types: &[Type]) -> Result<Plan> {
         self.adapted(bound, &mut |binder, index, typed| binder.convert(typed, types[index]))
     }
 
@@ -103,6 +109,7 @@ impl Binder<'_> {
     }
 
     pub(super) fn with(&mut self, all: &[ast::CommonTable]) -> Result<()> {
+        let may_change = std::mem::take(&mut self.changes.are_allowed);
         if all.len() > MAX_DEPTH {
             fail!(TOO_COMPLEX, "a WITH clause may have at most {MAX_DEPTH} queries");
         }
@@ -116,6 +123,14 @@ impl Binder<'_> {
                     "WITH query name \"{}\" specified more than once",
                     common.alias.name
                 );
+            }
+            if let Some(change) = &common.change {
+                if !may_change {
+                    fail!(UNSUPPORTED, "a WITH clause with a change must be at the top level");
+                }
+                let table = self.common_change(&common.alias, change)?;
+                self.level().common.push(table);
+                continue;
             }
             let bind = |it: &mut Self| match &common.query.body {
                 Body::Set(SetOperator::Union, is_all, pair) if common.is_recursive => {
@@ -145,7 +160,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn slot(&mut self) -> usize {
+    pub(super) fn slot(&mut self) -> usize {
         self.slots += 1;
         self.slots - 1
     }
@@ -179,6 +194,9 @@ impl Binder<'_> {
         let (types, step) =
             (first.fields.iter().map(|it| it.value.ty).collect::<Vec<_>>(), self.query(&pair[1])?);
         let (pair, fields) = self.matched(SetOperator::Union, first, step)?;
+        if !is_all {
+            fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
+        }
         let plan = match self.level().common[0].references {
             0 => Plan::set(SetOperator::Union, is_all, pair),
             1 if fields.iter().map(|it| it.value.ty).eq(types) => {

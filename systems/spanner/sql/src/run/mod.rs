@@ -2,16 +2,22 @@
 
 mod advisory;
 mod analyze;
+mod common_changes;
 mod deferred;
+mod explain;
 mod foreign;
+mod frames;
 mod group;
+mod hash_table;
 mod join;
 mod kept;
 mod lock;
 mod names;
 mod operator;
 mod scan;
+mod semi_join;
 mod sequence;
+mod sort;
 mod subquery;
 mod system;
 mod window;

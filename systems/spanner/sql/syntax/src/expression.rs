@@ -2,7 +2,7 @@
 
 use spanner_values::{Result, Type, fail};
 
-use crate::ast::{Call, Expr, FrameEnd, Name, Order, Window};
+use crate::ast::{Call, Expr, Name, Order};
 use crate::lexer::Token;
 use crate::parser::Parser;
 
@@ -20,7 +20,7 @@ const AT: u8 = 11;
 const SIGN: u8 = 12;
 const CAST: u8 = 13;
 
-const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
+pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
     localtime current_user session_user user current_role current_catalog current_schema";
 
 impl Parser<'_> {
@@ -103,7 +103,7 @@ impl Parser<'_> {
             CAST if is_array_input(&left) && self.eat(":: regproc") => {
                 Expr::Cast(Expr::String("array_in".into()).into(), (Type::Text, -1))
             }
-            CAST if self.eat("::") => Expr::Cast(left.into(), self.type_name()?),
+            CAST if self.eat("::") => self.cast_of(left)?,
             CAST if self.is("overlaps") => self.overlaps(left)?,
             CAST => Expr::Subscript([left, self.subscript()?].into()),
             _ => {
@@ -295,7 +295,9 @@ impl Parser<'_> {
             self.expect("end").map(|()| Expr::Case(operand, branches, otherwise.into()))?
         } else if self.eat("cast") {
             self.enclosed(|it| {
-                Ok(Expr::Cast(it.expr()?.into(), it.expect("as").and_then(|()| it.type_name())?))
+                let inner = it.expr()?;
+                it.expect("as")?;
+                it.cast_of(inner)
             })?
         } else if self.is("exists (") && self.eat("exists") {
             Expr::Exists(self.enclosed(Self::query)?.into())
@@ -317,11 +319,28 @@ impl Parser<'_> {
         })
     }
 
+    /// Parses the type of a cast.
+    fn cast_of(&mut self, inner: Expr) -> Result<Expr> {
+        Ok(match self.user_type()? {
+            Some(ty) => Expr::UserCast(inner.into(), ty),
+            None => Expr::Cast(inner.into(), self.type_name()?),
+        })
+    }
+
     fn typed_literal(&mut self) -> Result<Option<Expr>> {
         let (start, is_interval) = (self.next, self.is("interval ("));
         let is_string = |distance| matches!(self.ahead(distance), Token::String(_));
         let is_near = is_string(1) && self.is_identifier();
-        if is_near || (2..8).any(is_string) {
+        let has_string = is_near || (2..8).any(is_string);
+        if (is_near || self.is_at(1, ".") && is_string(3))
+            && let Some(ty) = self.user_type()?
+            && let Token::String(text) = self.peek()
+        {
+            let literal = Expr::Literal(text.clone(), self.tokens[self.next].1.clone());
+            self.next += 1;
+            return Ok(Some(Expr::UserCast(literal.into(), ty)));
+        }
+        if has_string {
             match (self.type_name(), self.peek().clone()) {
                 (Ok((ty, modifier)), Token::String(text)) => {
                     let modifier = if is_near { -1 } else { modifier };
@@ -341,7 +360,7 @@ impl Parser<'_> {
         Ok(None)
     }
 
-    fn named(&mut self) -> Result<Expr> {
+    pub fn named(&mut self) -> Result<Expr> {
         let position = self.position();
         if let Some(name) = WITHOUT_PARENTHESES.split(' ').find(|name| self.eat(name)) {
             let digits = if self.eat("( )") || !self.is("(") {
@@ -371,11 +390,8 @@ impl Parser<'_> {
             parts.push(self.label()?);
         }
         let (name, schema) = (parts.pop().unwrap_or_default(), parts.pop());
-        if parts
-            .iter()
-            .any(|it| !["public", "pg_catalog", "information_schema"].contains(&it.as_str()))
-        {
-            return Err(self.refuse("another schema"));
+        if self.is("(") && !parts.is_empty() {
+            return Err(self.refuse("a name with a database"));
         } else if self.is("(") {
             return Ok(Expr::Call(self.call(Name { schema, name, position })?.into()));
         }
@@ -398,7 +414,7 @@ impl Parser<'_> {
         if self.is("within group") {
             return Err(self.refuse("an ordered-set aggregate"));
         }
-        call.window = self.after("over", Self::window)?;
+        call.window = self.after("over", Self::over)?;
         if self.has_column_definitions() {
             return Err(self.refuse("a list of column definitions"));
         }
@@ -410,26 +426,6 @@ impl Parser<'_> {
         let open = if self.is("as (") { 1 } else { 2 };
         let is_name = |distance| matches!(self.ahead(distance), Token::Word(_) | Token::Quoted(_));
         self.is("as") && self.is_at(open, "(") && is_name(open + 1) && is_name(open + 2)
-    }
-
-    fn window(&mut self) -> Result<Window> {
-        if !self.eat("(") {
-            return Err(self.refuse("a named window"));
-        }
-        let partition = self.after("partition by", Self::exprs)?.unwrap_or_default();
-        let order = self.order_by()?;
-        let end = self.choose(&[
-            ("rows unbounded preceding", FrameEnd::Row),
-            ("rows between unbounded preceding and current row", FrameEnd::Row),
-            ("range unbounded preceding", FrameEnd::Peers),
-            ("range between unbounded preceding and current row", FrameEnd::Peers),
-            ("rows between unbounded preceding and unbounded following", FrameEnd::Partition),
-            ("range between unbounded preceding and unbounded following", FrameEnd::Partition),
-        ]);
-        if self.is_identifier() {
-            return Err(self.refuse("this frame or name of a window"));
-        }
-        self.expect(")").map(|()| Window { partition, order, end: end.unwrap_or(FrameEnd::Peers) })
     }
 
     /// Parses arguments, which keywords separate in some functions.

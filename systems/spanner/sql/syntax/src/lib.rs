@@ -8,6 +8,7 @@ mod change;
 mod cursors;
 mod definition;
 mod expression;
+mod grouping;
 mod lexer;
 mod locks;
 mod objects;
@@ -19,6 +20,7 @@ mod settings;
 mod statement;
 mod table_parts;
 mod types;
+mod window;
 
 pub use lexer::{Template, template};
 pub use parser::{
