@@ -78,6 +78,14 @@ fn only_the_current_password_logs_in() {
     });
     assert!(page.contains("hidden<") && !page.contains("secret"));
 
+    log_in("app", "other")
+        .1
+        .rows("CREATE USER report PASSWORD 'own'; ALTER ROLE postgres PASSWORD 'own'");
+    assert_eq!([log_in("report", "other").0, log_in("postgres", "own").0], [refused; 2]);
+    assert_eq!(log_in("report", "own").1.query("TABLE secret").responses(), "E:42501 Z:I");
+    log_in("app", "other").1.rows("ALTER ROLE report VALID UNTIL '2001-01-01'");
+    assert_eq!(log_in("report", "own").0, refused);
+
     assert!(set("postgres", "second"));
     expect_output(&["user", "app", "--remove", &flag], true, "no longer has app");
     assert_eq!([log_in("postgres", "first").0, log_in("app", "other").0], [refused; 2]);

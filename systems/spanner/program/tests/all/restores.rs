@@ -68,6 +68,27 @@ fn no_table_inherits_the_rows_of_a_restore_and_its_end_can_be_repeated() {
 }
 
 #[test]
+fn a_restore_has_every_kind_of_object() {
+    let (old, new) = (Node::new(), Node::new());
+    old.query("CREATE DATABASE other").unwrap();
+    old.query(
+        "DROP SCHEMA public; CREATE SCHEMA s; CREATE ROLE r; CREATE TYPE s.e AS ENUM ('a');
+         CREATE DOMAIN s.d int CHECK (VALUE > 0); CREATE TABLE s.t (e s.e, d s.d);
+         INSERT INTO s.t VALUES ('a', 1)",
+    )
+    .unwrap();
+    let all = old.rows(&Span::default()).into_iter();
+    let (catalog, rows): (Vec<_>, _) = all.partition(|it| it.0[..] < *CATALOG_END);
+    for step in [Step::Begin(1), Step::Load(1, rows), Step::Publish(1, catalog)] {
+        new.step(step).unwrap();
+    }
+    assert_eq!(new.query("UPDATE s.t SET d = 0 WHERE e = 'a'"), Err("23514"));
+    assert_eq!(new.query("SET ROLE r; TABLE s.t"), Err("42501"));
+    assert_eq!(new.query("CREATE DATABASE other"), Err("42P04"));
+    assert_eq!(new.query("CREATE TABLE public.t ()"), Err("3F000"));
+}
+
+#[test]
 fn a_survivor_repeats_the_lost_steps_of_sequences_and_refuses_the_rows_of_a_lost_table() {
     let [current, lagging] = [Node::new(), Node::new()];
     for node in [&current, &lagging] {

@@ -5,5 +5,6 @@ mod client;
 mod definitions;
 mod isolation;
 mod listings;
+mod schema;
 mod sequences;
 mod transactions;
