@@ -7,7 +7,7 @@ use spanner_values::{Expr, Result, Type, Value, error, fail};
 
 use super::{Binder, Field};
 use crate::catalog::{Key, Relation, Table};
-use crate::plan::{Plan, Query, RowLock, Tree};
+use crate::plan::{Plan, RowLock, Tree};
 
 /// A table, with its stored expressions bound over its rows.
 pub struct Rules {
@@ -37,6 +37,8 @@ pub struct Change {
     pub returning: Vec<Expr>,
     /// Whether ON CONFLICT or RETURNING of an INSERT calls `currval` or `lastval`.
     pub has_late_currval: bool,
+    /// The changes in its WITH.
+    pub with: Vec<super::CommonChange>,
 }
 
 pub enum Action {
@@ -136,12 +138,14 @@ impl Binder<'_> {
                         _ => Action::Delete,
                     };
                     let fields = binder.returning(change)?;
-                    Ok((Query::plan_rows(from, &binder.level().used)?, action, fields))
+                    Ok((binder.plan_rows(from)?, action, fields))
                 })?
             }
         };
         let returning = fields.iter().map(|it| it.value.expr.clone()).collect();
-        Ok((Change { rules, source: source.into(), action, returning, has_late_currval }, fields))
+        self.check_returning(&change.with)?;
+        let (source, with) = (source.into(), Vec::new());
+        Ok((Change { rules, source, action, returning, has_late_currval, with }, fields))
     }
 
     fn default(&mut self, table: &Table, column: usize) -> Result<Expr> {

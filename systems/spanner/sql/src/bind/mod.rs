@@ -5,10 +5,13 @@
 
 mod call;
 mod change;
+mod common_changes;
 mod expression;
 mod from;
+mod grouping;
 mod literals;
 mod locks;
+mod planning;
 mod query;
 mod select;
 mod sequence_calls;
@@ -21,6 +24,7 @@ mod window;
 use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict, IndexRule, Rules};
+pub use common_changes::CommonChange;
 pub use literals::{Literals, neutral_environment};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
@@ -72,6 +76,10 @@ struct Level {
     keys: Vec<(Vec<usize>, std::ops::Range<usize>)>,
     aggregates: Vec<Aggregate>,
     windows: Vec<Window>,
+    /// The definitions of its WINDOW clause.
+    named_windows: Vec<(String, ast::Window)>,
+    /// The arguments of each call of `grouping`.
+    groupings: Vec<Vec<Expr>>,
     /// The number of its tables and windows, each of which makes the plan one level deeper.
     operators: usize,
     /// The clause that is being bound, if it allows no aggregate.
@@ -109,6 +117,8 @@ pub struct Binder<'a> {
     pub parameters: Vec<Type>,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
+    pub changes: common_changes::CommonChanges,
+    pub basis: crate::statistics::PlanBasis,
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
     /// Whether the plan has a constant that depends on the time or the time zone.
@@ -146,6 +156,8 @@ impl<'a> Binder<'a> {
             parameters: Vec::new(),
             subqueries: Vec::new(),
             slots: 0,
+            changes: Default::default(),
+            basis: Default::default(),
             relations: Vec::new(),
             reads_catalog: false,
             is_transient: false,

@@ -7,6 +7,7 @@ mod change;
 mod cursors;
 mod definition;
 mod expression;
+mod grouping;
 mod lexer;
 mod locks;
 mod parser;
@@ -15,6 +16,7 @@ mod query;
 mod settings;
 mod statement;
 mod types;
+mod window;
 
 pub use lexer::{Template, template};
 pub use parser::{
