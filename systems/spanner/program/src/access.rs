@@ -78,13 +78,18 @@ impl Access {
     }
 
     /// Returns the verifier that a user's proof must match, or `None` if every client is trusted.
-    pub fn verifier(&self, user: &str) -> Option<Verifier> {
+    /// The file comes before the verifier that the user's role has.
+    pub fn verifier(&self, user: &str, of_role: Option<&str>) -> Option<Verifier> {
         if !self.needs_password() {
             return None;
         }
         let users = self.users.get().expect("The platform prepares a system first.");
         users.refresh();
         // A deleted file has no users.
-        Some(users.get_unless_deleted().unwrap_or_default().verifier(user))
+        let users = users.get_unless_deleted().unwrap_or_default();
+        match of_role.and_then(|text| text.parse().ok()) {
+            Some(verifier) if !users.contains(user) => Some(verifier),
+            _ => Some(users.verifier(user)),
+        }
     }
 }

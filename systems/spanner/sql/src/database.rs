@@ -1,6 +1,6 @@
 //! The state that the sessions of one node share.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -8,13 +8,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use spanner_keys::{Read, Refusal, Request, SessionNumber, Timestamp, View};
-use spanner_values::Result;
 
 use crate::login::Login;
 use crate::session::{PACKET_BYTES, Prepared};
 use crate::statistics::{REFRESH_PERIOD, Statistics};
 use crate::store::{Budget, PAGE_ROWS, Signal, Snapshot, within};
-use crate::{Limits, Map, Session};
+use crate::{Limits, Map};
 
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
 const MAX_TEMPLATES: usize = 2000;
@@ -87,6 +86,8 @@ pub struct Shared {
     pub(crate) limits: Limits,
     pub(crate) sizes: Sizes,
     pub(crate) statistics: Statistics,
+    /// The sessions that have asked for a temporary schema, by its name.
+    pub(crate) temporary_schemas: Mutex<BTreeMap<String, Weak<Login>>>,
     snapshot: Mutex<Snapshot>,
     /// The node's time at the start of its last read of the current catalog.
     catalog_read_at: AtomicU64,
@@ -117,6 +118,7 @@ impl Database {
             limits,
             sizes,
             statistics: Statistics::default(),
+            temporary_schemas: Mutex::default(),
             snapshot: Mutex::default(),
             catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
@@ -129,9 +131,9 @@ impl Database {
         Database { shared, login: Arc::default() }
     }
 
-    /// Starts a session with the parameters of a StartupMessage.
-    pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
-        Session::new(self, parameters)
+    /// Returns a clone for a session.
+    pub(crate) fn with_login(&self, login: Login) -> Database {
+        Database { shared: self.shared.clone(), login: Arc::new(login) }
     }
 
     /// Collects the statistics that plans ask for. It never ends.

@@ -1,26 +1,45 @@
-//! Keeps the meaning of the strings in a stored text, which every statement binds again.
+//! Keeps the meaning of the strings and names in a stored text, which every statement binds again.
 //!
 //! `'2024-01-01'` as a `timestamptz` depends on the session's time zone, and `'today'` also on the
 //! clock. `'t'::regclass` depends on the catalog. Only binding shows the type of a string, so the
-//! binder reports each conversion.
+//! binder reports each conversion, and the object that each name means.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
+use spanner_syntax::ast::Name;
+use spanner_syntax::token_length;
 use spanner_values::{
     Environment, Error, IntervalStyle, Names, Result, Styles, Type, Value, Zone, error,
-    quote_literal,
+    quote_literal, quote_name,
 };
 
-/// The strings of one text.
+use crate::catalog::{Kind, Namespace};
+
+/// The strings and names of one text.
 #[derive(Default)]
 pub struct Literals {
     /// The first byte of each string in the text, by the address that all copies of its value
     /// share. Equal strings can have different types. The entry keeps the address in use.
     origins: HashMap<usize, (Value, usize)>,
     by_start: BTreeMap<usize, Literal>,
+    /// The names of objects, by their positions.
+    names: BTreeMap<u32, NameUse>,
 }
+
+/// A name of a relation or a type, or of a function with the OID of its extension.
+pub struct NameUse {
+    pub name: Name,
+    pub oid: u32,
+    /// Whether the text also uses it as the alias of its table.
+    pub needs_alias: bool,
+    /// The queries of WITH in whose scope it stands.
+    pub hidden: Vec<String>,
+}
+
+/// The bytes of a text, and their replacement.
+type Edit = (Range<usize>, String);
 
 #[derive(Default)]
 struct Literal {
@@ -43,38 +62,51 @@ impl Literals {
         }
     }
 
-    /// Returns the text with each date, time and interval in a form that [`parse_frozen`] reads
-    /// as this environment does.
-    pub fn freeze(&self, text: &str, environment: &Environment) -> Result<String> {
+    pub fn add_name(&mut self, name: NameUse) {
+        self.names.insert(name.name.position, name);
+    }
+
+    /// Returns the text as it is stored: with the names of `stored`, and with each date, time and
+    /// interval in a form that [`parse_frozen`] reads as the session's environment does.
+    pub fn freeze(&self, text: &str, stored: &Arc<Namespace>, own: &Environment) -> Result<String> {
         // Only this style changes the input of an interval.
-        let is_standard = environment.styles.interval == IntervalStyle::SqlStandard;
-        self.rewrite(text, &environment.with_default_styles(), |ty, _| {
-            is_time(ty) || is_standard && ty.element().unwrap_or(ty) == Type::Interval
+        let is_standard = own.styles.interval == IntervalStyle::SqlStandard;
+        let environment = Environment { names: stored.clone(), ..own.with_default_styles() };
+        self.rewrite(text, stored, &environment, |ty| {
+            let is_interval = ty.element().unwrap_or(ty) == Type::Interval;
+            is_name(ty) || is_time(ty) || is_standard && is_interval
         })
     }
 
-    /// Returns whether a string names the relation or index with this OID.
-    pub fn has_name_of(&self, oid: u32) -> bool {
+    /// Returns the text with the names and labels that its objects have in another namespace.
+    pub fn respell(&self, text: &str, names: &Arc<Namespace>) -> Result<String> {
+        self.rewrite(text, names, &neutral_environment(names.clone()), is_name)
+    }
+
+    /// Returns whether a string or a name means the object with this OID.
+    pub fn refers_to(&self, oid: u32) -> bool {
         let mut conversions = self.by_start.values().flat_map(|it| &it.conversions);
         conversions.any(|(ty, value)| is_name_of(oid, *ty, value))
+            || self.names.values().any(|it| it.oid == oid)
     }
 
-    /// Returns the text with the name that a relation or an index has in this environment.
-    pub fn rename(&self, text: &str, oid: u32, environment: &Environment) -> Result<String> {
-        self.rewrite(text, environment, |ty, value| is_name_of(oid, ty, value))
-    }
-
-    /// Returns the text in which some strings are replaced by the output of their values.
+    /// Returns the text with new names, in which the strings of some types are replaced by the
+    /// output of their values.
     fn rewrite(
         &self,
         text: &str,
+        names: &Namespace,
         environment: &Environment,
-        is_replaced: impl Fn(Type, &Value) -> bool,
+        is_replaced: impl Fn(Type) -> bool,
     ) -> Result<String> {
-        let mut frozen = String::new();
-        let mut copied = 0;
+        let offsets = Vec::from_iter(text.char_indices().map(|it| it.0));
+        let name_edit = |it: &NameUse| {
+            let start = *offsets.get((it.name.position as usize).checked_sub(1)?)?;
+            it.edit(text, start, names)
+        };
+        let mut edits = Vec::from_iter(self.names.values().filter_map(name_edit));
         for (start, Literal { end, conversions }) in &self.by_start {
-            let replaced = conversions.iter().filter(|(ty, value)| is_replaced(*ty, value));
+            let replaced = conversions.iter().filter(|(ty, _)| is_replaced(*ty));
             let forms = replaced.map(|(ty, value)| ty.output(value, environment));
             // The form of a timestamp with an offset also serves as one without, and as a date.
             let Some(form) = forms.max_by_key(String::len) else { continue };
@@ -83,12 +115,58 @@ impl Literals {
                     return Err(Error::unsupported("a literal with two types in a view"));
                 }
             }
-            frozen += &text[copied..*start];
-            frozen += &quote_literal(&form);
-            copied = *end;
+            edits.push((*start..*end, quote_literal(&form)));
         }
-        Ok(frozen + &text[copied..])
+        edits.sort_by_key(|(bytes, _)| bytes.start);
+        let mut result = String::new();
+        let mut copied = 0;
+        for (bytes, new) in edits {
+            append_tokens(&mut result, &text[copied..bytes.start]);
+            append_tokens(&mut result, &new);
+            copied = bytes.end;
+        }
+        append_tokens(&mut result, &text[copied..]);
+        Ok(result)
     }
+}
+
+impl NameUse {
+    /// Returns its replacement in a namespace. It begins at a byte of the text.
+    fn edit(&self, text: &str, start: usize, names: &Namespace) -> Option<Edit> {
+        let catalog = &names.catalog;
+        let old = quote_name(&self.name.name);
+        let tokens = if self.name.schema.is_some() { ["schema", ".", "name"].len() } else { 1 };
+        let end = (0..tokens).fold(start, |end, _| end + token_length(&text[end..]));
+        if let Some(object) = catalog.object(self.oid)
+            && let Kind::Extension { .. } = object.kind
+        {
+            let schema = object.properties.schema;
+            if names.search_order().any(|it| it == schema) {
+                return Some((start..end, old));
+            }
+            return Some((
+                start..end,
+                format!("{}.{old}", quote_name(catalog.object_name(schema))),
+            ));
+        }
+        let (_, own) = catalog.place_of(self.oid)?;
+        let is_hidden = self.hidden.iter().any(|it| it == own);
+        let mut new =
+            if is_hidden { catalog.qualified_name(self.oid)? } else { names.name_of(self.oid)? };
+        if self.needs_alias && own != self.name.name {
+            new = format!("{new} {old}");
+        }
+        Some((start..end, new))
+    }
+}
+
+/// Appends a text, after a space if two names would touch.
+pub(super) fn append_tokens(text: &mut String, more: &str) {
+    let is_in_name = |it: char| it.is_alphanumeric() || "_$\"".contains(it) || !it.is_ascii();
+    if text.ends_with(is_in_name) && more.starts_with(is_in_name) {
+        text.push(' ');
+    }
+    text.push_str(more);
 }
 
 /// Returns the environment of no session: the default time zone, and a time long ago.
@@ -127,12 +205,19 @@ pub fn parse_frozen(view: &str, string: &str, ty: Type, own: &Environment) -> Re
     Ok(value)
 }
 
+/// Returns whether the text of a type's values, or of its elements, is in the catalog.
+fn is_name(ty: Type) -> bool {
+    let base = ty.element().unwrap_or(ty);
+    base.is_oid_alias() || matches!(base, Type::Enum(_))
+}
+
 fn is_name_of(oid: u32, ty: Type, value: &Value) -> bool {
     let wanted = Value::from(oid);
-    match (ty, value) {
-        (Type::Regclass, _) => *value == wanted,
-        (Type::Array(Type::Regclass), Value::Array(elements)) => elements.contains(&wanted),
-        _ => false,
+    match (ty.element().unwrap_or(ty), value) {
+        (Type::Enum(own), _) => own == oid,
+        (base, _) if !base.is_oid_alias() => false,
+        (_, Value::Array(elements)) => elements.contains(&wanted),
+        _ => *value == wanted,
     }
 }
 

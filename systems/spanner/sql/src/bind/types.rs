@@ -1,8 +1,8 @@
 //! Conversion of types, as chapter 10 of PostgreSQL's manual describes it.
 
 use spanner_values::{
-    Body, Coercion, Comparison, Error, Evaluator, Expr, Function, Result, Type, Value, Volatility,
-    error, fail,
+    Body, Coercion, Comparison, Environment, Error, Evaluator, Expr, Function, Result, Type, Value,
+    Volatility, error, fail,
 };
 
 use super::literals::{depends_on_session, parse_frozen};
@@ -19,6 +19,8 @@ impl Binder<'_> {
         if base.is_oid_alias() && !self.environment.names.has_names_of(base) {
             return Err(Error::unsupported(format!("the type {base}")));
         }
+        self.has_user_types |=
+            matches!(base, Type::Enum(_) | Type::Regtype) && !self.names.scope.is_stored;
         Ok(match (typed.expr, typed.ty) {
             (expr, from) if from == to || from.is_record() && to.is_record() => expr,
             (Expr::Constant(value, _), Type::Unknown) if value.is_null() => {
@@ -27,10 +29,7 @@ impl Binder<'_> {
             (Expr::Constant(value, _), Type::Unknown) => {
                 self.is_transient |= depends_on_session(value.text(), base);
                 self.reads_catalog |= is_in_catalog(base) && value.text().parse::<u32>().is_err();
-                let parsed = match &self.view {
-                    Some(view) => parse_frozen(view, value.text(), to, self.environment)?,
-                    None => to.parse(value.text(), self.environment)?,
-                };
+                let parsed = self.parse_literal(value.text(), to)?;
                 if let Some(literals) = &mut self.literals {
                     literals.note_conversion(&value, to, &parsed);
                 }
@@ -53,6 +52,19 @@ impl Binder<'_> {
                 self.fold(Expr::Cast(from, to, expr.into()), to)
             }
         })
+    }
+
+    /// Reads a string as a type. One of a stored text means the same in every session.
+    fn parse_literal(&self, string: &str, ty: Type) -> Result<Value> {
+        if !self.names.scope.is_stored {
+            return ty.parse(string, self.environment);
+        }
+        let names = self.names.clone();
+        let environment = Environment { names, ..self.environment.with_default_styles() };
+        match &self.view {
+            Some(view) => parse_frozen(view, string, ty, &environment),
+            None => ty.parse(string, &environment),
+        }
     }
 
     /// Converts an argument of a clause or an operator.
@@ -111,6 +123,7 @@ impl Binder<'_> {
         // As in PostgreSQL, a constant that decides the result spares the other arguments.
         let decisive = match &expr {
             Expr::Call(function, _) if !matches!(function.body, Body::Scalar(_)) => return expr,
+            Expr::Cast(..) | Expr::Array(..) if self.is_verbatim => return expr,
             // Sessions with other styles share the plan.
             _ if expr.is_styled_cast() => return expr,
             Expr::Call(function, _) => function.is_strict.then_some(Value::Null),
@@ -167,8 +180,7 @@ impl Binder<'_> {
 
 /// Returns whether the text of a type's values is a name that users define.
 fn is_in_catalog(ty: Type) -> bool {
-    matches!(ty, Type::Enum(_))
-        || ty.is_oid_alias() && !matches!(ty, Type::Regtype | Type::Regnamespace)
+    ty.is_oid_alias() && ty != Type::Regtype
 }
 
 /// Returns the type in which two values are compared.

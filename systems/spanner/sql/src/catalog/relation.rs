@@ -217,6 +217,24 @@ impl Relation {
         }
     }
 
+    /// Returns its name and its properties, to change them.
+    pub fn header_mut(&mut self) -> (&mut String, &mut Properties) {
+        match self {
+            Relation::Table(table) => {
+                let Table { name, properties, .. } = Arc::make_mut(table);
+                (name, properties)
+            }
+            Relation::Sequence(sequence) => {
+                let Sequence { name, properties, .. } = Arc::make_mut(sequence);
+                (name, properties)
+            }
+            Relation::View(view) => {
+                let View { name, properties, .. } = Arc::make_mut(view);
+                (name, properties)
+            }
+        }
+    }
+
     /// Returns the word for its kind in messages.
     pub fn noun(&self) -> &'static str {
         match self {
@@ -278,6 +296,28 @@ impl Table {
         self.indexes.iter().find(|index| index.number == 0)
     }
 
+    pub fn has_constraint(&self, name: &str) -> bool {
+        self.indexes.iter().any(|it| it.is_constraint && it.name == name)
+            || self.checks.iter().any(|it| it.name == name)
+            || self.foreign_keys.iter().any(|it| it.name == name)
+    }
+
+    /// Returns its stored expressions, to change them.
+    pub fn texts(&mut self) -> Vec<&mut String> {
+        let mut texts = Vec::new();
+        for index in &mut self.indexes {
+            for (key, _) in &mut index.keys {
+                if let Key::Expression(text) = key {
+                    texts.push(text);
+                }
+            }
+            texts.extend(&mut index.predicate);
+        }
+        texts.extend(self.checks.iter_mut().map(|it| &mut it.text));
+        texts.extend(self.columns.iter_mut().flat_map(|it| &mut it.default));
+        texts
+    }
+
     pub fn quoted_columns(&self) -> Vec<String> {
         self.columns.iter().map(|column| spanner_values::quote_name(&column.name)).collect()
     }
@@ -286,6 +326,12 @@ impl Table {
 impl Column {
     pub fn new(name: &str, ty: Type, modifier: i32) -> Column {
         Column { name: name.into(), type_oid: ty.oid(), modifier, ..Column::default() }
+    }
+
+    /// Returns whether its type is an enum or a domain, or an array of that.
+    pub fn has_type(&self, oid: u32) -> bool {
+        let ty = self.ty();
+        !self.is_dropped && (self.domain == Some(oid) || ty.element().unwrap_or(ty).oid() == oid)
     }
 
     pub fn ty(&self) -> Type {

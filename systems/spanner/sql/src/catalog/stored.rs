@@ -219,3 +219,8 @@ impl Catalog {
 pub fn relation_key(oid: u32) -> Bytes {
     [HEADER_KEY, &oid.to_be_bytes()].concat().into()
 }
+
+/// Returns the key with the time at which the lease of a temporary schema was renewed.
+pub fn lease_key(schema: u32) -> Bytes {
+    Bytes::copy_from_slice(&schema.to_be_bytes())
+}

@@ -1,34 +1,50 @@
-//! Creates tables, columns, sequences and views.
+//! Creates tables and their columns.
 
-use spanner_syntax::ast::{self, Alteration, Constraint, Name, SequenceOptions, Statement};
-use spanner_values::{Error, Result, Type, code, fail, quote_literal, quote_name};
+use spanner_syntax::ast::{self, Alteration, Constraint, Name, UserType};
+use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
-use crate::bind::{Field, Literals};
-use crate::catalog::{Column, Relation, Sequence, Table, View};
+use super::places::Place;
+use crate::bind::{Binder, Field};
+use crate::catalog::{Column, Relation, Table, privilege};
 use crate::run::{Context, RowChange};
 
 /// PostgreSQL's limit, which also counts dropped columns.
 const MAX_COLUMNS: usize = 1600;
 
 impl Context {
-    pub(super) async fn create_table(&mut self, name: &Name, parts: &[Alteration]) -> Result<()> {
-        let (oid, mut constraints) = (self.new_table(name, Vec::new()), Vec::new());
+    pub(super) async fn create_table(&mut self, place: &Place, parts: &[Alteration]) -> Result<()> {
+        let oid = self.new_table(place, Vec::new())?;
+        let mut constraints = Vec::new();
+        let mut generated = Vec::new();
         for part in parts {
             match part {
                 Alteration::AddColumn { column, .. } => {
-                    self.add_column(oid, column, false)?;
+                    let position = self.add_column(oid, column, false)?;
+                    if column.is_generated {
+                        generated.extend(position.zip(column.default.as_ref()));
+                    }
                     constraints.extend(column.constraints.iter().map(|it| (&it.0, &it.1)));
                 }
+                // A new table has no rows that could violate it.
+                Alteration::AddConstraint(name, Constraint::NotValid(constraint)) => {
+                    constraints.push((name, constraint))
+                }
                 Alteration::AddConstraint(name, constraint) => constraints.push((name, constraint)),
-                _ => {}
+                Alteration::Like(source, has_defaults) => {
+                    self.copy_columns(oid, source, *has_defaults)?
+                }
+                _ => self.set_table_option(oid, part)?,
             }
         }
+        // An expression may read a column that is declared after its own.
+        for (position, expr) in generated {
+            self.set_generation(oid, position, expr)?;
+        }
         // A foreign key may refer to a key of this table that is declared after it.
-        constraints.sort_by_key(|it| {
-            (
-                matches!(it.1, Constraint::Foreign { .. } | Constraint::Deferrable(..)),
-                !matches!(it.1, Constraint::Unique(_, true)),
-            )
+        constraints.sort_by_key(|it| match it.1 {
+            Constraint::Unique(_, true) | Constraint::Indexed(_, true) => 0,
+            Constraint::Foreign { .. } | Constraint::Deferrable(..) => 2,
+            _ => 1,
         });
         for (name, constraint) in constraints {
             self.add_constraint(oid, name.as_deref(), constraint).await?;
@@ -36,204 +52,176 @@ impl Context {
         Ok(())
     }
 
-    pub(super) async fn create_table_as(
+    /// Returns the number of rows, if the query has run.
+    pub(super) async fn create_table_from(
         &mut self,
-        name: &Name,
-        query: &ast::Query,
-    ) -> Result<usize> {
+        new: &ast::TableFromQuery,
+    ) -> Result<Option<usize>> {
+        let Some(place) = self.free_place(&new.name, new.is_optional)? else { return Ok(None) };
         let mut columns = Vec::new();
-        let plan = |binder: &mut crate::bind::Binder| {
-            let bound = binder.settled_query(query)?;
-            columns = columns_of(&bound.fields, &[])?;
+        let mut plan = |binder: &mut Binder| {
+            let bound = binder.settled_query(&new.query)?;
+            columns = columns_of(&bound.fields, &new.columns)?;
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
             binder.plan(bound.query)
         };
-        let changes: Vec<_> = self
-            .rows_of(plan)
-            .await?
-            .into_iter()
-            .map(|row| RowChange { old: None, new: Some(row) })
-            .collect();
-        let oid = self.new_table(name, columns);
+        let mut changes = Vec::new();
+        if new.has_data {
+            let rows = self.rows_of(plan).await?.into_iter();
+            changes.extend(rows.map(|row| RowChange { old: None, new: Some(row) }));
+        } else {
+            self.bind(&mut plan)?;
+        }
+        let oid = self.new_table(&place, columns)?;
+        new.parts.iter().try_for_each(|part| self.set_table_option(oid, part))?;
         let rules = self.rules(&self.table(oid)?)?;
-        self.apply(&rules, &changes, false).await.map(|()| changes.len())
+        self.apply(&rules, &changes, false).await?;
+        Ok(new.has_data.then_some(changes.len()))
     }
 
-    /// Adds a column without its constraints, and returns its position.
+    /// Adds a column without its constraints and its generation, and returns its position.
     pub(super) fn add_column(
         &mut self,
         oid: u32,
         new: &ast::Column,
         is_optional: bool,
     ) -> Result<Option<usize>> {
-        let (table, mut column) = (self.table(oid)?, Column::new(&new.name, new.ty.0, new.ty.1));
-        if table.column(&new.name).is_ok() {
+        let mut column = self.typed_column(&new.name, new.ty, new.user_type.as_ref())?;
+        column.is_not_null = new.is_not_null || new.sequence.is_some();
+        column.is_generated = new.is_generated;
+        if let (Some(expr), false) = (&new.default, new.is_generated) {
+            column.default = Some(self.default_text(&column, expr)?);
+        }
+        let Some(position) = self.append_column(oid, column, is_optional)? else { return Ok(None) };
+        if let Some((identity, options)) = &new.sequence {
+            self.add_column_sequence(oid, position, *identity, options)?;
+        }
+        Ok(Some(position))
+    }
+
+    /// Returns a column that has only a name and a type.
+    pub(super) fn typed_column(
+        &self,
+        name: &str,
+        (ty, modifier): ast::TypeName,
+        user_type: Option<&UserType>,
+    ) -> Result<Column> {
+        let Some(UserType { name: type_name, is_array }) = user_type else {
+            return check_storable(ty).map(|()| Column::new(name, ty, modifier));
+        };
+        let names = self.namespace();
+        let object = names.find_type(type_name)?;
+        if names.catalog.is_temporary(&object.properties) {
+            return Err(Error::unsupported("a temporary type"));
+        }
+        Ok(match object.domain() {
+            Some(_) if *is_array => return Err(Error::unsupported("an array of a domain")),
+            Some(domain) => {
+                let base = Column::new(name, domain.base.ty(), domain.base.modifier);
+                Column { domain: Some(object.oid), ..base }
+            }
+            None if *is_array => {
+                Column::new(name, Type::Enum(object.oid).array().expect("An enum has arrays."), -1)
+            }
+            None => Column::new(name, Type::Enum(object.oid), -1),
+        })
+    }
+
+    pub(super) fn default_text(&self, column: &Column, expr: &ast::Expr) -> Result<String> {
+        let table = Table::default();
+        self.deparse(&table, &self.column_value(&table, column, expr)?)
+    }
+
+    /// Gives a generated column its expression.
+    pub(super) fn set_generation(
+        &mut self,
+        oid: u32,
+        position: usize,
+        expr: &ast::Expr,
+    ) -> Result<()> {
+        let table = self.table(oid)?;
+        let expr = self.column_value(&table, &table.columns[position], expr)?;
+        let text = self.deparse(&table, &expr)?;
+        let table = self.edit_table(oid, |it| it.columns[position].default = Some(text))?;
+        if let Some(other) = expr.columns().into_iter().find(|it| table.columns[*it].is_generated) {
+            let name = &table.columns[other].name;
+            fail!(
+                OBJECT_DEFINITION,
+                "cannot use generated column \"{name}\" in a generation expression"
+            );
+        }
+        self.check_generations(oid)
+    }
+
+    /// Fails unless the generated columns of a table, with their conversions, are immutable.
+    pub(super) fn check_generations(&mut self, oid: u32) -> Result<()> {
+        let rules = self.rules(&self.table(oid)?)?;
+        if rules.generated.iter().any(|it| it.1.volatility() != Volatility::Immutable) {
+            fail!(OBJECT_DEFINITION, "generation expression is not immutable");
+        }
+        Ok(())
+    }
+
+    /// Binds a value for a column. Only a literal gets the column's type at once.
+    fn column_value(&self, table: &Table, column: &Column, expr: &ast::Expr) -> Result<Expr> {
+        self.bind(|binder| {
+            let typed = binder.over_table(table, expr)?;
+            let converted = binder.assign(typed.clone(), column)?;
+            Ok(if typed.ty == Type::Unknown { converted } else { typed.expr })
+        })
+    }
+
+    fn append_column(
+        &mut self,
+        oid: u32,
+        column: Column,
+        is_optional: bool,
+    ) -> Result<Option<usize>> {
+        let table = self.table(oid)?;
+        if table.column(&column.name).is_ok() {
             let message =
-                format!("column \"{}\" of relation \"{}\" already exists", new.name, table.name);
+                format!("column \"{}\" of relation \"{}\" already exists", column.name, table.name);
             return self.skip(is_optional, code::DUPLICATE_COLUMN, message).map(|()| None);
         } else if table.columns.len() == MAX_COLUMNS {
             fail!(TOO_MANY_COLUMNS, "tables can have at most {MAX_COLUMNS} columns");
         }
-        check_storable(new.ty.0)?;
-        column.is_not_null = new.is_not_null || new.sequence.is_some();
-        column.default =
-            new.default.as_ref().map(|it| self.default_text(&column, it)).transpose()?;
-        if let Some((identity, options)) = &new.sequence {
-            let name = self.choose_name(&table, &[&new.name], "seq")?;
-            self.create_sequence(
-                &name,
-                &SequenceOptions { ty: Some(new.ty.0), ..options.clone() },
-                Some((oid, table.columns.len())),
-            )?;
-            (column.identity, column.default) = (
-                *identity,
-                Some(format!("nextval({}::regclass)", quote_literal(&quote_name(&name)))),
-            );
-        }
         self.edit_table(oid, |it| it.columns.push(column)).map(|_| Some(table.columns.len()))
     }
 
-    pub(super) fn default_text(&self, column: &Column, expr: &ast::Expr) -> Result<String> {
-        let expr = self.bind(|binder| {
-            let typed = binder.over_table(&Table::default(), expr)?;
-            let converted = binder.assign(typed.clone(), column)?;
-            Ok(if typed.ty == Type::Unknown { converted } else { typed.expr })
-        })?;
-        self.deparse(&Table::default(), &expr)
-    }
-
-    pub(super) fn create_sequence(
-        &mut self,
-        name: &str,
-        options: &SequenceOptions,
-        owner: Option<(u32, usize)>,
-    ) -> Result<()> {
-        let (ty, increment, cache) = (
-            options.ty.unwrap_or(Type::Int8),
-            options.increment.unwrap_or(1),
-            options.cache.unwrap_or(1),
-        );
-        if !ty.is_integer() {
-            fail!(INVALID_PARAMETER, "sequence type must be smallint, integer, or bigint");
+    /// Runs LIKE.
+    fn copy_columns(&mut self, oid: u32, source: &Name, has_defaults: bool) -> Result<()> {
+        let names = self.namespace();
+        let (source, own) = names.find(source)?;
+        if own != source.oid() || own == oid || matches!(source, Relation::Sequence(_)) {
+            fail!(WRONG_OBJECT, "LIKE needs another table, or a view");
         }
-        let largest = largest(ty);
-        let (min, max) = if increment > 0 { (1, largest) } else { (!largest, -1) };
-        let (min, max) = (options.min.unwrap_or(min), options.max.unwrap_or(max));
-        let start = options.start.unwrap_or(if increment > 0 { min } else { max });
-        if increment == 0
-            || cache < 1
-            || min >= max
-            || min < !largest
-            || max > largest
-            || !(min..=max).contains(&start)
-        {
-            fail!(
-                INVALID_PARAMETER,
-                "invalid INCREMENT, CACHE, MINVALUE, MAXVALUE or START of a sequence"
-            );
+        names.check_relation(names.scope.role, source, &[privilege::SELECT])?;
+        self.transaction.check_listed(own)?;
+        for old in source.columns().iter().filter(|it| !it.is_dropped) {
+            check_storable(old.ty())?;
+            let keeps_default = has_defaults && old.identity.is_none() && !old.is_generated;
+            let column = Column {
+                is_not_null: old.is_not_null,
+                default: if keeps_default { old.default.clone() } else { None },
+                domain: old.domain,
+                ..Column::new(&old.name, old.ty(), old.modifier)
+            };
+            self.append_column(oid, column, false)?;
         }
-        let (oid, name, cycles) = (self.new_oid(), name.into(), options.cycles);
-        let sequence = Sequence {
-            oid,
-            name,
-            type_oid: ty.oid(),
-            start,
-            increment,
-            min,
-            max,
-            cache,
-            cycles,
-            owner,
-            ..Default::default()
-        };
-        self.start_sequence(oid, start)?;
-        self.put(Relation::Sequence(sequence.into()));
         Ok(())
     }
 
-    pub(super) async fn restart(&mut self, sequence: &Sequence, value: i64) -> Result<()> {
-        if !(sequence.min..=sequence.max).contains(&value) {
-            fail!(
-                INVALID_PARAMETER,
-                "RESTART value ({value}) is out of the bounds of the sequence"
-            );
-        }
-        self.lock_sequence(sequence.oid).await?;
-        if let Some((table, _)) = sequence.owner {
-            // The fence refuses the rows with values from before the restart.
-            self.edit_table(table, |_| {})?;
-        }
-        self.start_sequence(sequence.oid, value)
-    }
-
-    pub(super) fn create_view(
-        &mut self,
-        name: &Name,
-        replaces: bool,
-        names: &[String],
-        text: &str,
-    ) -> Result<()> {
-        let Some(Statement::Query(query)) = spanner_syntax::parse(text)?.pop() else {
-            fail!(SYNTAX, "a view needs a query")
-        };
-        let (columns, relations, text) = self.bind(|binder| {
-            binder.literals = Some(Literals::default());
-            let columns = columns_of(&binder.settled_query(&query)?.fields, names)?;
-            let literals = binder.literals.take().unwrap_or_default();
-            Ok((columns, binder.relations.clone(), literals.freeze(text, binder.environment)?))
-        })?;
-        let (catalog, mut uses) = (
-            self.catalog(),
-            Vec::from_iter(relations.iter().map(|it| (it.oid(), it.columns().len()))),
-        );
-        let oid = match self.namespace().find(name) {
-            Ok((Relation::View(old), oid)) if replaces => {
-                if !columns.starts_with(&old.columns) || uses.iter().any(|it| it.0 == oid) {
-                    fail!(TABLE_DEFINITION, "a view must keep its columns, and cannot use itself");
-                }
-                // A view lists the relations that it uses at any depth, and may select `*`.
-                let is_alike = columns == old.columns
-                    && uses.len() == old.uses.len()
-                    && uses.iter().all(|new| old.uses.iter().any(|it| it.0 == new.0));
-                if !is_alike && catalog.views().any(|view| view.uses.iter().any(|it| it.0 == oid)) {
-                    let change = "changing the columns or tables of a view that another view uses";
-                    return Err(Error::unsupported(change));
-                }
-                self.fence_under(old)?;
-                oid
-            }
-            _ => self.is_free(name, false).map(|_| self.new_oid())?,
-        };
-        uses.sort_unstable();
-        self.put(Relation::View(
-            View { oid, name: name.name.clone(), columns, text, uses, ..Default::default() }.into(),
-        ));
-        Ok(())
-    }
-
-    /// Fences the tables of a view, so that other nodes notice its change.
-    pub(super) fn fence_under(&mut self, view: &View) -> Result<()> {
-        let catalog = self.catalog();
-        view.uses
-            .iter()
-            .filter(|it| catalog.table(it.0).is_ok())
-            .try_for_each(|it| self.edit_table(it.0, |_| {}).map(drop))
-    }
-
-    fn new_table(&mut self, name: &Name, columns: Vec<Column>) -> u32 {
+    fn new_table(&mut self, place: &Place, columns: Vec<Column>) -> Result<u32> {
+        self.claim(place)?;
         let oid = self.new_oid();
         // An interrupted restore may have left keys here. Reads of the new table also need no call.
         self.transaction.buffer.clear(&oid.to_be_bytes());
-        self.put(Relation::Table(
-            Table { oid, name: name.name.clone(), columns, ..Table::default() }.into(),
-        ));
-        oid
+        let properties = self.new_properties(place.schema);
+        let table =
+            Table { oid, name: place.name.clone(), columns, properties, ..Table::default() };
+        self.put(Relation::Table(table.into()));
+        Ok(oid)
     }
-}
-
-/// Returns the largest value of an integer type.
-pub(super) fn largest(ty: Type) -> i64 {
-    i64::MAX >> (64 - 8 * ty.size())
 }
 
 pub(super) fn check_storable(ty: Type) -> Result<()> {
@@ -244,7 +232,7 @@ pub(super) fn check_storable(ty: Type) -> Result<()> {
     Ok(())
 }
 
-fn columns_of(fields: &[Field], names: &[String]) -> Result<Vec<Column>> {
+pub(super) fn columns_of(fields: &[Field], names: &[String]) -> Result<Vec<Column>> {
     if names.len() > fields.len() {
         fail!(SYNTAX, "more column names than columns are specified");
     }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use spanner_values::{Result, fail};
 
 use super::Context;
-use crate::catalog::{Catalog, Class, Namespace, Scope, Securable, TEMPORARY_SCHEMA, privilege};
+use crate::catalog::{
+    Catalog, Class, Namespace, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
+};
 use crate::database::lock;
 
 /// The role of a session whose role is gone. It has only the rights of everyone.
@@ -23,7 +25,8 @@ impl Context {
         let role = self.session_role(catalog, self.settings.user()).unwrap_or(NO_ROLE);
         let find = |name: &str| catalog.object_named(Class::Schema(login.database), name);
         let temporary = lock(&login.temporary).as_deref().and_then(find).map(|it| it.oid);
-        let scope = Scope { database: login.database, role, path: Vec::new(), temporary };
+        let scope =
+            Scope { database: login.database, role, path: Vec::new(), temporary, is_stored: false };
         let mut names = Namespace { catalog: catalog.clone(), scope };
         if role != login.role && !names.is_member(login.role, role) {
             names.scope.role = NO_ROLE;
@@ -48,6 +51,15 @@ impl Context {
         self.names = self.namespace();
         self.environment.names = self.names.clone();
         self.names.clone()
+    }
+
+    /// Returns whether a change of the meaning of a table's name, or of the rights to it, always
+    /// fences that table. No fence shows a new membership, or a new table earlier in the path.
+    pub fn has_fenced_names(&self) -> bool {
+        let is_usual = |name: &String| name == "$user" || name == "public";
+        self.names.scope.role == SUPERUSER
+            && self.names.scope.path.len() == 1
+            && self.settings.search_path().iter().all(is_usual)
     }
 
     /// Fails unless the session may give `role` or `session_authorization` a value.

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_values::stored::{decode_row, encode_key, encode_row};
 use spanner_values::{
-    Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Value, error, fail,
+    Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Styles, Value, error, fail,
 };
 
 use super::{Context, Operator};
@@ -71,7 +71,7 @@ impl Context {
         let mut rows = Vec::new();
         let mut returned = Vec::new();
         while let Some(batch) = self.next_batch(&mut source).await? {
-            for row in self.complete_rows(exprs, batch).await? {
+            for row in self.complete_rows(&change.rules, exprs, batch).await? {
                 if conflict.is_none() && !change.returning.is_empty() {
                     returned.push(self.returning(&change.returning, &row).await?);
                 }
@@ -112,7 +112,7 @@ impl Context {
                 let old = row[..width].to_vec();
                 let mut new = None;
                 if let Action::Update(assignments) = &change.action {
-                    let assigned = self.assigned(assignments, &row, width).await?;
+                    let assigned = self.assigned(&change.rules, assignments, &row).await?;
                     row[..width].clone_from_slice(new.insert(assigned));
                 }
                 if !change.returning.is_empty() {
@@ -133,11 +133,17 @@ impl Context {
     }
 
     /// Makes rows of a table from the values of some columns.
-    pub async fn complete_rows(&mut self, exprs: &[Expr], mut rows: Vec<Row>) -> Result<Vec<Row>> {
+    pub async fn complete_rows(
+        &mut self,
+        rules: &Rules,
+        exprs: &[Expr],
+        mut rows: Vec<Row>,
+    ) -> Result<Vec<Row>> {
         let count = rows.len();
         for (index, row) in rows.iter_mut().enumerate() {
             self.sequences.expected = count - index;
             *row = self.evaluate(exprs, row).await?;
+            generate(rules, row, &self.environment)?;
             self.tick(1).await?;
         }
         self.sequences.expected = 1;
@@ -295,18 +301,24 @@ impl Context {
 
     pub(super) async fn assigned(
         &mut self,
+        rules: &Rules,
         assignments: &[(usize, Expr)],
         row: &[Value],
-        width: usize,
     ) -> Result<Row> {
-        let mut new = row[..width].to_vec();
+        let mut new = row[..rules.table.columns.len()].to_vec();
         for (column, expr) in assignments {
             new[*column] = self.evaluate(std::slice::from_ref(expr), row).await?.remove(0);
         }
+        generate(rules, &mut new, &self.environment)?;
         self.frame.budget.take_row(&new).map(|()| new)
     }
 
     async fn check(&mut self, rules: &Rules, row: &Row) -> Result<()> {
+        for (condition, error) in &rules.domain_checks {
+            if self.evaluate(std::slice::from_ref(condition), row).await? == [Value::Bool(false)] {
+                return Err(error.clone());
+            }
+        }
         let table = &rules.table;
         let missing =
             table.live_columns().find(|(index, it)| it.is_not_null && row[*index].is_null());
@@ -380,7 +392,9 @@ impl Context {
         index: &IndexRule,
         row: &[Value],
     ) -> Result<Option<(Vec<u8>, bool)>> {
-        if !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true) {
+        if !index.has_entries
+            || !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true)
+        {
             return Ok(None);
         }
         let (mut key, values) = (
@@ -452,7 +466,7 @@ impl Context {
                         continue;
                     }
                     claims.iter().for_each(|key| _ = stored.remove(key));
-                    let new = self.assigned(&conflict.assignments, &both, width).await?;
+                    let new = self.assigned(rules, &conflict.assignments, &both).await?;
                     RowChange { old: Some((key, both[..width].to_vec())), new: Some(new) }
                 }
             };
@@ -494,11 +508,22 @@ fn encoded(row: &Row) -> Result<Bytes> {
     Ok(bytes.into())
 }
 
-/// Evaluates the expressions of an index, which have no effects.
+/// Computes the generated columns of a row.
+fn generate(rules: &Rules, row: &mut Row, environment: &Environment) -> Result<()> {
+    for (column, expr) in &rules.generated {
+        row[*column] = pure(std::slice::from_ref(expr), row, environment)?.remove(0);
+    }
+    Ok(())
+}
+
+/// Evaluates expressions that have no effects, and whose results must be alike in all sessions.
 fn pure(exprs: &[Expr], row: &[Value], environment: &Environment) -> Result<Row> {
+    if environment.styles != Styles::default() {
+        return pure(exprs, row, &environment.with_default_styles());
+    }
     Evaluator::new(environment, row).all(exprs).map_err(|stop| match stop {
         Stop::Failed(error) => error,
-        Stop::Needs(_) => error!(INTERNAL, "the expression of an index is not immutable"),
+        Stop::Needs(_) => error!(INTERNAL, "a stored expression is not immutable"),
     })
 }
 

@@ -15,7 +15,7 @@ use crate::bind::Binder;
 use crate::catalog::{Catalog, Column};
 use crate::run::{Deferred, Timings, duplicate_error, release};
 use crate::settings::{self, Settings, is_identity, parse_isolation};
-use crate::store::{Mark, Mode, Transaction, refusal_error};
+use crate::store::{Isolation, Mark, Mode, Transaction, refusal_error};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Block {
@@ -122,6 +122,7 @@ impl Session {
         if !self.context.deferred.is_empty() {
             Box::pin(self.context.check_deferred(true)).await?;
         }
+        self.context.end_temporary_rows().await?;
         self.context.guard_before_commit().await?;
         if !self.context.advisory.is_empty() {
             Box::pin(self.context.fence_advisory_locks()).await?;
@@ -354,6 +355,10 @@ impl Session {
                 self.portals.clear();
                 "CLOSE CURSOR ALL"
             }
+            Control::Nothing(tag @ "DISCARD TEMP") => {
+                self.database.login.abandon_temporary_schema();
+                tag
+            }
             Control::Nothing(tag) => tag,
             Control::DiscardSequences => {
                 self.context.sequences = Default::default();
@@ -376,6 +381,7 @@ impl Session {
                 (self.statements, self.context.sequences) = Default::default();
                 self.portals.clear();
                 self.context.advisory.unlock_all();
+                self.database.login.abandon_temporary_schema();
                 "DISCARD ALL"
             }
         })
@@ -423,9 +429,13 @@ impl Session {
             ("transaction_isolation", value) => {
                 let default = self.context.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
-                if isolation == transaction.isolation {
+                let is_late = has_begun || !self.savepoints.is_empty();
+                // This changes nothing under PostgreSQL's default, and ours keeps its promises.
+                let is_met = isolation == Isolation::ReadCommitted
+                    && transaction.isolation == Isolation::Serializable;
+                if isolation == transaction.isolation || is_late && is_met {
                     return Ok(());
-                } else if has_begun || !self.savepoints.is_empty() {
+                } else if is_late {
                     fail!(
                         ACTIVE_TRANSACTION,
                         "SET TRANSACTION ISOLATION LEVEL must be called before any query"

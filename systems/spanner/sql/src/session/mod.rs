@@ -25,6 +25,7 @@ pub use output::PACKET_BYTES;
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
 
+use crate::catalog::{FIRST_OID, Object, type_with_oid};
 use crate::run::{CONFIRMED_AT_ONCE, Context};
 use crate::settings::Settings;
 use crate::store::{Budget, Isolation, Signal, Transaction};
@@ -77,10 +78,9 @@ impl Canceller {
 }
 
 impl Session {
-    pub(crate) fn new(database: &Database, parameters: &[(String, String)]) -> Result<Session> {
-        let settings = Settings::new(parameters)?;
+    pub(crate) fn new(database: &Database, settings: Settings) -> Session {
         let context = Context::new(Transaction::new(database, &database.new_signal()), &settings);
-        Ok(Session {
+        Session {
             database: database.clone(),
             context,
             block: Block::Closed,
@@ -92,7 +92,18 @@ impl Session {
             reported: None,
             commit_timestamp: None,
             inherited_age: None,
-        })
+        }
+    }
+
+    /// Fails if the session starts with a role that its user may not take.
+    pub(crate) fn check_first_role(&mut self) -> Result<()> {
+        let context = &mut self.context;
+        context.check_identity("role", context.settings.user())?;
+        let is_superuser = context.names.is_superuser(context.names.scope.role);
+        for settings in [&mut context.settings, &mut context.lasting, &mut self.committed] {
+            settings.set_superuser(is_superuser);
+        }
+        Ok(())
     }
 
     /// Runs a simple query. Its statements are one transaction, unless they say otherwise.
@@ -112,9 +123,13 @@ impl Session {
             self.close_statement(name);
         }
         let result = async {
+            if types.iter().any(|oid| *oid >= FIRST_OID) {
+                self.context.transaction.revalidate().await?;
+            }
             let find = |oid: &u32| match oid {
                 0 => Ok(Type::Unknown),
-                _ => Type::from_oid(*oid)
+                _ => self
+                    .parameter_type(*oid)
                     .filter(|it| *it != Type::Any)
                     .ok_or_else(|| Error::unsupported(format!("the type with OID {oid}"))),
             };
@@ -334,6 +349,17 @@ impl Session {
             }
         }
         self.end_implicit().await
+    }
+
+    /// Returns the type with an OID. A domain stands for its base type.
+    fn parameter_type(&self, oid: u32) -> Option<Type> {
+        let catalog = &self.context.transaction.snapshot.catalog;
+        if let Some(domain) = catalog.object(oid).and_then(Object::domain) {
+            return Some(domain.base.ty());
+        }
+        let is_enum = |oid| catalog.object(oid).and_then(Object::enumeration).is_some();
+        // The OID of an array follows the even one of its enum.
+        if oid < FIRST_OID || is_enum(oid & !1) { type_with_oid(oid) } else { None }
     }
 
     /// Counts memory that outlasts a message, until the result is dropped.

@@ -25,6 +25,7 @@ fn adds_data(statement: &Statement) -> bool {
         Statement::ChangingQuery(query) => query.with.iter().any(has_new_rows),
         Statement::CopyIn(..) => true,
         Statement::Define(_, definition) => match &**definition {
+            Definition::Alone(inner) => !matches!(**inner, Definition::Drop { .. }),
             Definition::Drop { .. } | Definition::Truncate { .. } => false,
             Definition::Alter { alterations, .. } => !alterations.iter().all(drops),
             _ => true,

@@ -286,6 +286,12 @@ impl Transaction {
         Ok(())
     }
 
+    /// Renews the lease of a temporary schema.
+    pub fn renew_lease(&mut self, schema: u32) -> Result<()> {
+        let now = catalog::encode(&self.database.map.now().0);
+        self.buffer.write(catalog::lease_key(schema), Some(now), false)
+    }
+
     /// Releases the locks for good. Every further call fails.
     pub fn give_up(&mut self) {
         self.database.map.abort(self.id.number);

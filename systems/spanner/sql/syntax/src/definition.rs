@@ -1,327 +1,260 @@
-//! CREATE, ALTER, DROP and TRUNCATE.
+//! CREATE of relations, DROP and TRUNCATE, and the choice among all definitions.
 
-use spanner_values::{Result, Type, fail};
+use spanner_values::{Result, fail};
 
 use crate::ast::*;
+use crate::lexer::Token;
 use crate::parser::Parser;
+
+/// The schema of a name after TEMPORARY.
+const TEMPORARY_SCHEMA: &str = "pg_temp";
 
 const KINDS: &[(&str, ObjectKind)] = &[
     ("table", ObjectKind::Table),
     ("index", ObjectKind::Index),
     ("sequence", ObjectKind::Sequence),
     ("view", ObjectKind::View),
+    ("schema", ObjectKind::Schema),
+    ("database", ObjectKind::Database),
+    ("role", ObjectKind::Role),
+    ("user", ObjectKind::Role),
+    ("type", ObjectKind::Type),
+    ("domain", ObjectKind::Domain),
+    ("extension", ObjectKind::Extension),
 ];
 
-const SERIALS: &[(&str, Type)] = &[
-    ("smallserial", Type::Int2),
-    ("serial2", Type::Int2),
-    ("serial", Type::Int4),
-    ("serial4", Type::Int4),
-    ("bigserial", Type::Int8),
-    ("serial8", Type::Int8),
-];
+/// The words between CREATE and the kind of a relation.
+#[derive(Clone, Copy, PartialEq)]
+enum Persistence {
+    Permanent,
+    Temporary,
+    Unlogged,
+}
 
 impl Parser<'_> {
     pub fn is_definition(&self) -> bool {
-        ["create", "alter", "drop", "truncate"].iter().any(|word| self.is(word))
+        let verbs = ["create", "alter", "drop", "truncate", "comment", "grant", "revoke"];
+        verbs.iter().any(|word| self.is(word))
     }
 
     pub fn definition(&mut self) -> Result<Statement> {
         let verb = self.label()?;
-        if verb == "truncate" {
-            self.eat("table");
-            let names = self.list(|it| {
-                it.eat("only");
-                it.name()
-            })?;
-            let restarts = self.choose(&[("restart identity", true), ("continue identity", false)]);
-            let truncate = Definition::Truncate {
-                names,
-                restarts: restarts == Some(true),
-                cascades: self.cascades(),
-            };
-            return Ok(Statement::Define("TRUNCATE TABLE".into(), truncate.into()));
+        if self.is("user mapping") || self.is("default privileges") {
+            return Err(self.refuse("this kind of object"));
         }
-        let replaces = verb == "create" && self.eat("or replace");
-        let is_unique = verb == "create" && self.is("unique index") && self.eat("unique");
-        let kind =
-            self.choose(&KINDS[if replaces { 3 } else { 0 }..]).ok_or_else(|| self.unexpected())?;
-        let is_optional = match (verb.as_str(), kind) {
-            ("create", ObjectKind::View) => false,
-            ("create", _) => self.eat("if not exists"),
-            _ => self.eat("if exists"),
-        };
-        let definition = match (verb.as_str(), kind) {
-            ("drop", _) => Definition::Drop {
-                kind,
-                names: self.list(Self::name)?,
-                is_optional,
-                cascades: self.cascades(),
+        let (noun, definition) = match verb.as_str() {
+            "create" => self.create()?,
+            "alter" => return self.alter(),
+            "drop" => self.drop()?,
+            "truncate" => ("table".into(), self.truncate()?),
+            "comment" => (String::new(), self.comment()?),
+            _ => match self.grant(verb == "grant")? {
+                roles @ Definition::GrantRoles { .. } => ("role".into(), roles),
+                privileges => (String::new(), privileges),
             },
-            ("alter", _) => {
-                self.eat("only");
-                let name = self.name()?;
-                if self.eat("split at") {
-                    return Ok(Statement::Split(name, self.query()?.into()));
-                }
-                Definition::Alter {
-                    kind,
-                    name,
-                    is_optional,
-                    alterations: self.list(Self::alteration)?,
-                }
-            }
-            (_, ObjectKind::Table) => self.create_table(is_optional)?,
-            (_, ObjectKind::Index) => self.create_index(is_unique, is_optional)?,
-            (_, ObjectKind::Sequence) => Definition::CreateSequence {
-                name: self.name()?,
-                is_optional,
-                options: self.sequence_options()?,
-            },
-            (_, ObjectKind::View) => {
-                let (name, columns) = (self.name()?, self.columns()?);
-                self.expect("as")?;
-                let start = self.tokens[self.next].1.start;
-                self.query()?;
-                let text = self.text[start..self.tokens[self.next - 1].1.end].into();
-                Definition::CreateView { name, replaces, columns, text }
-            }
         };
-        let suffix = if let Definition::CreateTableAs { .. } = definition { " as" } else { "" };
-        Ok(Statement::Define(format!("{verb} {kind:?}{suffix}").to_uppercase(), definition.into()))
+        Ok(Statement::Define(format!("{verb} {noun}").trim().to_uppercase(), definition.into()))
     }
 
-    fn cascades(&mut self) -> bool {
+    pub fn object_kind(&mut self) -> Result<ObjectKind> {
+        self.choose(KINDS).ok_or_else(|| self.unexpected())
+    }
+
+    /// Parses the name of an object, with a schema only if its kind has one.
+    pub fn object_name(&mut self, kind: ObjectKind) -> Result<Name> {
+        use ObjectKind::{Database, Extension, Role, Schema};
+        if matches!(kind, Database | Extension | Role | Schema) {
+            return Ok(Name { name: self.identifier()?, ..Name::default() });
+        }
+        self.name()
+    }
+
+    /// Parses `[schema.]table.column`.
+    pub fn column_name(&mut self) -> Result<(Name, String)> {
+        let position = self.position();
+        let mut table = Name { schema: None, name: self.identifier()?, position };
+        let mut column = self.expect(".").and_then(|()| self.label())?;
+        if let Some(last) = self.after(".", Self::label)? {
+            table.schema = Some(std::mem::replace(&mut table.name, column));
+            column = last;
+        }
+        Ok((table, column))
+    }
+
+    pub fn string(&mut self) -> Result<String> {
+        match self.peek() {
+            Token::String(_) => self.option_value(),
+            _ => Err(self.unexpected()),
+        }
+    }
+
+    pub fn cascades(&mut self) -> bool {
         self.choose(&[("cascade", true), ("restrict", false)]) == Some(true)
     }
 
-    fn create_table(&mut self, is_optional: bool) -> Result<Definition> {
-        let name = self.name()?;
-        if self.eat("as") {
-            return Ok(Definition::CreateTableAs { name, is_optional, query: self.query()? });
-        } else if self.is("(") && (self.is_at(2, ",") || self.is_at(2, ")") && self.is_at(3, "as"))
+    /// Returns the definition, and the words of its command tag after CREATE.
+    fn create(&mut self) -> Result<(String, Definition)> {
+        let replaces = self.eat("or replace");
+        let is_unique = self.is("unique index") && self.eat("unique");
+        let persistence = self.choose(&[
+            ("temp", Persistence::Temporary),
+            ("temporary", Persistence::Temporary),
+            ("local temp", Persistence::Temporary),
+            ("local temporary", Persistence::Temporary),
+            ("unlogged", Persistence::Unlogged),
+        ]);
+        let is_user = self.is("user");
+        let kind = self.object_kind()?;
+        let is_allowed = match persistence {
+            None => true,
+            Some(Persistence::Unlogged) => kind == ObjectKind::Table,
+            _ => matches!(kind, ObjectKind::Table | ObjectKind::Sequence | ObjectKind::View),
+        };
+        if !is_allowed || replaces && kind != ObjectKind::View {
+            return Err(self.refuse("this form of CREATE"));
+        }
+        let persistence = persistence.unwrap_or(Persistence::Permanent);
+        let definition = match kind {
+            ObjectKind::Table => self.create_table(persistence)?,
+            ObjectKind::Index => self.create_index(is_unique)?,
+            ObjectKind::Sequence => Definition::CreateSequence {
+                is_optional: self.eat("if not exists"),
+                name: self.new_name(persistence)?,
+                options: self.sequence_options()?,
+            },
+            ObjectKind::View => self.create_view(replaces, persistence)?,
+            ObjectKind::Schema => self.create_schema()?,
+            ObjectKind::Database => self.create_database()?,
+            ObjectKind::Role => self.create_role(is_user)?,
+            ObjectKind::Type => self.create_enum()?,
+            ObjectKind::Domain => self.create_domain()?,
+            ObjectKind::Extension => self.create_extension()?,
+        };
+        let has_query =
+            matches!(definition, Definition::CreateTableAs { .. } | Definition::CreateTableFrom(_));
+        Ok((format!("{kind:?}{}", if has_query { " as" } else { "" }), definition))
+    }
+
+    fn drop(&mut self) -> Result<(String, Definition)> {
+        let kind = self.object_kind()?;
+        let is_alone =
+            kind == ObjectKind::Database || kind == ObjectKind::Index && self.eat("concurrently");
+        let definition = Definition::Drop {
+            kind,
+            is_optional: self.eat("if exists"),
+            names: self.list(|it| it.object_name(kind))?,
+            cascades: self.cascades(),
+        };
+        if kind == ObjectKind::Database {
+            self.choose(&[("with ( force )", ()), ("( force )", ())]);
+        }
+        let definition = if is_alone { Definition::Alone(definition.into()) } else { definition };
+        Ok((format!("{kind:?}"), definition))
+    }
+
+    fn truncate(&mut self) -> Result<Definition> {
+        self.eat("table");
+        let names = self.list(|it| {
+            it.eat("only");
+            it.name()
+        })?;
+        let restarts = self.choose(&[("restart identity", true), ("continue identity", false)]);
+        let restarts = restarts == Some(true);
+        Ok(Definition::Truncate { names, restarts, cascades: self.cascades() })
+    }
+
+    fn new_name(&mut self, persistence: Persistence) -> Result<Name> {
+        let mut name = self.name()?;
+        if persistence == Persistence::Temporary
+            && name.schema.get_or_insert_with(|| TEMPORARY_SCHEMA.into()) != TEMPORARY_SCHEMA
         {
-            return Err(self.refuse("a list of names in CREATE TABLE AS"));
+            fail!(TABLE_DEFINITION, "cannot create temporary relation in non-temporary schema");
         }
-        let parts =
-            if self.eat("( )") { Vec::new() } else { self.enclosed(|it| it.list(Self::addition))? };
-        // pgbench gives this hint for PostgreSQL's pages. It has no effect that a query could see.
-        if self.eat("with ( fillfactor =") {
-            self.integer().and_then(|_| self.expect(")"))?;
-        }
-        Ok(Definition::CreateTable { name, is_optional, parts })
+        Ok(name)
     }
 
-    fn create_index(&mut self, is_unique: bool, is_optional: bool) -> Result<Definition> {
-        let name = (!self.is("on")).then(|| self.identifier()).transpose()?;
-        let table = self.expect("on").and_then(|()| self.name())?;
-        self.eat("using btree");
-        let keys = self.index_keys()?;
-        let index = Index { name, keys, is_unique, predicate: self.after("where", Self::expr)? };
-        Ok(Definition::CreateIndex { table, is_optional, index })
+    fn create_view(&mut self, replaces: bool, persistence: Persistence) -> Result<Definition> {
+        let name = self.new_name(persistence)?;
+        let columns = self.columns()?;
+        self.expect("as")?;
+        let start = self.tokens[self.next].1.start;
+        self.query()?;
+        let text = self.text[start..self.last_bytes().end].into();
+        Ok(Definition::CreateView { name, replaces, columns, text })
     }
 
+    fn create_table(&mut self, persistence: Persistence) -> Result<Definition> {
+        let is_optional = self.eat("if not exists");
+        let name = self.new_name(persistence)?;
+        let has_query =
+            !self.is("(") || !self.is("( )") && [",", ")"].iter().any(|it| self.is_at(2, it));
+        let mut columns = Vec::new();
+        let mut parts = Vec::new();
+        if has_query {
+            columns = self.columns()?;
+        } else if !self.eat("( )") {
+            parts = self.enclosed(|it| it.list(Self::table_element))?;
+        }
+        if persistence == Persistence::Unlogged {
+            parts.push(Alteration::SetUnlogged(true));
+        }
+        self.eat("using heap");
+        self.eat("without oids");
+        parts.extend(self.after("with", Self::storage_parameters)?.map(Alteration::SetParameters));
+        let action = self.choose(&[
+            ("on commit preserve rows", CommitAction::PreserveRows),
+            ("on commit delete rows", CommitAction::DeleteRows),
+            ("on commit drop", CommitAction::Drop),
+        ]);
+        parts.extend(action.map(Alteration::OnCommit));
+        self.eat("tablespace pg_default");
+        if !has_query {
+            return Ok(Definition::CreateTable { name, is_optional, parts });
+        }
+        let query = self.expect("as").and_then(|()| self.query())?;
+        let has_data = self.choose(&[("with data", true), ("with no data", false)]) != Some(false);
+        if has_data && columns.is_empty() && parts.is_empty() {
+            return Ok(Definition::CreateTableAs { name, is_optional, query });
+        }
+        let table = TableFromQuery { name, is_optional, columns, parts, query, has_data };
+        Ok(Definition::CreateTableFrom(table.into()))
+    }
+
+    fn create_index(&mut self, is_unique: bool) -> Result<Definition> {
+        let is_concurrent = self.eat("concurrently");
+        let is_optional = self.eat("if not exists");
+        let name = if self.is("on") { None } else { Some(self.identifier()?) };
+        self.expect("on")?;
+        self.eat("only");
+        let table = self.name()?;
+        let method = self.after("using", Self::identifier)?;
+        let (keys, classes) = self.enclosed(|it| it.list(Self::index_key))?.into_iter().unzip();
+        let mut index = Index { name, keys, is_unique, method, classes, ..Index::default() };
+        self.index_clauses(&mut index)?;
+        self.eat("tablespace pg_default");
+        index.predicate = self.after("where", Self::expr)?;
+        let definition = Definition::CreateIndex { table, is_optional, index };
+        Ok(if is_concurrent { Definition::Alone(definition.into()) } else { definition })
+    }
+
+    /// Parses the keys of ON CONFLICT. All operator classes of a type have the same equality here.
     pub fn index_keys(&mut self) -> Result<Vec<Order>> {
-        let key = |it: &mut Self| {
-            let key = it.order()?;
-            if it.is_identifier() { Err(it.refuse("an operator class")) } else { Ok(key) }
-        };
-        self.enclosed(|it| it.list(key))
+        self.enclosed(|it| it.list(|it| Ok(it.index_key()?.0)))
     }
 
-    fn sequence_options(&mut self) -> Result<SequenceOptions> {
-        let mut options = SequenceOptions::default();
-        loop {
-            let place = if self.eat("start with") || self.eat("start") {
-                &mut options.start
-            } else if self.eat("increment by") || self.eat("increment") {
-                &mut options.increment
-            } else if self.eat("minvalue") {
-                &mut options.min
-            } else if self.eat("maxvalue") {
-                &mut options.max
-            } else if self.eat("cache") {
-                &mut options.cache
-            } else {
-                if self.eat("as") {
-                    options.ty = Some(self.type_name()?.0);
-                } else if self.eat("cycle") {
-                    options.cycles = true;
-                } else if !["no cycle", "no minvalue", "no maxvalue"].iter().any(|it| self.eat(it))
-                {
-                    return Ok(options);
-                }
-                continue;
-            };
-            *place = Some(self.integer()?);
-        }
-    }
-
-    fn addition(&mut self) -> Result<Alteration> {
-        let name = self.after("constraint", Self::identifier)?;
-        match self.constraint(None)? {
-            Some(constraint) => Ok(Alteration::AddConstraint(name, constraint)),
-            None if name.is_some() || self.is("exclude using") || self.is("exclude (") => {
-                Err(self.unexpected())
-            }
-            None => {
-                self.eat("column");
-                let is_optional = self.eat("if not exists");
-                Ok(Alteration::AddColumn { column: self.column()?.into(), is_optional })
+    /// Returns a key with its operator class.
+    fn index_key(&mut self) -> Result<(Order, Option<String>)> {
+        let expr = self.expr()?;
+        let mut class = None;
+        if self.is_identifier() && !self.is("nulls") {
+            self.eat("pg_catalog .");
+            class = Some(self.identifier()?);
+            if self.is(".") || self.is("(") {
+                return Err(self.refuse("this operator class"));
             }
         }
-    }
-
-    fn column(&mut self) -> Result<Column> {
-        let (name, serial) = (self.identifier()?, self.choose(SERIALS));
-        let ty = serial.map_or_else(|| self.type_name(), |ty| Ok((ty, -1)))?;
-        let sequence = serial.map(|_| (None, SequenceOptions::default()));
-        let mut column = Column {
-            name,
-            ty,
-            is_not_null: false,
-            default: None,
-            sequence,
-            constraints: Vec::new(),
-        };
-        loop {
-            let name = self.after("constraint", Self::identifier)?;
-            let identities =
-                [("generated always as identity", 'a'), ("generated by default as identity", 'd')];
-            if (self.is("default") || self.is("generated"))
-                && (column.default.is_some() || column.sequence.is_some())
-            {
-                fail!(SYNTAX, "multiple default values specified for column \"{}\"", column.name);
-            } else if let Some(constraint) = self.constraint(Some(&column.name))? {
-                column.constraints.push((name, constraint));
-            } else if let Some(identity) = self.choose(&identities) {
-                let options =
-                    self.is("(").then(|| self.enclosed(Self::sequence_options)).transpose()?;
-                column.sequence = Some((Some(identity), options.unwrap_or_default()));
-            } else if self.eat("default") {
-                column.default = Some(self.restricted_expr()?);
-            } else if self.eat("not null") {
-                column.is_not_null = true;
-            } else if self.is("collate") {
-                self.collation()?;
-            } else if !self.eat("null") {
-                return Ok(column);
-            }
-        }
-    }
-
-    /// Parses a constraint of a table, or of the given column.
-    fn constraint(&mut self, column: Option<&str>) -> Result<Option<Constraint>> {
-        let columns = |it: &mut Self| match column {
-            Some(name) => Ok(vec![name.to_string()]),
-            None => it.enclosed(|it| it.list(Self::identifier)),
-        };
-        let constraint = if let Some(is_primary) =
-            self.choose(&[("primary key", true), ("unique", false)])
-        {
-            Constraint::Unique(columns(self)?, is_primary)
-        } else if self.eat("check") {
-            Constraint::Check(self.enclosed(Self::expr)?)
-        } else if if column.is_some() { self.is("references") } else { self.eat("foreign key") } {
-            let columns = columns(self)?;
-            let (parent, keys) =
-                (self.expect("references").and_then(|()| self.name())?, self.columns()?);
-            self.eat("match simple");
-            let mut actions = ['a'; 2];
-            while let Some(event) = self.choose(&[("on delete", 0), ("on update", 1)]) {
-                let all = [
-                    ("no action", 'a'),
-                    ("restrict", 'r'),
-                    ("cascade", 'c'),
-                    ("set null", 'n'),
-                    ("set default", 'd'),
-                ];
-                actions[event] = self.choose(&all).ok_or_else(|| self.unexpected())?;
-                if self.is("(") {
-                    return Err(self.refuse("an action on some columns"));
-                }
-            }
-            Constraint::Foreign {
-                columns,
-                parent,
-                keys,
-                on_delete: actions[0],
-                on_update: actions[1],
-            }
-        } else {
-            return Ok(None);
-        };
-        let constraint = self.timing(constraint)?;
-        if self.is("not valid") { Err(self.refuse("NOT VALID")) } else { Ok(Some(constraint)) }
-    }
-
-    /// Parses the clauses that say when a constraint is checked.
-    fn timing(&mut self, constraint: Constraint) -> Result<Constraint> {
-        let kinds = [("deferrable", true), ("not deferrable", false)];
-        let mut is_deferrable = self.choose(&kinds);
-        let is_deferred =
-            self.choose(&[("initially deferred", true), ("initially immediate", false)]);
-        if is_deferrable.is_none() {
-            is_deferrable = self.choose(&kinds);
-        }
-        let is_deferred = is_deferred == Some(true);
-        if is_deferred && is_deferrable == Some(false) {
-            fail!(SYNTAX, "constraint declared INITIALLY DEFERRED must be DEFERRABLE");
-        }
-        if !is_deferred && is_deferrable != Some(true) {
-            return Ok(constraint);
-        }
-        match constraint {
-            Constraint::Foreign { .. } => {
-                Ok(Constraint::Deferrable(constraint.into(), is_deferred))
-            }
-            _ => Err(self.refuse("a deferrable constraint other than a foreign key")),
-        }
-    }
-
-    fn alteration(&mut self) -> Result<Alteration> {
-        Ok(if self.eat("add") {
-            self.addition()?
-        } else if self.eat("drop constraint") {
-            Alteration::DropConstraint {
-                is_optional: self.eat("if exists"),
-                name: self.identifier()?,
-                cascades: self.cascades(),
-            }
-        } else if self.eat("drop column") || self.eat("drop") {
-            Alteration::DropColumn {
-                is_optional: self.eat("if exists"),
-                name: self.identifier()?,
-                cascades: self.cascades(),
-            }
-        } else if self.eat("rename to") {
-            Alteration::Rename(self.identifier()?)
-        } else if !self.is("rename constraint") && (self.eat("rename column") || self.eat("rename"))
-        {
-            Alteration::RenameColumn(
-                self.identifier()?,
-                self.expect("to").and_then(|()| self.identifier())?,
-            )
-        } else if self.eat("restart") {
-            Alteration::Restart(self.after("with", Self::integer)?)
-        } else if !self.is("alter constraint") && (self.eat("alter column") || self.eat("alter")) {
-            if !self.is_identifier() {
-                return Err(self.refuse("this form of ALTER COLUMN"));
-            }
-            let name = self.identifier()?;
-            if let Some(is_not_null) =
-                self.choose(&[("set not null", true), ("drop not null", false)])
-            {
-                Alteration::SetNotNull(name, is_not_null)
-            } else if self.eat("drop default") || self.is("set default") {
-                Alteration::SetDefault(name, self.after("set default", Self::expr)?)
-            } else if self.eat("set data type") || self.eat("type") {
-                Alteration::SetType(name, self.type_name()?, self.after("using", Self::expr)?)
-            } else {
-                return Err(self.refuse("this form of ALTER COLUMN"));
-            }
-        } else {
-            return Err(self.refuse("this form of ALTER"));
-        })
+        let is_descending = self.choose(&[("asc", false), ("desc", true)]).unwrap_or(false);
+        let nulls = self.choose(&[("nulls first", true), ("nulls last", false)]);
+        Ok((Order { expr, is_descending, has_nulls_first: nulls.unwrap_or(is_descending) }, class))
     }
 }

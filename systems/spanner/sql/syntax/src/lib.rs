@@ -2,6 +2,7 @@
 //!
 //! The tree holds only what Spanner obeys. The parser refuses other clauses of PostgreSQL with
 //! 0A000, and bounds the depth of the tree, so that every later step can recurse over it.
+mod alteration;
 pub mod ast;
 mod change;
 mod cursors;
@@ -10,11 +11,14 @@ mod expression;
 mod grouping;
 mod lexer;
 mod locks;
+mod objects;
 mod parser;
 mod planning;
 mod query;
+mod roles;
 mod settings;
 mod statement;
+mod table_parts;
 mod types;
 mod window;
 
