@@ -116,9 +116,6 @@ impl Binder<'_> {
             ast::From::Function(call, has_ordinality, alias) => {
                 let alias = alias.clone().unwrap_or(named(&call.name.name));
                 self.refuse_lock_of(&alias.name, "a function")?;
-                if call.name.name == "unnest" && call.arguments.len() > 1 {
-                    return self.unnest(call, *has_ordinality, &alias);
-                }
                 self.function(call, *has_ordinality, &alias)
             }
             ast::From::Join(kind, pair, condition) => self.join(*kind, pair, condition),
@@ -234,28 +231,6 @@ impl Binder<'_> {
         ];
         let row = fields.iter().map(|it| it.value.expr.clone()).collect();
         self.leaf(alias, fields, Source::Plan(Plan::Values(vec![row]).into()), Vec::new())
-    }
-
-    /// Binds `unnest` of several arrays, which has a column for each.
-    fn unnest(&mut self, call: &ast::Call, has_ordinality: bool, alias: &Alias) -> Result<Tree> {
-        let bind = |binder: &mut Self| {
-            let arrays = binder.exprs(&call.arguments)?.into_iter();
-            arrays.map(|array| binder.apply("unnest", vec![array])).collect::<Result<Vec<_>>>()
-        };
-        let (columns, captures, _) = self.capturing(|it| it.within(bind))?;
-        if columns.iter().any(|it| it.ty.is_record()) {
-            return Err(Error::unsupported("unnest of several arrays with records"));
-        }
-        let mut fields = Vec::from_iter(columns.iter().map(|it| Field::new("unnest", it.clone())));
-        if has_ordinality {
-            fields.push(Field::new("ordinality", Typed::constant(0, Type::Int8)));
-        }
-        let plan = Plan::Expand {
-            input: Plan::Values(vec![Vec::new()]).into(),
-            calls: columns.into_iter().map(|it| it.expr).collect(),
-            is_numbered: has_ordinality,
-        };
-        self.leaf(alias, fields, Source::Plan(plan.into()), captures)
     }
 
     /// Binds a view's query as if it were the statement.

@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict};
 pub use common_changes::CommonChange;
-pub use literals::Literals;
+pub use literals::{Literals, neutral_environment};
 pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
@@ -230,7 +230,9 @@ impl<'a> Binder<'a> {
         let read_columns = std::mem::take(&mut self.read_columns);
         let stored = self.names.stored();
         let names = std::mem::replace(&mut self.names, stored);
+        let is_verbatim = std::mem::take(&mut self.is_verbatim);
         let bound = bind(self);
+        self.is_verbatim = is_verbatim;
         self.names = names;
         self.read_columns = read_columns;
         self.literals = literals;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use spanner_syntax::ast::Name;
 use spanner_values::{Error, Result, error, fail, quote_name};
 
-use super::object::{ALL_DATABASES, Class, Object, PG_CATALOG};
+use super::object::{ALL_DATABASES, Class, FIRST_DATABASE, Object, PG_CATALOG};
 use super::relation::{ForeignKey, Index, Relation, Sequence, Table, View};
-use super::rights::{SUPERUSER, Securable, privilege};
+use super::rights::{PUBLIC, SUPERUSER, Securable, privilege};
 use super::stored::Catalog;
 
 /// The name that stands for the session's temporary schema.
@@ -33,6 +33,13 @@ pub struct Scope {
 pub struct Namespace {
     pub catalog: Arc<Catalog>,
     pub scope: Scope,
+}
+
+impl Default for Scope {
+    fn default() -> Scope {
+        let path = vec![PUBLIC];
+        Scope { database: FIRST_DATABASE, role: SUPERUSER, path, temporary: None, is_stored: false }
+    }
 }
 
 impl Namespace {
