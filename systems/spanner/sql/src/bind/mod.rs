@@ -141,6 +141,8 @@ pub struct Binder<'a> {
     /// The replacements in the text of a view that is being shown.
     spelling: Option<spelling::Spelling>,
     pub has_system_table: bool,
+    /// Whether casts and arrays of constants stay as written, for a text that clients will see.
+    pub is_verbatim: bool,
     pub sequence_calls: sequence_calls::SequenceCalls,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
@@ -180,6 +182,7 @@ impl<'a> Binder<'a> {
             literals: None,
             spelling: None,
             has_system_table: false,
+            is_verbatim: false,
             sequence_calls: Default::default(),
             recursive_names: Vec::new(),
             inherited_locks: Vec::new(),
@@ -227,7 +230,9 @@ impl<'a> Binder<'a> {
         let read_columns = std::mem::take(&mut self.read_columns);
         let stored = self.names.stored();
         let names = std::mem::replace(&mut self.names, stored);
+        let is_verbatim = std::mem::take(&mut self.is_verbatim);
         let bound = bind(self);
+        self.is_verbatim = is_verbatim;
         self.names = names;
         self.read_columns = read_columns;
         self.literals = literals;

@@ -123,6 +123,7 @@ impl Binder<'_> {
         // As in PostgreSQL, a constant that decides the result spares the other arguments.
         let decisive = match &expr {
             Expr::Call(function, _) if !matches!(function.body, Body::Scalar(_)) => return expr,
+            Expr::Cast(..) | Expr::Array(..) if self.is_verbatim => return expr,
             // Sessions with other styles share the plan.
             _ if expr.is_styled_cast() => return expr,
             Expr::Call(function, _) => function.is_strict.then_some(Value::Null),

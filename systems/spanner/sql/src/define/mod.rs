@@ -227,6 +227,7 @@ impl Context {
         let names = self.namespace();
         let environment = Environment { names: names.clone(), ..self.environment.clone() };
         let mut binder = Binder::new(&names, &environment);
+        binder.is_verbatim = true;
         let bound = bind(&mut binder)?;
         if !binder.parameters.is_empty() {
             fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", binder.parameters.len());

@@ -15,7 +15,7 @@ use crate::bind::Binder;
 use crate::catalog::{Catalog, Column};
 use crate::run::{Deferred, Timings, duplicate_error, release};
 use crate::settings::{self, Settings, is_identity, parse_isolation};
-use crate::store::{Mark, Mode, Transaction, refusal_error};
+use crate::store::{Isolation, Mark, Mode, Transaction, refusal_error};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Block {
@@ -429,9 +429,13 @@ impl Session {
             ("transaction_isolation", value) => {
                 let default = self.context.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
-                if isolation == transaction.isolation {
+                let is_late = has_begun || !self.savepoints.is_empty();
+                // This changes nothing under PostgreSQL's default, and ours keeps its promises.
+                let is_met = isolation == Isolation::ReadCommitted
+                    && transaction.isolation == Isolation::Serializable;
+                if isolation == transaction.isolation || is_late && is_met {
                     return Ok(());
-                } else if has_begun || !self.savepoints.is_empty() {
+                } else if is_late {
                     fail!(
                         ACTIVE_TRANSACTION,
                         "SET TRANSACTION ISOLATION LEVEL must be called before any query"

@@ -49,6 +49,7 @@ pub fn simplify(text: &str) -> String {
             _ if is_list => true,
             Some(Piece::Word(_)) => own != Operation::Operand,
             Some(Piece::Separator("[")) => !matches!(split(inner)[..], [Piece::Word(_)]),
+            _ if pieces.len() == 1 => false,
             _ => needs_parentheses(own, outer, place == 0),
         };
         let inner = simplify(inner);
@@ -87,6 +88,9 @@ fn needs_parentheses(own: Operation, outer: Operation, is_first: bool) -> bool {
 }
 
 fn operation(pieces: &[Piece]) -> Operation {
+    if let [Piece::Group(inner)] = pieces {
+        return operation(&split(inner));
+    }
     let mut found = Operation::Operand;
     for piece in pieces {
         let own = match piece {
