@@ -36,9 +36,6 @@ use transactions::Open;
 
 const NO_LEADER: &str = "A range has no leader that answers. Start a majority of its replicas.";
 
-const NO_ATTEMPTS: &str = "A range has no leader that answers a read that must not wait. Start a \
-    majority of its replicas, and upgrade all nodes.";
-
 const TIME_AHEAD: &str = "A timestamp is ahead of the time that has certainly passed. Check the \
     nodes for a clock that has jumped, and for stalled disks.";
 
@@ -437,7 +434,6 @@ fn give_up(job: &Job, cx: &Context<'_>) -> Option<Ending> {
             true => Refusal::Aborted(NO_LEADER.into()),
             false => Refusal::Unknown(NO_LEADER.into()),
         },
-        Job::Read(reading) if reading.attempt.is_some() => Refusal::Unavailable(NO_ATTEMPTS.into()),
         Job::Read(_) | Job::Commit(_) | Job::Split(_) => {
             Refusal::Unavailable(String::from(NO_LEADER))
         }

@@ -19,7 +19,7 @@ use crate::spans::{ITEM_BYTES, Keys};
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Reading {
     locker: Option<(Contender, Lock)>,
-    pub attempt: Option<Attempt>,
+    attempt: Option<Attempt>,
     /// The time after which none of its keys may have changed.
     unchanged_since: Option<Timestamp>,
     at: Timestamp,

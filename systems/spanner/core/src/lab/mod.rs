@@ -177,7 +177,7 @@ impl Exhibit for Server {
             ("overlapping-lease", 150),
             ("ignores-prepared", 20),
             ("ignores-safe-time", 20),
-            ("late-commit", 150),
+            ("late-commit", 300),
             ("forgets-decision", 60),
             ("split-forgets-locks", 40),
             ("ignores-lost-locks", 60),

@@ -51,6 +51,9 @@ impl Transaction {
             (Access::Query, Mode::Committed) => Access::Statement,
             _ => access,
         };
+        if let Access::Tried(_) = access {
+            Box::pin(self.require_upgrade("NOWAIT and SKIP LOCKED")).await?;
+        }
         // A transaction often writes just what it has read. One call then serves both purposes.
         let locks_log = self.has_unlocked_reads()
             && matches!(access, Access::Locked(_))

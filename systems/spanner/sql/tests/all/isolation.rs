@@ -85,8 +85,21 @@ fn every_transaction_is_serializable_until_all_nodes_are_upgraded() {
         run(&mut a, "update t set v = v + 1 where k = 1");
         assert_eq!(run(&mut b, "update t set v = 0 where k = 2"), written);
         run(&mut b, "rollback");
-        let locked = if has_earlier_node { "ERROR:  55000" } else { "t" };
-        assert_eq!(run(&mut b, "select pg_try_advisory_lock(1)"), locked);
+        let found = if has_earlier_node { "ERROR:  55000" } else { "1" };
+        for rest in ["and pg_try_advisory_lock(1)", "for update nowait"] {
+            assert_eq!(run(&mut b, &format!("select k from t where k = 1 {rest}")), found);
+        }
+    }
+}
+
+#[test]
+fn no_write_commits_after_the_loss_of_an_advisory_lock() {
+    for (lock, error) in [("xact_lock", "ERROR:  40001"), ("lock", "ERROR:  57P01")] {
+        let (map, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+        run(&mut b, &format!("begin; select pg_advisory_{lock}(1); update t set v = 0"));
+        map.has_lost_locks.store(true, SeqCst);
+        assert_eq!(run(&mut b, "commit"), error);
+        assert_eq!(run(&mut a, "select sum(v) from t"), "3");
     }
 }
 
@@ -109,6 +122,8 @@ struct RowLocks {
     locked: Mutex<BTreeSet<Span>>,
     before_row_lock: Mutex<Option<Box<dyn FnOnce() + Send>>>,
     has_earlier_node: AtomicBool,
+    /// Whether it confirms no lock.
+    has_lost_locks: AtomicBool,
 }
 
 impl Map for RowLocks {
@@ -118,6 +133,11 @@ impl Map for RowLocks {
             Request::IsUpgraded => {
                 let is_upgraded = !self.has_earlier_node.load(SeqCst);
                 return Box::pin(ready(Ok(Response::IsUpgraded(is_upgraded))));
+            }
+            Request::Read { view: View::Locked(..), reads, .. }
+                if reads.is_empty() && self.has_lost_locks.load(SeqCst) =>
+            {
+                return Box::pin(ready(Err(Refusal::Aborted("its leader is gone".into()))));
             }
             Request::Read { view: View::Locked(locker, _), reads, .. } if locker.is_patient() => {
                 // The keys of advisory locks follow the catalog, before those of all tables.
