@@ -7,7 +7,7 @@ use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
 use super::expression::fields_of;
 use super::{Binder, Field, Typed};
-use crate::catalog::{Column, Relation, Sequence, Table, View, privilege};
+use crate::catalog::{Column, INFORMATION_SCHEMA, Relation, Sequence, Table, View, privilege};
 use crate::plan::{Plan, RowLock, Source, Tree};
 use crate::system;
 
@@ -198,7 +198,18 @@ impl Binder<'_> {
             Err(_) if is_system => {
                 Err(Error::unsupported(format!("the system table {}", name.name)))
             }
-            Err(error) => Err(error),
+            Err(error) => match system::find(Some("information_schema"), &name.name) {
+                Some(table)
+                    if name.schema.is_none()
+                        && self.names.scope.path.contains(&INFORMATION_SCHEMA) =>
+                {
+                    if self.literals.is_some() {
+                        return Err(Error::unsupported("this name without its schema in a view"));
+                    }
+                    self.system_table(table, alias)
+                }
+                _ => Err(error),
+            },
         }
     }
 

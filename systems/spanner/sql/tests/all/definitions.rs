@@ -197,7 +197,7 @@ fn the_shown_definition_of_a_view_keeps_its_meaning_when_tables_gain_columns() {
         let before = run(&mut a, "select pg_get_viewdef('x'::regclass)");
         run(&mut a, "alter table l add b int, add n int");
         let after = run(&mut a, "select definition from pg_views where viewname = 'x'");
-        assert_eq!(before, format!(" {after};"));
+        assert_eq!(before, after);
         assert_eq!(run(&mut a, &after), rows, "{after}");
         assert_eq!(run(&mut a, &format!("create or replace view x as {after}")), "CREATE VIEW");
         run(&mut a, "rollback");
