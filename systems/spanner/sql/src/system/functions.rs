@@ -9,7 +9,7 @@ use super::definitions::{
 use super::layout::{self, class};
 use super::objects::{class_of, comment};
 use super::privileges::{default_acl, has_privilege};
-use super::{Names, classes, constraints};
+use super::{Names, classes, constraints, view_lines};
 use crate::catalog::{FIRST_OID, PG_CATALOG, Relation, Table};
 use crate::settings::Settings;
 
@@ -94,10 +94,14 @@ fn definition(name: &str, arguments: &[Value], names: &Names) -> Result<Option<S
                 _ => index_column(names, table, index, number - 1, is_pretty),
             })
         }
-        ("pg_get_viewdef", [Value::Text(view), ..]) => {
-            view_definition(names, names.find(&parse_name(view)?)?.1)
+        ("pg_get_viewdef", [view, ..]) => {
+            let oid = match view {
+                Value::Text(name) => names.find(&parse_name(name)?)?.1,
+                _ => oid,
+            };
+            view_definition(names, oid)
+                .map(|it| if is_pretty { view_lines::arrange(&it) } else { it })
         }
-        ("pg_get_viewdef", _) => view_definition(names, oid),
         ("pg_get_ruledef", _) => view_definition(names, oid).map(|query| {
             let view = names.catalog.qualified_name(oid).unwrap_or_default();
             format!("CREATE RULE \"_RETURN\" AS\n    ON SELECT TO {view} DO INSTEAD {query}")

@@ -25,6 +25,7 @@ mod relations;
 mod session;
 mod standard;
 mod types;
+mod view_lines;
 
 pub use functions::{call, reads_catalog};
 pub use layout::{SystemTable, find};

@@ -19,6 +19,11 @@ impl Names for Namespace {
         }
         let name = self.parse_relation(text)?;
         let bare = name.name.as_str();
+        if ty == Type::Regproc
+            && let Some(schema) = &name.schema
+        {
+            self.find_schema(schema)?;
+        }
         match ty {
             Type::Regnamespace => Ok(self.find_schema(bare)?.oid),
             Type::Regrole => match self.catalog.object_named(Class::Role, bare) {

@@ -8,12 +8,14 @@ use std::sync::Arc;
 use crate::client::{node, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: [&str; 5] = [
+const TRANSCRIPTS: [&str; 7] = [
     include_str!("../transcript.txt"),
     include_str!("../edges.txt"),
     include_str!("../documents.txt"),
     include_str!("../functions.txt"),
     include_str!("../corners.txt"),
+    include_str!("../sessions.txt"),
+    include_str!("../system.txt"),
 ];
 
 fn statements() -> impl Iterator<Item = &'static str> {
@@ -55,7 +57,7 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select to_number('1,234.5', 'FM9,999.9')",
         "select to_char(98765.5::real, '99999.99MI')",
         "select * from t, lateral (values (t.*)) v",
-        "select 10::regrole",
+        "select 10::regconfig",
         "select to_json(c) from (values (1)) v left join c on false",
         "alter table t add check (to_json(t) is not null)",
         "select (array[1])[1][1]",
@@ -65,7 +67,12 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select timestamp '2024-07-01 12:00' at time zone '+0530'",
         "select timestamptz 'Mon Jul 01 2024 12:00:00 GMT+0200'",
         "select ctid from t",
-        "select relminmxid from pg_class",
+        "select relfilenode from pg_class",
+        "select idx_scan from pg_stat_user_indexes",
+        "select * from pg_stat_activity",
+        "set client_encoding = 'LATIN1'",
+        "set session_replication_role = replica",
+        "declare c cursor with hold for select 1; fetch c; fetch first from c",
     ] {
         assert!(run(&mut session, text).ends_with("ERROR:  0A000"), "{text}");
     }
