@@ -7,6 +7,7 @@ use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error, fail};
 
 pub(super) use self::records::{fields_of, record};
 use super::call::without_sets;
+use super::query::Bound;
 use super::types::{common_type, comparison, comparison_type};
 use super::{Binder, Field, Typed};
 use crate::plan::{Subquery, SubqueryKind};
@@ -89,6 +90,7 @@ impl Binder<'_> {
                 }
                 _ => self.expr(inner).and_then(|inner| self.cast(inner, *name))?,
             },
+            Syntax::Call(call) if call.name.name == "grouping" => self.grouping_call(call)?,
             Syntax::Call(call) => self.call(call)?,
             Syntax::Array(none) if none.is_empty() => {
                 fail!(INDETERMINATE_TYPE, "cannot determine type of empty array")
@@ -377,14 +379,25 @@ impl Binder<'_> {
         choose_types: ChooseTypes,
     ) -> Result<(Expr, Vec<Field>)> {
         let (bound, captures, is_correlated) = self.capturing(|it| it.settled_query(query))?;
-        let fields = bound.fields.clone();
-        let plan = match choose_types(&fields)? {
-            Some(types) => self.converted(bound, &types)?,
-            None => self.plan(bound.query)?,
-        };
-        let (slots, arguments) = captures.into_iter().unzip();
-        self.subqueries.push(Subquery { kind, plan: plan.into(), slots, is_correlated });
-        Ok((Expr::Subquery(self.subqueries.len() - 1, arguments), fields))
+        let Bound { query, fields } = bound;
+        let (slots, arguments): (Vec<_>, _) = captures.into_iter().unzip();
+        let (mut conversions, mut compared) = (Vec::new(), Vec::new());
+        for (index, ty) in choose_types(&fields)?.into_iter().flatten().enumerate() {
+            let own = fields[index].value.ty;
+            conversions.push(self.convert(Typed::new(Expr::Column(index), own), ty)?);
+            compared.push(self.comparable(Typed::new(query.outputs[index].clone(), own), ty)?);
+        }
+        let wanted = Vec::from_iter(compared.iter().map(|_| self.slot()));
+        let number = self.with_planner(|planner| -> Result<usize> {
+            let is_in = !compared.is_empty();
+            let search = if is_in { planner.search(&query, compared, wanted, &slots)? } else { None };
+            let (plan, estimate) = planner.query(query)?;
+            let plan = plan.project(conversions).into();
+            let is_pure = false;
+            let subquery = Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search };
+            Ok(planner.add_subquery(subquery))
+        })?;
+        Ok((Expr::Subquery(number, arguments), fields))
     }
 
     fn case(

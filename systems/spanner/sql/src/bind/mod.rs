@@ -7,6 +7,7 @@ mod call;
 mod change;
 mod expression;
 mod from;
+mod grouping;
 mod literals;
 mod locks;
 mod planning;

@@ -64,6 +64,9 @@ impl Binder<'_> {
                 Body::Set(operator, is_all, pair) => {
                     let (left, right) = (binder.query(&pair[0])?, binder.query(&pair[1])?);
                     let (pair, fields) = binder.matched(*operator, left, right)?;
+                    if !is_all || *operator != SetOperator::Union {
+                        fields.iter().try_for_each(|it| binder.check_equality(it.value.ty))?;
+                    }
                     (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
                 }
             };
@@ -78,7 +81,7 @@ impl Binder<'_> {
     }
 
     /// Plans a query whose columns are converted to these types.
-    pub(super) fn converted(&mut self, bound: Bound, types: &[Type]) -> Result<Plan> {
+    fn converted(&mut self, bound: Bound, types: &[Type]) -> Result<Plan> {
         self.adapted(bound, &mut |binder, index, typed| binder.convert(typed, types[index]))
     }
 
@@ -145,7 +148,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn slot(&mut self) -> usize {
+    pub(super) fn slot(&mut self) -> usize {
         self.slots += 1;
         self.slots - 1
     }
@@ -179,6 +182,9 @@ impl Binder<'_> {
         let (types, step) =
             (first.fields.iter().map(|it| it.value.ty).collect::<Vec<_>>(), self.query(&pair[1])?);
         let (pair, fields) = self.matched(SetOperator::Union, first, step)?;
+        if !is_all {
+            fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
+        }
         let plan = match self.level().common[0].references {
             0 => Plan::set(SetOperator::Union, is_all, pair),
             1 if fields.iter().map(|it| it.value.ty).eq(types) => {

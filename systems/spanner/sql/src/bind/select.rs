@@ -1,7 +1,7 @@
 //! The clauses of a SELECT after FROM.
 //!
-//! A grouped row is the first row of its group, then the aggregates, then the keys. The results of
-//! calls with OVER follow, and those of functions that return rows come last.
+//! A grouped row is the first row of its group, then the aggregates, the keys, and the results of
+//! `grouping`. Those of calls with OVER follow, and those of functions that return rows come last.
 
 use std::ops::Range;
 
@@ -11,8 +11,8 @@ use spanner_values::{Expr, Result, Type, Volatility, error, fail};
 use super::call::FIRST_SET;
 use super::query::Bound;
 use super::window::FIRST_WINDOW;
-use super::{Binder, Field, Level};
-use crate::plan::{Grouping, Query, SortKey, Tree};
+use super::{Binder, Field, Level, Typed};
+use crate::plan::{Query, SortKey, Tree};
 
 /// PostgreSQL's limit.
 const MAX_OUTPUTS: usize = 1664;
@@ -25,15 +25,15 @@ impl Binder<'_> {
         from: Vec<Tree>,
     ) -> Result<Bound> {
         let terms = self.filter(select.filter.as_ref(), "WHERE")?;
-        (self.level().clause, self.level().sets) = (None, Some(Vec::new()));
+        self.level().clause = None;
+        self.define_windows(&select.windows)?;
+        self.level().sets = Some(Vec::new());
         let fields = self.items(&select.items)?;
         let mut outputs: Vec<Expr> = fields.iter().map(|it| it.value.expr.clone()).collect();
         let mut order = Vec::new();
         for key in &query.order {
-            order.push(SortKey::new(
-                self.output(&key.expr, &fields, &mut outputs, "ORDER BY")?,
-                key,
-            ));
+            let column = self.output(&key.expr, &fields, &mut outputs, "ORDER BY")?;
+            order.push(SortKey::new(column, key));
         }
         let distinct = self.distinct(select, &fields, &mut outputs, &order)?;
         let mut sets = self.level().sets.take().unwrap_or_default();
@@ -51,10 +51,14 @@ impl Binder<'_> {
         } else if !windows.is_empty() || !sets.is_empty() {
             self.refuse_locks_with("window functions or set-returning functions")?;
         }
+        if query.has_ties {
+            self.refuse_locks_with("WITH TIES")?;
+        }
         self.check_locked_names()?;
         let used = std::mem::take(&mut self.level().used);
-        let width =
-            used.len() + grouping.as_ref().map_or(0, |it| it.aggregates.len() + it.keys.len());
+        let masks = self.level().groupings.len();
+        let added = grouping.as_ref().map_or(0, |it| it.aggregates.len() + it.keys.len() + masks);
+        let width = used.len() + added;
         let place = |column| {
             Expr::Column(match column {
                 FIRST_SET.. => column - FIRST_SET + width + windows.len(),
@@ -77,6 +81,7 @@ impl Binder<'_> {
             order,
             limit,
             offset,
+            has_ties: query.has_ties,
         };
         Ok(Bound { query, fields })
     }
@@ -155,7 +160,10 @@ impl Binder<'_> {
                     "for SELECT DISTINCT, ORDER BY expressions must appear in select list"
                 )
             }
-            Some([]) => Some((0..fields.len()).collect::<Vec<_>>()),
+            Some([]) => {
+                fields.iter().try_for_each(|field| self.check_equality(field.value.ty))?;
+                Some(Vec::from_iter(0..fields.len()))
+            }
             Some(on) => {
                 let on = on.iter().map(|it| self.output(it, fields, outputs, "DISTINCT ON"));
                 let on = on.collect::<Result<Vec<_>>>()?;
@@ -179,59 +187,35 @@ impl Binder<'_> {
         outputs: &mut Vec<Expr>,
         clause: &str,
     ) -> Result<usize> {
+        let check = if clause == "ORDER BY" { Self::check_order } else { Self::check_equality };
         if let Some(index) = named_output(key, fields, clause)? {
+            check(self, fields[index].value.ty)?;
             return Ok(index);
         }
         self.level().is_in_key = true;
-        let expr = self.expr(key)?.expr;
+        let Typed { expr, ty, .. } = self.expr(key)?;
+        check(self, ty)?;
         self.level().is_in_key = false;
         let index = outputs.iter().position(|it| *it == expr).unwrap_or(outputs.len());
         outputs.extend((index == outputs.len()).then_some(expr));
         Ok(index)
     }
 
-    fn grouping<'e>(
-        &mut self,
-        select: &ast::Select,
-        fields: &[Field],
-        results: impl Iterator<Item = &'e mut Expr>,
-    ) -> Result<Option<Grouping>> {
-        let mut having =
-            select.having.as_ref().map(|it| self.condition(it, "HAVING")).transpose()?;
-        self.level().clause = Some("GROUP BY");
-        let (mut keys, width) = (Vec::new(), self.level().used.len());
-        for key in &select.groups {
-            let mut inputs = self.level().fields.iter().map(|it| &it.name);
-            let is_input =
-                matches!(key, Syntax::Column(None, name, _) if inputs.any(|it| it == name));
-            let output = if is_input { None } else { named_output(key, fields, "GROUP BY")? };
-            if let (Syntax::Column(_, _, position), Some(index)) = (key, output) {
-                self.spell_output(*position, index);
-            }
-            keys.push(output.map_or_else(
-                || self.expr(key).map(|it| it.expr),
-                |it| Ok(fields[it].value.expr.clone()),
-            )?);
+    /// Fails unless values of a type can be sorted. A stored view may be older than this check.
+    pub(super) fn check_order(&self, ty: Type) -> Result<()> {
+        if !ty.is_comparable() && self.view.is_none() {
+            fail!(UNDEFINED_FUNCTION, "could not identify an ordering operator for type {ty}");
         }
-        match keys.iter().flat_map(Expr::columns).max() {
-            Some(FIRST_SET..) => {
-                fail!(UNSUPPORTED, "set-returning functions are not allowed in GROUP BY")
-            }
-            Some(FIRST_WINDOW..) => {
-                fail!(WINDOWING, "window functions are not allowed in GROUP BY")
-            }
-            Some(column) if column >= width => {
-                fail!(GROUPING, "aggregate functions are not allowed in GROUP BY")
-            }
-            _ => {}
+        Ok(())
+    }
+
+    /// Fails unless values of a type can be grouped.
+    pub(super) fn check_equality(&self, ty: Type) -> Result<()> {
+        let has_only_equality = matches!(ty.element().unwrap_or(ty), Type::Xid | Type::Aclitem);
+        if !ty.is_comparable() && !has_only_equality && self.view.is_none() {
+            fail!(UNDEFINED_FUNCTION, "could not identify an equality operator for type {ty}");
         }
-        let level = self.level();
-        if keys.is_empty() && level.aggregates.is_empty() && having.is_none() {
-            return Ok(None);
-        }
-        having.iter_mut().try_for_each(|it| level.group(it, &keys))?;
-        results.into_iter().try_for_each(|it| level.group(it, &keys))?;
-        Ok(Some(Grouping { keys, aggregates: std::mem::take(&mut level.aggregates), having }))
+        Ok(())
     }
 }
 
@@ -241,42 +225,10 @@ impl Level {
     pub(super) fn may_share<'e>(&self, mut inputs: impl Iterator<Item = &'e Expr>) -> bool {
         self.is_in_key || inputs.all(|it| it.volatility() != Volatility::Volatile)
     }
-
-    /// Replaces the keys within an expression, and refuses columns that vary within a group.
-    fn group(&self, expr: &mut Expr, keys: &[Expr]) -> Result<()> {
-        let is_key = |column: &usize| keys.contains(&Expr::Column(*column));
-        match (keys.iter().position(|key| key == expr), &*expr) {
-            (Some(index), _) => {
-                *expr = Expr::Column(self.used.len() + self.aggregates.len() + index)
-            }
-            (None, Expr::Column(column)) if *column >= self.used.len() => {}
-            (None, Expr::Column(column))
-                if self.keys.iter().any(|it| it.1.contains(column) && it.0.iter().all(is_key)) => {}
-            (None, Expr::Column(_)) => {
-                let mut all = self
-                    .tables
-                    .iter()
-                    .flat_map(|(table, fields)| fields.iter().map(move |it| (table, it)));
-                let name = all
-                    .find(|it| it.1.value.expr == *expr)
-                    .map(|(table, it)| format!("{table}.{}", it.name));
-                fail!(
-                    GROUPING,
-                    "column \"{}\" must appear in the GROUP BY clause \
-                     or be used in an aggregate function",
-                    name.unwrap_or_default()
-                );
-            }
-            (None, _) => {
-                return expr.arguments_mut().iter_mut().try_for_each(|it| self.group(it, keys));
-            }
-        }
-        Ok(())
-    }
 }
 
 /// Resolves a key that is the number or the name of an output.
-fn named_output(key: &Syntax, fields: &[Field], clause: &str) -> Result<Option<usize>> {
+pub(super) fn named_output(key: &Syntax, fields: &[Field], clause: &str) -> Result<Option<usize>> {
     match key {
         Syntax::Number(digits) if digits.parse::<i32>().is_ok() => {
             let index = digits.parse::<usize>().ok().filter(|it| (1..=fields.len()).contains(it));

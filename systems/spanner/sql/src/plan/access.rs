@@ -1,16 +1,42 @@
 //! Chooses the index through which a table is read.
+//!
+//! A condition that an index can serve always does, however small the table seems: a scan of the
+//! whole table would lock it in a serializable transaction.
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Comparison, Expr, Volatility};
+use spanner_values::{Comparison, Expr, Type};
 
-use super::{RowLock, SortKey};
+use super::estimate::{ASSUMED_ROWS, array_length};
+use super::rewrite::{arms, conjuncts, is_volatile, simplify};
+use super::{Planner, RowLock, SortKey, Subquery};
 use crate::bind::IndexRule;
 use crate::catalog::Table;
+use crate::statistics::{ColumnStatistics, TableStatistics};
 
-/// The assumed number of rows of every table.
-pub const ROWS: f64 = 1e4;
+/// A table with fewer rows may just be filling, so its statistics choose no index.
+const MIN_TRUSTED_ROWS: f64 = 1000.0;
+
+/// The greatest share of rows that an equality is assumed to keep. A query tends to seek the rare
+/// value of a column that has few.
+const MAX_EQUAL_SHARE: f64 = 0.1;
+
+/// The assumed shares of rows that IS NULL, one bound, and the predicate of an index keep.
+const NULL_SHARE: f64 = 0.4;
+const BOUND_SHARE: f64 = 0.25;
+const PREDICATE_SHARE: f64 = 0.5;
+
+/// The rows of a whole unique key. It is below 1, so that this path beats every other.
+const POINT_ROWS: f64 = 0.4;
+
+/// The factors of the cost of a path that reads each row apart from its entry, or spares a sort.
+const SECONDARY_FACTOR: f64 = 1.5;
+const ORDERED_FACTOR: f64 = 0.5;
+
+/// The most ORs of a scan that are tried as several reads, and the most arms of one.
+const MAX_ORS: usize = 4;
+const MAX_ARMS: usize = 2000;
 
 /// A read of a table. Its bounds only narrow the read: every term is tested again.
 pub struct Scan {
@@ -25,14 +51,24 @@ pub struct Scan {
 
 #[derive(Default)]
 pub struct Path {
-    pub index: Option<IndexRule>,
-    /// The values of the first keys. With the flag, it is an array of values.
-    pub equal: Vec<(Expr, bool)>,
+    pub index: Option<Arc<IndexRule>>,
+    /// The values of the first keys.
+    pub equal: Vec<KeyValue>,
     /// The bounds of the next key.
     pub bounds: Vec<(Bound, Expr)>,
+    /// If it has any, it is the union of these paths, which can find the same row.
+    pub arms: Vec<Path>,
     pub is_reversed: bool,
     pub is_ordered: bool,
-    pub rows: f64,
+    /// The share of the table that it reads.
+    share: f64,
+}
+
+pub enum KeyValue {
+    One(Expr),
+    /// Any element of this array.
+    Many(Expr),
+    Null,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -42,85 +78,215 @@ pub enum Bound {
     Pattern,
 }
 
-impl Path {
-    /// Chooses a path by conditions whose other side reads only columns that are known.
-    pub fn choose(
-        indexes: &[IndexRule],
-        offset: usize,
-        terms: &[&Expr],
-        is_known: &dyn Fn(usize) -> bool,
-        order: &[(Expr, SortKey)],
-    ) -> Path {
-        let shift = |expr: &Expr| {
-            let mut shifted = expr.clone();
-            shifted.substitute(&|column| Expr::Column(column + offset));
-            shifted
+/// A table in a FROM clause, with the indexes that the statement may read.
+pub struct StoredTable {
+    pub table: Arc<Table>,
+    pub columns: Range<usize>,
+    pub lock: Option<RowLock>,
+    pub figures: Option<Arc<TableStatistics>>,
+    indexes: Vec<PlacedIndex>,
+}
+
+/// An index whose expressions read the wide row.
+struct PlacedIndex {
+    rule: Arc<IndexRule>,
+    keys: Vec<Expr>,
+    predicate: Vec<Expr>,
+}
+
+/// The facts by which a path is chosen.
+#[derive(Clone, Copy)]
+pub struct Wanted<'a> {
+    pub terms: &'a [&'a Expr],
+    /// Whether a column of another table has a value before the read.
+    pub is_known: &'a dyn Fn(usize) -> bool,
+    pub order: &'a [(Expr, SortKey)],
+    pub subqueries: &'a [Subquery],
+}
+
+impl Planner<'_> {
+    pub(super) fn stored_table(
+        &mut self,
+        table: Arc<Table>,
+        rules: Vec<IndexRule>,
+        columns: Range<usize>,
+        lock: Option<RowLock>,
+    ) -> StoredTable {
+        let place = |expr: &Expr| {
+            let mut placed = expr.clone();
+            placed.substitute(&|column| Expr::Column(column + columns.start));
+            placed
         };
-        let mut best = Path { rows: ROWS, ..Path::default() };
-        for index in indexes {
-            let mut needed = index.predicate.iter().flat_map(|it| shift(it).into_terms());
-            if needed.all(|term| terms.contains(&&term)) {
-                let keys: Vec<Expr> = index.keys.iter().map(shift).collect();
-                let path = Path::through(index, &keys, terms, is_known, order);
-                best = if path.cost() < best.cost() { path } else { best };
+        let mut indexes = Vec::new();
+        for rule in rules {
+            let is_styled = rule.keys.iter().chain(&rule.predicate).any(Expr::has_styled_cast);
+            self.depends_on_styles |= is_styled;
+            if self.has_default_styles || !is_styled {
+                let keys = rule.keys.iter().map(place).collect();
+                let predicate = simplify(rule.predicate.iter().map(place).collect());
+                indexes.push(PlacedIndex { rule: rule.into(), keys, predicate });
+            }
+        }
+        StoredTable { figures: self.basis.read(table.oid), table, columns, lock, indexes }
+    }
+}
+
+impl StoredTable {
+    pub fn rows(&self) -> f64 {
+        self.figures.as_ref().map_or(ASSUMED_ROWS, |it| it.rows.max(1.0))
+    }
+
+    /// Returns the statistics of a column of the wide row.
+    pub fn column(&self, column: usize) -> Option<ColumnStatistics> {
+        self.figures.as_ref()?.columns.get(column.checked_sub(self.columns.start)?).copied()
+    }
+
+    pub fn is_unique(&self, column: usize) -> bool {
+        let is_key = |it: &PlacedIndex| it.predicate.is_empty() && it.keys == [Expr::Column(column)];
+        self.indexes.iter().any(|it| it.rule.is_unique && is_key(it))
+    }
+
+    pub fn scan(&self, path: Path, terms: Vec<Expr>, used: &[bool]) -> Scan {
+        let columns = self.columns.clone();
+        Scan { table: self.table.clone(), columns, used: used.to_vec(), lock: self.lock, terms, path }
+    }
+
+    /// Returns the cost of a path, in rows of a plain scan.
+    pub fn cost(&self, path: &Path) -> f64 {
+        (self.rows() * path.work()).max(1.0)
+    }
+
+    /// Returns the best path through one index, or through several for the arms of an OR.
+    pub fn best_scan(&self, wanted: Wanted) -> Path {
+        let mut best = self.best_path(wanted);
+        let (ors, others): (Vec<&Expr>, Vec<&Expr>) =
+            wanted.terms.iter().partition(|it| matches!(it, Expr::Or(_)));
+        for or in ors.into_iter().take(MAX_ORS) {
+            if let Some(union) = self.union(or, Wanted { terms: &others, order: &[], ..wanted })
+                && union.rank() < best.rank()
+            {
+                best = union;
             }
         }
         best
     }
 
-    /// Returns whether each read is of one key.
+    /// Returns the best path through one index.
+    pub fn best_path(&self, wanted: Wanted) -> Path {
+        let mut best = Path { share: 1.0, ..Path::default() };
+        for index in &self.indexes {
+            if index.predicate.iter().all(|needed| is_implied(needed, wanted.terms)) {
+                let path = self.through(index, wanted);
+                if path.rank() < best.rank() {
+                    best = path;
+                }
+            }
+        }
+        best
+    }
+
+    fn union(&self, or: &Expr, wanted: Wanted) -> Option<Path> {
+        let mut union = Path::default();
+        for arm in arms(or) {
+            let terms = [&conjuncts(arm), wanted.terms].concat();
+            let path = self.best_path(Wanted { terms: &terms, ..wanted });
+            if path.index.is_none() || union.arms.len() == MAX_ARMS {
+                return None;
+            }
+            union.share += path.work() + 1.0 / self.trusted_rows().unwrap_or(ASSUMED_ROWS);
+            union.arms.push(path);
+        }
+        Some(union)
+    }
+
+    fn trusted_rows(&self) -> Option<f64> {
+        self.figures.as_ref().map(|it| it.rows).filter(|rows| *rows >= MIN_TRUSTED_ROWS)
+    }
+
+    fn through(&self, index: &PlacedIndex, wanted: Wanted) -> Path {
+        let is_value = |it: &Expr| !is_volatile(it) && it.columns().into_iter().all(wanted.is_known);
+        let total = self.trusted_rows().unwrap_or(ASSUMED_ROWS);
+        let mut path = Path { index: Some(index.rule.clone()), ..Path::default() };
+        let mut rows = if index.predicate.is_empty() { total } else { total * PREDICATE_SHARE };
+        let mut elements = None;
+        for key in &index.keys {
+            // The values of two arrays would multiply.
+            let Some(value) = key_value(key, wanted.terms, &is_value, elements.is_none()) else {
+                let bounds = wanted.terms.iter().filter_map(|term| bound(term, key));
+                let bounds = bounds.filter(|(_, value)| is_value(value));
+                path.bounds = bounds.map(|(how, value)| (how, value.clone())).collect();
+                rows *= BOUND_SHARE.powi(path.bounds.len().min(2) as i32);
+                break;
+            };
+            let figures = match key {
+                Expr::Column(column) if self.trusted_rows().is_some() => self.column(*column),
+                _ => None,
+            };
+            let equal_share = figures.map_or(1.0 / rows.sqrt(), |it| 1.0 / it.distinct.max(1.0));
+            rows *= match &value {
+                KeyValue::Null => figures.map_or(NULL_SHARE, |it| it.nulls / total),
+                KeyValue::One(_) => equal_share.min(MAX_EQUAL_SHARE),
+                KeyValue::Many(array) => {
+                    let count = elements.insert(array_length(array, wanted.subqueries));
+                    (*count * equal_share).min(MAX_EQUAL_SHARE)
+                }
+            };
+            rows = rows.max(1.0);
+            path.equal.push(value);
+        }
+        if path.is_point() {
+            rows = elements.map_or(POINT_ROWS, |count: f64| count.min(total * MAX_EQUAL_SHARE));
+        }
+        path.share = rows / total;
+        path.follow_order(&index.keys, wanted.order);
+        path
+    }
+}
+
+impl Path {
+    /// Returns whether each read is of one key. A unique index can hold NULL many times.
     pub fn is_point(&self) -> bool {
         self.index.as_ref().is_some_and(|it| it.is_unique && it.keys.len() == self.equal.len())
+            && !self.equal.iter().any(|it| matches!(it, KeyValue::Null))
     }
 
     pub fn is_secondary(&self) -> bool {
         self.index.as_ref().is_some_and(|it| it.number != 0)
     }
 
+    /// Returns whether a replica tests the rows that it reads.
+    pub fn has_replica_filter(&self) -> bool {
+        !self.is_point() && !self.is_secondary() && self.arms.is_empty()
+    }
+
+    /// Returns whether a part of a value of its first keys passes a test.
+    pub(super) fn seeks(&self, test: &mut dyn FnMut(&Expr) -> bool) -> bool {
+        self.equal.iter().any(|value| match value {
+            KeyValue::One(expr) | KeyValue::Many(expr) => expr.contains(test),
+            KeyValue::Null => false,
+        })
+    }
+
     /// Returns whether its first keys depend on the rows of another table.
-    pub fn is_lookup(&self) -> bool {
-        self.equal.iter().any(|it| !it.0.columns().is_empty())
+    pub(super) fn is_lookup(&self) -> bool {
+        self.seeks(&mut |part| matches!(part, Expr::Column(_)))
     }
 
-    fn cost(&self) -> f64 {
-        self.rows
-            * if self.is_secondary() { 1.5 } else { 1.0 }
-            * if self.is_ordered { 0.5 } else { 1.0 }
+    /// Returns its cost as a share of that of a plain scan.
+    fn work(&self) -> f64 {
+        if self.is_secondary() { self.share * SECONDARY_FACTOR } else { self.share }
     }
 
-    fn through(
-        index: &IndexRule,
-        keys: &[Expr],
-        terms: &[&Expr],
-        is_known: &dyn Fn(usize) -> bool,
-        order: &[(Expr, SortKey)],
-    ) -> Path {
-        let is_value = |it: &Expr| {
-            it.volatility() != Volatility::Volatile && it.columns().into_iter().all(is_known)
+    fn rank(&self) -> f64 {
+        if self.is_ordered { self.work() * ORDERED_FACTOR } else { self.work() }
+    }
+
+    /// Notes whether the index has the wanted order, and in which direction.
+    fn follow_order(&mut self, keys: &[Expr], order: &[(Expr, SortKey)]) {
+        let is_fixed = |expr: &Expr| {
+            let mut pairs = keys.iter().zip(&self.equal);
+            pairs.any(|(key, value)| key == expr && !matches!(value, KeyValue::Many(_)))
         };
-        let mut path = Path { index: Some(index.clone()), rows: ROWS, ..Path::default() };
-        for key in keys {
-            let mut found: Vec<_> =
-                terms.iter().filter_map(|it| bound(it, key)).filter(|it| is_value(it.1)).collect();
-            // The values of two arrays would multiply.
-            found.retain(|it| !it.2 || path.equal.iter().all(|earlier| !earlier.1));
-            let equal = found
-                .iter()
-                .filter(|it| it.0 == Bound::Compare(Comparison::Equal))
-                .min_by_key(|it| it.2);
-            let Some((_, value, is_array)) = equal else {
-                path.bounds = found.into_iter().map(|it| (it.0, it.1.clone())).collect();
-                path.rows /= 4f64.powi(path.bounds.len().min(2) as i32);
-                break;
-            };
-            path.equal.push(((*value).clone(), *is_array));
-            path.rows = path.rows.sqrt();
-        }
-        if path.is_point() {
-            path.rows = if path.equal.iter().any(|it| it.1) { 3.0 } else { 0.4 };
-        }
-        let is_fixed =
-            |expr: &Expr| keys.iter().zip(&path.equal).any(|(key, it)| key == expr && !it.1);
         let mut varying = keys.iter().filter(|key| !is_fixed(key));
         let mut wanted = order.iter().filter(|it| !is_fixed(&it.0)).peekable();
         let is_reversed = wanted.peek().is_some_and(|it| it.1.is_descending);
@@ -129,34 +295,74 @@ impl Path {
                 && key.is_descending == is_reversed
                 && key.has_nulls_first == is_reversed
         };
-        let is_ordered = !order.is_empty() && wanted.all(follows);
-        Path { is_ordered, is_reversed: is_ordered && is_reversed, ..path }
+        self.is_ordered = !order.is_empty() && wanted.all(follows);
+        self.is_reversed = self.is_ordered && is_reversed;
     }
 }
 
-/// Returns how a term bounds a key, by which value, and whether that is an array.
-fn bound<'a>(term: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr, bool)> {
-    let is_key = |it: &Expr| {
-        it == key || matches!(it, Expr::Cast(a, b, inner) if a.is_stored_as(*b) && **inner == *key)
+/// Returns whether a term of an index's predicate follows from the terms of a query.
+fn is_implied(needed: &Expr, terms: &[&Expr]) -> bool {
+    if let Expr::Not(inner) = needed
+        && let Expr::IsNull(tested) = &**inner
+        && terms.iter().any(|term| bound(term, tested).is_some())
+    {
+        return true;
+    }
+    terms.contains(&needed)
+}
+
+/// Returns the values to which the terms limit a key.
+fn key_value(
+    key: &Expr,
+    terms: &[&Expr],
+    is_value: &dyn Fn(&Expr) -> bool,
+    allows_array: bool,
+) -> Option<KeyValue> {
+    let equal = |terms: &[&Expr]| {
+        terms.iter().find_map(|term| match bound(term, key)? {
+            (Bound::Compare(Comparison::Equal), value) if is_value(value) => Some(value.clone()),
+            _ => None,
+        })
     };
+    if let Some(value) = equal(terms) {
+        return Some(KeyValue::One(value));
+    } else if terms.iter().any(|it| matches!(it, Expr::IsNull(tested) if is_key(tested, key))) {
+        return Some(KeyValue::Null);
+    } else if !allows_array {
+        return None;
+    }
+    let array = terms.iter().find_map(|term| match term {
+        Expr::Any(Comparison::Equal, _, pair) if is_key(&pair[0], key) && is_value(&pair[1]) => {
+            Some(pair[1].clone())
+        }
+        Expr::Or(_) => {
+            let values = arms(term).into_iter().map(|arm| equal(&conjuncts(arm)));
+            Some(Expr::Array(Type::Unknown, values.collect::<Option<_>>()?))
+        }
+        _ => None,
+    });
+    array.map(KeyValue::Many)
+}
+
+/// Returns how a term bounds a key, and by which value.
+fn bound<'a>(term: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr)> {
     match (term, term.arguments()) {
         (Expr::Compare(Comparison::NotEqual, _), _) => None,
-        (Expr::Compare(how, _), [left, right]) if is_key(left) => {
-            Some((Bound::Compare(*how), right, false))
+        (Expr::Compare(how, _), [left, right]) if is_key(left, key) => {
+            Some((Bound::Compare(*how), right))
         }
-        (Expr::Compare(how, _), [left, right]) if is_key(right) => {
-            Some((Bound::Compare(how.mirror()), left, false))
-        }
-        (Expr::Any(how @ Comparison::Equal, ..), [left, right]) if is_key(left) => {
-            Some((Bound::Compare(*how), right, true))
+        (Expr::Compare(how, _), [left, right]) if is_key(right, key) => {
+            Some((Bound::Compare(how.mirror()), left))
         }
         (Expr::Call(like, _), [left, right])
-            if like.name == "~~"
-                && like.arguments[0] == spanner_values::Type::Text
-                && is_key(left) =>
+            if like.name == "~~" && like.arguments[0] == Type::Text && is_key(left, key) =>
         {
-            Some((Bound::Pattern, right, false))
+            Some((Bound::Pattern, right))
         }
         _ => None,
     }
+}
+
+fn is_key(expr: &Expr, key: &Expr) -> bool {
+    expr == key || matches!(expr, Expr::Cast(a, b, inner) if a.is_stored_as(*b) && **inner == *key)
 }

@@ -1,82 +1,267 @@
-//! The text of EXPLAIN.
+//! The output of EXPLAIN.
 
-use spanner_values::{Deparser, Environment, Expr};
+use std::collections::HashMap;
+use std::sync::Arc;
 
-use super::{Method, Plan, Scan};
+use serde_json::json;
+use spanner_syntax::ast::ExplainOptions;
+use spanner_values::{Deparser, Environment, Expr, Value};
+
+use super::{HashSide, Method, Path, Plan, Scan, Subquery};
+use crate::bind::Change;
 use crate::store::encode_filter;
 
 /// A query of WITH is shown for each reader, which could make the text grow exponentially.
-const MAX_LINES: usize = 10_000;
+const MAX_NODES: usize = 10_000;
 
-pub struct Explanation<'a> {
-    pub environment: &'a Environment,
-    pub lines: Vec<String>,
+const MICROS_PER_MILLI: f64 = 1000.0;
+
+/// A statement that can be explained.
+pub enum Subject {
+    Query(Arc<Plan>),
+    Change(Box<Change>),
 }
 
-impl Explanation<'_> {
-    pub fn add(&mut self, plan: &Plan, depth: usize) {
-        let title = match plan {
-            _ if self.lines.len() > MAX_LINES => return,
-            Plan::Widen(input, ..) | Plan::Project(input, _) => return self.add(input, depth),
-            Plan::Scan(scan) => return self.scan(scan, depth),
-            Plan::Values(_) => "Values".into(),
-            Plan::System(table) => format!("Catalog Scan on {}", table.name),
-            Plan::Filter(..) => "Filter".into(),
-            Plan::Join(join) => match &join.method {
-                Method::Hash([keys, _]) if !keys.is_empty() => format!("Hash {:?} Join", join.kind),
-                Method::Lookup => format!("Lookup {:?} Join", join.kind),
-                _ => format!("Nested Loop {:?} Join", join.kind),
+/// The measurements of a statement's run.
+#[derive(Default)]
+pub struct Profile {
+    /// They are found by the address of their node.
+    nodes: HashMap<usize, Actual>,
+    pub has_timing: bool,
+    pub micros: u64,
+}
+
+/// The sums over all runs of one node. Times include those of its inputs.
+#[derive(Clone, Copy, Default)]
+pub struct Actual {
+    pub loops: usize,
+    pub rows: usize,
+    /// The time up to the first batch of rows.
+    pub first_micros: u64,
+    pub micros: u64,
+}
+
+pub struct Explanation<'a> {
+    environment: &'a Environment,
+    options: ExplainOptions,
+    profile: Option<&'a Profile>,
+    nodes: usize,
+    /// The subqueries that appear as semi-joins.
+    joined: Vec<usize>,
+}
+
+#[derive(Default)]
+struct Node {
+    title: String,
+    /// Pairs of a label and a text.
+    details: Vec<(&'static str, String)>,
+    actual: Option<Actual>,
+    inputs: Vec<Node>,
+}
+
+impl Profile {
+    pub fn of(&mut self, plan: &Plan) -> &mut Actual {
+        self.nodes.entry(std::ptr::from_ref(plan).addr()).or_default()
+    }
+
+    fn get(&self, plan: &Plan) -> Actual {
+        self.nodes.get(&std::ptr::from_ref(plan).addr()).copied().unwrap_or_default()
+    }
+}
+
+impl<'a> Explanation<'a> {
+    pub fn new(
+        environment: &'a Environment,
+        options: ExplainOptions,
+        profile: Option<&'a Profile>,
+    ) -> Self {
+        Explanation { environment, options, profile, nodes: 0, joined: Vec::new() }
+    }
+
+    /// Returns the rows of the output.
+    pub fn lines(mut self, subject: &Subject, subqueries: &[Subquery]) -> Vec<String> {
+        let mut roots = vec![match subject {
+            Subject::Query(plan) => self.node(plan),
+            Subject::Change(change) => Node {
+                title: format!("{} on {}", change.action.name(), change.rules.table.name),
+                inputs: vec![self.node(&change.source)],
+                ..Node::default()
             },
-            Plan::Group(..) => "Aggregate".into(),
-            Plan::Window(..) => "WindowAgg".into(),
-            Plan::Expand { .. } => "Function Scan".into(),
-            Plan::Sort(_, _, kept) => if kept.is_empty() { "Sort" } else { "Top-N Sort" }.into(),
-            Plan::Distinct(..) => "Unique".into(),
-            Plan::Lock(..) => "LockRows".into(),
-            Plan::Limit(..) => "Limit".into(),
-            Plan::Set(operator, ..) => format!("{operator:?}"),
-            Plan::Shared(..) => "CTE Scan".into(),
-            Plan::Recursive { .. } => "Recursive Union".into(),
-            Plan::Working(_) => "WorkTable Scan".into(),
-        };
-        self.node(&title, depth);
-        plan.inputs().iter().for_each(|input| self.add(input, depth + 1));
+        }];
+        // A subquery can join only earlier ones.
+        for (index, subquery) in subqueries.iter().enumerate().rev() {
+            if !self.joined.contains(&index) {
+                let title = format!("SubPlan {}", index + 1);
+                let inputs = vec![self.node(&subquery.plan)];
+                roots.insert(1, Node { title, inputs, ..Node::default() });
+            }
+        }
+        let summary = self.profile.filter(|_| self.options.has_summary);
+        let total = summary.map(|it| it.micros as f64 / MICROS_PER_MILLI);
+        if self.options.is_json {
+            let mut root = roots.remove(0);
+            root.inputs.append(&mut roots);
+            let mut document = json!({ "Plan": self.json(&root) });
+            if let Some(total) = total {
+                document["Execution Time"] = total.into();
+            }
+            return vec![json!([document]).to_string()];
+        }
+        let mut lines = Vec::new();
+        roots.iter().for_each(|root| self.add_text(root, 0, &mut lines));
+        lines.extend(total.map(|total| format!("Execution Time: {total:.3} ms")));
+        lines
     }
 
-    pub fn node(&mut self, title: &str, depth: usize) {
-        let arrow = if depth == 0 { "" } else { "->  " };
-        self.lines.push(format!("{arrow:>0$}{title}", 6 * depth));
+    fn node(&mut self, plan: &Plan) -> Node {
+        self.nodes += 1;
+        let mut node = match plan {
+            Plan::Widen(input, ..) | Plan::Project(input, _) => return self.node(input),
+            Plan::Scan(scan) => self.scan(scan),
+            _ => Node { title: title(plan), ..Node::default() },
+        };
+        node.actual = self.profile.map(|it| it.get(plan));
+        if self.nodes > MAX_NODES {
+            return node;
+        }
+        node.inputs.extend(plan.inputs().iter().map(|input| self.node(input)));
+        match plan {
+            Plan::Semi(_, join) => {
+                self.joined.push(join.subquery);
+                node.inputs.push(self.node(&join.plan));
+            }
+            Plan::Probe(_, side) => node.inputs.extend(self.hash(side)),
+            Plan::Join(join) if let Method::Lookup(Some(side)) = &join.method => {
+                node.inputs.extend(self.hash(side));
+            }
+            _ => {}
+        }
+        node
     }
 
-    fn scan(&mut self, scan: &Scan, depth: usize) {
-        let (path, table) = (&scan.path, &scan.table.name);
-        let kind = if path.is_point() {
-            "Lookup"
-        } else if path.is_reversed {
-            "Scan Backward"
-        } else {
-            "Scan"
-        };
-        let title = path
-            .index
-            .as_ref()
-            .map(|index| format!("Index {kind} using {} on {table}", index.name));
-        self.node(&title.unwrap_or(format!("Seq Scan on {table}")), depth);
+    /// Returns the node of a hash table that replaces repeated reads, if the run has begun it.
+    fn hash(&mut self, side: &HashSide) -> Option<Node> {
+        if self.profile?.get(&side.plan).loops == 0 {
+            return None;
+        }
+        Some(Node { title: "Hash".into(), inputs: vec![self.node(&side.plan)], ..Node::default() })
+    }
+
+    fn scan(&self, scan: &Scan) -> Node {
+        let mut node = Node { title: path_title(&scan.path, scan), ..Node::default() };
+        for arm in &scan.path.arms {
+            node.inputs.push(Node { title: path_title(arm, scan), ..Node::default() });
+        }
         let columns =
             [vec![String::new(); scan.columns.start], scan.table.quoted_columns()].concat();
-        let is_value =
-            |it: &Expr| matches!(it, Expr::Constant(..) | Expr::Parameter(_) | Expr::Outer(_));
+        let deparser = Deparser { environment: self.environment, columns: &columns };
+        let value_of = |expr: &Expr| {
+            let is_value = matches!(expr, Expr::Constant(..) | Expr::Parameter(_) | Expr::Outer(_));
+            is_value.then_some(Value::Null)
+        };
         for term in &scan.terms {
-            let filter = encode_filter(std::slice::from_ref(term), scan.columns.start, &|it| {
-                is_value(it).then(Default::default)
-            });
-            let place = if filter.is_some() && !path.is_point() && !path.is_secondary() {
-                "Replica "
-            } else {
-                ""
-            };
-            let text = Deparser { environment: self.environment, columns: &columns }.text(term);
-            self.lines.push(format!("{}  {place}Filter: {text}", " ".repeat(6 * depth)));
+            let is_sent = scan.path.has_replica_filter()
+                && encode_filter([term], scan.columns.start, &value_of).is_some();
+            let label = if is_sent { "Replica Filter" } else { "Filter" };
+            node.details.push((label, deparser.text(term)));
         }
+        node
+    }
+
+    fn add_text(&self, node: &Node, depth: usize, lines: &mut Vec<String>) {
+        let arrow = if depth == 0 { "" } else { "->  " };
+        let actual = match node.actual {
+            None => String::new(),
+            Some(Actual { loops: 0, .. }) => " (never executed)".into(),
+            Some(actual) => {
+                let ([first, total], rows) = actual.averages();
+                let time = format!("time={first:.3}..{total:.3} ");
+                let time = if self.options.has_timing { &time } else { "" };
+                format!(" (actual {time}rows={rows} loops={})", actual.loops)
+            }
+        };
+        lines.push(format!("{arrow:>0$}{1}{actual}", 6 * depth, node.title));
+        for (label, text) in &node.details {
+            lines.push(format!("{}  {label}: {text}", " ".repeat(6 * depth)));
+        }
+        node.inputs.iter().for_each(|input| self.add_text(input, depth + 1, lines));
+    }
+
+    fn json(&self, node: &Node) -> serde_json::Value {
+        let mut object = json!({ "Node Type": node.title });
+        for (label, text) in &node.details {
+            object[label] = match object[label].as_str() {
+                Some(earlier) => format!("{earlier} AND {text}").into(),
+                None => text.as_str().into(),
+            };
+        }
+        if let Some(actual) = node.actual {
+            let ([first, total], rows) = actual.averages();
+            if self.options.has_timing {
+                object["Actual Startup Time"] = first.into();
+                object["Actual Total Time"] = total.into();
+            }
+            object["Actual Rows"] = rows.into();
+            object["Actual Loops"] = actual.loops.into();
+        }
+        if !node.inputs.is_empty() {
+            object["Plans"] = node.inputs.iter().map(|input| self.json(input)).collect();
+        }
+        object
+    }
+}
+
+impl Actual {
+    /// Returns the two times in milliseconds and the rows of one run, as PostgreSQL shows them.
+    fn averages(self) -> ([f64; 2], usize) {
+        let loops = self.loops.max(1);
+        let millis = |micros: u64| (micros / loops as u64) as f64 / MICROS_PER_MILLI;
+        ([self.first_micros, self.micros].map(millis), (self.rows + loops / 2) / loops)
+    }
+}
+
+fn title(plan: &Plan) -> String {
+    let name = match plan {
+        Plan::System(table) => return format!("Catalog Scan on {}", table.name),
+        Plan::Set(operator, ..) => return format!("{operator:?}"),
+        Plan::Join(join) => {
+            let method = match &join.method {
+                Method::Hash { side, .. } if !side.keys.is_empty() => "Hash",
+                Method::Lookup(_) => "Lookup",
+                _ => "Nested Loop",
+            };
+            return format!("{method} {:?} Join", join.kind);
+        }
+        Plan::Semi(_, join) if join.is_anti => "Anti Join",
+        Plan::Semi(..) => "Semi Join",
+        Plan::Probe(..) => "Probe",
+        Plan::Values(_) => "Values",
+        Plan::Filter(..) => "Filter",
+        Plan::Group(..) => "Aggregate",
+        Plan::Window(..) => "WindowAgg",
+        Plan::Expand { .. } => "Function Scan",
+        Plan::Sort(_, _, kept) if kept.is_empty() => "Sort",
+        Plan::Sort(..) => "Top-N Sort",
+        Plan::Distinct(..) => "Unique",
+        Plan::Lock(..) => "LockRows",
+        Plan::Limit(..) | Plan::Ties(..) => "Limit",
+        Plan::Shared(..) => "CTE Scan",
+        Plan::Recursive { .. } => "Recursive Union",
+        Plan::Working(_) => "WorkTable Scan",
+        _ => "Result",
+    };
+    name.into()
+}
+
+fn path_title(path: &Path, scan: &Scan) -> String {
+    let table = &scan.table.name;
+    match &path.index {
+        None if path.arms.is_empty() => format!("Seq Scan on {table}"),
+        None => format!("Index Union on {table}"),
+        Some(index) if path.is_point() => format!("Index Lookup using {} on {table}", index.name),
+        Some(index) if path.is_reversed => {
+            format!("Index Scan Backward using {} on {table}", index.name)
+        }
+        Some(index) => format!("Index Scan using {} on {table}", index.name),
     }
 }

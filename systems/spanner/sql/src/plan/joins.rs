@@ -1,223 +1,270 @@
-//! Orders joins greedily, and tests each condition as early as it can be.
+//! Plans a FROM clause: it gives each join a method, and tests each term as early as it can be.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use spanner_syntax::ast::JoinKind;
-use spanner_values::{Comparison, Error, Expr, Result, Volatility};
+use spanner_values::{Comparison, Expr, Result};
 
-use super::access::{Path, ROWS};
-use super::{Join, Method, Plan, Scan, SortKey, Source, Tree};
+use super::access::Path;
+use super::dependence::Constancy;
+use super::estimate::Estimate;
+use super::items::{Input, Item, Planned, check_count, own_path};
+use super::order::{Goal, JoinSearch};
+use super::rewrite::{Part, flatten, is_within, simplify};
+use super::subqueries::has_row_subquery;
+use super::{HashSide, Join, Method, Plan, Planner, Source, Tree};
 
-pub struct Planned {
-    pub plan: Plan,
-    /// Whether the rows have the order that was wanted.
-    pub is_ordered: bool,
-    columns: Vec<Range<usize>>,
-}
-
-/// Plans a tree whose rows must pass some terms.
-pub fn plan(
-    tree: Tree,
-    mut terms: Vec<Expr>,
-    used: &[bool],
-    order: &[(Expr, SortKey)],
-) -> Result<Planned> {
-    match tree {
-        Tree::Leaf { captures, .. } if !captures.is_empty() => {
-            Err(Error::unsupported("a lateral reference in this join"))
+impl Planner<'_> {
+    /// Plans a tree whose rows must pass some terms.
+    pub(super) fn tree(
+        &mut self,
+        tree: Tree,
+        mut terms: Vec<Expr>,
+        used: &[bool],
+        goal: &Goal,
+    ) -> Result<Planned> {
+        let parts = flatten(tree, &mut terms);
+        check_count(parts.len())?;
+        if parts.is_empty() {
+            let plan = Plan::Values(vec![Vec::new()]);
+            let estimate = Estimate::assumed(&plan);
+            return Ok(Planned { plan: plan.filter(terms), estimate, is_ordered: false });
         }
-        Tree::Leaf { source, columns, .. } => leaf(source, columns, terms, used, order),
-        Tree::Outer { is_full, pair, terms: condition } => {
-            let [left, right] = *pair;
-            let left_terms =
-                if is_full { Vec::new() } else { take_within(&mut terms, &left.columns()) };
-            let left = plan(left, left_terms, used, if is_full { &[] } else { order })?;
-            let joined = join(
-                if is_full { JoinKind::Full } else { JoinKind::Left },
-                left,
-                right,
-                condition,
-                used,
-            )?;
-            Ok(Planned { plan: joined.plan.filter(terms), ..joined })
+        let is_alone = parts.len() == 1;
+        self.basis.has_choice |= !is_alone;
+        let mut items = Vec::new();
+        for part in parts {
+            items.push(self.item(part, &mut terms, is_alone, used)?);
         }
-        Tree::Inner(..) => {
-            let mut items = Vec::new();
-            tree.flatten(&mut items, &mut terms);
-            let mut joined = match next(&mut items, &terms, &[]) {
-                Some(first) => {
-                    let own = take_within(&mut terms, &first.columns());
-                    plan(first, own, used, order)?
-                }
-                None => Planned {
-                    plan: Plan::Values(vec![Vec::new()]),
-                    is_ordered: false,
-                    columns: Vec::new(),
-                },
+        let steps = JoinSearch::new(&items, &terms, self.subqueries).best_order(goal)?;
+        let mut items = Vec::from_iter(items.into_iter().map(Some));
+        let mut known = Vec::new();
+        let mut joined: Option<Planned> = None;
+        for step in steps {
+            let item = items[step.item].take().expect("An order has each item once.");
+            let ready = take_within(&mut terms, &[&known[..], &item.columns].concat());
+            let columns = item.columns.clone();
+            let mut planned = match joined {
+                None => self.first(item, ready, used, goal),
+                Some(left) => self.join(left, &known, item, ready, used, step.estimate.rows),
             };
-            while let Some(item) = next(&mut items, &terms, &joined.columns) {
-                let own =
-                    take_within(&mut terms, &[item.columns(), joined.columns.clone()].concat());
-                joined = join(JoinKind::Inner, joined, item, own, used)?;
+            if !known.is_empty() {
+                planned.estimate = step.estimate;
             }
-            Ok(Planned { plan: joined.plan.filter(terms), ..joined })
+            known.extend(columns);
+            joined = Some(planned);
         }
+        let joined = joined.expect("An order has a first item.");
+        Ok(Planned { plan: joined.plan.filter(terms), ..joined })
     }
-}
 
-/// Removes the item that promises the fewest rows for each row so far.
-fn next(items: &mut Vec<Tree>, terms: &[Expr], known: &[Range<usize>]) -> Option<Tree> {
-    if items.len() < 2 {
-        return items.pop();
-    }
-    let rows = |item: &Tree| {
-        let (own, all) = (item.columns(), [&item.columns(), known].concat());
-        let terms: Vec<&Expr> =
-            terms.iter().filter(|it| is_within(it, &all) && !is_within(it, known)).collect();
-        let is_linked = known.is_empty() || terms.iter().any(|it| !is_within(it, &own));
-        let rows = match item.first_leaf() {
-            Tree::Leaf { captures, .. } if !captures.iter().all(|it| is_within(&it.1, known)) => {
-                f64::INFINITY
-            }
-            Tree::Leaf { source: Source::Table { indexes, .. }, columns, .. } => {
-                Path::choose(indexes, columns.start, &terms, &|it| contains(known, it), &[]).rows
-            }
-            _ => ROWS / 10.0,
+    /// Prepares an item, and takes the terms that it can test alone.
+    fn item(
+        &mut self,
+        Part { tree, mut on }: Part,
+        pool: &mut Vec<Expr>,
+        is_alone: bool,
+        used: &[bool],
+    ) -> Result<Item> {
+        let columns = tree.columns();
+        let mut terms = match &mut on {
+            Some(on) => take_within(on, &columns),
+            // A subquery for each row waits for the join, which may leave few rows.
+            None => Vec::from_iter(pool.extract_if(.., |term| {
+                let is_own = is_alone || !term.columns().is_empty();
+                is_own && is_within(term, &columns) && !has_row_subquery(term)
+            })),
         };
-        let passing =
-            |it: &&Expr| if let Expr::Compare(Comparison::Equal, _) = it { 0.1 } else { 0.5 };
-        rows * terms.iter().map(passing).product::<f64>().max(1e-3)
-            * if is_linked { 1.0 } else { ROWS }
-    };
-    let best = items.iter().map(rows).enumerate().min_by(|a, b| a.1.total_cmp(&b.1))?.0;
-    Some(items.remove(best))
-}
+        let mut captures = Vec::new();
+        let (input, mut estimate) = match tree {
+            Tree::Leaf { source, columns, captures: own } => {
+                captures = own;
+                self.source(source, columns, &mut terms, used)?
+            }
+            Tree::Outer { is_full: true, pair, terms: condition } => {
+                let planned = self.full_join(*pair, simplify(condition), used)?;
+                (Input::Planned(planned.plan.into()), planned.estimate)
+            }
+            tree => {
+                let planned = self.tree(tree, std::mem::take(&mut terms), used, &Goal::ALL)?;
+                (Input::Planned(planned.plan.into()), planned.estimate)
+            }
+        };
+        let all_rows = estimate.rows;
+        if let Input::Table(table) = &input {
+            if on.is_none() {
+                self.add_implied_sets(table, &mut terms, pool);
+            }
+            estimate.cost = table.cost(&own_path(table, &terms, &[], self.subqueries));
+        }
+        let mut item = Item { input, columns, captures, on, terms, estimate, all_rows };
+        item.estimate = estimate.filtered(item.estimator(self.subqueries).share_of_all(&item.terms));
+        Ok(item)
+    }
 
-fn leaf(
-    source: Source,
-    columns: Range<usize>,
-    mut terms: Vec<Expr>,
-    used: &[bool],
-    order: &[(Expr, SortKey)],
-) -> Result<Planned> {
-    let (offset, own) = (columns.start, vec![columns.clone()]);
-    let narrow: Arc<Plan> = match source {
-        Source::Table { table, indexes, lock } => {
-            let path = Path::choose(
-                &indexes,
-                offset,
-                &terms.iter().collect::<Vec<_>>(),
-                &|_| false,
-                order,
-            );
-            let is_ordered = path.is_ordered;
-            let plan = Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms, path });
-            return Ok(Planned { plan, is_ordered, columns: own });
-        }
-        Source::Query(mut query) => {
-            terms.retain(|term| !query.absorb(term, offset));
-            query.prune(&used[offset..]);
-            query.into_plan()?.into()
-        }
-        Source::Plan(plan) => plan,
-    };
-    Ok(Planned {
-        plan: Plan::Widen(narrow, offset, used.len()).filter(terms),
-        is_ordered: false,
-        columns: own,
-    })
-}
+    /// Prepares a leaf. A query takes the terms that it can test itself.
+    fn source(
+        &mut self,
+        source: Source,
+        columns: Range<usize>,
+        terms: &mut Vec<Expr>,
+        used: &[bool],
+    ) -> Result<(Input, Estimate)> {
+        let offset = columns.start;
+        let (narrow, estimate) = match source {
+            Source::Table { table, indexes, lock } => {
+                let table = self.stored_table(table, indexes, columns, lock);
+                let rows = table.rows();
+                return Ok((Input::Table(table), Estimate { rows, cost: rows }));
+            }
+            Source::Query(mut query) => {
+                terms.retain(|term| !query.absorb(term, offset));
+                query.prune(&used[offset..]);
+                let (plan, estimate) = self.query(*query)?;
+                (Arc::new(plan), estimate)
+            }
+            Source::Plan(plan) => {
+                let estimate = Estimate::assumed(&plan);
+                (plan, estimate)
+            }
+        };
+        Ok((Input::Planned(Plan::Widen(narrow, offset, used.len()).into()), estimate))
+    }
 
-/// Joins a tree to the rows so far. Every method but a full join keeps their order.
-fn join(
-    kind: JoinKind,
-    left: Planned,
-    right: Tree,
-    mut terms: Vec<Expr>,
-    used: &[bool],
-) -> Result<Planned> {
-    let (columns, is_full) = (right.columns(), kind == JoinKind::Full);
-    let own = if is_full { Vec::new() } else { take_within(&mut terms, &columns) };
-    let lookup = match &right {
-        Tree::Leaf { source: Source::Table { indexes, .. }, columns, .. } if !is_full => {
-            let all: Vec<&Expr> = own.iter().chain(&terms).collect();
-            Some(Path::choose(indexes, columns.start, &all, &|it| contains(&left.columns, it), &[]))
-                .filter(Path::is_lookup)
-        }
-        _ => None,
-    };
-    let (method, plan) = match (right, lookup) {
-        (Tree::Leaf { source: Source::Table { table, lock, .. }, columns, .. }, Some(path)) => (
-            Method::Lookup,
-            Plan::Scan(Scan { table, columns, used: used.to_vec(), lock, terms: own, path }),
-        ),
-        (Tree::Leaf { source, columns, captures }, _)
-            if !captures.is_empty()
-                && !is_full
-                && captures.iter().all(|it| is_within(&it.1, &left.columns)) =>
-        {
-            (Method::Lateral(captures), leaf(source, columns, own, used, &[])?.plan)
-        }
-        (right, _) => {
-            let mut keys = [Vec::new(), Vec::new()];
-            terms.retain(|term| {
-                let Expr::Compare(Comparison::Equal, pair) = term else { return true };
-                let fits = |side: &usize| {
-                    is_within(&pair[*side], &left.columns) && is_within(&pair[1 - side], &columns)
-                };
-                let Some(side) = (0..2).find(fits) else { return true };
-                keys[0].push(pair[side].clone());
-                keys[1].push(pair[1 - side].clone());
-                false
-            });
-            (Method::Hash(keys), plan(right, own, used, &[])?.plan)
-        }
-    };
-    let all = [left.columns, columns.clone()].concat();
-    let join = Join {
-        kind,
-        pair: [left.plan.into(), plan.into()],
-        method,
-        columns,
-        condition: Expr::all_of(terms),
-    };
-    Ok(Planned { plan: Plan::Join(join.into()), is_ordered: left.is_ordered, columns: all })
-}
+    fn first(&mut self, mut item: Item, ready: Vec<Expr>, used: &[bool], goal: &Goal) -> Planned {
+        item.terms.extend(ready);
+        let path = item.table().map(|it| own_path(it, &item.terms, &goal.order, self.subqueries));
+        let late = self.take_late_terms(&mut item.terms, path.as_ref(), item.estimate.rows);
+        let estimate = item.estimate.filtered(item.estimator(self.subqueries).share_of_all(
+            late.iter().filter(|term| has_row_subquery(term)),
+        ));
+        let is_ordered = path.as_ref().is_some_and(|it| it.is_ordered);
+        let plan = self.read(item, path, used, goal);
+        let plan = Arc::into_inner(plan).expect("No other plan has the read of an item.");
+        Planned { plan: self.test_subqueries(plan, late), estimate, is_ordered }
+    }
 
-impl Tree {
-    pub(super) fn columns(&self) -> Vec<Range<usize>> {
-        match self {
-            Tree::Leaf { columns, .. } => vec![columns.clone()],
-            Tree::Inner(items, _) => items.iter().flat_map(Tree::columns).collect(),
-            Tree::Outer { pair, .. } => pair.iter().flat_map(Tree::columns).collect(),
+    /// Plans the rows of an item that pass its own terms.
+    fn read(&mut self, item: Item, path: Option<Path>, used: &[bool], goal: &Goal) -> Arc<Plan> {
+        let path = path.or_else(|| Some(own_path(item.table()?, &item.terms, &[], self.subqueries)));
+        let side = self.probe_side(&item, path.as_ref(), used, goal);
+        let direct = match (item.input, path) {
+            (Input::Table(table), Some(path)) => {
+                self.basis.has_choice |= path.is_secondary() && !path.is_point();
+                self.basis.has_choice |= item.terms.len() > 1 && table.table.indexes.len() > 1;
+                Arc::new(Plan::Scan(table.scan(path, item.terms, used)))
+            }
+            (Input::Planned(plan), _) => match Expr::all_of(item.terms) {
+                Some(condition) => Arc::new(Plan::Filter(plan, condition)),
+                None => plan,
+            },
+            (Input::Table(_), None) => unreachable!("A table has a path."),
+        };
+        match side {
+            Some(side) => Arc::new(Plan::Probe(direct, side.into())),
+            None => direct,
         }
     }
 
-    fn first_leaf(&self) -> &Tree {
-        if let Tree::Outer { pair, .. } = self { pair[0].first_leaf() } else { self }
+    /// Joins an item to the rows so far, and keeps their order. It expects about `rows` results.
+    fn join(
+        &mut self,
+        left: Planned,
+        known: &[Range<usize>],
+        mut item: Item,
+        ready: Vec<Expr>,
+        used: &[bool],
+        rows: f64,
+    ) -> Planned {
+        let (kind, mut links, mut late) = match item.on.take() {
+            Some(on) => (JoinKind::Left, on, ready),
+            None => (JoinKind::Inner, ready, Vec::new()),
+        };
+        let lookup = item.lookup(&Vec::from_iter(&links), known, self.subqueries);
+        if kind == JoinKind::Inner {
+            if lookup.is_some() {
+                late = self.take_late_terms(&mut item.terms, lookup.as_ref(), rows);
+            }
+            // An equality of the two sides can be the key of a hash table.
+            let is_key = |term: &Expr| key_pair(term, known, &item.columns).is_some();
+            let (keys, mut others): (Vec<_>, Vec<_>) = links.into_iter().partition(is_key);
+            late.extend(self.take_late_terms(&mut others, lookup.as_ref(), rows));
+            links = [keys, others].concat();
+        }
+        let columns = item.used_columns(used);
+        let (method, right) = match (lookup, item.table()) {
+            (Some(path), Some(table)) => {
+                let pairs = links.iter().filter_map(|term| key_pair(term, known, &item.columns));
+                let side = self.optional_side(&item, pairs.collect(), &[], used, true);
+                let scan = table.scan(path, item.terms.clone(), used);
+                (Method::Lookup(side), Arc::new(Plan::Scan(scan)))
+            }
+            _ if !item.captures.is_empty() => {
+                let captures = std::mem::take(&mut item.captures);
+                (Method::Lateral(captures), self.read(item, None, used, &Goal::ALL))
+            }
+            _ => {
+                let (own, estimate) = (item.columns.clone(), item.estimate);
+                let right = self.read(item, None, used, &Goal::ALL);
+                (self.hash_method((&right, estimate), &mut links, [known, &own], used), right)
+            }
+        };
+        let pair = [left.plan.into(), right];
+        let join = Join { kind, pair, method, columns, condition: Expr::all_of(links) };
+        Planned { plan: self.test_subqueries(Plan::Join(join.into()), late), ..left }
     }
 
-    fn flatten(self, items: &mut Vec<Tree>, terms: &mut Vec<Expr>) {
-        let Tree::Inner(inner, own) = self else { return items.push(self) };
-        inner.into_iter().for_each(|item| item.flatten(items, terms));
-        terms.extend(own);
+    fn full_join(&mut self, pair: [Tree; 2], mut terms: Vec<Expr>, used: &[bool]) -> Result<Planned> {
+        let [known, own] = [pair[0].columns(), pair[1].columns()];
+        let [left, right] = pair.map(|tree| self.tree(tree, Vec::new(), used, &Goal::ALL));
+        let (left, right) = (left?, right?);
+        let estimate = Estimate {
+            rows: left.estimate.rows + right.estimate.rows,
+            cost: left.estimate.cost + right.estimate.cost,
+        };
+        let pair = [Arc::new(left.plan), Arc::new(right.plan)];
+        let method = self.hash_method((&pair[1], right.estimate), &mut terms, [&known, &own], used);
+        let columns = own.into_iter().flatten().filter(|column| used[*column]).collect();
+        let condition = Expr::all_of(terms);
+        let join = Join { kind: JoinKind::Full, pair, method, columns, condition };
+        Ok(Planned { plan: Plan::Join(join.into()), estimate, is_ordered: false })
+    }
+
+    /// Returns a hash join, and removes the terms that become its keys.
+    fn hash_method(
+        &self,
+        (right, estimate): (&Arc<Plan>, Estimate),
+        terms: &mut Vec<Expr>,
+        [known, own]: [&[Range<usize>]; 2],
+        used: &[bool],
+    ) -> Method {
+        let (keys, values) = terms.iter().filter_map(|term| key_pair(term, known, own)).unzip();
+        terms.retain(|term| key_pair(term, known, own).is_none());
+        let side = HashSide {
+            plan: right.clone(),
+            estimate,
+            keys,
+            values,
+            terms: Vec::new(),
+            columns: own.iter().cloned().flatten().filter(|column| used[*column]).collect(),
+            width: used.len(),
+            is_indexed: false,
+        };
+        let mut constancy = Constancy::given(&[], self.subqueries);
+        let is_kept = constancy.holds_for_plan(right)
+            && side.keys.iter().all(|key| constancy.holds_for_expr(key));
+        Method::Hash { side, is_kept }
     }
 }
 
-fn contains(columns: &[Range<usize>], column: usize) -> bool {
-    columns.iter().any(|range| range.contains(&column))
-}
-
-/// Returns whether an expression can be computed from these columns alone. A volatile one must
-/// wait for the whole row.
-fn is_within(expr: &Expr, columns: &[Range<usize>]) -> bool {
-    let is_outside = &mut |part: &Expr| match part {
-        Expr::Column(column) => !contains(columns, *column),
-        Expr::Call(function, _) => function.volatility == Volatility::Volatile,
-        _ => false,
+/// Returns the right and the left operand of an equality between the two sides of a join.
+fn key_pair(term: &Expr, left: &[Range<usize>], right: &[Range<usize>]) -> Option<(Expr, Expr)> {
+    let Expr::Compare(Comparison::Equal, pair) = term else { return None };
+    let fits = |side: &usize| {
+        is_within(&pair[*side], right) && is_within(&pair[1 - side], left) && !is_within(term, right)
     };
-    !expr.contains(is_outside)
+    (0..2).find(fits).map(|side| (pair[side].clone(), pair[1 - side].clone()))
 }
 
 fn take_within(terms: &mut Vec<Expr>, columns: &[Range<usize>]) -> Vec<Expr> {

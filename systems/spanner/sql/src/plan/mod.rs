@@ -1,22 +1,51 @@
-//! Plans. There are no statistics: rules choose the indexes and the order of joins.
+//! Plans, and the stages that make them.
+//!
+//! | stage | file |
+//! |---|---|
+//! | a FROM clause becomes a list of items and simple terms | `rewrite.rs` |
+//! | each table gets a path through an index | `access.rs` |
+//! | the items get an order by cost | `order.rs`, `estimate.rs` |
+//! | each join gets a method | `joins.rs` |
+//! | subqueries become semi-joins and probes | `subqueries.rs`, `dependence.rs` |
+//! | groups, windows, sorts and limits follow | `query.rs` |
+//!
+//! An estimate can be far off, so no plan relies on one for more than a constant factor: a repeated
+//! read uses an index if there is one, and changes to a hash table once that has become cheaper.
 
 mod access;
+mod dependence;
+mod estimate;
 mod explain;
+mod items;
 mod joins;
 mod locks;
+mod order;
+mod query;
+mod rewrite;
+mod subqueries;
+mod tree;
 
-use std::ops::Range;
 use std::sync::Arc;
 
-pub use access::{Bound, Scan};
-pub use explain::Explanation;
+pub use access::{Bound, KeyValue, Path, Scan};
+pub use estimate::Estimate;
+pub use explain::{Explanation, Profile, Subject};
 pub use locks::{Conditions, LockedTable, Locking, RowLock};
-use spanner_syntax::ast::{self, JoinKind, SetOperator};
-use spanner_values::{AggregateKind, Expr, Function, Result, Type, Volatility};
+use spanner_syntax::ast::{self, ExplainOptions, JoinKind, SetOperator};
+use spanner_values::{AggregateKind, Expr, Function, Type};
+pub use tree::{Query, Source, Tree};
 
-use crate::bind::IndexRule;
-use crate::catalog::Table;
+use crate::statistics::PlanBasis;
 use crate::system::SystemTable;
+
+/// The facts that planning needs besides a query.
+pub struct Planner<'a> {
+    subqueries: &'a mut Vec<Subquery>,
+    basis: &'a mut PlanBasis,
+    has_default_styles: bool,
+    /// Whether a session with other styles could need another plan.
+    pub depends_on_styles: bool,
+}
 
 pub enum Plan {
     Values(Vec<Vec<Expr>>),
@@ -27,6 +56,10 @@ pub enum Plan {
     Filter(Arc<Plan>, Expr),
     Project(Arc<Plan>, Vec<Expr>),
     Join(Box<Join>),
+    Semi(Arc<Plan>, Box<SemiJoin>),
+    /// A read that is repeated for other values of an enclosing query. It runs its input, until the
+    /// hash table can answer instead.
+    Probe(Arc<Plan>, Box<HashSide>),
     /// Groups rows of this width.
     Group(Arc<Plan>, Grouping, usize),
     /// Appends the result of a call with OVER.
@@ -45,6 +78,8 @@ pub enum Plan {
     Lock(Arc<Plan>, Box<Locking>),
     /// LIMIT and OFFSET.
     Limit(Arc<Plan>, [Expr; 2]),
+    /// Like `Limit`, but the peers of the last row by these keys follow it.
+    Ties(Arc<Plan>, Vec<SortKey>, [Expr; 2]),
     Set(SetOperator, bool, [Arc<Plan>; 2]),
     /// A query of WITH, which runs once for all its readers.
     Shared(usize, Arc<Plan>),
@@ -55,24 +90,65 @@ pub enum Plan {
     },
     /// The rows of the last round of a recursion.
     Working(usize),
+    /// Runs a statement, and returns the text of EXPLAIN ANALYZE.
+    Analysis(Subject, ExplainOptions),
 }
 
 pub struct Join {
     pub kind: JoinKind,
     pub pair: [Arc<Plan>; 2],
     pub method: Method,
-    /// The columns that come from the right side.
-    pub columns: Vec<Range<usize>>,
+    /// The columns of the right side that an expression reads.
+    pub columns: Vec<usize>,
     pub condition: Option<Expr>,
 }
 
 pub enum Method {
-    /// Keeps the right side in a hash table by its keys. Without keys, it is a nested loop.
-    Hash([Vec<Expr>; 2]),
-    /// Reads an index of the right side for a batch of left rows in one call.
-    Lookup,
+    /// Keeps the right side in a hash table. Without keys, it is a nested loop.
+    Hash {
+        side: HashSide,
+        /// Whether the table also serves later runs of the join.
+        is_kept: bool,
+    },
+    /// Reads an index of the right side for a batch of left rows in one call, until the hash table
+    /// can answer instead.
+    Lookup(Option<HashSide>),
     /// Runs the right side for each left row, with these slots.
     Lateral(Vec<(usize, Expr)>),
+}
+
+/// Wide rows that are found in a hash table.
+pub struct HashSide {
+    /// Returns all rows that the table must hold.
+    pub plan: Arc<Plan>,
+    pub estimate: Estimate,
+    /// The key of such a row.
+    pub keys: Vec<Expr>,
+    /// The key that is wanted.
+    pub values: Vec<Expr>,
+    /// The terms that a row with that key must still pass.
+    pub terms: Vec<Expr>,
+    /// The columns that the table holds, and the width of a whole row.
+    pub columns: Vec<usize>,
+    pub width: usize,
+    /// Whether an index finds the rows of one key while there is no table.
+    pub is_indexed: bool,
+}
+
+/// Keeps the rows for which a subquery has a row, or those for which it has none.
+pub struct SemiJoin {
+    pub is_anti: bool,
+    /// The condition that it stands for, and the number of the subquery there.
+    pub term: Expr,
+    pub subquery: usize,
+    pub plan: Arc<Plan>,
+    /// The slots of the plan, and their values.
+    pub slots: Vec<usize>,
+    pub arguments: Vec<Expr>,
+    /// The LIMIT and OFFSET that the plan lacks, if the subquery has them.
+    pub counts: Vec<Expr>,
+    /// The number of last arguments that stand before NOT IN. If one is NULL, the term decides.
+    pub nullable: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -82,7 +158,7 @@ pub struct SortKey {
     pub has_nulls_first: bool,
 }
 
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct Aggregate {
     pub name: &'static str,
     pub kind: AggregateKind,
@@ -96,7 +172,7 @@ pub struct Aggregate {
 }
 
 /// A call with OVER.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct Window {
     pub function: &'static Function,
     pub result: Type,
@@ -106,21 +182,48 @@ pub struct Window {
     /// The keys of PARTITION BY, and then those of ORDER BY.
     pub keys: Vec<SortKey>,
     pub partition_keys: usize,
-    pub end: ast::FrameEnd,
+    pub frame: ast::Frame<Expr>,
+    /// For a RANGE over timestamps, the sum and the difference of a row's two columns.
+    pub shifts: Option<[Expr; 2]>,
 }
 
+/// A grouped row is the first row of its group, the aggregates, the keys, and the set's masks.
+#[derive(Clone)]
 pub struct Grouping {
     pub keys: Vec<Expr>,
+    /// A plain GROUP BY has one set with all keys.
+    pub sets: Vec<GroupingSet>,
     pub aggregates: Vec<Aggregate>,
     pub having: Option<Expr>,
+}
+
+#[derive(Clone)]
+pub struct GroupingSet {
+    /// For each key, whether the set has it.
+    pub has_key: Vec<bool>,
+    /// The result of each call of `grouping`.
+    pub masks: Vec<i64>,
 }
 
 pub struct Subquery {
     pub kind: SubqueryKind,
     pub plan: Arc<Plan>,
+    pub estimate: Estimate,
     /// The slots of its first arguments.
     pub slots: Vec<usize>,
     pub is_correlated: bool,
+    /// Whether the same arguments give the same result throughout a statement.
+    pub is_pure: bool,
+    pub search: Option<Search>,
+}
+
+/// A subquery of IN, with the condition that its outputs equal the values in some slots.
+pub struct Search {
+    pub plan: Arc<Plan>,
+    pub estimate: Estimate,
+    pub slots: Vec<usize>,
+    /// Whether an output of the subquery can be NULL.
+    pub is_nullable: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -134,149 +237,13 @@ pub enum SubqueryKind {
     HasRow,
 }
 
-/// A FROM clause with its conditions.
-pub enum Tree {
-    Leaf { source: Source, columns: Range<usize>, captures: Vec<(usize, Expr)> },
-    Inner(Vec<Tree>, Vec<Expr>),
-    Outer { is_full: bool, pair: Box<[Tree; 2]>, terms: Vec<Expr> },
-}
-
-pub enum Source {
-    Table { table: Arc<Table>, indexes: Vec<IndexRule>, lock: Option<RowLock> },
-    Query(Box<Query>),
-    Plan(Arc<Plan>),
-}
-
-/// A SELECT whose expressions are bound.
-pub struct Query {
-    pub from: Tree,
-    /// For each column of the wide row, whether an expression reads it.
-    pub used: Vec<bool>,
-    pub grouping: Option<Grouping>,
-    pub windows: Vec<Window>,
-    pub sets: Vec<Expr>,
-    /// The first `shown` are the result, and the rest are keys.
-    pub outputs: Vec<Expr>,
-    pub shown: usize,
-    pub distinct: Option<Vec<usize>>,
-    pub order: Vec<SortKey>,
-    pub limit: Option<Expr>,
-    pub offset: Option<Expr>,
-}
-
-impl Query {
-    pub fn plan_rows(from: Tree, used: &[bool]) -> Result<Plan> {
-        let locking = Locking::of(&from, used);
-        let plan = joins::plan(from, Vec::new(), used, &[])?.plan;
-        Ok(match locking {
-            Some(locking) => Plan::Lock(plan.into(), locking.into()),
-            None => plan,
-        })
-    }
-
-    pub fn into_plan(self) -> Result<Plan> {
-        let Query { from, used, grouping, windows, sets, outputs, shown, distinct, .. } = self;
-        let Query { mut order, limit, offset, .. } = self;
-        let null = || Expr::Constant(Default::default(), Type::Int8);
-        let wanted: Vec<_> = match &grouping {
-            Some(grouping) => grouping.extreme().into_iter().collect(),
-            None if sets.is_empty() && windows.is_empty() => {
-                order.iter().map(|key| (outputs[key.column].clone(), *key)).collect()
-            }
-            None => Vec::new(),
-        };
-        let locking = Locking::of(&from, &used);
-        let joins::Planned { mut plan, is_ordered, .. } =
-            joins::plan(from, Vec::new(), &used, &wanted)?;
-        if is_ordered && grouping.is_none() {
-            order.clear();
-        }
-        if let Some(grouping) = grouping {
-            if let (true, [(expr, _)]) = (is_ordered, &wanted[..]) {
-                let present =
-                    plan.filter(vec![Expr::Not(Expr::IsNull(expr.clone().into()).into())]);
-                plan = Plan::Limit(present.into(), [Expr::Constant(1.into(), Type::Int8), null()]);
-            }
-            let having = Vec::from_iter(grouping.having.clone());
-            plan = Plan::Group(plan.into(), grouping, used.len()).filter(having);
-        }
-        plan = windows.into_iter().fold(plan, |plan, window| Plan::Window(plan.into(), window));
-        if !sets.is_empty() {
-            plan = Plan::Expand { input: plan.into(), calls: sets, is_numbered: false };
-        }
-        let is_limited = limit.is_some() || offset.is_some();
-        let is_steady =
-            limit.iter().chain(&offset).all(|it| it.volatility() != Volatility::Volatile);
-        let counts = [limit.unwrap_or_else(null), offset.unwrap_or_else(null)];
-        let is_top = is_limited && is_steady && distinct.is_none();
-        let kept = if is_top { counts.to_vec() } else { Vec::new() };
-        plan = match locking {
-            Some(locking) => locking.plan((plan, used.len()), (outputs, shown), order, kept),
-            None => plan.finish((outputs, shown), order, kept, distinct),
-        };
-        Ok(if is_limited { Plan::Limit(plan.into(), counts) } else { plan })
-    }
-
-    /// Drops the work for outputs that the enclosing query does not read.
-    fn prune(&mut self, is_read: &[bool]) {
-        for (index, output) in self.outputs.iter_mut().enumerate().take(self.shown) {
-            let is_key = self.distinct.is_some() || self.order.iter().any(|it| it.column == index);
-            if !is_read[index] && !is_key && output.volatility() != Volatility::Volatile {
-                *output = Expr::Constant(Default::default(), Type::Unknown);
-            }
-        }
-    }
-
-    /// Moves a condition on the outputs, which begin at `offset`, into WHERE if that is the same.
-    fn absorb(&mut self, term: &Expr, offset: usize) -> bool {
-        let is_plain = self.grouping.is_none() && self.sets.is_empty() && self.distinct.is_none();
-        let is_bare =
-            |column: &usize| matches!(self.outputs.get(column - offset), Some(Expr::Column(_)));
-        let fits = is_plain
-            && self.windows.is_empty()
-            && self.limit.is_none()
-            && self.offset.is_none()
-            && term.columns().iter().all(is_bare);
-        let (Tree::Inner(_, terms), true) = (&mut self.from, fits) else { return false };
-        let mut term = term.clone();
-        term.substitute(&|column| self.outputs[column - offset].clone());
-        terms.push(term);
-        true
-    }
-}
-
-/// Moves the volatile outputs that are no keys to the projection after the sort, so that `nextval`
-/// counts the returned rows in their order. Returns whether there are any.
-fn postpone(outputs: &mut Vec<Expr>, last: &mut [Expr], order: &[SortKey]) -> bool {
-    let mut has_any = false;
-    for (index, late) in last.iter_mut().enumerate() {
-        if outputs[index].volatility() == Volatility::Volatile
-            && order.iter().all(|it| it.column != index)
-        {
-            *late = std::mem::replace(
-                &mut outputs[index],
-                Expr::Constant(Default::default(), Type::Unknown),
-            );
-            let (mut columns, first) = (late.columns(), outputs.len());
-            columns.sort_unstable();
-            late.substitute(&|column| {
-                Expr::Column(first + columns.partition_point(|it| *it < column))
-            });
-            outputs.extend(columns.into_iter().map(Expr::Column));
-            has_any = true;
-        }
-    }
-    has_any
-}
-
-impl Grouping {
-    /// If it is a single `min` or `max`, returns the order in which the first row decides it.
-    fn extreme(&self) -> Option<(Expr, SortKey)> {
-        let ([], [only]) = (&self.keys[..], &self.aggregates[..]) else { return None };
-        let is_descending = only.kind == AggregateKind::Greatest;
-        let key = SortKey { column: 0, is_descending, has_nulls_first: is_descending };
-        let is_extreme = is_descending || only.kind == AggregateKind::Least;
-        (is_extreme && only.filter.is_none()).then(|| (only.inputs[0].clone(), key))
+impl<'a> Planner<'a> {
+    pub fn new(
+        subqueries: &'a mut Vec<Subquery>,
+        basis: &'a mut PlanBasis,
+        has_default_styles: bool,
+    ) -> Self {
+        Planner { subqueries, basis, has_default_styles, depends_on_styles: false }
     }
 }
 
@@ -291,30 +258,6 @@ impl Plan {
         if is_all { plan } else { Plan::Distinct(plan.into(), None) }
     }
 
-    /// Computes outputs, of which the first `shown` stay, sorts by them, and drops duplicates.
-    fn finish(
-        self,
-        (mut outputs, shown): (Vec<Expr>, usize),
-        order: Vec<SortKey>,
-        kept: Vec<Expr>,
-        distinct: Option<Vec<usize>>,
-    ) -> Plan {
-        let is_sorted = order.is_empty();
-        outputs.truncate(if is_sorted && distinct.is_none() { shown } else { usize::MAX });
-        let mut last = Vec::from_iter((0..shown).map(Expr::Column));
-        let is_postponed =
-            !is_sorted && distinct.is_none() && postpone(&mut outputs, &mut last, &order);
-        let needs_last = outputs.len() > shown || is_postponed;
-        let mut plan = Plan::Project(self.into(), outputs);
-        if !is_sorted {
-            plan = Plan::Sort(plan.into(), order, kept);
-        }
-        if distinct.is_some() {
-            plan = Plan::Distinct(plan.into(), distinct);
-        }
-        if needs_last { Plan::Project(plan.into(), last) } else { plan }
-    }
-
     fn filter(self, terms: Vec<Expr>) -> Plan {
         match Expr::all_of(terms) {
             Some(condition) => Plan::Filter(self.into(), condition),
@@ -325,6 +268,7 @@ impl Plan {
     pub fn inputs(&self) -> &[Arc<Plan>] {
         match self {
             Plan::Values(_) | Plan::Scan(_) | Plan::System(_) | Plan::Working(_) => &[],
+            Plan::Analysis(..) => &[],
             Plan::Join(join) => &join.pair,
             Plan::Set(_, _, pair) | Plan::Recursive { pair, .. } => pair,
             Plan::Widen(input, ..)
@@ -337,6 +281,9 @@ impl Plan {
             | Plan::Distinct(input, _)
             | Plan::Lock(input, _)
             | Plan::Limit(input, _)
+            | Plan::Ties(input, ..)
+            | Plan::Semi(input, _)
+            | Plan::Probe(input, _)
             | Plan::Shared(_, input) => std::slice::from_ref(input),
         }
     }

@@ -1,126 +1,167 @@
-//! Groups and sorts.
+//! Groups rows, for all grouping sets in one pass.
 
 use std::cmp::Ordering;
 use std::collections::{HashMap, HashSet};
 
 use spanner_values::{Accumulator, Expr, Result, Row, Value};
 
-use super::operator::limit_and_offset;
+use super::sort::compare;
 use super::{Context, Operator};
-use crate::plan::{Aggregate, Grouping, SortKey};
+use crate::plan::{Aggregate, Grouping};
 use crate::store::PAGE_ROWS;
 
-/// The first row of a group, its keys, and the state of each aggregate. An aggregate with
-/// DISTINCT or ORDER BY keeps its inputs until the end.
-type Group = (Row, Row, Vec<(Accumulator, Vec<Row>)>);
+/// The memory of a group besides its values, and of each of its aggregates.
+const GROUP_BYTES: usize = 150;
+const AGGREGATE_BYTES: usize = 130;
+
+struct Group {
+    first_row: Row,
+    /// The keys that its set lacks are NULL.
+    key: Row,
+    states: Vec<AggregateState>,
+}
+
+#[derive(Clone, Default)]
+struct AggregateState {
+    accumulator: Accumulator,
+    /// An aggregate with DISTINCT or ORDER BY keeps its inputs until the end.
+    inputs: Vec<Row>,
+}
+
+/// The groups of one grouping set, in the order of their first rows.
+#[derive(Default)]
+struct Groups {
+    all: Vec<Group>,
+    by_key: HashMap<Row, usize>,
+    /// Whether its set has no key, and so exactly one group.
+    is_total: bool,
+    /// The group of the current row.
+    current: usize,
+}
 
 impl Operator {
-    pub(super) async fn group(
-        &mut self,
-        grouping: &Grouping,
-        width: usize,
-        context: &mut Context,
-    ) -> Result<()> {
-        let new = |row, key| (row, key, vec![Default::default(); grouping.aggregates.len()]);
-        let (mut groups, mut by_key) = (Vec::<Group>::new(), HashMap::new());
-        groups.extend(grouping.keys.is_empty().then(|| new(vec![Value::Null; width], Vec::new())));
+    pub(super) async fn group(&mut self, grouping: &Grouping, width: usize, context: &mut Context) -> Result<()> {
+        let mut sets = Vec::new();
+        for set in &grouping.sets {
+            let mut groups = Groups::default();
+            if !set.has_key.contains(&true) {
+                let nulls = |count| vec![Value::Null; count];
+                groups.select(&nulls(grouping.keys.len()), &nulls(width), grouping, context)?;
+                groups.is_total = true;
+            }
+            sets.push(groups);
+        }
+        let mut values = Vec::new();
         while !self.is_done {
             for row in self.pull(context, PAGE_ROWS).await? {
-                let key = context.evaluate(&grouping.keys, &row).await?;
-                let index = if key.is_empty() {
-                    0
-                } else {
-                    by_key.get(&key).copied().unwrap_or(groups.len())
-                };
-                if index == groups.len() {
-                    let bytes = row.iter().chain(&key).chain(&key).map(Value::size).sum::<usize>();
-                    context.frame.budget.take(150 + bytes + 130 * grouping.aggregates.len())?;
-                    by_key.insert(key.clone(), index);
-                    groups.push(new(row.clone(), key));
-                }
-                for (aggregate, (state, kept)) in
-                    grouping.aggregates.iter().zip(&mut groups[index].2)
-                {
-                    if !context.passes(aggregate.filter.as_slice(), &row).await? {
-                        continue;
-                    }
-                    let inputs = context.evaluate(&aggregate.inputs, &row).await?;
-                    if aggregate.is_distinct || !aggregate.order.is_empty() {
-                        context.frame.budget.take_row(&inputs)?;
-                        kept.push(inputs);
-                    } else if let bytes @ 1.. =
-                        state.add(aggregate.kind, aggregate.result, &inputs)?
-                    {
-                        context.frame.budget.take(bytes)?;
-                    }
-                }
+                context.add_to_groups(grouping, &mut sets, &row, &mut values).await?;
             }
         }
-        for (mut row, key, states) in groups {
-            for (aggregate, (state, kept)) in grouping.aggregates.iter().zip(states) {
-                row.push(finish(aggregate, state, kept)?);
+        for (set, groups) in grouping.sets.iter().zip(sets) {
+            for Group { first_row: mut row, key, states } in groups.all {
+                for (aggregate, state) in grouping.aggregates.iter().zip(states) {
+                    row.push(state.finish(aggregate)?);
+                }
+                row.extend(key);
+                row.extend(set.masks.iter().map(|mask| Value::Int(*mask)));
+                self.output.push_back(row);
+                context.tick(1).await?;
             }
-            row.extend(key);
-            self.output.push_back(row);
-            context.tick(1).await?;
         }
         Ok(())
     }
+}
 
-    pub(super) async fn sort(
+impl Context {
+    /// Adds a row to its group in each set. `values` is a buffer.
+    async fn add_to_groups(
         &mut self,
-        keys: &[SortKey],
-        counts: &[Expr],
-        context: &mut Context,
+        grouping: &Grouping,
+        sets: &mut [Groups],
+        row: &Row,
+        values: &mut Row,
     ) -> Result<()> {
-        let (limit, offset) = limit_and_offset(counts, context).await?;
-        let (kept, mut rows) = (limit.saturating_add(offset), Vec::new());
-        while !self.is_done {
-            let batch = self.pull(context, PAGE_ROWS).await?;
-            // Once the rows are cut again and again, their memory stays the same.
-            if rows.len() < kept {
-                batch.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
-            }
-            rows.extend(batch);
-            if rows.len() / 2 > kept {
-                rows.sort_by(|a, b| compare(keys, a, b));
-                rows.truncate(kept);
+        if !copy_columns(&grouping.keys, row, values) {
+            *values = self.evaluate(&grouping.keys, row).await?;
+        }
+        for (set, groups) in grouping.sets.iter().zip(&mut *sets).filter(|it| !it.1.is_total) {
+            if set.has_key.contains(&false) {
+                let own = |(value, has): (&Value, &bool)| if *has { value.clone() } else { Value::Null };
+                let key = Vec::from_iter(values.iter().zip(&set.has_key).map(own));
+                groups.select(&key, row, grouping, self)?;
+            } else {
+                groups.select(values, row, grouping, self)?;
             }
         }
-        // Runs are sorted with pauses between them, and the last sort only merges them.
-        for run in rows.chunks_mut(8 * PAGE_ROWS) {
-            run.sort_by(|a, b| compare(keys, a, b));
-            context.tick(run.len()).await?;
+        for (index, aggregate) in grouping.aggregates.iter().enumerate() {
+            if aggregate.filter.is_some() && !self.passes(aggregate.filter.as_slice(), row).await? {
+                continue;
+            }
+            if !copy_columns(&aggregate.inputs, row, values) {
+                *values = self.evaluate(&aggregate.inputs, row).await?;
+            }
+            for groups in &mut *sets {
+                groups.all[groups.current].states[index].add(aggregate, values, self)?;
+            }
         }
-        rows.sort_by(|a, b| compare(keys, a, b));
-        self.output = rows.into();
+        if sets.len() > 1 {
+            self.tick(sets.len()).await?;
+        }
         Ok(())
     }
 }
 
-fn finish(aggregate: &Aggregate, mut state: Accumulator, mut kept: Vec<Row>) -> Result<Value> {
-    kept.sort_by(|a, b| {
-        compare(&aggregate.order, a, b).then(if aggregate.is_distinct {
-            a.cmp(b)
-        } else {
-            Ordering::Equal
-        })
-    });
-    let mut seen = HashSet::new();
-    for arguments in kept.iter().map(|row| &row[..aggregate.count]) {
-        if !aggregate.is_distinct || seen.insert(arguments) {
-            state.add(aggregate.kind, aggregate.result, arguments)?;
+impl Groups {
+    /// Makes the group with a key the current one, and begins it with this row if it is new.
+    fn select(&mut self, key: &Row, row: &Row, grouping: &Grouping, context: &mut Context) -> Result<()> {
+        if let Some(index) = self.by_key.get(key) {
+            self.current = *index;
+            return Ok(());
         }
+        let count = grouping.aggregates.len();
+        let bytes = row.iter().chain(key).chain(key).map(Value::size).sum::<usize>();
+        context.frame.budget.take(GROUP_BYTES + bytes + AGGREGATE_BYTES * count)?;
+        self.current = self.all.len();
+        self.by_key.insert(key.clone(), self.current);
+        let states = vec![AggregateState::default(); count];
+        self.all.push(Group { first_row: row.clone(), key: key.clone(), states });
+        Ok(())
     }
-    state.result(aggregate.kind, aggregate.result)
 }
 
-pub(super) fn compare(keys: &[SortKey], a: &Row, b: &Row) -> Ordering {
-    let by_key = |key: &SortKey| {
-        let (a, b) = (&a[key.column], &b[key.column]);
-        let is_reversed =
-            if a.is_null() || b.is_null() { key.has_nulls_first } else { key.is_descending };
-        if is_reversed { b.cmp(a) } else { a.cmp(b) }
-    };
-    keys.iter().map(by_key).find(|it| it.is_ne()).unwrap_or(Ordering::Equal)
+impl AggregateState {
+    fn add(&mut self, aggregate: &Aggregate, inputs: &Row, context: &mut Context) -> Result<()> {
+        if aggregate.is_distinct || !aggregate.order.is_empty() {
+            self.inputs.push(inputs.clone());
+            return context.frame.budget.take_row(inputs);
+        }
+        match self.accumulator.add(aggregate.kind, aggregate.result, inputs)? {
+            0 => Ok(()),
+            bytes => context.frame.budget.take(bytes),
+        }
+    }
+
+    fn finish(mut self, aggregate: &Aggregate) -> Result<Value> {
+        self.inputs.sort_by(|a, b| {
+            let by_value = || if aggregate.is_distinct { a.cmp(b) } else { Ordering::Equal };
+            compare(&aggregate.order, a, b).then_with(by_value)
+        });
+        let mut seen = HashSet::new();
+        for arguments in self.inputs.iter().map(|row| &row[..aggregate.count]) {
+            if !aggregate.is_distinct || seen.insert(arguments) {
+                self.accumulator.add(aggregate.kind, aggregate.result, arguments)?;
+            }
+        }
+        self.accumulator.result(aggregate.kind, aggregate.result)
+    }
+}
+
+/// Evaluates expressions into a buffer if all are bare columns, and returns whether they are.
+fn copy_columns(exprs: &[Expr], row: &Row, values: &mut Row) -> bool {
+    values.clear();
+    for expr in exprs {
+        let Expr::Column(column) = expr else { return false };
+        values.push(row.get(*column).cloned().unwrap_or_default());
+    }
+    true
 }

@@ -1,76 +1,58 @@
 //! Joins.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
+use std::sync::Arc;
 
 use spanner_syntax::ast::JoinKind;
 use spanner_values::{Result, Row, Value};
 
+use super::hash_table::HashTable;
+use super::scan::Lookups;
 use super::{Context, Operator};
-use crate::plan::{Join, Method, Plan, Scan};
-use crate::store::PAGE_ROWS;
+use crate::plan::{HashSide, Join, Method, Plan};
 
 #[derive(Default)]
 pub struct JoinState {
-    /// The left rows that wait, each with its right rows if they were looked up.
-    pending: VecDeque<(Row, Vec<Row>)>,
+    pending: VecDeque<(Row, Matches)>,
     /// The left rows so far. Each batch is at least as large.
     count: usize,
     /// The bytes of the rows that were looked up for the last batch.
     bytes: usize,
-    right: Option<Hashed>,
+    table: Option<Arc<HashTable>>,
+    /// In a full join, whether each row of the table has found a partner.
+    is_matched: Vec<bool>,
 }
 
-#[derive(Default)]
-struct Hashed {
-    rows: Vec<Row>,
-    is_matched: Vec<bool>,
-    by_key: HashMap<Row, Vec<usize>>,
+/// The right rows that may match a left row.
+enum Matches {
+    Rows(Vec<Row>),
+    /// The chain of the hash table that begins with this row.
+    Chain(Option<usize>),
+    /// They are found when it is the left row's turn.
+    Unknown,
 }
 
 impl Operator {
-    pub(super) async fn join(
-        &mut self,
-        join: &Join,
-        context: &mut Context,
-        want: usize,
-    ) -> Result<()> {
+    pub(super) async fn join(&mut self, join: &Join, context: &mut Context, want: usize) -> Result<()> {
         let mut state = self.join.take().unwrap_or_default();
         if state.pending.is_empty() {
             let rows = self.pull(context, want.max(state.count)).await?;
             state.count += rows.len();
-            state.pending = rows.into_iter().map(|row| (row, Vec::new())).collect();
-            match (&join.method, &*join.pair[1]) {
-                (Method::Lookup, Plan::Scan(scan)) => state.look_up(scan, context).await?,
-                (Method::Hash([_, keys]), _)
-                    if state.right.is_none() && (!self.is_done || join.kind == JoinKind::Full) =>
-                {
-                    let mut right = Hashed {
-                        rows: self.inputs[1].collect(context, usize::MAX).await?,
-                        ..Hashed::default()
-                    };
-                    for (index, row) in right.rows.iter().enumerate() {
-                        right
-                            .by_key
-                            .entry(context.evaluate(keys, row).await?)
-                            .or_default()
-                            .push(index);
-                        context.tick(1).await?;
-                    }
-                    right.is_matched = vec![false; right.rows.len()];
-                    state.right = Some(right);
-                }
-                _ => {}
+            if !self.is_done || join.kind == JoinKind::Full {
+                state.prepare(join, rows, context).await?;
             }
         }
-        while let Some((left, found)) = state.pending.pop_front_if(|_| self.output.len() < want) {
-            self.match_row(join, left, found, state.right.as_mut(), context).await?;
-        }
-        if let (true, JoinKind::Full, Some(right)) =
-            (self.is_done, join.kind, state.right.take_if(|_| self.is_done))
+        while self.output.len() < want
+            && let Some((left, matches)) = state.pending.pop_front()
         {
-            self.output.extend(
-                right.rows.into_iter().zip(right.is_matched).filter(|it| !it.1).map(|it| it.0),
-            );
+            self.match_row(join, left, matches, &mut state, context).await?;
+        }
+        if let (true, Method::Hash { side, .. }, Some(table)) = (self.is_done, &join.method, &state.table) {
+            for (index, _) in state.is_matched.iter().enumerate().filter(|it| !it.1) {
+                let mut row = vec![Value::Null; side.width];
+                table.copy(side, index, &mut row);
+                self.output.push_back(row);
+            }
         }
         self.join = Some(state);
         Ok(())
@@ -79,82 +61,138 @@ impl Operator {
     async fn match_row(
         &mut self,
         join: &Join,
-        left: Row,
-        mut found: Vec<Row>,
-        right: Option<&mut Hashed>,
+        mut row: Row,
+        matches: Matches,
+        state: &mut JoinState,
         context: &mut Context,
     ) -> Result<()> {
-        let (before, mut row) = (self.output.len(), left.clone());
-        if let Method::Lateral(captures) = &join.method {
-            for (slot, expr) in captures {
-                context.frame.slots[*slot] =
-                    context.evaluate(std::slice::from_ref(expr), &left).await?.remove(0);
+        let before = self.output.len();
+        let matches = match matches {
+            Matches::Unknown => state.find(join, &row, context).await?,
+            known => known,
+        };
+        match (matches, hash_side(join), &state.table) {
+            (Matches::Rows(found), ..) => {
+                for mut right in found {
+                    for column in &join.columns {
+                        row[*column] = std::mem::take(&mut right[*column]);
+                    }
+                    context.tick(1).await?;
+                    if context.passes(join.condition.as_slice(), &row).await? {
+                        self.output.push_back(row.clone());
+                    }
+                }
             }
-            let held = context.frame.budget.used;
-            found = Operator::new(&join.pair[1]).collect(context, usize::MAX).await?;
-            context.frame.budget.shrink(held);
-        }
-        for other in &found {
-            self.try_pair(join, &mut row, other, context).await?;
-        }
-        if let (Method::Hash([keys, _]), Some(right)) = (&join.method, right) {
-            let key = context.evaluate(keys, &left).await?;
-            for index in
-                right.by_key.get(&key).filter(|_| !key.contains(&Value::Null)).into_iter().flatten()
-            {
-                right.is_matched[*index] |=
-                    self.try_pair(join, &mut row, &right.rows[*index], context).await?;
+            (Matches::Chain(mut next), Some(side), Some(table)) => {
+                while let Some(index) = next {
+                    next = table.after(index);
+                    table.copy(side, index, &mut row);
+                    context.tick(1).await?;
+                    if context.passes(&side.terms, &row).await?
+                        && context.passes(join.condition.as_slice(), &row).await?
+                    {
+                        if let Some(is_matched) = state.is_matched.get_mut(index) {
+                            *is_matched = true;
+                        }
+                        self.output.push_back(row.clone());
+                    }
+                }
             }
+            _ => unreachable!("A chain belongs to a hash table."),
         }
         if self.output.len() == before && join.kind != JoinKind::Inner {
-            self.output.push_back(left);
+            join.columns.iter().for_each(|column| row[*column] = Value::Null);
+            self.output.push_back(row);
         }
         Ok(())
-    }
-
-    async fn try_pair(
-        &mut self,
-        join: &Join,
-        row: &mut Row,
-        right: &Row,
-        context: &mut Context,
-    ) -> Result<bool> {
-        for columns in &join.columns {
-            row[columns.clone()].clone_from_slice(&right[columns.clone()]);
-        }
-        context.tick(1).await?;
-        let passes = context.passes(join.condition.as_slice(), row).await?;
-        self.output.extend(passes.then(|| row.clone()));
-        Ok(passes)
     }
 }
 
 impl JoinState {
-    async fn look_up(&mut self, scan: &Scan, context: &mut Context) -> Result<()> {
-        context.frame.budget.shrink(context.frame.budget.used.saturating_sub(self.bytes));
-        let (mut cursors, mut owners) = (Vec::new(), Vec::new());
-        for (index, (row, _)) in self.pending.iter().enumerate() {
-            cursors.extend(context.cursors(scan, row).await?);
-            context.frame.budget.check(cursors.len() * 200)?;
-            owners.resize(cursors.len(), index);
-        }
-        let held = context.frame.budget.used;
-        let page_rows = context.transaction.page_rows();
-        for (cursors, owners) in cursors.chunks_mut(page_rows).zip(owners.chunks(page_rows)) {
-            while let open @ 1.. = cursors.iter().filter(|it| !it.is_done()).count() {
-                for (rows, owner) in context
-                    .read(scan, cursors, 16 * PAGE_ROWS / open)
-                    .await?
-                    .into_iter()
-                    .zip(owners)
-                {
-                    rows.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
-                    self.pending[*owner].1.extend(rows);
+    /// Makes a batch of left rows wait, and reads what they need of the right side.
+    async fn prepare(&mut self, join: &Join, rows: Vec<Row>, context: &mut Context) -> Result<()> {
+        let budget = &mut context.frame.budget;
+        budget.shrink(budget.used.saturating_sub(std::mem::take(&mut self.bytes)));
+        match &join.method {
+            Method::Hash { side, is_kept } if self.table.is_none() => {
+                let table = context.whole_table(side, *is_kept).await?;
+                if join.kind == JoinKind::Full {
+                    self.is_matched = vec![false; table.row_count()];
                 }
-                context.tick(open).await?;
+                self.table = Some(table);
+            }
+            Method::Lookup(Some(side)) => self.table = context.optional_table(side).await?,
+            _ => {}
+        }
+        let Method::Lookup(side) = &join.method else {
+            self.pending = rows.into_iter().map(|row| (row, Matches::Unknown)).collect();
+            return Ok(());
+        };
+        for row in rows {
+            let chain = side.as_ref().zip(self.table.as_ref()).and_then(|(side, table)| {
+                Some(Matches::Chain(table.first(&context.try_key(&side.values, &row)?)))
+            });
+            self.pending.push_back((row, chain.unwrap_or(Matches::Rows(Vec::new()))));
+        }
+        let work = context.frame.kept.work;
+        self.look_up(&join.pair[1], context).await?;
+        if let Some(side) = side {
+            context.earn(side, context.frame.kept.work - work);
+        }
+        Ok(())
+    }
+
+    /// Reads the right rows of the left ones that the hash table has not answered.
+    async fn look_up(&mut self, right: &Plan, context: &mut Context) -> Result<()> {
+        let Plan::Scan(scan) = right else { unreachable!("A lookup reads a table.") };
+        let began = context.begin_measuring();
+        let mut lookups = Lookups::default();
+        for (index, (row, matches)) in self.pending.iter().enumerate() {
+            if let Matches::Rows(_) = matches {
+                lookups.add(scan, index, row, context).await?;
             }
         }
-        self.bytes = context.frame.budget.used.saturating_sub(held);
+        let mut count = 0;
+        while let Some(pages) = lookups.next_pages(scan, usize::MAX, context).await? {
+            for (owner, page) in pages {
+                let rows = context.passing_rows(scan, page).await?;
+                let held = context.frame.budget.used;
+                rows.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
+                self.bytes += context.frame.budget.used - held;
+                count += rows.len();
+                if let Matches::Rows(found) = &mut self.pending[owner].1 {
+                    found.extend(rows);
+                }
+            }
+        }
+        context.measure(right, began, lookups.owner_count, count);
         Ok(())
+    }
+
+    async fn find(&self, join: &Join, left: &Row, context: &mut Context) -> Result<Matches> {
+        match (&join.method, &self.table) {
+            (Method::Hash { side, .. }, Some(table)) => {
+                Ok(Matches::Chain(table.first(&context.evaluate(&side.values, left).await?)))
+            }
+            (Method::Lateral(captures), _) => {
+                for (slot, expr) in captures {
+                    let mut values = context.evaluate(std::slice::from_ref(expr), left).await?;
+                    context.frame.slots[*slot] = values.remove(0);
+                }
+                let mark = context.memory_mark();
+                let found = Operator::new(&join.pair[1]).collect(context, usize::MAX).await?;
+                context.release_since(mark);
+                Ok(Matches::Rows(found))
+            }
+            _ => unreachable!("A batch is prepared before its rows are matched."),
+        }
+    }
+}
+
+fn hash_side(join: &Join) -> Option<&HashSide> {
+    match &join.method {
+        Method::Hash { side, .. } => Some(side),
+        Method::Lookup(side) => side.as_ref(),
+        Method::Lateral(_) => None,
     }
 }

@@ -1,6 +1,178 @@
-//! What a statement keeps.
+//! What a statement keeps so that it does not compute it again: hash tables and subqueries' results.
+//!
+//! Repeated reads pay for the hash table that can replace them. Its build begins once they have cost
+//! as much as it is expected to, and never gets ahead of them. So a statement spends at most about
+//! twice as much as with the better of the two methods, whatever the sizes of its tables.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use spanner_values::{Expr, Result, Row, Value};
+
+use super::hash_table::HashTable;
+use super::subquery::{Results, RowSet};
+use super::{Context, Operator};
+use crate::plan::{HashSide, Plan, Profile};
+use crate::store::Mode;
+
+/// An optional hash table is given up when its statement holds more than this part of its limit.
+const MEMORY_DIVISOR: usize = 2;
 
 #[derive(Default)]
 pub struct Kept {
-    pub row_sets: std::collections::HashMap<usize, Vec<spanner_values::Row>>,
+    /// They are found by the address of their plan, which each keeps alive.
+    tables: HashMap<usize, (Arc<Plan>, Stage)>,
+    /// The results of correlated subqueries, by their numbers.
+    pub results: HashMap<usize, Results>,
+    /// The rows of the subqueries of the kind `HasRow` that run once.
+    pub row_sets: HashMap<usize, RowSet>,
+    /// The part of the statement's memory that stays until its end.
+    pub bytes: usize,
+    /// The cost of all its reads so far, in rows of a plain scan.
+    pub work: usize,
+    pub profile: Option<Profile>,
+}
+
+enum Stage {
+    Building(Box<Build>),
+    Complete(Arc<HashTable>),
+    GivenUp,
+}
+
+struct Build {
+    source: Operator,
+    table: HashTable,
+    /// The cost of the reads that the table would have spared, and its own cost so far.
+    earned: usize,
+    spent: usize,
+}
+
+/// The memory that a statement held at some moment, besides what it keeps.
+#[derive(Clone, Copy)]
+pub struct MemoryMark(usize);
+
+impl Context {
+    pub(super) fn memory_mark(&self) -> MemoryMark {
+        MemoryMark(self.frame.budget.used.saturating_sub(self.frame.kept.bytes))
+    }
+
+    /// Releases the memory that was taken since a mark, unless it is kept.
+    pub(super) fn release_since(&mut self, mark: MemoryMark) {
+        self.frame.budget.shrink(mark.0 + self.frame.kept.bytes);
+    }
+
+    /// Counts memory that is kept, if there is ample room. Returns whether there is.
+    pub(super) fn try_to_keep(&mut self, bytes: usize) -> bool {
+        let used = self.frame.budget.used;
+        let limit = self.transaction.database.limits.statement_bytes / MEMORY_DIVISOR;
+        if used + bytes > limit || self.frame.budget.take(bytes).is_err() {
+            self.frame.budget.shrink(used);
+            return false;
+        }
+        self.frame.kept.bytes += bytes;
+        true
+    }
+
+    pub(super) fn release_kept(&mut self, bytes: usize) {
+        self.frame.kept.bytes -= bytes;
+        self.frame.budget.shrink(self.frame.budget.used.saturating_sub(bytes));
+    }
+
+    /// Returns a whole hash table. If `is_kept`, the statement builds it only once.
+    pub(super) async fn whole_table(&mut self, side: &HashSide, is_kept: bool) -> Result<Arc<HashTable>> {
+        if let Some((_, Stage::Complete(table))) = self.frame.kept.tables.get(&address(side)) {
+            return Ok(table.clone());
+        }
+        let mut source = Operator::new(&side.plan);
+        let mut table = HashTable::default();
+        while let Some(rows) = source.next_page(self).await? {
+            for row in rows {
+                let key = self.evaluate(&side.keys, &row).await?;
+                self.frame.budget.take(table.insert(side, key, row))?;
+            }
+        }
+        let table = Arc::new(table);
+        if is_kept {
+            self.frame.kept.bytes += table.bytes;
+            self.set_stage(side, Stage::Complete(table.clone()));
+        }
+        Ok(table)
+    }
+
+    /// Builds as much of an optional hash table as is paid for. Returns it if it is complete.
+    pub(super) async fn optional_table(&mut self, side: &HashSide) -> Result<Option<Arc<HashTable>>> {
+        let Some((_, stage)) = self.frame.kept.tables.get_mut(&address(side)) else {
+            return Ok(None);
+        };
+        let is_due = |build: &Build| {
+            let is_worthwhile = !side.is_indexed || build.earned as f64 >= side.estimate.cost;
+            is_worthwhile && build.spent < build.earned
+        };
+        match stage {
+            Stage::Complete(table) => return Ok(Some(table.clone())),
+            Stage::Building(build) if is_due(build) => {}
+            _ => return Ok(None),
+        }
+        let Stage::Building(build) = std::mem::replace(stage, Stage::GivenUp) else { return Ok(None) };
+        let stage = Box::pin(self.continue_build(side, build)).await?;
+        let table = if let Stage::Complete(table) = &stage { Some(table.clone()) } else { None };
+        self.set_stage(side, stage);
+        Ok(table)
+    }
+
+    /// Notes reads that an optional hash table would have spared. Without an index, their cost is
+    /// hidden at the replicas, so each doubles the allowance.
+    pub(super) fn earn(&mut self, side: &HashSide, work: usize) {
+        if side.is_indexed && self.transaction.mode == Mode::Locking {
+            // The build would lock rows that the statement does not need.
+            return;
+        }
+        let begin = || {
+            let source = Operator::new(&side.plan);
+            let build = Build { source, table: HashTable::default(), earned: 0, spent: 0 };
+            (side.plan.clone(), Stage::Building(build.into()))
+        };
+        let page_rows = self.transaction.page_rows();
+        if let (_, Stage::Building(build)) = self.frame.kept.tables.entry(address(side)).or_insert_with(begin) {
+            let gain = if side.is_indexed { work } else { build.earned.max(page_rows) };
+            build.earned = build.earned.saturating_add(gain);
+        }
+    }
+
+    /// Evaluates a key of an optional hash table. Returns `None` if that fails or needs an effect:
+    /// the statement might never have evaluated it for this row.
+    pub(super) fn try_key(&self, exprs: &[Expr], row: &[Value]) -> Option<Row> {
+        exprs.iter().map(|expr| self.attempt(expr, row, &[]).ok()).collect()
+    }
+
+    async fn continue_build(&mut self, side: &HashSide, mut build: Box<Build>) -> Result<Stage> {
+        while build.spent < build.earned {
+            let Some(rows) = build.source.next_page(self).await? else {
+                return Ok(Stage::Complete(build.table.into()));
+            };
+            let is_scan = matches!(*side.plan, Plan::Scan(_));
+            build.spent += if is_scan { self.transaction.page_rows() } else { rows.len() };
+            for row in rows {
+                let held = build.table.bytes;
+                let bytes = self.try_key(&side.keys, &row).map(|key| build.table.insert(side, key, row));
+                if !bytes.is_some_and(|bytes| self.try_to_keep(bytes)) {
+                    self.release_kept(held);
+                    return Ok(Stage::GivenUp);
+                }
+            }
+        }
+        Ok(if build.source.is_exhausted() {
+            Stage::Complete(build.table.into())
+        } else {
+            Stage::Building(build)
+        })
+    }
+
+    fn set_stage(&mut self, side: &HashSide, stage: Stage) {
+        self.frame.kept.tables.insert(address(side), (side.plan.clone(), stage));
+    }
+}
+
+fn address(side: &HashSide) -> usize {
+    Arc::as_ptr(&side.plan).addr()
 }

@@ -9,6 +9,7 @@ use spanner_values::{Body, Expr, Result, Row, Series, Value, fail};
 use super::Context;
 use super::join::JoinState;
 use super::scan::ScanState;
+use super::semi_join::Chain;
 use crate::Task;
 use crate::bind::spell_views;
 use crate::plan::Plan;
@@ -16,7 +17,7 @@ use crate::store::PAGE_ROWS;
 
 /// A node of a plan with its state. Each kind of node uses some of the fields.
 pub struct Operator {
-    plan: Arc<Plan>,
+    pub(super) plan: Arc<Plan>,
     pub(super) inputs: Vec<Operator>,
     /// The rows that are ready.
     pub(super) output: VecDeque<Row>,
@@ -26,12 +27,14 @@ pub struct Operator {
     pub(super) keeps_all: bool,
     pub(super) scan: ScanState,
     pub(super) join: Option<Box<JoinState>>,
+    pub(super) chain: Option<Chain>,
     /// The rows returned so far, or the rows that LIMIT still allows.
-    count: usize,
-    skipped: usize,
+    pub(super) count: usize,
+    pub(super) skipped: usize,
     seen: HashMap<Row, usize>,
-    /// The rows of the current round of a recursion, or the row that is being expanded.
-    held: Vec<Row>,
+    /// The rows of the current round of a recursion, the row that is being expanded, or the last
+    /// row within a limit with ties.
+    pub(super) held: Vec<Row>,
     series: Vec<Series>,
 }
 
@@ -46,6 +49,7 @@ impl Operator {
             keeps_all: false,
             scan: ScanState::default(),
             join: None,
+            chain: None,
             count: 0,
             skipped: 0,
             seen: HashMap::new(),
@@ -78,6 +82,8 @@ impl Operator {
             // A scan reads ahead, or it would make one call for each row.
             let reads_ahead = is_row_by_row && matches!(*plan, Plan::Scan(_));
             let batch = if reads_ahead { PAGE_ROWS } else { want };
+            let began = context.begin_measuring();
+            let loops = usize::from(!self.has_started);
             if !self.has_started {
                 self.inputs = plan.inputs().iter().map(Operator::new).collect();
             }
@@ -86,8 +92,36 @@ impl Operator {
                 self.has_started = true;
                 context.tick(self.output.len().clamp(1, PAGE_ROWS) / 2 + 1).await?;
             }
-            Ok(self.output.drain(..want.min(self.output.len())).collect())
+            let count = want.min(self.output.len());
+            context.measure(&plan, began, loops, count);
+            if count == self.output.len() {
+                return Ok(std::mem::take(&mut self.output).into());
+            }
+            Ok(self.output.drain(..count).collect())
         })
+    }
+
+    /// Returns further rows, or `None` at the end. A scan reads one page, which may have no row.
+    pub(super) async fn next_page(&mut self, context: &mut Context) -> Result<Option<Vec<Row>>> {
+        let plan = self.plan.clone();
+        let Plan::Scan(scan) = &*plan else {
+            let rows = self.next(context, PAGE_ROWS).await?;
+            return Ok(if rows.is_empty() { None } else { Some(rows) });
+        };
+        if self.is_done {
+            return Ok(None);
+        }
+        let began = context.begin_measuring();
+        self.scan(scan, context, context.transaction.page_rows()).await?;
+        context.measure(&plan, began, usize::from(!self.has_started), self.output.len());
+        self.has_started = true;
+        context.tick(self.output.len() + 1).await?;
+        Ok(Some(std::mem::take(&mut self.output).into()))
+    }
+
+    /// Returns whether it has returned all its rows.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.is_done && self.output.is_empty()
     }
 
     /// Returns at most this many rows, and counts their memory.
@@ -126,6 +160,10 @@ impl Operator {
         match plan {
             Plan::Scan(scan) => Box::pin(self.scan(scan, context, want)),
             Plan::Join(join) => Box::pin(self.join(join, context, want)),
+            Plan::Semi(_, join) => Box::pin(self.semi_join(join, context, want)),
+            Plan::Probe(_, side) => Box::pin(self.probe(side, context, want)),
+            Plan::Ties(_, keys, counts) => Box::pin(self.limit_with_ties(keys, counts, context, want)),
+            Plan::Analysis(subject, options) => Box::pin(self.analyze(subject, *options, context)),
             Plan::Group(_, grouping, width) => Box::pin(self.group(grouping, *width, context)),
             Plan::Window(_, window) => Box::pin(self.window(window, context)),
             Plan::Lock(_, locking) => Box::pin(self.lock(locking, context, want)),

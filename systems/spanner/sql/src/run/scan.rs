@@ -1,6 +1,6 @@
 //! Reads a table through an index.
 
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 
 use bytes::Bytes;
 use spanner_keys::Span;
@@ -10,53 +10,162 @@ use spanner_values::{Comparison, Expr, Result, Row, Value, error, like_prefix};
 
 use super::{Context, Operator};
 use crate::catalog::index_prefix;
-use crate::plan::{Bound, Scan};
+use crate::plan::{Bound, KeyValue, Path, Scan};
 use crate::store::{Access, Cursor, Entry, Mode, PAGE_ROWS, after_prefix, encode_filter, key_lock};
+
+/// The most rows that the cursors of one call ask for together.
+const CALL_ROWS: usize = 16 * PAGE_ROWS;
+
+/// The costs of a call and of each read in it, in rows of a plain scan.
+const CALL_WORK: usize = 32;
+const READ_WORK: usize = 2;
+
+/// The memory of a cursor, and that of a key in a set besides its bytes.
+const CURSOR_BYTES: usize = 200;
+const SEEN_KEY_BYTES: usize = 64;
 
 #[derive(Default)]
 pub struct ScanState {
     cursors: VecDeque<Cursor>,
     /// The rows read so far. Each page is at least as large, so a long scan needs few calls.
     count: usize,
+    /// In a union, the number of arms that have begun, and the keys of the rows that they have found.
+    arms: usize,
+    seen: HashSet<Bytes>,
+}
+
+/// The reads of one index for each row of a batch, which is their owner.
+#[derive(Default)]
+pub struct Lookups {
+    cursors: Vec<Cursor>,
+    owners: Vec<usize>,
+    pub owner_count: usize,
 }
 
 impl Operator {
-    pub(super) async fn scan(
-        &mut self,
-        scan: &Scan,
-        context: &mut Context,
-        want: usize,
-    ) -> Result<()> {
-        if !self.has_started {
-            self.scan.cursors = context.cursors(scan, &[]).await?.into();
+    pub(super) async fn scan(&mut self, scan: &Scan, context: &mut Context, want: usize) -> Result<()> {
+        let state = &mut self.scan;
+        let is_union = !scan.path.arms.is_empty();
+        if is_union && state.cursors.is_empty() {
+            state.begin_arms(scan, context).await?;
+        } else if !self.has_started {
+            state.cursors = context.cursors(scan, &scan.path, &[]).await?.into();
         }
-        let (limit, cursors) =
-            (want.max(self.scan.count).min(PAGE_ROWS), self.scan.cursors.make_contiguous());
-        let count = if scan.path.is_point() { limit } else { 1 }.min(cursors.len());
-        for rows in context.read(scan, &mut cursors[..count], limit).await? {
-            self.output.extend(rows);
+        let path = if is_union { &scan.path.arms[state.arms - 1] } else { &scan.path };
+        let limit = want.max(state.count).min(PAGE_ROWS);
+        let cursors = state.cursors.make_contiguous();
+        // Several spans at once would mix their rows, and read far more than a LIMIT needs.
+        let is_batched = path.is_point() || !path.is_ordered && limit >= context.transaction.page_rows();
+        let count = if is_batched { limit } else { 1 }.min(cursors.len());
+        let each = limit.min(CALL_ROWS / count.max(1));
+        for mut page in context.read(scan, path, &mut cursors[..count], each).await? {
+            if is_union {
+                page.retain(|(key, _)| state.seen.insert(key.clone()));
+                let bytes = page.iter().map(|(key, _)| SEEN_KEY_BYTES + key.len());
+                context.frame.budget.take(bytes.sum())?;
+            }
+            self.output.extend(context.passing_rows(scan, page).await?);
         }
-        self.scan.count += limit;
-        while self.scan.cursors.pop_front_if(|it| it.is_done()).is_some() {}
-        self.is_done = self.scan.cursors.is_empty();
+        state.count += limit;
+        let open = Vec::from_iter(state.cursors.drain(..count).filter(|it| !it.is_done()));
+        open.into_iter().rev().for_each(|cursor| state.cursors.push_front(cursor));
+        self.is_done = state.cursors.is_empty() && state.arms == scan.path.arms.len();
         Ok(())
     }
 }
 
+impl ScanState {
+    /// Lets the replicas also drop the rows that fail a term, if they can test it.
+    pub fn narrow(&mut self, scan: &Scan, term: &Expr, context: &Context) {
+        if !scan.path.has_replica_filter() {
+            return;
+        }
+        let filter = context.replica_filter(scan, Some(term));
+        for cursor in self.cursors.iter_mut().take(PAGE_ROWS) {
+            if let Cursor::Scan(read) = cursor {
+                read.filter = filter.clone();
+            }
+        }
+    }
+
+    /// Begins the next arm of a union, and those after it that one call can read with it.
+    async fn begin_arms(&mut self, scan: &Scan, context: &mut Context) -> Result<()> {
+        let kind = |path: &Path| (path.is_point(), path.is_secondary());
+        let rest = &scan.path.arms[self.arms..];
+        for arm in rest.iter().take_while(|arm| kind(arm) == kind(&rest[0])) {
+            self.cursors.extend(context.cursors(scan, arm, &[]).await?);
+            self.arms += 1;
+        }
+        Ok(())
+    }
+}
+
+impl Lookups {
+    /// Adds the reads of a scan whose bounds depend on a row, or on the current slots.
+    pub async fn add(&mut self, scan: &Scan, owner: usize, row: &[Value], context: &mut Context) -> Result<()> {
+        self.cursors.extend(context.cursors(scan, &scan.path, row).await?);
+        self.owners.resize(self.cursors.len(), owner);
+        self.owner_count += 1;
+        context.frame.budget.check(self.cursors.len() * CURSOR_BYTES)
+    }
+
+    /// Advances some reads by a page of at most `limit` rows each. Returns the pages with their
+    /// owners, or `None` at the end.
+    pub async fn next_pages(
+        &mut self,
+        scan: &Scan,
+        limit: usize,
+        context: &mut Context,
+    ) -> Result<Option<Vec<(usize, Vec<Entry>)>>> {
+        // The reads are taken from the end, so that those which are done are cheap to remove.
+        while self.cursors.pop_if(|cursor| cursor.is_done()).is_some() {}
+        let first = self.cursors.len().saturating_sub(context.transaction.page_rows());
+        let cursors = &mut self.cursors[first..];
+        let open = cursors.iter().filter(|it| !it.is_done()).count();
+        if open == 0 {
+            return Ok(None);
+        }
+        let pages = context.read(scan, &scan.path, cursors, limit.min(CALL_ROWS / open)).await?;
+        context.tick(open).await?;
+        Ok(Some(self.owners[first..].iter().copied().zip(pages).collect()))
+    }
+
+    /// Ends the reads of the owners that need no more rows.
+    pub fn end_where(&mut self, is_satisfied: &[bool]) {
+        for (cursor, owner) in self.cursors.iter_mut().zip(&self.owners) {
+            if is_satisfied[*owner] {
+                *cursor = Cursor::Done;
+            }
+        }
+    }
+}
+
 impl Context {
-    /// Returns the reads of a scan in its order. Its bounds may depend on a row of other tables.
-    pub(super) async fn cursors(&mut self, scan: &Scan, row: &[Value]) -> Result<Vec<Cursor>> {
-        let path = &scan.path;
+    /// Returns the wide rows of a page that pass a scan's terms.
+    pub(super) async fn passing_rows(&mut self, scan: &Scan, page: Vec<Entry>) -> Result<Vec<Row>> {
+        let (first, last) = (scan.columns.start, scan.columns.end - 1);
+        let used = &scan.used[first..last];
+        let end = first + used.iter().rposition(|is_used| *is_used).map_or(0, |column| column + 1);
+        let mut rows = Vec::with_capacity(page.len());
+        for (key, value) in page {
+            let mut row = vec![Value::Null; scan.used.len()];
+            decode_row(&value, |column| used[column], &mut row[first..end])?;
+            if scan.terms.is_empty() || self.passes(&scan.terms, &row).await? {
+                if scan.used[last] {
+                    row[last] = Value::Bytes(key[..].into());
+                }
+                rows.push(row);
+            }
+        }
+        Ok(rows)
+    }
+
+    /// Returns the reads of a path in its order. Its bounds may depend on a row of other tables.
+    async fn cursors(&mut self, scan: &Scan, path: &Path, row: &[Value]) -> Result<Vec<Cursor>> {
         let mut prefixes =
             vec![index_prefix(scan.table.oid, path.index.as_ref().map_or(0, |it| it.number))];
-        for (expr, is_array) in &path.equal {
-            let mut values = self.evaluate(std::slice::from_ref(expr), row).await?;
-            if *is_array {
-                values = values[0].elements().to_vec();
-                values.sort();
-                values.dedup();
-            }
-            values.retain(|value| !value.is_null());
+        for wanted in &path.equal {
+            let values = self.key_values(wanted, row).await?;
             let longer = |prefix: &Vec<u8>| {
                 values.iter().map(|value| extended(prefix, value)).collect::<Vec<_>>()
             };
@@ -72,56 +181,61 @@ impl Context {
         for (bound, expr) in &path.bounds {
             bounds.push((*bound, self.evaluate(std::slice::from_ref(expr), row).await?.remove(0)));
         }
-        let value_of =
-            |it: &Expr| it.columns().is_empty().then(|| self.attempt(it, &[], &[]).ok()).flatten();
-        let filter = if path.is_secondary() {
-            None
-        } else {
-            encode_filter(&scan.terms, scan.columns.start, &value_of)
-        };
-        Ok(prefixes
-            .iter()
-            .map(|it| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone()))
-            .collect())
+        let filter = if path.is_secondary() { None } else { self.replica_filter(scan, None) };
+        let cursor = |it: &Vec<u8>| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone());
+        Ok(prefixes.iter().map(cursor).collect())
     }
 
-    /// Advances each cursor by a page, and returns its wide rows that pass the scan's terms.
-    pub(super) async fn read(
+    /// Returns the values of one key in their order.
+    async fn key_values(&mut self, wanted: &KeyValue, row: &[Value]) -> Result<Vec<Value>> {
+        let (KeyValue::One(expr) | KeyValue::Many(expr)) = wanted else {
+            return Ok(vec![Value::Null]);
+        };
+        let mut values = self.evaluate(std::slice::from_ref(expr), row).await?;
+        if let KeyValue::Many(_) = wanted {
+            values = values[0].elements().to_vec();
+            values.sort();
+            values.dedup();
+        }
+        values.retain(|value| !value.is_null());
+        Ok(values)
+    }
+
+    fn replica_filter(&self, scan: &Scan, extra: Option<&Expr>) -> Option<Bytes> {
+        let value_of = |expr: &Expr| {
+            if expr.columns().is_empty() { self.attempt(expr, &[], &[]).ok() } else { None }
+        };
+        encode_filter(scan.terms.iter().chain(extra), scan.columns.start, &value_of)
+    }
+
+    /// Advances each cursor by a page, and returns the stored rows.
+    async fn read(
         &mut self,
         scan: &Scan,
+        path: &Path,
         cursors: &mut [Cursor],
         limit: usize,
-    ) -> Result<Vec<Vec<Row>>> {
+    ) -> Result<Vec<Vec<Entry>>> {
         let access = self.scan_access(scan);
         let locks_keys = scan
             .lock
             .is_some_and(|it| it.strength == LockStrength::Update && self.locks_in_scan(it));
-        let mut pages = if locks_keys && scan.path.is_point() && !scan.path.is_secondary() {
+        let mut pages = if locks_keys && path.is_point() && !path.is_secondary() {
             self.fetch_with_key_locks(cursors, access).await?
         } else {
             self.transaction.fetch(cursors, limit, access).await?
         };
-        if scan.path.is_secondary() {
+        let page_rows = self.transaction.page_rows();
+        self.frame.kept.work += CALL_WORK;
+        for (cursor, page) in cursors.iter().zip(&pages) {
+            // A page that ends early has passed many rows that the replica has dropped.
+            let is_cut = !cursor.is_done() && page.len() < limit.min(page_rows);
+            self.frame.kept.work += READ_WORK + if is_cut { page_rows } else { page.len() };
+        }
+        if path.is_secondary() {
             self.follow(&mut pages, access, locks_keys).await?;
         }
-        let (last, mut results) = (scan.columns.end - 1, Vec::with_capacity(pages.len()));
-        for page in pages {
-            let mut rows = Vec::with_capacity(page.len());
-            for (key, value) in page {
-                let mut row = vec![Value::Null; scan.used.len()];
-                decode_row(
-                    &value,
-                    |it| scan.used[scan.columns.start + it],
-                    &mut row[scan.columns.start..last],
-                )?;
-                if self.passes(&scan.terms, &row).await? {
-                    row[last] = scan.used[last].then(|| Value::Bytes(key[..].into())).into();
-                    rows.push(row);
-                }
-            }
-            results.push(rows);
-        }
-        Ok(results)
+        Ok(pages)
     }
 
     fn scan_access(&self, scan: &Scan) -> Access {

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use spanner_syntax::ast::Statement;
-use spanner_values::{Expr, Result, Type};
+use spanner_syntax::ast::{ExplainOptions, Statement};
+use spanner_values::{Error, Expr, Result, Type};
 
 use crate::bind::{Binder, Change, Field, Typed};
-use crate::plan::{Explanation, Plan};
+use crate::plan::{Explanation, Plan, Subject};
 
 pub enum Work {
     Query(Arc<Plan>),
@@ -30,31 +30,10 @@ pub fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<
             let (change, fields) = binder.change(change)?;
             (Work::Change(change.into()), Some(fields).filter(|it| !it.is_empty()))
         }
-        Statement::Explain(inner) => {
-            let mut explanation =
-                Explanation { environment: binder.environment, lines: Vec::new() };
-            match plan(binder, inner)?.0 {
-                Work::Query(plan) => explanation.add(&plan, 0),
-                Work::Change(change) => {
-                    explanation.node(
-                        &format!("{} on {}", change.action.name(), change.rules.table.name),
-                        0,
-                    );
-                    explanation.add(&change.source, 1);
-                }
-                _ => {}
-            }
-            for (index, subquery) in binder.subqueries.iter().enumerate() {
-                explanation.node(&format!("SubPlan {}", index + 1), 0);
-                explanation.add(&subquery.plan, 1);
-            }
-            (binder.takes_locks, binder.reads_catalog) = (false, true);
-            let rows = explanation
-                .lines
-                .into_iter()
-                .map(|line| vec![Expr::Constant(line.into(), Type::Text)]);
-            (Work::Query(Plan::Values(rows.collect()).into()), Some(vec![text_field("QUERY PLAN")]))
-        }
+        Statement::Explain(inner) => match &**inner {
+            Statement::Explained(options, inner) => explain(binder, inner, *options)?,
+            _ => explain(binder, inner, ExplainOptions::default())?,
+        },
         _ => {
             binder.takes_locks = matches!(statement, Statement::Define(..) | Statement::CopyIn(..));
             binder.reads_catalog = !matches!(statement, Statement::Define(..));
@@ -65,4 +44,30 @@ pub fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<
 
 pub fn text_field(name: &str) -> Field {
     Field::new(name, Typed::constant("", Type::Text))
+}
+
+fn explain(
+    binder: &mut Binder,
+    statement: &Statement,
+    options: ExplainOptions,
+) -> Result<(Work, Option<Vec<Field>>)> {
+    let subject = match plan(binder, statement)?.0 {
+        Work::Query(plan) => Subject::Query(plan),
+        Work::Change(change) => Subject::Change(change),
+        _ => return Err(Error::unsupported("EXPLAIN of this statement")),
+    };
+    let ty = if options.is_json { Type::Json } else { Type::Text };
+    binder.reads_catalog = true;
+    let plan = if !options.analyzes {
+        binder.takes_locks = false;
+        let explanation = Explanation::new(binder.environment, options, None);
+        let lines = explanation.lines(&subject, &binder.subqueries).into_iter();
+        Plan::Values(lines.map(|line| vec![Expr::Constant(line.into(), ty)]).collect())
+    } else if binder.takes_locks && binder.has_system_table {
+        // A transaction may run its queries of system tables again.
+        return Err(Error::unsupported("EXPLAIN ANALYZE of a change that reads system tables"));
+    } else {
+        Plan::Analysis(subject, options)
+    };
+    Ok((Work::Query(plan.into()), Some(vec![Field::new("QUERY PLAN", Typed::constant("", ty))])))
 }

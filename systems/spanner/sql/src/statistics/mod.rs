@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-pub use sample::{TableStatistics, sample_table};
+pub use sample::{ColumnStatistics, TableStatistics, sample_table};
 use spanner_keys::Timestamp;
 
 use crate::Map;

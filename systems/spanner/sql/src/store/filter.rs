@@ -1,4 +1,8 @@
 //! The filters that a scan sends to the replica: an expression in postfix order.
+//!
+//! A replica may be of an earlier release. It passes every row if it does not know a step, a
+//! function or the format of a constant. So a step never changes its meaning, and a term whose result
+//! depends on a setting of the session is not sent.
 
 use std::sync::Arc;
 
@@ -13,6 +17,8 @@ use crate::catalog::{self, Catalog};
 
 /// The most steps of a filter, which also bounds its depth.
 const MAX_STEPS: usize = 128;
+/// The most elements of an array in a filter, which travels with every page.
+const MAX_ELEMENTS: usize = 4096;
 /// A replica calls only these functions, because their work is proportional to a row's size.
 const FUNCTIONS: &str = "+ - * / % & | abs length lower upper starts_with";
 
@@ -32,8 +38,8 @@ enum Step {
 }
 
 /// Encodes the terms that a replica can test. The table's columns begin at `offset`.
-pub fn encode_filter(
-    terms: &[Expr],
+pub fn encode_filter<'a>(
+    terms: impl IntoIterator<Item = &'a Expr>,
     offset: usize,
     value_of: &dyn Fn(&Expr) -> Option<Value>,
 ) -> Option<Bytes> {
@@ -56,6 +62,9 @@ fn encode(
     steps: &mut Vec<Step>,
 ) -> Option<()> {
     if let Some(value) = value_of(expr) {
+        if value.elements().len() > MAX_ELEMENTS {
+            return None;
+        }
         steps.push(Step::Constant(encode_row(&[value])));
         return Some(());
     }
@@ -78,7 +87,7 @@ fn encode(
         }
         Expr::Compare(how, _) => Step::Compare(*how as u8),
         Expr::Any(how, is_sorted, _) => Step::Any(*how as u8, *is_sorted),
-        Expr::Cast(from, to, _) if is_plain(from) && is_plain(to) => {
+        Expr::Cast(from, to, _) if is_plain(from) && is_plain(to) && !expr.is_styled_cast() => {
             Step::Cast(from.oid(), to.oid())
         }
         Expr::And(terms) | Expr::Or(terms) => {

@@ -2,7 +2,7 @@
 
 use spanner_values::{Result, Type, fail};
 
-use crate::ast::{Call, Expr, FrameEnd, Name, Order, Window};
+use crate::ast::{Call, Expr, Name, Order};
 use crate::lexer::Token;
 use crate::parser::Parser;
 
@@ -20,7 +20,7 @@ const AT: u8 = 11;
 const SIGN: u8 = 12;
 const CAST: u8 = 13;
 
-const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
+pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
     localtime current_user session_user user current_role current_catalog current_schema";
 
 impl Parser<'_> {
@@ -341,7 +341,7 @@ impl Parser<'_> {
         Ok(None)
     }
 
-    fn named(&mut self) -> Result<Expr> {
+    pub fn named(&mut self) -> Result<Expr> {
         let position = self.position();
         if let Some(name) = WITHOUT_PARENTHESES.split(' ').find(|name| self.eat(name)) {
             let digits = if self.eat("( )") || !self.is("(") {
@@ -398,7 +398,7 @@ impl Parser<'_> {
         if self.is("within group") {
             return Err(self.refuse("an ordered-set aggregate"));
         }
-        call.window = self.after("over", Self::window)?;
+        call.window = self.after("over", Self::over)?;
         if self.has_column_definitions() {
             return Err(self.refuse("a list of column definitions"));
         }
@@ -410,26 +410,6 @@ impl Parser<'_> {
         let open = if self.is("as (") { 1 } else { 2 };
         let is_name = |distance| matches!(self.ahead(distance), Token::Word(_) | Token::Quoted(_));
         self.is("as") && self.is_at(open, "(") && is_name(open + 1) && is_name(open + 2)
-    }
-
-    fn window(&mut self) -> Result<Window> {
-        if !self.eat("(") {
-            return Err(self.refuse("a named window"));
-        }
-        let partition = self.after("partition by", Self::exprs)?.unwrap_or_default();
-        let order = self.order_by()?;
-        let end = self.choose(&[
-            ("rows unbounded preceding", FrameEnd::Row),
-            ("rows between unbounded preceding and current row", FrameEnd::Row),
-            ("range unbounded preceding", FrameEnd::Peers),
-            ("range between unbounded preceding and current row", FrameEnd::Peers),
-            ("rows between unbounded preceding and unbounded following", FrameEnd::Partition),
-            ("range between unbounded preceding and unbounded following", FrameEnd::Partition),
-        ]);
-        if self.is_identifier() {
-            return Err(self.refuse("this frame or name of a window"));
-        }
-        self.expect(")").map(|()| Window { partition, order, end: end.unwrap_or(FrameEnd::Peers) })
     }
 
     /// Parses arguments, which keywords separate in some functions.

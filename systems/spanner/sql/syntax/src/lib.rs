@@ -6,6 +6,7 @@ pub mod ast;
 mod change;
 mod definition;
 mod expression;
+mod grouping;
 mod lexer;
 mod locks;
 mod parser;
@@ -14,6 +15,7 @@ mod query;
 mod settings;
 mod statement;
 mod types;
+mod window;
 
 pub use lexer::{Template, template};
 pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type, token_length};

@@ -1,24 +1,89 @@
 //! EXPLAIN, ANALYZE and VACUUM.
 
-use spanner_values::Result;
+use spanner_values::{Result, fail, parse_bool};
 
-use crate::ast::Statement;
+use crate::ast::{ExplainOptions, Name, Statement};
 use crate::parser::Parser;
 
 impl Parser<'_> {
+    /// Parses the rest of VACUUM or ANALYZE. A VACUUM that analyzes gets the tag `VACUUM ANALYZE`.
     pub fn maintenance(&mut self, tag: &'static str) -> Result<Statement> {
-        while self.choose(&[("full", ()), ("freeze", ()), ("analyze", ())]).is_some() {}
-        let names = if self.is_identifier() { self.list(Self::name)? } else { Vec::new() };
-        if self.is("(") {
-            return Err(self.refuse("an option or a list of columns here"));
+        let mut analyzes = false;
+        for (name, value) in self.options(&["full", "freeze", "verbose", "analyze", "analyse"])? {
+            match name.as_str() {
+                "analyze" | "analyse" => analyzes = is_on(&name, value)?,
+                // No statement has dead rows to clean up, or a lock to wait for.
+                "full" | "freeze" | "skip_locked" => drop(is_on(&name, value)?),
+                "verbose" if !is_on(&name, value)? => {}
+                _ => return Err(self.refuse(&format!("the option {name} of {tag}"))),
+            }
         }
-        Ok(Statement::Maintain(tag, names))
+        let names = if self.is_identifier() { self.list(Self::maintained_table)? } else { Vec::new() };
+        Ok(Statement::Maintain(if analyzes && tag == "VACUUM" { "VACUUM ANALYZE" } else { tag }, names))
     }
 
     pub fn explain(&mut self) -> Result<Statement> {
-        if !self.eat("( costs off )") && ["(", "analyze", "verbose"].iter().any(|it| self.is(it)) {
-            return Err(self.refuse("an option of EXPLAIN"));
+        let mut options = ExplainOptions::default();
+        let (mut timing, mut summary) = (None, None);
+        for (name, value) in self.options(&["analyze", "analyse", "verbose"])? {
+            match (name.as_str(), value.as_deref()) {
+                ("analyze" | "analyse", _) => options.analyzes = is_on(&name, value)?,
+                ("timing", _) => timing = Some(is_on(&name, value)?),
+                ("summary", _) => summary = Some(is_on(&name, value)?),
+                ("format", Some("text")) => options.is_json = false,
+                ("format", Some("json")) => options.is_json = true,
+                ("format", Some("xml" | "yaml")) => return Err(self.refuse("this format of EXPLAIN")),
+                ("format", Some(other)) => {
+                    fail!(INVALID_PARAMETER, "unrecognized value for EXPLAIN option \"format\": \"{other}\"")
+                }
+                ("costs" | "verbose" | "buffers" | "wal" | "settings", _) => {
+                    if is_on(&name, value)? {
+                        return Err(self.refuse(&format!("the option {name} of EXPLAIN")));
+                    }
+                }
+                _ => fail!(SYNTAX, "unrecognized EXPLAIN option \"{name}\""),
+            }
         }
-        Ok(Statement::Explain(self.plannable()?.into()))
+        options.has_timing = timing.unwrap_or(options.analyzes);
+        options.has_summary = summary.unwrap_or(options.analyzes);
+        if options.has_timing && !options.analyzes {
+            fail!(INVALID_PARAMETER, "EXPLAIN option TIMING requires ANALYZE");
+        } else if options.has_summary && !options.analyzes {
+            return Err(self.refuse("the option summary of EXPLAIN without analyze"));
+        }
+        let mut statement = self.plannable()?;
+        if options.analyzes || options.is_json {
+            statement = Statement::Explained(options, statement.into());
+        }
+        Ok(Statement::Explain(statement.into()))
+    }
+
+    fn maintained_table(&mut self) -> Result<Name> {
+        let name = self.name()?;
+        if self.is("(") { Err(self.refuse("a list of columns here")) } else { Ok(name) }
+    }
+
+    /// Parses options with their values in parentheses, or else any of some bare words.
+    fn options(&mut self, words: &[&str]) -> Result<Vec<(String, Option<String>)>> {
+        if self.is("(") && !self.is_query_in_parentheses() {
+            let option = |parser: &mut Self| {
+                let name = parser.label()?;
+                let has_value = !parser.is(",") && !parser.is(")");
+                Ok((name, if has_value { Some(parser.option_value()?) } else { None }))
+            };
+            return self.enclosed(|it| it.list(option));
+        }
+        let mut options = Vec::new();
+        while words.iter().any(|word| self.is(word)) {
+            options.push((self.label()?, None));
+        }
+        Ok(options)
+    }
+}
+
+fn is_on(name: &str, value: Option<String>) -> Result<bool> {
+    match value.map_or(Some(true), |text| parse_bool(&text)) {
+        Some(truth) => Ok(truth),
+        None => fail!(SYNTAX, "{name} requires a Boolean value"),
     }
 }

@@ -3,6 +3,7 @@
 use spanner_values::{Result, fail};
 
 use crate::ast::*;
+use crate::expression::WITHOUT_PARENTHESES;
 use crate::lexer::Token;
 use crate::parser::{MAX_DEPTH, Parser};
 
@@ -42,7 +43,16 @@ impl Parser<'_> {
                 let is_one = self.is("row") || self.is("rows");
                 query.limit = Some(if is_one { Expr::Number("1".into()) } else { self.expr()? });
                 self.choose(&[("rows", ()), ("row", ())]);
-                self.expect("only")?;
+                query.has_ties = self.eat("with ties");
+                if !query.has_ties {
+                    self.expect("only")?;
+                } else if query.order.is_empty() && matches!(query.body, Body::Nested(_)) {
+                    return Err(self.refuse("WITH TIES after a query in parentheses"));
+                } else if query.order.is_empty() {
+                    fail!(SYNTAX, "WITH TIES cannot be specified without ORDER BY clause");
+                } else if let Some(Expr::Null) = query.limit {
+                    fail!(INVALID_LIMIT, "row count cannot be null in FETCH FIRST ... WITH TIES");
+                }
             } else if let Some(clause) = self.locking_clause()? {
                 let is_exclusive = clause.strength >= LockStrength::NoKeyUpdate;
                 query.locking = query.locking.max(Some(is_exclusive));
@@ -130,13 +140,9 @@ impl Parser<'_> {
         }
         select.from = self.tables("from")?;
         select.filter = self.after("where", Self::expr)?;
-        let group = |it: &mut Self| {
-            let is_set =
-                ["rollup (", "cube (", "grouping sets", "( )"].iter().any(|words| it.is(words));
-            if is_set { Err(it.refuse("a grouping set")) } else { it.expr() }
-        };
-        select.groups = self.after("group by", |it| it.list(group))?.unwrap_or_default();
+        self.after("group by", |it| it.group_by(&mut select))?;
         select.having = self.after("having", Self::expr)?;
+        select.windows = self.after("window", |it| it.list(Self::named_window))?.unwrap_or_default();
         Ok(Body::Select(select.into()))
     }
 
@@ -196,6 +202,12 @@ impl Parser<'_> {
         }
         if self.is("rows from") {
             return Err(self.refuse("ROWS FROM"));
+        }
+        if WITHOUT_PARENTHESES.split(' ').any(|name| self.is(name)) {
+            let Expr::Call(call) = self.named()? else {
+                return Err(self.refuse("a precision in FROM"));
+            };
+            return Ok(From::Function(call, self.eat("with ordinality"), self.alias()?));
         }
         self.eat("only");
         let name = self.name()?;

@@ -111,8 +111,11 @@ impl Binder<'_> {
             return Err(Error::unsupported("a subscript of a second dimension"));
         } else if container.ty == Type::Jsonb && bounds.len() == 1 {
             return self.json_subscript(container, index);
+        } else if container.ty == Type::Name && bounds.len() == 1 {
+            let index = self.expr(index).and_then(|it| self.require(it, Type::Int4, "a subscript"))?;
+            return self.apply("name/element", vec![container, Typed::new(index, Type::Int4)]);
         } else if container.ty == Type::Name {
-            return Err(Error::unsupported("a subscript of a name"));
+            return Err(Error::unsupported("a slice of a name"));
         } else if container.ty.element().is_none() {
             fail!(TYPE_MISMATCH, "type {} does not support this subscript", container.ty);
         }

@@ -56,10 +56,51 @@ pub struct Call {
 pub struct Window {
     pub partition: Vec<Expr>,
     pub order: Vec<Order>,
+    /// The end of its `frame`, without any offset.
     pub end: FrameEnd,
+    /// The window of the WINDOW clause that it extends.
+    pub base: Option<String>,
+    /// Whether it is only that name, without parentheses.
+    pub is_bare_name: bool,
+    pub frame: Option<Frame<Expr>>,
 }
 
-/// The last row of a frame, which always begins with its partition.
+/// The rows of its partition that a call with OVER sees. Its offsets have the type `T`.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Frame<T> {
+    pub units: FrameUnits,
+    /// Its start and its end.
+    pub bounds: [FrameBound<T>; 2],
+    pub exclusion: FrameExclusion,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FrameUnits {
+    Rows,
+    Range,
+    Groups,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum FrameBound<T> {
+    /// UNBOUNDED PRECEDING.
+    First,
+    Preceding(T),
+    Current,
+    Following(T),
+    /// UNBOUNDED FOLLOWING.
+    Last,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FrameExclusion {
+    Nothing,
+    Row,
+    Group,
+    Ties,
+}
+
+/// The last row of a frame that has no offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FrameEnd {
     Row,
@@ -84,6 +125,8 @@ pub struct Query {
     /// Whether one of its `locks` is exclusive, if it has any.
     pub locking: Option<bool>,
     pub locks: Vec<LockingClause>,
+    /// Whether its limit is FETCH FIRST WITH TIES.
+    pub has_ties: bool,
 }
 
 /// FOR UPDATE, or a weaker clause of that kind.
@@ -160,6 +203,12 @@ pub struct Select {
     pub filter: Option<Expr>,
     pub groups: Vec<Expr>,
     pub having: Option<Expr>,
+    /// The places in `groups` of the keys of each set, unless one set has them all.
+    pub grouping_sets: Option<Vec<Vec<usize>>>,
+    /// Whether it has GROUP BY DISTINCT.
+    pub has_distinct_sets: bool,
+    /// The WINDOW clause.
+    pub windows: Vec<(String, Window)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -204,6 +253,28 @@ pub struct ExplainOptions {
     pub is_json: bool,
 }
 
+impl<T> Frame<T> {
+    pub fn offsets(&self) -> impl Iterator<Item = &T> {
+        self.bounds.iter().filter_map(FrameBound::offset)
+    }
+}
+
+impl<T> Default for Frame<T> {
+    fn default() -> Self {
+        let bounds = [FrameBound::First, FrameBound::Current];
+        Frame { units: FrameUnits::Range, bounds, exclusion: FrameExclusion::Nothing }
+    }
+}
+
+impl<T> FrameBound<T> {
+    pub fn offset(&self) -> Option<&T> {
+        match self {
+            FrameBound::Preceding(offset) | FrameBound::Following(offset) => Some(offset),
+            FrameBound::First | FrameBound::Current | FrameBound::Last => None,
+        }
+    }
+}
+
 impl std::convert::From<Body> for Query {
     fn from(body: Body) -> Query {
         Query {
@@ -214,6 +285,7 @@ impl std::convert::From<Body> for Query {
             offset: None,
             locking: None,
             locks: Vec::new(),
+            has_ties: false,
         }
     }
 }

@@ -1,0 +1,97 @@
+//! Finds the plans and expressions whose results stay the same throughout a statement.
+
+use spanner_values::{Expr, Volatility};
+
+use super::{Method, Plan, Subquery};
+
+/// The most nodes that one search visits. Plans share their parts, so there can be far more paths.
+const MAX_NODES: usize = 1000;
+
+/// A search for anything that can differ between two runs.
+pub struct Constancy<'a> {
+    subqueries: &'a [Subquery],
+    /// The slots that are given, or that the plan sets itself.
+    slots: Vec<usize>,
+    nodes: usize,
+}
+
+impl<'a> Constancy<'a> {
+    /// Prepares a search that takes the values of these slots as fixed.
+    pub fn given(slots: &[usize], subqueries: &'a [Subquery]) -> Self {
+        Constancy { subqueries, slots: slots.to_vec(), nodes: 0 }
+    }
+
+    /// Returns whether an expression has one value for one row.
+    pub fn holds_for_expr(&mut self, expr: &Expr) -> bool {
+        !expr.contains(&mut |part| match part {
+            Expr::Outer(slot) => !self.slots.contains(slot),
+            Expr::Call(function, _) => function.volatility == Volatility::Volatile,
+            Expr::Subquery(number, _) => !self.holds_for_subquery(*number),
+            _ => false,
+        })
+    }
+
+    /// Returns whether each run of a plan returns the same rows, and has no effect.
+    pub fn holds_for_plan(&mut self, plan: &Plan) -> bool {
+        self.nodes += 1;
+        let exprs: Vec<&Expr> = match plan {
+            _ if self.nodes > MAX_NODES => return false,
+            Plan::Shared(..) | Plan::System(..) => return true,
+            Plan::Working(slot) => return self.slots.contains(slot),
+            Plan::Recursive { slot, .. } => {
+                self.slots.push(*slot);
+                Vec::new()
+            }
+            Plan::Widen(..) | Plan::Distinct(..) | Plan::Set(..) | Plan::Probe(..) => Vec::new(),
+            Plan::Values(rows) => rows.iter().flatten().collect(),
+            Plan::Scan(scan) if scan.lock.is_none() => scan.terms.iter().collect(),
+            Plan::Filter(_, condition) => vec![condition],
+            Plan::Semi(_, join) => vec![&join.term],
+            Plan::Project(_, all) | Plan::Sort(_, _, all) | Plan::Expand { calls: all, .. } => {
+                all.iter().collect()
+            }
+            Plan::Limit(_, counts) | Plan::Ties(_, _, counts) => counts.iter().collect(),
+            Plan::Window(_, window) => window.inputs.iter().chain(window.frame.offsets()).collect(),
+            Plan::Group(_, grouping, _) => {
+                let calls = grouping.aggregates.iter();
+                let inputs = calls.flat_map(|it| it.inputs.iter().chain(&it.filter));
+                grouping.keys.iter().chain(inputs).collect()
+            }
+            Plan::Join(join) => {
+                let mut exprs = Vec::from_iter(&join.condition);
+                match &join.method {
+                    Method::Hash { side, .. } => exprs.extend(side.keys.iter().chain(&side.values)),
+                    Method::Lookup(_) => {}
+                    Method::Lateral(captures) => {
+                        self.slots.extend(captures.iter().map(|(slot, _)| slot));
+                        exprs.extend(captures.iter().map(|(_, value)| value));
+                    }
+                }
+                exprs
+            }
+            _ => return false,
+        };
+        exprs.into_iter().all(|expr| self.holds_for_expr(expr))
+            && plan.inputs().iter().all(|input| self.holds_for_plan(input))
+    }
+
+    fn holds_for_subquery(&mut self, number: usize) -> bool {
+        let Some(subquery) = self.subqueries.get(number) else { return false };
+        self.slots.extend(&subquery.slots);
+        !subquery.is_correlated || subquery.is_pure || self.holds_for_plan(&subquery.plan)
+    }
+}
+
+/// Returns whether some row could make an expression fail. An operation on no column fails for all
+/// rows or for none.
+pub fn may_fail(expr: &Expr) -> bool {
+    let is_safe = match expr {
+        Expr::Subquery(..) | Expr::Record(..) => false,
+        Expr::Column(_) | Expr::Compare(..) | Expr::Any(..) | Expr::Distinct(_) => true,
+        Expr::And(_) | Expr::Or(_) | Expr::Not(_) | Expr::IsNull(_) | Expr::Coalesce(_) => true,
+        Expr::Cast(from, to, _) if from.is_stored_as(*to) => true,
+        Expr::Cast(from, to, _) if from.is_string() && to.is_string() => true,
+        _ => expr.columns().is_empty(),
+    };
+    !is_safe || expr.arguments().iter().any(may_fail)
+}

@@ -1,0 +1,114 @@
+//! Estimates the share of rows that pass a term. It takes values to be uniform and independent.
+
+use spanner_values::{Comparison, Expr, Value};
+
+use super::access::StoredTable;
+use super::rewrite::bare_column;
+use super::{Plan, Subquery};
+
+/// The assumed number of rows of a table without statistics.
+pub const ASSUMED_ROWS: f64 = 1e4;
+
+/// The assumed numbers of rows of other sources, and of elements of an array.
+const SOURCE_ROWS: f64 = 1e3;
+const SERIES_ROWS: f64 = 100.0;
+const ARRAY_LENGTH: f64 = 3.0;
+
+/// The assumed shares of rows that pass a term, if no statistics tell more.
+const EQUAL_SHARE: f64 = 0.01;
+const RANGE_SHARE: f64 = 0.3;
+const PATTERN_SHARE: f64 = 0.1;
+const OTHER_SHARE: f64 = 0.5;
+
+/// No term is assumed to reject all rows.
+const MIN_SHARE: f64 = 1e-9;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Estimate {
+    pub rows: f64,
+    /// The work for all rows. Scanning one row of a table costs 1.
+    pub cost: f64,
+}
+
+/// Knows the columns of some tables.
+pub struct Estimator<'a> {
+    pub tables: Vec<&'a StoredTable>,
+    pub subqueries: &'a [Subquery],
+}
+
+impl Estimate {
+    /// Returns the estimate of a source that was planned on its own, such as a query of WITH.
+    pub(super) fn assumed(plan: &Plan) -> Estimate {
+        let rows = match plan {
+            Plan::Values(rows) => rows.len().max(1) as f64,
+            Plan::Expand { .. } | Plan::Working(_) => SERIES_ROWS,
+            _ => SOURCE_ROWS,
+        };
+        Estimate { rows, cost: rows }
+    }
+
+    /// Returns the estimate for a share of its rows.
+    pub(super) fn filtered(self, share: f64) -> Estimate {
+        Estimate { rows: (self.rows * share).max(1.0), cost: self.cost }
+    }
+}
+
+impl Estimator<'_> {
+    /// Returns the share of rows that pass all terms.
+    pub fn share_of_all<'e>(&self, terms: impl IntoIterator<Item = &'e Expr>) -> f64 {
+        terms.into_iter().map(|term| self.share(term)).product()
+    }
+
+    pub fn share(&self, term: &Expr) -> f64 {
+        let share = match term {
+            Expr::Compare(Comparison::Equal, pair) => self.equal_share(&pair[..]),
+            Expr::Compare(Comparison::NotEqual, pair) => 1.0 - self.equal_share(&pair[..]),
+            Expr::Compare(..) => RANGE_SHARE,
+            Expr::Any(Comparison::Equal, _, pair) => {
+                let share = self.equal_share(&pair[..1]) * array_length(&pair[1], self.subqueries);
+                share.min(OTHER_SHARE)
+            }
+            Expr::IsNull(tested) => self.null_share(tested).unwrap_or(OTHER_SHARE),
+            Expr::Call(function, _) if function.name.starts_with("~~") => PATTERN_SHARE,
+            Expr::Not(inner) => 1.0 - self.share(inner),
+            Expr::And(terms) => self.share_of_all(terms),
+            Expr::Or(arms) => 1.0 - arms.iter().map(|it| 1.0 - self.share(it)).product::<f64>(),
+            _ => OTHER_SHARE,
+        };
+        share.clamp(MIN_SHARE, 1.0)
+    }
+
+    /// Returns the number of different values of an expression, if it is a column of a table.
+    pub fn distinct(&self, expr: &Expr) -> Option<f64> {
+        let (table, column) = self.find(expr)?;
+        Some(match table.column(column) {
+            _ if table.is_unique(column) => table.rows(),
+            Some(figures) => figures.distinct.max(1.0),
+            None => 1.0 / EQUAL_SHARE,
+        })
+    }
+
+    fn equal_share(&self, sides: &[Expr]) -> f64 {
+        let distinct = sides.iter().filter_map(|side| self.distinct(side)).reduce(f64::max);
+        distinct.map_or(EQUAL_SHARE, f64::recip)
+    }
+
+    fn null_share(&self, expr: &Expr) -> Option<f64> {
+        let (table, column) = self.find(expr)?;
+        Some(table.column(column)?.nulls / table.rows())
+    }
+
+    fn find(&self, expr: &Expr) -> Option<(&StoredTable, usize)> {
+        let column = bare_column(expr)?;
+        Some((self.tables.iter().find(|table| table.columns.contains(&column))?, column))
+    }
+}
+
+pub fn array_length(array: &Expr, subqueries: &[Subquery]) -> f64 {
+    match array {
+        Expr::Constant(Value::Array(elements), _) => elements.len().max(1) as f64,
+        Expr::Array(_, elements) => elements.len().max(1) as f64,
+        Expr::Subquery(number, _) => subqueries.get(*number).map_or(1.0, |it| it.estimate.rows),
+        _ => ARRAY_LENGTH,
+    }
+}

@@ -1,0 +1,98 @@
+//! The items of a FROM clause, each with the conditions that concern it alone.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use spanner_values::{Error, Expr, Result};
+
+use super::access::{Path, StoredTable, Wanted};
+use super::estimate::{Estimate, Estimator};
+use super::rewrite::contains;
+use super::{Plan, SortKey, Subquery};
+
+/// A set of items, with one bit for each.
+pub type ItemSet = u128;
+
+pub struct Item {
+    pub input: Input,
+    pub columns: Vec<Range<usize>>,
+    /// The slots that a lateral item reads, and their values.
+    pub captures: Vec<(usize, Expr)>,
+    /// If it is the right side of a left join, the terms of ON that read other items.
+    pub on: Option<Vec<Expr>>,
+    /// The terms that read only its own columns.
+    pub terms: Vec<Expr>,
+    /// The estimate for reading it alone.
+    pub estimate: Estimate,
+    /// Its rows before those terms.
+    pub all_rows: f64,
+}
+
+pub enum Input {
+    Table(StoredTable),
+    /// A plan of wide rows.
+    Planned(Arc<Plan>),
+}
+
+/// A plan of wide rows.
+pub struct Planned {
+    pub plan: Plan,
+    pub estimate: Estimate,
+    /// Whether the rows have the order that was wanted.
+    pub is_ordered: bool,
+}
+
+impl Item {
+    pub fn table(&self) -> Option<&StoredTable> {
+        if let Input::Table(table) = &self.input { Some(table) } else { None }
+    }
+
+    /// Returns the columns that an expression reads.
+    pub fn used_columns(&self, used: &[bool]) -> Vec<usize> {
+        self.columns.iter().cloned().flatten().filter(|column| used[*column]).collect()
+    }
+
+    pub fn estimator<'a>(&'a self, subqueries: &'a [Subquery]) -> Estimator<'a> {
+        Estimator { tables: Vec::from_iter(self.table()), subqueries }
+    }
+
+    /// Returns a path that finds the rows of its table for a row with the known columns.
+    pub fn lookup(
+        &self,
+        links: &[&Expr],
+        known: &[Range<usize>],
+        subqueries: &[Subquery],
+    ) -> Option<Path> {
+        let terms = Vec::from_iter(links.iter().copied().chain(&self.terms));
+        let is_known = &|column| contains(known, column);
+        let path = self.table()?.best_path(Wanted { terms: &terms, is_known, order: &[], subqueries });
+        path.is_lookup().then_some(path)
+    }
+}
+
+/// Returns the best path for a table that is read on its own.
+pub fn own_path(
+    table: &StoredTable,
+    terms: &[Expr],
+    order: &[(Expr, SortKey)],
+    subqueries: &[Subquery],
+) -> Path {
+    let terms = Vec::from_iter(terms);
+    table.best_scan(Wanted { terms: &terms, is_known: &|_| false, order, subqueries })
+}
+
+/// Returns the items whose columns an expression reads.
+pub fn items_of(expr: &Expr, items: &[Item]) -> ItemSet {
+    let mut set = 0;
+    for column in expr.columns() {
+        // A column of no item makes the expression wait for ever.
+        let index = items.iter().position(|item| contains(&item.columns, column));
+        set |= index.map_or(ItemSet::MAX, |index| 1 << index);
+    }
+    set
+}
+
+/// Fails if a set cannot hold so many items.
+pub fn check_count(items: usize) -> Result<()> {
+    if items < ItemSet::BITS as usize { Ok(()) } else { Err(Error::unsupported("so many joins")) }
+}

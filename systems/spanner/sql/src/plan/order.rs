@@ -1,0 +1,191 @@
+//! Orders the items of a FROM clause by cost.
+//!
+//! Each join adds one item to the rows so far. From a first item, the search always adds the one
+//! that costs least, among those that a condition links to the rows. It tries every first item.
+
+use std::ops::Range;
+
+use spanner_values::{Comparison, Error, Expr, Result};
+
+use super::estimate::{Estimate, Estimator};
+use super::items::{Item, ItemSet, items_of, own_path};
+use super::rewrite::is_volatile;
+use super::{SortKey, Subquery};
+
+/// With more items, only the smallest one is tried first. The work grows with their cube.
+const MAX_SEARCHED_ITEMS: usize = 10;
+
+/// The costs of putting a row into a hash table, of sorting it, and of one read in a batch.
+const HASH_COST: f64 = 2.0;
+const SORT_COST: f64 = 1.0;
+pub const LOOKUP_COST: f64 = 3.0;
+
+/// A join that changes from lookups to a hash table costs this many times the table alone.
+const CHANGE_FACTOR: f64 = 2.0;
+
+/// Estimates stay below this, so that they can be compared.
+const MAX_ROWS: f64 = 1e30;
+
+/// The order in which rows are wanted, and how many of them.
+pub struct Goal {
+    pub order: Vec<(Expr, SortKey)>,
+    pub rows: f64,
+}
+
+/// An item, and the estimate for all items up to it.
+#[derive(Clone, Copy)]
+pub struct Step {
+    pub item: usize,
+    pub estimate: Estimate,
+    /// The part of the cost that comes before the first row.
+    startup: f64,
+}
+
+pub struct JoinSearch<'a> {
+    items: &'a [Item],
+    /// Each term of an inner join or of WHERE, with the items that it reads.
+    terms: Vec<(&'a Expr, ItemSet)>,
+    /// For each item, those that must precede it.
+    needs: Vec<ItemSet>,
+    estimator: Estimator<'a>,
+}
+
+impl Goal {
+    pub const ALL: Goal = Goal { order: Vec::new(), rows: f64::INFINITY };
+}
+
+impl<'a> JoinSearch<'a> {
+    pub fn new(items: &'a [Item], terms: &'a [Expr], subqueries: &'a [Subquery]) -> Self {
+        let needs_of = |(index, item): (usize, &Item)| {
+            let on = item.on.iter().flatten();
+            // A volatile condition runs for each row of the left side, as it was written.
+            let earlier = if on.clone().any(is_volatile) { (1 << index) - 1 } else { 0 };
+            let exprs = on.chain(item.captures.iter().map(|(_, value)| value));
+            exprs.fold(earlier, |set: ItemSet, it| set | items_of(it, items)) & !(1 << index)
+        };
+        let steady = terms.iter().filter(|term| !is_volatile(term));
+        JoinSearch {
+            items,
+            terms: steady.map(|term| (term, items_of(term, items))).collect(),
+            needs: items.iter().enumerate().map(needs_of).collect(),
+            estimator: Estimator { tables: items.iter().filter_map(Item::table).collect(), subqueries },
+        }
+    }
+
+    /// Returns the cheapest order that it finds.
+    pub fn best_order(&self, goal: &Goal) -> Result<Vec<Step>> {
+        let may_lead = |index: &usize| {
+            self.items[*index].on.is_none() && self.items[*index].captures.is_empty()
+        };
+        let mut firsts = Vec::from_iter((0..self.items.len()).filter(may_lead));
+        if self.items.len() > MAX_SEARCHED_ITEMS {
+            firsts.sort_by(|a, b| self.items[*a].estimate.rows.total_cmp(&self.items[*b].estimate.rows));
+            firsts.truncate(1);
+        }
+        let orders = firsts.into_iter().filter_map(|first| self.order_from(first));
+        let priced = orders.map(|steps| (self.total_cost(&steps, goal), steps));
+        let best = priced.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, steps)| steps);
+        best.ok_or_else(|| Error::unsupported("a lateral reference in this join"))
+    }
+
+    fn order_from(&self, first: usize) -> Option<Vec<Step>> {
+        let mut joined: ItemSet = 1 << first;
+        let mut known = self.items[first].columns.clone();
+        let share = self.estimator.share_of_all(self.new_terms(0, first));
+        let estimate = self.items[first].estimate.filtered(share);
+        let mut steps = vec![Step { item: first, estimate, startup: 0.0 }];
+        while steps.len() < self.items.len() {
+            let is_ready = |it: &usize| joined & 1 << it == 0 && self.needs[*it] & !joined == 0;
+            let mut ready = Vec::from_iter((0..self.items.len()).filter(is_ready));
+            if ready.iter().any(|item| self.is_linked(joined, *item)) {
+                ready.retain(|item| self.is_linked(joined, *item));
+            }
+            let last = steps[steps.len() - 1];
+            let choices = ready.into_iter().map(|item| self.step(last, joined, &known, item));
+            let next = choices.min_by(|a, b| a.estimate.cost.total_cmp(&b.estimate.cost))?;
+            joined |= 1 << next.item;
+            known.extend_from_slice(&self.items[next.item].columns);
+            steps.push(next);
+        }
+        Some(steps)
+    }
+
+    /// Returns the cost of the rows that are wanted. Rows that need no sort come one by one.
+    fn total_cost(&self, steps: &[Step], goal: &Goal) -> f64 {
+        let Step { estimate, startup, .. } = steps[steps.len() - 1];
+        if steps.len() == 1 {
+            return estimate.cost;
+        }
+        let first = &self.items[steps[0].item];
+        let is_ordered = goal.order.is_empty()
+            || first.table().is_some_and(|table| {
+                own_path(table, &first.terms, &goal.order, self.estimator.subqueries).is_ordered
+            });
+        if is_ordered {
+            startup + (estimate.cost - startup) * (goal.rows / estimate.rows).min(1.0)
+        } else {
+            estimate.cost + estimate.rows * SORT_COST
+        }
+    }
+
+    /// Returns the terms that can be tested once an item is joined.
+    fn new_terms(&self, joined: ItemSet, item: usize) -> Vec<&'a Expr> {
+        let is_new = |set: ItemSet| set & 1 << item != 0 && set & !(joined | 1 << item) == 0;
+        self.terms.iter().filter(|(_, set)| is_new(*set)).map(|(term, _)| *term).collect()
+    }
+
+    /// Returns whether joining an item is no cross product.
+    fn is_linked(&self, joined: ItemSet, item: usize) -> bool {
+        let links = |set: ItemSet| set & !joined == 1 << item && set & joined != 0;
+        self.needs[item] != 0 || self.terms.iter().any(|(_, set)| links(*set))
+    }
+
+    fn step(&self, last: Step, joined: ItemSet, known: &[Range<usize>], index: usize) -> Step {
+        let item = &self.items[index];
+        let left_rows = last.estimate.rows;
+        let new_terms = self.new_terms(joined, index);
+        let links = item.on.as_ref().map_or(new_terms.clone(), |on| on.iter().collect());
+        let pairs = left_rows * item.estimate.rows;
+        let (equal_share, other_share) = self.link_shares(&links, index);
+        let mut rows = pairs * equal_share * other_share;
+        if item.on.is_some() {
+            rows = rows.max(left_rows) * self.estimator.share_of_all(new_terms);
+        }
+        let build = item.estimate.cost + item.estimate.rows * HASH_COST;
+        let hashed = build + left_rows + pairs * equal_share;
+        let lookup = item.table().zip(item.lookup(&links, known, self.estimator.subqueries));
+        let (cost, startup) = match lookup {
+            Some((table, path)) => {
+                let lookups = left_rows * (LOOKUP_COST + table.cost(&path));
+                (lookups.min(hashed + build * (CHANGE_FACTOR - 1.0)), 0.0)
+            }
+            None if item.captures.is_empty() => (hashed, build),
+            None => (left_rows * item.estimate.cost, 0.0),
+        };
+        let rows = rows.clamp(1.0, MAX_ROWS);
+        let estimate = Estimate { rows, cost: last.estimate.cost + cost + rows };
+        Step { item: index, estimate, startup: last.startup + startup }
+    }
+
+    /// Returns the shares of pairs that pass the equalities of a join, and its other terms.
+    fn link_shares(&self, links: &[&Expr], index: usize) -> (f64, f64) {
+        let mut other_share = 1.0;
+        let mut by_item = vec![1.0; self.items.len()];
+        for term in links {
+            let others = items_of(term, self.items) & !(1 << index);
+            let other = others.trailing_zeros() as usize;
+            match term {
+                Expr::Compare(Comparison::Equal, pair) if other < self.items.len() => {
+                    let fewer_rows = self.items[index].all_rows.min(self.items[other].all_rows);
+                    let distinct = |it| self.estimator.distinct(it).unwrap_or(fewer_rows);
+                    let share = distinct(&pair[0]).max(distinct(&pair[1])).recip();
+                    // Several equalities with one table tend to be one foreign key.
+                    let before: f64 = by_item[other];
+                    by_item[other] = (before * share).max(before.min(share).min(fewer_rows.recip()));
+                }
+                _ => other_share *= self.estimator.share(term),
+            }
+        }
+        (by_item.into_iter().product(), other_share)
+    }
+}

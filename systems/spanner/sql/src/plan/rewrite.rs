@@ -1,0 +1,143 @@
+//! Rewrites a FROM clause as a list of items that can be joined in many orders, and simple terms.
+
+use std::ops::Range;
+
+use spanner_values::{Expr, Volatility};
+
+use super::Tree;
+
+/// The most terms of an arm that are sought in the other arms of an OR.
+const MAX_COMMON_TERMS: usize = 64;
+
+/// A part of a FROM clause that is joined as a whole.
+pub struct Part {
+    pub tree: Tree,
+    /// If it is the right side of a left join, the terms of that join's ON.
+    pub on: Option<Vec<Expr>>,
+}
+
+/// Splits a tree into parts, and adds the conditions of its inner joins to `terms`.
+///
+/// A left join commutes with the inner joins of its left side, and with those around it: its right
+/// side only has to follow the parts that its condition reads.
+pub fn flatten(tree: Tree, terms: &mut Vec<Expr>) -> Vec<Part> {
+    let mut parts = Vec::new();
+    add_parts(tree, terms, &mut parts);
+    parts
+}
+
+/// Returns the terms of a conjunction. A term that all arms of an OR have becomes one of them.
+pub fn simplify(terms: Vec<Expr>) -> Vec<Expr> {
+    terms.into_iter().flat_map(Expr::into_terms).flat_map(factor).collect()
+}
+
+/// Returns the arms of nested ORs, or else the expression itself.
+pub fn arms(expr: &Expr) -> Vec<&Expr> {
+    if let Expr::Or(all) = expr { all.iter().flat_map(arms).collect() } else { vec![expr] }
+}
+
+/// Returns the terms of nested ANDs, or else the expression itself.
+pub fn conjuncts(expr: &Expr) -> Vec<&Expr> {
+    if let Expr::And(all) = expr { all.iter().flat_map(conjuncts).collect() } else { vec![expr] }
+}
+
+pub fn is_volatile(expr: &Expr) -> bool {
+    expr.volatility() == Volatility::Volatile
+}
+
+pub fn contains(columns: &[Range<usize>], column: usize) -> bool {
+    columns.iter().any(|range| range.contains(&column))
+}
+
+/// Returns whether an expression can be computed from these columns alone. A volatile one must
+/// wait for the whole row.
+pub fn is_within(expr: &Expr, columns: &[Range<usize>]) -> bool {
+    let is_outside = &mut |part: &Expr| match part {
+        Expr::Column(column) => !contains(columns, *column),
+        Expr::Call(function, _) => function.volatility == Volatility::Volatile,
+        _ => false,
+    };
+    !expr.contains(is_outside)
+}
+
+/// Returns the column that an expression is, perhaps after casts.
+pub fn bare_column(expr: &Expr) -> Option<usize> {
+    match expr {
+        Expr::Column(column) => Some(*column),
+        Expr::Cast(_, _, inner) => bare_column(inner),
+        _ => None,
+    }
+}
+
+fn add_parts(tree: Tree, terms: &mut Vec<Expr>, parts: &mut Vec<Part>) {
+    match tree {
+        Tree::Inner(items, own) => {
+            // The terms above a left join can make it an inner one, so they are added first. Those
+            // below are tested first.
+            let above = terms.len();
+            terms.extend(simplify(own));
+            let below = terms.len();
+            for item in items {
+                add_parts(item, terms, parts);
+            }
+            terms[above..].rotate_left(below - above);
+        }
+        Tree::Outer { is_full: false, pair, terms: on } => {
+            let [left, right] = *pair;
+            let nullable = right.columns();
+            let is_inner = terms.iter().any(|term| rejects_nulls(term, &nullable));
+            if has_volatile_term(&left) {
+                // Such a term must run once for each row of the left side.
+                parts.push(Part { tree: left, on: None });
+            } else {
+                add_parts(left, terms, parts);
+            }
+            if is_inner {
+                add_parts(Tree::Inner(vec![right], on), terms, parts);
+            } else {
+                parts.push(Part { tree: right, on: Some(simplify(on)) });
+            }
+        }
+        tree => parts.push(Part { tree, on: None }),
+    }
+}
+
+/// Returns whether a term is never true if these columns are NULL.
+fn rejects_nulls(term: &Expr, columns: &[Range<usize>]) -> bool {
+    let is_null = |expr: &Expr| bare_column(expr).is_some_and(|it| contains(columns, it));
+    match term {
+        Expr::Compare(_, pair) => pair.iter().any(is_null),
+        Expr::Any(_, _, pair) => is_null(&pair[0]),
+        Expr::Not(inner) => matches!(&**inner, Expr::IsNull(tested) if is_null(tested)),
+        _ => false,
+    }
+}
+
+fn has_volatile_term(tree: &Tree) -> bool {
+    let (inputs, terms) = match tree {
+        Tree::Leaf { .. } => return false,
+        Tree::Inner(items, terms) => (&items[..], terms),
+        Tree::Outer { pair, terms, .. } => (&pair[..], terms),
+    };
+    terms.iter().any(is_volatile) || inputs.iter().any(has_volatile_term)
+}
+
+/// Rewrites `(a AND b) OR (a AND c)` as `a` and `b OR c`.
+fn factor(term: Expr) -> Vec<Expr> {
+    let all = Vec::from_iter(arms(&term).into_iter().map(conjuncts));
+    let [first, others @ ..] = &all[..] else { return vec![term] };
+    if others.is_empty() {
+        return vec![term];
+    }
+    let mut common = Vec::from_iter(first.iter().copied().take(MAX_COMMON_TERMS));
+    common.retain(|it| !is_volatile(it) && others.iter().all(|arm| arm.contains(it)));
+    if common.is_empty() {
+        return vec![term];
+    }
+    let rest_of = |arm: &Vec<&Expr>| {
+        Expr::all_of(arm.iter().filter(|it| !common.contains(it)).copied().cloned().collect())
+    };
+    // An arm with nothing else makes the rest true.
+    let rest: Option<Vec<Expr>> = all.iter().map(rest_of).collect();
+    common.into_iter().cloned().chain(rest.map(Expr::Or)).collect()
+}

@@ -1,0 +1,285 @@
+//! Keeps subqueries from reading a whole table for each row.
+//!
+//! A read within a subquery whose terms equate its rows with values of the enclosing query becomes
+//! a *probe*, which can change to a hash table. That needs no rewriting of the subquery, so it suits
+//! every kind, with aggregates and NULLs. EXISTS and IN among the terms of WHERE also become
+//! semi-joins, which probe for a batch of rows in one call.
+
+use std::sync::Arc;
+
+use spanner_values::{Comparison, Expr, Result};
+
+use super::access::{Path, StoredTable};
+use super::dependence::{Constancy, may_fail};
+use super::estimate::Estimate;
+use super::items::{Input, Item, own_path};
+use super::order::{Goal, LOOKUP_COST};
+use super::rewrite::{is_volatile, is_within};
+use super::{
+    HashSide, Plan, Planner, Query, Search, SemiJoin, SortKey, Source, Subquery, SubqueryKind, Tree,
+};
+
+/// The cost of a read that needs a call of its own.
+const CALL_COST: f64 = 30.0;
+
+/// A table is read by the values of a subquery of EXISTS only if that is this many times cheaper.
+const MIN_GAIN: f64 = 4.0;
+
+impl Planner<'_> {
+    /// Adds a subquery to the statement, and returns its number.
+    pub fn add_subquery(&mut self, mut subquery: Subquery) -> usize {
+        let mut constancy = Constancy::given(&subquery.slots, self.subqueries);
+        subquery.is_pure = constancy.holds_for_plan(&subquery.plan);
+        self.subqueries.push(subquery);
+        self.subqueries.len() - 1
+    }
+
+    /// Plans the search for one value in a subquery of IN, if it is the same as a test of all rows.
+    /// `outputs` are converted for the comparison, and `slots` will hold the value.
+    pub fn search(
+        &mut self,
+        query: &Query,
+        outputs: Vec<Expr>,
+        slots: Vec<usize>,
+        captured: &[usize],
+    ) -> Result<Option<Search>> {
+        let is_whole_row = |keys: &Vec<usize>| keys.iter().copied().eq(0..query.shown);
+        if !query.is_plain() || !query.distinct.as_ref().is_none_or(is_whole_row) {
+            return Ok(None);
+        }
+        let is_nullable = query.outputs[..query.shown].iter().any(|it| may_be_null(it, &query.from));
+        let equality = |(output, slot): (Expr, &usize)| {
+            Expr::Compare(Comparison::Equal, [output, Expr::Outer(*slot)].into())
+        };
+        let terms = outputs.into_iter().zip(&slots).map(equality).collect();
+        let from = Tree::Inner(vec![query.from.clone()], terms);
+        let goal = Goal { order: Vec::new(), rows: 1.0 };
+        let planned = self.tree(from, Vec::new(), &query.used, &goal)?;
+        let mut constancy = Constancy::given(&[captured, &slots].concat(), self.subqueries);
+        let is_steady = constancy.holds_for_plan(&planned.plan);
+        let plan = Arc::new(planned.plan);
+        Ok(is_steady.then_some(Search { plan, estimate: planned.estimate, slots, is_nullable }))
+    }
+
+    /// Removes the terms that are better tested above a read with this path, which gives about
+    /// `rows` rows.
+    pub(super) fn take_late_terms(
+        &mut self,
+        terms: &mut Vec<Expr>,
+        path: Option<&Path>,
+        rows: f64,
+    ) -> Vec<Expr> {
+        let is_sought = |term: &Expr| {
+            term.contains(&mut |part| {
+                matches!(part, Expr::Subquery(..))
+                    && path.is_some_and(|path| path.seeks(&mut |value| value == part))
+            })
+        };
+        let is_cheaper_by_search = |term: &Expr| {
+            let Some(join) = self.semi_join(term) else { return false };
+            let Subquery { estimate, search: Some(search), .. } = &self.subqueries[join.subquery]
+            else {
+                return false;
+            };
+            let call = if let Plan::Probe(..) = *search.plan { LOOKUP_COST } else { CALL_COST };
+            rows * (call + search.estimate.cost) < estimate.cost
+        };
+        let is_late = |term: &mut Expr| {
+            let is_for_rows = has_row_subquery(term) || is_cheaper_by_search(term);
+            is_for_rows && !term.columns().is_empty() && !is_sought(term)
+        };
+        terms.extract_if(.., is_late).collect()
+    }
+
+    /// Tests terms on the rows of a plan: the plain ones, then semi-joins, then other subqueries.
+    pub(super) fn test_subqueries(&mut self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
+        let (mut plain, mut joins, mut others) = (Vec::new(), Vec::new(), Vec::new());
+        for term in terms {
+            // Each semi-join makes the plan one level deeper.
+            const MAX_SEMI_JOINS: usize = 4;
+            match self.semi_join(&term) {
+                _ if !has_row_subquery(&term) && term.columns().is_empty() => plain.push(term),
+                Some(join) if joins.len() < MAX_SEMI_JOINS => joins.push(join),
+                _ if has_row_subquery(&term) => others.push(term),
+                _ => plain.push(term),
+            }
+        }
+        plan = plan.filter(plain);
+        for join in joins {
+            plan = Plan::Semi(plan.into(), join.into());
+        }
+        plan.filter(others)
+    }
+
+    /// Returns the hash table of an item whose terms equate it with values of an enclosing query.
+    pub(super) fn probe_side(
+        &mut self,
+        item: &Item,
+        path: Option<&Path>,
+        used: &[bool],
+        goal: &Goal,
+    ) -> Option<HashSide> {
+        let is_outer = &mut |part: &Expr| matches!(part, Expr::Outer(_));
+        let mut pairs = Vec::new();
+        for term in &item.terms {
+            let Expr::Compare(Comparison::Equal, pair) = term else { continue };
+            for (key, value) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
+                if !key.columns().is_empty() && is_within(value, &[]) && value.contains(is_outer) {
+                    pairs.push((key.clone(), value.clone()));
+                }
+            }
+        }
+        let is_ordered = path.is_some_and(|it| it.is_ordered);
+        let order = if is_ordered { &goal.order[..] } else { &[] };
+        let is_indexed = path.is_some_and(|it| it.seeks(is_outer));
+        self.optional_side(item, pairs, order, used, is_indexed)
+    }
+
+    /// Returns a hash table that can replace the repeated reads of an item, with rows in an order.
+    /// Each pair is a key and its wanted value.
+    ///
+    /// The table holds rows that the statement may never ask for. So it leaves each term that could
+    /// fail to the rows that are found.
+    pub(super) fn optional_side(
+        &mut self,
+        item: &Item,
+        mut pairs: Vec<(Expr, Expr)>,
+        order: &[(Expr, SortKey)],
+        used: &[bool],
+        is_indexed: bool,
+    ) -> Option<HashSide> {
+        let is_fixed = |expr: &Expr| Constancy::given(&[], self.subqueries).holds_for_expr(expr);
+        let has_subquery = |expr: &Expr| expr.contains(&mut |it| matches!(it, Expr::Subquery(..)));
+        pairs.retain(|(key, value)| is_fixed(key) && !has_subquery(key) && !has_subquery(value));
+        if pairs.is_empty() {
+            return None;
+        }
+        let (early, terms): (Vec<Expr>, Vec<Expr>) =
+            item.terms.iter().cloned().partition(|term| is_fixed(term) && !may_fail(term));
+        let rows = item.all_rows * item.estimator(self.subqueries).share_of_all(&early);
+        let (plan, cost) = match &item.input {
+            Input::Table(table) => {
+                let path = own_path(table, &early, order, self.subqueries);
+                if table.lock.is_some() || !order.is_empty() && !path.is_ordered {
+                    return None;
+                }
+                let cost = table.cost(&path);
+                (Plan::Scan(table.scan(path, early, used)), cost)
+            }
+            Input::Planned(plan) if Constancy::given(&[], self.subqueries).holds_for_plan(plan) => {
+                (Plan::Filter(plan.clone(), Expr::And(early)), item.estimate.cost)
+            }
+            Input::Planned(_) => return None,
+        };
+        self.basis.has_choice = true;
+        let (keys, values) = pairs.into_iter().unzip();
+        let estimate = Estimate { rows: rows.max(1.0), cost };
+        let (columns, width) = (item.used_columns(used), used.len());
+        Some(HashSide { plan: plan.into(), estimate, keys, values, terms, columns, width, is_indexed })
+    }
+
+    /// Adds `key IN (SELECT ..)` to a table's terms where an EXISTS implies that, and an index then
+    /// finds the few rows that it can hold for.
+    pub(super) fn add_implied_sets(&mut self, table: &StoredTable, terms: &mut Vec<Expr>, pool: &[Expr]) {
+        for term in pool {
+            let Expr::Subquery(..) = term else { continue };
+            let Some((value, set)) = self.implied_set(term, table) else { continue };
+            let before = table.cost(&own_path(table, terms, &[], self.subqueries));
+            let set_cost = set.estimate.cost;
+            let array = Expr::Subquery(self.add_subquery(set), Vec::new());
+            terms.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
+            let after = table.cost(&own_path(table, terms, &[], self.subqueries));
+            if (set_cost + after * LOOKUP_COST) * MIN_GAIN > before {
+                terms.pop();
+                self.subqueries.pop();
+            }
+        }
+    }
+
+    /// Returns a value of a table's row, and a set that has it whenever a term of EXISTS is true.
+    fn implied_set(&self, term: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
+        let join = self.semi_join(term).filter(|it| self.subqueries[it.subquery].search.is_none())?;
+        let Plan::Probe(_, side) = &*join.plan else { return None };
+        let Plan::Scan(_) = *side.plan else { return None };
+        let (key, value) = side.keys.iter().zip(&side.values).find_map(|(key, value)| {
+            let place = join.slots.iter().position(|slot| *value == Expr::Outer(*slot))?;
+            let value = &join.arguments[place];
+            let is_own = is_within(value, std::slice::from_ref(&table.columns));
+            (is_own && !may_fail(key)).then(|| (key.clone(), value.clone()))
+        })?;
+        let set = Subquery {
+            kind: SubqueryKind::Set,
+            plan: Plan::Project(side.plan.clone(), vec![key]).into(),
+            estimate: side.estimate,
+            slots: Vec::new(),
+            is_correlated: false,
+            is_pure: true,
+            search: None,
+        };
+        Some((value, set))
+    }
+
+    /// Returns the semi-join that a term of EXISTS or IN, or its negation, can become.
+    fn semi_join(&self, term: &Expr) -> Option<SemiJoin> {
+        let (is_anti, test) = if let Expr::Not(inner) = term { (true, &**inner) } else { (false, term) };
+        let (number, arguments) = match test {
+            Expr::Subquery(number, arguments) => (*number, arguments.clone()),
+            Expr::Any(Comparison::Equal, _, pair) => {
+                let [value, Expr::Subquery(number, arguments)] = &**pair else { return None };
+                (*number, [&arguments[..], std::slice::from_ref(value)].concat())
+            }
+            _ => return None,
+        };
+        let subquery = self.subqueries.get(number)?;
+        let mut slots = subquery.slots.clone();
+        let mut counts = Vec::new();
+        let mut nullable = 0;
+        let plan = match &subquery.search {
+            _ if is_volatile(term) => return None,
+            // NOT IN is unknown for every value that is absent, once the subquery has a NULL.
+            Some(search) if is_anti && search.is_nullable => return None,
+            Some(search) => {
+                slots.extend(&search.slots);
+                nullable = if is_anti { search.slots.len() } else { 0 };
+                &search.plan
+            }
+            None if subquery.kind == SubqueryKind::Exists => find_probe(&subquery.plan, &mut counts)?,
+            None => return None,
+        };
+        let (term, plan) = (term.clone(), plan.clone());
+        Some(SemiJoin { is_anti, term, subquery: number, plan, slots, arguments, counts, nullable })
+    }
+}
+
+/// Returns whether a term has a subquery that depends on the row.
+pub fn has_row_subquery(term: &Expr) -> bool {
+    term.contains(&mut |part| matches!(part, Expr::Subquery(..)) && !part.columns().is_empty())
+}
+
+/// Returns the probe that has rows exactly if a plan has, unless the counts of its LIMIT forbid.
+fn find_probe<'a>(plan: &'a Arc<Plan>, counts: &mut Vec<Expr>) -> Option<&'a Arc<Plan>> {
+    let is_simple = |part: &Expr| {
+        !is_volatile(part) && !part.contains(&mut |it| matches!(it, Expr::Outer(_) | Expr::Subquery(..)))
+    };
+    match &**plan {
+        Plan::Probe(..) => Some(plan),
+        Plan::Project(input, _) | Plan::Distinct(input, _) => find_probe(input, counts),
+        Plan::Limit(input, own) if counts.is_empty() && own.iter().all(is_simple) => {
+            counts.extend_from_slice(own);
+            find_probe(input, counts)
+        }
+        _ => None,
+    }
+}
+
+/// Returns whether an output can be NULL, unless it is a NOT NULL column of an inner join.
+fn may_be_null(output: &Expr, from: &Tree) -> bool {
+    match (output, from) {
+        (_, Tree::Inner(items, _)) => items.iter().all(|item| may_be_null(output, item)),
+        (Expr::Column(column), Tree::Leaf { source: Source::Table { table, .. }, columns, .. }) => {
+            let stored = column.checked_sub(columns.start).and_then(|it| table.columns.get(it));
+            stored.is_none_or(|it| !it.is_not_null)
+        }
+        _ => true,
+    }
+}

@@ -1,0 +1,58 @@
+//! Runs a statement for EXPLAIN ANALYZE, and measures the nodes of its plan.
+
+use spanner_syntax::ast::ExplainOptions;
+use spanner_values::Result;
+
+use super::{Context, Operator};
+use crate::plan::{Explanation, Plan, Profile, Subject};
+
+impl Operator {
+    pub(super) async fn analyze(
+        &mut self,
+        subject: &Subject,
+        options: ExplainOptions,
+        context: &mut Context,
+    ) -> Result<()> {
+        context.frame.kept.profile.insert(Profile::default()).has_timing = options.has_timing;
+        let began = context.clock();
+        match subject {
+            Subject::Query(plan) => {
+                let mut source = Operator::new(plan);
+                while !source.next(context, usize::MAX).await?.is_empty() {}
+            }
+            Subject::Change(change) => drop(Box::pin(context.change(change, false)).await?),
+        }
+        let mut profile = context.frame.kept.profile.take().unwrap_or_default();
+        profile.micros = context.micros_since(began);
+        let explanation = Explanation::new(&context.environment, options, Some(&profile));
+        let lines = explanation.lines(subject, &context.frame.subqueries);
+        self.output = lines.into_iter().map(|line| vec![line.into()]).collect();
+        self.is_done = true;
+        Ok(())
+    }
+}
+
+impl Context {
+    /// Returns the time, if the statement measures times.
+    pub(super) fn begin_measuring(&self) -> Option<i64> {
+        let profile = self.frame.kept.profile.as_ref()?;
+        profile.has_timing.then(|| self.clock())
+    }
+
+    /// Notes rows that a node has returned, and the number of its runs that have begun with them.
+    pub(super) fn measure(&mut self, plan: &Plan, began: Option<i64>, loops: usize, rows: usize) {
+        let micros = began.map_or(0, |began| self.micros_since(began));
+        let Some(profile) = &mut self.frame.kept.profile else { return };
+        let actual = profile.of(plan);
+        actual.loops += loops;
+        actual.rows += rows;
+        actual.micros += micros;
+        if loops > 0 {
+            actual.first_micros += micros;
+        }
+    }
+
+    fn micros_since(&self, began: i64) -> u64 {
+        u64::try_from(self.clock() - began).unwrap_or(0)
+    }
+}

@@ -1,0 +1,119 @@
+//! Sorts, and FETCH FIRST WITH TIES.
+
+use std::cmp::Ordering;
+
+use spanner_values::{Comparison, Expr, Result, Row, Type, Volatility};
+
+use super::operator::limit_and_offset;
+use super::{Context, Operator};
+use crate::plan::{Plan, SortKey};
+use crate::store::PAGE_ROWS;
+
+/// The rows that are sorted without a pause.
+const RUN_ROWS: usize = 8 * PAGE_ROWS;
+
+impl Operator {
+    /// Sorts its input. With counts, it holds at most twice the rows that they allow, and one batch.
+    pub(super) async fn sort(&mut self, keys: &[SortKey], counts: &[Expr], context: &mut Context) -> Result<()> {
+        let (limit, offset) = limit_and_offset(counts, context).await?;
+        let kept = limit.saturating_add(offset);
+        let mut rows = Vec::new();
+        // Enough rows are at least as good as this one.
+        let mut worst: Option<Row> = None;
+        while !self.is_done {
+            let mut batch = self.pull(context, PAGE_ROWS).await?;
+            if let Some(worst) = &worst {
+                batch.retain(|row| compare(keys, row, worst).is_lt());
+            } else if rows.len() < kept {
+                // Once the rows are cut again and again, their memory stays the same.
+                batch.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
+            }
+            rows.extend(batch);
+            if rows.len() / 2 > kept {
+                rows.sort_by(|a, b| compare(keys, a, b));
+                rows.truncate(kept);
+                worst = rows.last().cloned();
+                if let Some(worst) = &worst {
+                    self.skip_worse_rows(keys, worst, context);
+                }
+            }
+        }
+        // Runs are sorted with pauses between them, and the last sort only merges them.
+        for run in rows.chunks_mut(RUN_ROWS) {
+            run.sort_by(|a, b| compare(keys, a, b));
+            context.tick(run.len()).await?;
+        }
+        rows.sort_by(|a, b| compare(keys, a, b));
+        rows.truncate(kept);
+        self.output = rows.into();
+        Ok(())
+    }
+
+    /// Returns the rows within LIMIT and OFFSET, and then the peers of the last one.
+    pub(super) async fn limit_with_ties(
+        &mut self,
+        keys: &[SortKey],
+        counts: &[Expr],
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
+        if !self.has_started {
+            (self.count, self.skipped) = limit_and_offset(counts, context).await?;
+            if self.count == 0 {
+                self.is_done = true;
+                return Ok(());
+            }
+        }
+        let needed = self.count.max(self.held.len()).saturating_add(self.skipped);
+        for row in self.pull(context, want.min(needed)).await? {
+            if self.skipped > 0 {
+                self.skipped -= 1;
+                continue;
+            } else if self.count > 0 {
+                self.count -= 1;
+                if self.count == 0 {
+                    self.held.push(row.clone());
+                }
+            } else if compare(keys, &row, &self.held[0]).is_ne() {
+                self.is_done = true;
+                break;
+            }
+            self.output.push_back(row);
+        }
+        Ok(())
+    }
+
+    /// Lets the replicas drop the rows after the worst one, if a sort reads a table directly.
+    fn skip_worse_rows(&mut self, keys: &[SortKey], worst: &Row, context: &Context) {
+        let projection = &mut self.inputs[0];
+        let Plan::Project(input, outputs) = &*projection.plan else { return };
+        let Plan::Scan(scan) = &**input else { return };
+        let (key, bound) = (keys[0], &worst[keys[0].column]);
+        if bound.is_null() || outputs.iter().any(|it| it.volatility() == Volatility::Volatile) {
+            return;
+        }
+        let how = match (key.is_descending, keys.len()) {
+            (false, 1) => Comparison::Less,
+            (false, _) => Comparison::LessOrEqual,
+            (true, 1) => Comparison::Greater,
+            (true, _) => Comparison::GreaterOrEqual,
+        };
+        let value = &outputs[key.column];
+        let bound = Expr::Constant(bound.clone(), Type::Unknown);
+        let mut term = Expr::Compare(how, [value.clone(), bound].into());
+        if key.has_nulls_first {
+            term = Expr::Or(vec![term, Expr::IsNull(value.clone().into())]);
+        }
+        projection.inputs[0].scan.narrow(scan, &term, context);
+    }
+}
+
+pub(super) fn compare(keys: &[SortKey], a: &Row, b: &Row) -> Ordering {
+    let by_key = |key: &SortKey| {
+        let (a, b) = (&a[key.column], &b[key.column]);
+        let is_reversed =
+            if a.is_null() || b.is_null() { key.has_nulls_first } else { key.is_descending };
+        if is_reversed { b.cmp(a) } else { a.cmp(b) }
+    };
+    keys.iter().map(by_key).find(|it| it.is_ne()).unwrap_or(Ordering::Equal)
+}
