@@ -37,6 +37,8 @@ pub struct Change {
     pub returning: Vec<Expr>,
     /// Whether ON CONFLICT or RETURNING of an INSERT calls `currval` or `lastval`.
     pub has_late_currval: bool,
+    /// The changes in its WITH.
+    pub with: Vec<super::CommonChange>,
 }
 
 pub enum Action {
@@ -141,7 +143,9 @@ impl Binder<'_> {
             }
         };
         let returning = fields.iter().map(|it| it.value.expr.clone()).collect();
-        Ok((Change { rules, source: source.into(), action, returning, has_late_currval }, fields))
+        self.check_returning(&change.with)?;
+        let (source, with) = (source.into(), Vec::new());
+        Ok((Change { rules, source, action, returning, has_late_currval, with }, fields))
     }
 
     fn default(&mut self, table: &Table, column: usize) -> Result<Expr> {

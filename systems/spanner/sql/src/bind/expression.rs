@@ -90,6 +90,7 @@ impl Binder<'_> {
                 }
                 _ => self.expr(inner).and_then(|inner| self.cast(inner, *name))?,
             },
+            Syntax::UserCast(inner, ty) => self.user_cast(inner, ty)?,
             Syntax::Call(call) if call.name.name == "grouping" => self.grouping_call(call)?,
             Syntax::Call(call) => self.call(call)?,
             Syntax::Array(none) if none.is_empty() => {

@@ -5,6 +5,7 @@
 
 mod call;
 mod change;
+mod common_changes;
 mod expression;
 mod from;
 mod grouping;
@@ -22,6 +23,7 @@ mod window;
 use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict, IndexRule, Rules};
+pub use common_changes::CommonChange;
 pub use literals::{Literals, neutral_environment};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
@@ -112,6 +114,7 @@ pub struct Binder<'a> {
     pub parameters: Vec<Type>,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
+    pub changes: common_changes::CommonChanges,
     pub basis: crate::statistics::PlanBasis,
     pub relations: Vec<Relation>,
     pub reads_catalog: bool,
@@ -150,6 +153,7 @@ impl<'a> Binder<'a> {
             parameters: Vec::new(),
             subqueries: Vec::new(),
             slots: 0,
+            changes: Default::default(),
             basis: Default::default(),
             relations: Vec::new(),
             reads_catalog: false,

@@ -40,44 +40,51 @@ impl Binder<'_> {
                 binder.refuse_locks_with("UNION, INTERSECT or EXCEPT")?;
             }
             binder.with(&query.with)?;
+            let bound = binder.body(query)?;
+            binder.check_returning(&query.with)?;
+            Ok(bound)
+        })
+    }
+
+    /// Binds a query without its WITH.
+    fn body(&mut self, query: &ast::Query) -> Result<Bound> {
             if let Body::Nested(_) = query.body {
-                binder.inherited_locks = std::mem::take(&mut binder.level().locks);
+                self.inherited_locks = std::mem::take(&mut self.level().locks);
             }
             let (source, fields) = match &query.body {
                 Body::Select(select) => {
-                    let from = binder.tables(&select.from)?;
-                    return binder.select(query, select, from);
+                    let from = self.tables(&select.from)?;
+                    return self.select(query, select, from);
                 }
                 Body::Nested(inner)
                     if query.order.is_empty()
                         && query.limit.is_none()
                         && query.offset.is_none() =>
                 {
-                    return binder.query(inner);
+                    return self.query(inner);
                 }
-                Body::Nested(inner) => binder
+                Body::Nested(inner) => self
                     .settled_query(inner)
                     .map(|it| (Source::Query(it.query.into()), it.fields))?,
                 Body::Values(rows) => {
-                    binder.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?
+                    self.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?
                 }
                 Body::Set(operator, is_all, pair) => {
-                    let (left, right) = (binder.query(&pair[0])?, binder.query(&pair[1])?);
-                    let (pair, fields) = binder.matched(*operator, left, right)?;
+                    let (left, right) = (self.query(&pair[0])?, self.query(&pair[1])?);
+                    let (pair, fields) = self.matched(*operator, left, right)?;
                     if !is_all || *operator != SetOperator::Union {
-                        fields.iter().try_for_each(|it| binder.check_equality(it.value.ty))?;
+                        fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
                     }
                     (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
                 }
             };
             let width = fields.len();
-            let columns = binder.add_fields(&ast::Alias::default(), numbered(fields), width)?;
+            let columns = self.add_fields(&ast::Alias::default(), numbered(fields), width)?;
             let all = ast::Select {
                 items: vec![(ast::Expr::Star(None, 0..0), None)],
                 ..ast::Select::default()
             };
-            binder.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
-        })
+            self.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
     }
 
     /// Plans a query whose columns are converted to these types.
@@ -106,6 +113,7 @@ impl Binder<'_> {
     }
 
     pub(super) fn with(&mut self, all: &[ast::CommonTable]) -> Result<()> {
+        let may_change = std::mem::take(&mut self.changes.are_allowed);
         if all.len() > MAX_DEPTH {
             fail!(TOO_COMPLEX, "a WITH clause may have at most {MAX_DEPTH} queries");
         }
@@ -119,6 +127,14 @@ impl Binder<'_> {
                     "WITH query name \"{}\" specified more than once",
                     common.alias.name
                 );
+            }
+            if let Some(change) = &common.change {
+                if !may_change {
+                    fail!(UNSUPPORTED, "a WITH clause with a change must be at the top level");
+                }
+                let table = self.common_change(&common.alias, change)?;
+                self.level().common.push(table);
+                continue;
             }
             let bind = |it: &mut Self| match &common.query.body {
                 Body::Set(SetOperator::Union, is_all, pair) if common.is_recursive => {

@@ -262,6 +262,7 @@ fn column_name(expr: &Syntax) -> Option<(String, bool)> {
         Syntax::Column(_, name, _) | Syntax::Field(_, name) => Some((name.clone(), true)),
         Syntax::Call(call) => Some((call.name.name.clone(), true)),
         Syntax::Cast(inner, (ty, _)) => or_weak(inner, ty.name().trim_start_matches('_').into()),
+        Syntax::UserCast(inner, ty) => or_weak(inner, ty.name.name.clone()),
         Syntax::Case(_, _, otherwise) => or_weak(otherwise, "case".into()),
         Syntax::Subscript(pair) => column_name(&pair[0]),
         Syntax::Array(_) | Syntax::ArrayOf(_) => Some(("array".into(), true)),

@@ -82,11 +82,7 @@ impl<'a> Explanation<'a> {
     pub fn lines(mut self, subject: &Subject, subqueries: &[Subquery]) -> Vec<String> {
         let mut roots = vec![match subject {
             Subject::Query(plan) => self.node(plan),
-            Subject::Change(change) => Node {
-                title: format!("{} on {}", change.action.name(), change.rules.table.name),
-                inputs: vec![self.node(&change.source)],
-                ..Node::default()
-            },
+            Subject::Change(change) => self.change(change),
         }];
         // A subquery can join only earlier ones.
         for (index, subquery) in subqueries.iter().enumerate().rev() {
@@ -113,6 +109,13 @@ impl<'a> Explanation<'a> {
         lines
     }
 
+    fn change(&mut self, change: &Change) -> Node {
+        let title = format!("{} on {}", change.action.name(), change.rules.table.name);
+        let mut inputs = vec![self.node(&change.source)];
+        inputs.extend(change.with.iter().map(|it| self.change(&it.change)));
+        Node { title, inputs, ..Node::default() }
+    }
+
     fn node(&mut self, plan: &Plan) -> Node {
         self.nodes += 1;
         let mut node = match plan {
@@ -129,6 +132,9 @@ impl<'a> Explanation<'a> {
             Plan::Semi(_, join) => {
                 self.joined.push(join.subquery);
                 node.inputs.push(self.node(&join.plan));
+            }
+            Plan::WithChanges(_, with) => {
+                node.inputs.extend(with.iter().map(|it| self.change(&it.change)));
             }
             Plan::Probe(_, side) => node.inputs.extend(self.hash(side)),
             Plan::Join(join) if let Method::Lookup(Some(side)) = &join.method => {

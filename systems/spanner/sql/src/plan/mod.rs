@@ -35,6 +35,7 @@ use spanner_syntax::ast::{self, ExplainOptions, JoinKind, SetOperator};
 use spanner_values::{AggregateKind, Expr, Function, Type};
 pub use tree::{Query, Source, Tree};
 
+use crate::bind::CommonChange;
 use crate::statistics::PlanBasis;
 use crate::system::SystemTable;
 
@@ -90,6 +91,8 @@ pub enum Plan {
     },
     /// The rows of the last round of a recursion.
     Working(usize),
+    /// A whole query, and the changes in its WITH.
+    WithChanges(Arc<Plan>, Vec<CommonChange>),
     /// Runs a statement, and returns the text of EXPLAIN ANALYZE.
     Analysis(Subject, ExplainOptions),
 }
@@ -283,6 +286,7 @@ impl Plan {
             | Plan::Limit(input, _)
             | Plan::Ties(input, ..)
             | Plan::Semi(input, _)
+            | Plan::WithChanges(input, _)
             | Plan::Probe(input, _)
             | Plan::Shared(_, input) => std::slice::from_ref(input),
         }

@@ -11,9 +11,10 @@ impl Context {
     /// ANALYZE has work to do. Without names, it covers all tables.
     pub async fn maintain(&mut self, tag: &str, names: &[Name]) -> Result<String> {
         let catalog = self.transaction.snapshot.catalog.clone();
+        let namespace = self.namespace();
         let mut tables = Vec::new();
         for name in names {
-            tables.extend(catalog.table(catalog.find(name)?.1).ok());
+            tables.extend(catalog.table(namespace.find(name)?.1).ok());
         }
         if names.is_empty() {
             tables.extend(catalog.tables());

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use spanner_values::{Expr, Result, Row, Value};
 
+use super::common_changes::Computed;
 use super::hash_table::HashTable;
 use super::subquery::{Results, RowSet};
 use super::{Context, Operator};
@@ -30,6 +31,7 @@ pub struct Kept {
     pub bytes: usize,
     /// The cost of all its reads so far, in rows of a plain scan.
     pub work: usize,
+    pub computed: Computed,
     pub profile: Option<Profile>,
 }
 

@@ -2,6 +2,7 @@
 
 mod advisory;
 mod analyze;
+mod common_changes;
 mod deferred;
 mod explain;
 mod foreign;

@@ -216,6 +216,7 @@ impl Context {
         cursors: &mut [Cursor],
         limit: usize,
     ) -> Result<Vec<Vec<Entry>>> {
+        self.frame.kept.computed.check_unwritten(&scan.table)?;
         let access = self.scan_access(scan);
         let locks_keys = scan
             .lock
@@ -278,6 +279,10 @@ impl Context {
             keys.extend(Vec::from_iter(keys.iter().map(|key| key_lock(key))));
         }
         let values = self.transaction.get_all(&keys, access).await?;
+        if values.iter().take(pages.iter().map(Vec::len).sum()).any(Option::is_none) {
+            // After the loss of a lock, its own writes may not fit the stored entries.
+            self.transaction.confirm_kept_locks().await?;
+        }
         for (entry, (key, value)) in pages.iter_mut().flatten().zip(keys.into_iter().zip(values)) {
             *entry =
                 (key, value.ok_or_else(|| error!(DATA_CORRUPTED, "an index entry has no row"))?);

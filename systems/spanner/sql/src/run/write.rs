@@ -32,12 +32,10 @@ impl Context {
     /// Runs INSERT, UPDATE or DELETE. Returns the number of rows, and those of RETURNING.
     /// If `may_defer`, the commit follows at once, and checks that new keys are unique.
     pub async fn change(&mut self, change: &Change, may_defer: bool) -> Result<(usize, Vec<Row>)> {
-        let (changes, returned) = match &change.action {
-            Action::Insert(exprs, conflict) => {
-                self.inserted_rows(change, exprs, conflict.as_ref()).await?
-            }
-            Action::Update(_) | Action::Delete => self.changed_rows(change).await?,
-        };
+        if !change.with.is_empty() {
+            return Box::pin(self.change_with_others(change)).await;
+        }
+        let (changes, returned) = self.compute(change).await?;
         // The locks of a parent must not be taken before a wait for the row's own key.
         let may_defer = may_defer
             && (self.transaction.mode == Mode::Locking
@@ -50,6 +48,14 @@ impl Context {
         .await?;
         self.enforce(&change.rules, &changes).await?;
         Ok((changes.len(), returned))
+    }
+
+    /// Returns the changes of a statement, and the rows of RETURNING.
+    pub(super) async fn compute(&mut self, change: &Change) -> Result<(Vec<RowChange>, Vec<Row>)> {
+        match &change.action {
+            Action::Insert(exprs, conflict) => self.inserted_rows(change, exprs, conflict.as_ref()).await,
+            Action::Update(_) | Action::Delete => self.changed_rows(change).await,
+        }
     }
 
     /// Returns the changes of an INSERT, and the rows of RETURNING.
@@ -78,6 +84,7 @@ impl Context {
             let error = Error::unsupported("currval or lastval after ON CONFLICT of several rows");
             return Err(error.with_hint("Use the column instead, or insert one row at a time."));
         }
+        Box::pin(self.apply_parts_of(&change.rules.table)).await?;
         let changes = Box::pin(self.resolve(&change.rules, conflict, rows)).await?;
         if !change.returning.is_empty() {
             for row in changes.iter().flat_map(|it| &it.new) {
@@ -97,7 +104,7 @@ impl Context {
         while let Some(batch) = self.next_batch(&mut source).await? {
             for mut row in batch {
                 let key = Bytes::copy_from_slice(row[width].bytes());
-                if !seen.insert(key.clone()) {
+                if !seen.insert(key.clone()) || self.frame.kept.computed.has_changed(&key) {
                     continue;
                 }
                 let old = row[..width].to_vec();

@@ -1,6 +1,6 @@
 //! The statements that a node with a full disk refuses.
 
-use spanner_syntax::ast::{Alteration, ChangeKind, Definition, Statement};
+use spanner_syntax::ast::{Alteration, Change, ChangeKind, CommonTable, Definition, Statement};
 use spanner_values::{Result, fail};
 
 use crate::Map;
@@ -18,8 +18,11 @@ pub fn check(map: &dyn Map, statement: &Statement) -> Result<()> {
 fn adds_data(statement: &Statement) -> bool {
     let drops =
         |it: &_| matches!(it, Alteration::DropColumn { .. } | Alteration::DropConstraint { .. });
+    let adds_rows = |it: &Change| !matches!(it.kind, ChangeKind::Delete(..));
+    let has_new_rows = |it: &CommonTable| it.change.as_deref().is_some_and(adds_rows);
     match statement {
-        Statement::Change(change) => !matches!(change.kind, ChangeKind::Delete(..)),
+        Statement::Change(change) => adds_rows(change) || change.with.iter().any(has_new_rows),
+        Statement::ChangingQuery(query) => query.with.iter().any(has_new_rows),
         Statement::CopyIn(..) => true,
         Statement::Define(_, definition) => match &**definition {
             Definition::Drop { .. } | Definition::Truncate { .. } => false,

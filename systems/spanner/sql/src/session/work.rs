@@ -26,8 +26,20 @@ pub fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<
                 _ => (Work::CopyOut(plan, fields), None),
             }
         }
+        Statement::ChangingQuery(query) => {
+            binder.changes.are_allowed = true;
+            let bound = binder.settled_query(query)?;
+            refuse_system_tables(binder)?;
+            // An INSERT may meet no fence.
+            binder.reads_catalog = true;
+            let rows = binder.plan(bound.query)?.into();
+            let plan = Plan::WithChanges(rows, std::mem::take(&mut binder.changes.all));
+            (Work::Query(plan.into()), Some(bound.fields))
+        }
         Statement::Change(change) => {
-            let (change, fields) = binder.change(change)?;
+            binder.changes.are_allowed = true;
+            let (mut change, fields) = binder.change(change)?;
+            change.with = std::mem::take(&mut binder.changes.all);
             (Work::Change(change.into()), Some(fields).filter(|it| !it.is_empty()))
         }
         Statement::Explain(inner) => match &**inner {
@@ -63,11 +75,18 @@ fn explain(
         let explanation = Explanation::new(binder.environment, options, None);
         let lines = explanation.lines(&subject, &binder.subqueries).into_iter();
         Plan::Values(lines.map(|line| vec![Expr::Constant(line.into(), ty)]).collect())
-    } else if binder.takes_locks && binder.has_system_table {
-        // A transaction may run its queries of system tables again.
-        return Err(Error::unsupported("EXPLAIN ANALYZE of a change that reads system tables"));
     } else {
+        refuse_system_tables(binder)?;
         Plan::Analysis(subject, options)
     };
     Ok((Work::Query(plan.into()), Some(vec![Field::new("QUERY PLAN", Typed::constant("", ty))])))
+}
+
+/// Fails if a plan of rows both changes tables and reads system tables. A transaction may run its
+/// queries of those again.
+fn refuse_system_tables(binder: &Binder) -> Result<()> {
+    if binder.takes_locks && binder.has_system_table {
+        return Err(Error::unsupported("a system table in this statement"));
+    }
+    Ok(())
 }

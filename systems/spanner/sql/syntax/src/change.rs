@@ -11,7 +11,9 @@ impl Parser<'_> {
         let Some(verb) =
             self.choose(&[("insert into", 'i'), ("update", 'u'), ("delete from", 'd')])
         else {
-            return Ok(Statement::Query(self.query_after(with)?.into()));
+            let has_change = with.iter().any(|it| it.change.is_some());
+            let query = self.query_after(with)?.into();
+            return Ok(if has_change { Statement::ChangingQuery(query) } else { Statement::Query(query) });
         };
         self.eat("only");
         let table = self.name()?;

@@ -103,7 +103,7 @@ impl Parser<'_> {
             CAST if is_array_input(&left) && self.eat(":: regproc") => {
                 Expr::Cast(Expr::String("array_in".into()).into(), (Type::Text, -1))
             }
-            CAST if self.eat("::") => Expr::Cast(left.into(), self.type_name()?),
+            CAST if self.eat("::") => self.cast_of(left)?,
             CAST if self.is("overlaps") => self.overlaps(left)?,
             CAST => Expr::Subscript([left, self.subscript()?].into()),
             _ => {
@@ -295,7 +295,9 @@ impl Parser<'_> {
             self.expect("end").map(|()| Expr::Case(operand, branches, otherwise.into()))?
         } else if self.eat("cast") {
             self.enclosed(|it| {
-                Ok(Expr::Cast(it.expr()?.into(), it.expect("as").and_then(|()| it.type_name())?))
+                let inner = it.expr()?;
+                it.expect("as")?;
+                it.cast_of(inner)
             })?
         } else if self.is("exists (") && self.eat("exists") {
             Expr::Exists(self.enclosed(Self::query)?.into())
@@ -317,11 +319,28 @@ impl Parser<'_> {
         })
     }
 
+    /// Parses the type of a cast.
+    fn cast_of(&mut self, inner: Expr) -> Result<Expr> {
+        Ok(match self.user_type()? {
+            Some(ty) => Expr::UserCast(inner.into(), ty),
+            None => Expr::Cast(inner.into(), self.type_name()?),
+        })
+    }
+
     fn typed_literal(&mut self) -> Result<Option<Expr>> {
         let (start, is_interval) = (self.next, self.is("interval ("));
         let is_string = |distance| matches!(self.ahead(distance), Token::String(_));
         let is_near = is_string(1) && self.is_identifier();
-        if is_near || (2..8).any(is_string) {
+        let has_string = is_near || (2..8).any(is_string);
+        if (is_near || self.is_at(1, ".") && is_string(3))
+            && let Some(ty) = self.user_type()?
+            && let Token::String(text) = self.peek()
+        {
+            let literal = Expr::Literal(text.clone(), self.tokens[self.next].1.clone());
+            self.next += 1;
+            return Ok(Some(Expr::UserCast(literal.into(), ty)));
+        }
+        if has_string {
             match (self.type_name(), self.peek().clone()) {
                 (Ok((ty, modifier)), Token::String(text)) => {
                     let modifier = if is_near { -1 } else { modifier };
@@ -371,11 +390,8 @@ impl Parser<'_> {
             parts.push(self.label()?);
         }
         let (name, schema) = (parts.pop().unwrap_or_default(), parts.pop());
-        if parts
-            .iter()
-            .any(|it| !["public", "pg_catalog", "information_schema"].contains(&it.as_str()))
-        {
-            return Err(self.refuse("another schema"));
+        if self.is("(") && !parts.is_empty() {
+            return Err(self.refuse("a name with a database"));
         } else if self.is("(") {
             return Ok(Expr::Call(self.call(Name { schema, name, position })?.into()));
         }

@@ -22,11 +22,12 @@ impl Parser<'_> {
             let alias = Alias { name: parser.identifier()?, columns: parser.columns()? };
             parser.expect("as")?;
             parser.choose(&[("materialized", ()), ("not materialized", ())]);
-            if ["insert", "update", "delete"].iter().any(|word| parser.is_at(1, word)) {
-                return Err(parser.refuse("a change inside WITH"));
-            }
-            let query = parser.nested(|it| it.enclosed(Self::query))?;
-            Ok(CommonTable { alias, is_recursive, query })
+            let (query, change) = match parser.nested(|it| it.enclosed(Self::plannable))? {
+                Statement::Query(query) => (*query, None),
+                Statement::Change(change) => (Body::Values(vec![Vec::new()]).into(), Some(change)),
+                _ => return Err(parser.refuse("this statement inside WITH")),
+            };
+            Ok(CommonTable { alias, is_recursive, query, change })
         })
     }
 

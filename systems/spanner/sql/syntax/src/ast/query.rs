@@ -1,6 +1,7 @@
 //! Expressions and queries.
 
-use super::name::{Name, TypeName};
+use super::change::Change;
+use super::name::{Name, TypeName, UserType};
 
 #[derive(Clone, Debug)]
 pub enum Expr {
@@ -40,6 +41,8 @@ pub enum Expr {
     ArrayOf(Box<Query>),
     /// A quoted string, and its bytes in the text.
     Literal(String, std::ops::Range<usize>),
+    /// A cast to a type that is not built in.
+    UserCast(Box<Expr>, UserType),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -173,6 +176,8 @@ pub struct CommonTable {
     pub alias: Alias,
     pub is_recursive: bool,
     pub query: Query,
+    /// An INSERT, UPDATE or DELETE in place of the query, which is then empty.
+    pub change: Option<Box<Change>>,
 }
 
 #[derive(Clone, Debug)]

@@ -11,6 +11,8 @@ use super::query::{Expr, LockWait, Query, TableLock};
 pub enum Statement {
     Query(Box<Query>),
     Change(Box<Change>),
+    /// A query with a change in its WITH.
+    ChangingQuery(Box<Query>),
     Explain(Box<Statement>),
     /// The statement within an EXPLAIN that has options.
     Explained(super::query::ExplainOptions, Box<Statement>),

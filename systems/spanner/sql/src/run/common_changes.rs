@@ -1,0 +1,114 @@
+//! INSERT, UPDATE and DELETE inside WITH.
+//!
+//! All parts of the statement read the state from before it. So each computes its changes in the
+//! order of the text, and all are applied at the end. Only ON CONFLICT must see the earlier changes
+//! of its table. Those are applied before it, and a later scan of that table is refused.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use spanner_values::{Error, Result, Row};
+
+use super::{Context, Operator, RowChange};
+use crate::bind::{Change, CommonChange};
+use crate::catalog::Table;
+
+/// The changes that the parts of a statement have computed so far.
+#[derive(Default)]
+pub struct Computed {
+    parts: Vec<Part>,
+    /// The keys of the rows that they update or delete. No later part changes those again.
+    keys: HashSet<Bytes>,
+}
+
+struct Part {
+    change: Arc<Change>,
+    rows: Vec<RowChange>,
+    is_applied: bool,
+}
+
+impl Computed {
+    pub fn has_changed(&self, key: &Bytes) -> bool {
+        self.keys.contains(key)
+    }
+
+    /// Fails if a scan of a table would see the statement's own writes.
+    pub fn check_unwritten(&self, table: &Table) -> Result<()> {
+        if self.parts.iter().any(|it| it.is_applied && it.change.rules.table.oid == table.oid) {
+            let feature = format!("a read of \"{}\" after a change in WITH and ON CONFLICT", table.name);
+            return Err(Error::unsupported(feature));
+        }
+        Ok(())
+    }
+}
+
+impl Operator {
+    /// Computes all rows of a query, between computing and applying the changes in its WITH.
+    pub(super) async fn query_with_changes(&mut self, with: &[CommonChange], context: &mut Context) -> Result<()> {
+        context.compute_parts(with).await?;
+        self.output = self.inputs[0].collect(context, usize::MAX).await?.into();
+        self.is_done = true;
+        let parts = context.apply_parts().await?;
+        context.enforce_parts(parts).await
+    }
+}
+
+impl Context {
+    /// Runs a change that has others in its WITH. Returns the number of its rows, and RETURNING.
+    pub(super) async fn change_with_others(&mut self, change: &Change) -> Result<(usize, Vec<Row>)> {
+        self.compute_parts(&change.with).await?;
+        let (rows, returned) = self.compute(change).await?;
+        let parts = self.apply_parts().await?;
+        self.apply(&change.rules, &rows, false).await?;
+        self.enforce_parts(parts).await?;
+        self.enforce(&change.rules, &rows).await?;
+        Ok((rows.len(), returned))
+    }
+
+    /// Applies the changes of a table that earlier parts have computed.
+    pub(super) async fn apply_parts_of(&mut self, table: &Table) -> Result<()> {
+        let mut parts = std::mem::take(&mut self.frame.kept.computed.parts);
+        for part in &mut parts {
+            if part.change.rules.table.oid == table.oid {
+                self.apply_part(part).await?;
+            }
+        }
+        self.frame.kept.computed.parts = parts;
+        Ok(())
+    }
+
+    async fn compute_parts(&mut self, with: &[CommonChange]) -> Result<()> {
+        for CommonChange { slot, change } in with {
+            let (rows, returned) = self.compute(change).await?;
+            self.frame.tables.insert(*slot, (returned, None));
+            let computed = &mut self.frame.kept.computed;
+            computed.keys.extend(rows.iter().flat_map(|it| &it.old).map(|(key, _)| key.clone()));
+            computed.parts.push(Part { change: change.clone(), rows, is_applied: false });
+        }
+        Ok(())
+    }
+
+    async fn apply_parts(&mut self) -> Result<Vec<Part>> {
+        let mut parts = std::mem::take(&mut self.frame.kept.computed).parts;
+        for part in &mut parts {
+            self.apply_part(part).await?;
+        }
+        Ok(parts)
+    }
+
+    async fn apply_part(&mut self, part: &mut Part) -> Result<()> {
+        if !part.is_applied {
+            part.is_applied = true;
+            self.apply(&part.change.rules, &part.rows, false).await?;
+        }
+        Ok(())
+    }
+
+    async fn enforce_parts(&mut self, parts: Vec<Part>) -> Result<()> {
+        for part in parts {
+            self.enforce(&part.change.rules, &part.rows).await?;
+        }
+        Ok(())
+    }
+}
