@@ -61,6 +61,11 @@ OF_ANY_TYPE = [
     "coalesce(<own>, <own>)", "nullif(<own>, <own>)", "greatest(<own>, <own>)",
     "CASE WHEN <bool> THEN <own> ELSE <own> END", "CASE <same> WHEN <same> THEN <own> END",
 ]
+BOUNDS = [
+    "UNBOUNDED PRECEDING", "2 PRECEDING", "1 PRECEDING", "CURRENT ROW", "1 FOLLOWING",
+    "3 FOLLOWING", "UNBOUNDED FOLLOWING",
+]
+EXCLUSIONS = ["", "", " EXCLUDE CURRENT ROW", " EXCLUDE GROUP", " EXCLUDE TIES"]
 OPERATORS = ["=", "=", "<>", "<", "<=", ">", ">="]
 
 
@@ -103,32 +108,68 @@ class Generator(random.Random):
         """Returns a condition that an index can often serve."""
         kind, roll = self.kind(), self.random()
         column = self.column(kind, scope)
-        if roll < 0.35:
+        if roll < 0.05:
+            return f"{column} IS NULL"
+        if roll < 0.3:
             return f"{column} {self.choice(OPERATORS)} {self.literal(kind)}"
-        if roll < 0.45:
+        if roll < 0.37:
             return f"{column} IN ({', '.join(self.literal(kind) for _ in range(3))})"
-        if roll < 0.65 and depth:
-            left, right = self.condition(scope, depth - 1), self.condition(scope, depth - 1)
-            return f"({left} {self.choice(['AND', 'AND', 'OR'])} {right})"
-        if roll < 0.8 and depth:
-            table, alias = self.source()
-            inner = self.column(kind, [alias])
-            rest = f"FROM {table} {alias} WHERE {self.condition([alias, *scope], 0)}"
+        if roll < 0.6 and depth:
+            left, right, common = (self.condition(scope, depth - 1) for _ in range(3))
             return self.choice([
-                f"{column} IN (SELECT {inner} {rest})",
-                f"{column} NOT IN (SELECT {inner} {rest})",
-                f"NOT EXISTS (SELECT 1 {rest} AND {inner} = {column})",
-                f"{column} > ALL (SELECT {inner} {rest})",
-                f"{self.column('int', scope)} < (SELECT count({inner}) {rest})",
+                f"({left} AND {right})",
+                f"({left} OR {right})",
+                f"({left} OR {column} = {self.literal(kind)} OR {column} = {self.literal(kind)})",
+                f"({common} AND {left} OR {right} AND {common})",
             ])
+        if roll < 0.88 and depth:
+            return self.subquery(kind, column, scope, depth)
         return self.expression("bool", scope, 2)
+
+    def subquery(self, kind, column, scope, depth):
+        """Returns a condition with a subquery, which often equates its rows with the outer ones."""
+        table, alias = self.source()
+        source, own = f"{table} {alias}", [alias]
+        if self.random() < 0.2:
+            table, other = self.source()
+            on = f"{self.column('int', own)} = {self.column('int', [other])}"
+            source += f" {self.choice(['INNER', 'LEFT'])} JOIN {table} {other} ON {on}"
+            own.append(other)
+        inner, number = self.column(kind, own), self.column("int", scope)
+        visible = self.choice([own, own + scope])
+        rest = f"FROM {source} WHERE {self.condition(visible, depth if self.random() < 0.2 else 0)}"
+        linked = f"{rest} AND {self.column('int', own)} = {self.column('int', scope)}"
+        some, negation = self.choice([rest, linked]), self.choice(["", "NOT "])
+        return self.choice([
+            f"{column} {negation}IN (SELECT {inner} {some})",
+            f"{number} {negation}IN (SELECT {alias}.id {some})",
+            f"({number}, {column}) {negation}IN (SELECT {alias}.id, {inner} {some})",
+            f"{negation}EXISTS (SELECT 1 {some} AND {inner} = {column})",
+            f"{negation}EXISTS (SELECT 1 {linked} LIMIT {self.choice([0, 1, 1])})",
+            f"{column} > ALL (SELECT {inner} {some})",
+            f"{number} < (SELECT count({inner}) {some})",
+            f"{column} <= (SELECT {inner} {linked} ORDER BY 1 DESC LIMIT 1)",
+        ])
+
+    def window(self, scope):
+        """Returns a call whose result does not depend on the order of peers."""
+        start, end = sorted(self.choices(range(len(BOUNDS)), k=2))
+        frame = f"{self.choice(['RANGE', 'GROUPS'])} BETWEEN {BOUNDS[start]} AND {BOUNDS[end]}"
+        call = self.choice([
+            f"sum({self.column('int', scope)})", f"max({self.column('text', scope)})", "count(*)",
+            "percent_rank()", "cume_dist()",
+        ])
+        partition = self.choice(["", f"PARTITION BY {self.column('bool', scope)} "])
+        key = self.column(self.choice(["int", "numeric"]), scope)
+        way = self.choice(["", " DESC", " NULLS FIRST", " DESC NULLS LAST"])
+        return f"{call} OVER ({partition}ORDER BY {key}{way} {frame}{self.choice(EXCLUSIONS)})"
 
     def tables(self):
         table, alias = self.source()
         text, scope = f"{table} {alias}", [alias]
-        for _ in range(self.choice([0, 0, 1, 1, 2])):
+        for _ in range(self.choice([0, 0, 0, 1, 1, 2, 3])):
             (table, alias), kind = self.source(), self.kind()
-            join = self.choice(["INNER", "INNER", "LEFT", "RIGHT", "FULL"])
+            join = self.choice(["INNER", "INNER", "LEFT", "LEFT", "RIGHT", "FULL"])
             on = f"{self.column(kind, scope)} = {self.column(kind, [alias])}"
             scope = [*scope, alias]
             if join != "FULL" and self.random() < 0.4:
@@ -149,7 +190,10 @@ class Generator(random.Random):
         outputs = [self.column(self.kind(), scope) for _ in range(self.randint(1, 2))]
         if roll < 0.3:
             outputs = outputs[self.randint(0, 1) :]
-            rest += f" GROUP BY {', '.join(outputs)}" if outputs else ""
+            if keys := ", ".join(outputs):
+                sets = [f"ROLLUP ({keys})", f"CUBE ({keys})", f"GROUPING SETS ({keys}, ())"]
+                rest += f" GROUP BY {self.choice([keys, keys, keys, *sets])}"
+                outputs += self.choice([[], [f"grouping({keys})"]])
             rest += " HAVING count(*) > 1" if self.random() < 0.3 else ""
             outputs += [self.aggregate(scope), "count(*)"]
         elif roll < 0.4:
@@ -157,6 +201,8 @@ class Generator(random.Random):
             outputs = [self.column("int", scope)]
             operator = self.choice(["UNION", "UNION ALL", "INTERSECT", "EXCEPT", "EXCEPT ALL"])
             rest += f" {operator} SELECT {self.column('int', inner)} FROM {other}"
+        elif roll < 0.5:
+            outputs.append(self.window(scope))
         elif roll < 0.8:
             # Numbers that are equal but have different scales could come in any order.
             value = self.expression(kind := self.kind(), scope, 3)
@@ -166,7 +212,8 @@ class Generator(random.Random):
             return text, False
         ways = ["", "", " DESC", " NULLS FIRST", " DESC NULLS LAST"]
         order = ", ".join(f"{place + 1}{self.choice(ways)}" for place in range(len(outputs)))
-        limit = self.choice(["", " LIMIT 1", " LIMIT 5", " LIMIT 3 OFFSET 2"])
+        ties = " OFFSET 1 FETCH FIRST 2 ROWS WITH TIES"
+        limit = self.choice(["", " LIMIT 1", " LIMIT 5", " LIMIT 3 OFFSET 2", ties])
         return f"{text} ORDER BY {order}{limit}", True
 
     def insert(self, table):
@@ -203,6 +250,8 @@ def main(own_port, peer_port, count=5000, seed=1):
     for number in range(-len(first), count):
         if number == 0:
             own.execute(";".join(SPLITS))
+        if number % 500 == 250 and own.info.transaction_status == psycopg.pq.TransactionStatus.IDLE:
+            own.execute("ANALYZE")
         text, is_ordered = (first[number], False) if number < 0 else generator.statement()
         if peer.info.transaction_status == psycopg.pq.TransactionStatus.INERROR:
             text = generator.choice(["ROLLBACK", "ROLLBACK TO p", "COMMIT"])

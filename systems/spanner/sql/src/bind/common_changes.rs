@@ -23,8 +23,13 @@ pub struct CommonChanges {
 }
 
 impl Binder<'_> {
-    pub(super) fn common_change(&mut self, alias: &ast::Alias, change: &ast::Change) -> Result<CommonTable> {
-        let ((change, mut fields), _, _) = self.capturing(|it| it.within(|it| it.change(change)))?;
+    pub(super) fn common_change(
+        &mut self,
+        alias: &ast::Alias,
+        change: &ast::Change,
+    ) -> Result<CommonTable> {
+        let ((change, mut fields), _, _) =
+            self.capturing(|it| it.within(|it| it.change(change)))?;
         rename(&mut fields, alias)?;
         let slot = self.slot();
         self.changes.all.push(CommonChange { slot, change: change.into() });
@@ -37,7 +42,11 @@ impl Binder<'_> {
     pub(super) fn check_returning(&mut self, with: &[ast::CommonTable]) -> Result<()> {
         for (written, bound) in with.iter().zip(&self.level().common) {
             if written.change.is_some() && bound.fields.is_empty() && bound.references > 0 {
-                fail!(UNSUPPORTED, "WITH query \"{}\" does not have a RETURNING clause", bound.name);
+                fail!(
+                    UNSUPPORTED,
+                    "WITH query \"{}\" does not have a RETURNING clause",
+                    bound.name
+                );
             }
         }
         Ok(())

@@ -391,7 +391,8 @@ impl Binder<'_> {
         let wanted = Vec::from_iter(compared.iter().map(|_| self.slot()));
         let number = self.with_planner(|planner| -> Result<usize> {
             let is_in = !compared.is_empty();
-            let search = if is_in { planner.search(&query, compared, wanted, &slots)? } else { None };
+            let search =
+                if is_in { planner.search(&query, compared, wanted, &slots)? } else { None };
             let (plan, estimate) = planner.query(query)?;
             let plan = plan.project(conversions).into();
             let is_pure = false;

@@ -103,7 +103,9 @@ impl Binder<'_> {
             Some(FIRST_SET..) => {
                 fail!(UNSUPPORTED, "set-returning functions are not allowed in GROUP BY")
             }
-            Some(FIRST_WINDOW..) => fail!(WINDOWING, "window functions are not allowed in GROUP BY"),
+            Some(FIRST_WINDOW..) => {
+                fail!(WINDOWING, "window functions are not allowed in GROUP BY")
+            }
             Some(column) if column >= self.level().used.len() => {
                 fail!(GROUPING, "aggregate functions are not allowed in GROUP BY")
             }
@@ -113,7 +115,12 @@ impl Binder<'_> {
 }
 
 impl Level {
-    fn grouping_sets(&self, select: &ast::Select, keys: &[Expr], places: &[usize]) -> Result<Vec<GroupingSet>> {
+    fn grouping_sets(
+        &self,
+        select: &ast::Select,
+        keys: &[Expr],
+        places: &[usize],
+    ) -> Result<Vec<GroupingSet>> {
         let whole = [Vec::from_iter(0..places.len())];
         let mut sets: Vec<GroupingSet> = Vec::new();
         for written in select.grouping_sets.as_deref().unwrap_or(&whole) {
@@ -152,7 +159,9 @@ impl Level {
         let mut primary_keys = self.keys.iter().filter(|(_, columns)| columns.contains(&column));
         if (FIRST_GROUPING..FIRST_WINDOW).contains(&column) {
             *expr = Expr::Column(first_key + keys.all.len() + column - FIRST_GROUPING);
-        } else if column < self.used.len() && !primary_keys.any(|(key, _)| key.iter().all(is_common)) {
+        } else if column < self.used.len()
+            && !primary_keys.any(|(key, _)| key.iter().all(is_common))
+        {
             let mut all = self
                 .tables
                 .iter()

@@ -48,43 +48,39 @@ impl Binder<'_> {
 
     /// Binds a query without its WITH.
     fn body(&mut self, query: &ast::Query) -> Result<Bound> {
-            if let Body::Nested(_) = query.body {
-                self.inherited_locks = std::mem::take(&mut self.level().locks);
+        if let Body::Nested(_) = query.body {
+            self.inherited_locks = std::mem::take(&mut self.level().locks);
+        }
+        let (source, fields) = match &query.body {
+            Body::Select(select) => {
+                let from = self.tables(&select.from)?;
+                return self.select(query, select, from);
             }
-            let (source, fields) = match &query.body {
-                Body::Select(select) => {
-                    let from = self.tables(&select.from)?;
-                    return self.select(query, select, from);
+            Body::Nested(inner)
+                if query.order.is_empty() && query.limit.is_none() && query.offset.is_none() =>
+            {
+                return self.query(inner);
+            }
+            Body::Nested(inner) => {
+                self.settled_query(inner).map(|it| (Source::Query(it.query.into()), it.fields))?
+            }
+            Body::Values(rows) => self.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?,
+            Body::Set(operator, is_all, pair) => {
+                let (left, right) = (self.query(&pair[0])?, self.query(&pair[1])?);
+                let (pair, fields) = self.matched(*operator, left, right)?;
+                if !is_all || *operator != SetOperator::Union {
+                    fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
                 }
-                Body::Nested(inner)
-                    if query.order.is_empty()
-                        && query.limit.is_none()
-                        && query.offset.is_none() =>
-                {
-                    return self.query(inner);
-                }
-                Body::Nested(inner) => self
-                    .settled_query(inner)
-                    .map(|it| (Source::Query(it.query.into()), it.fields))?,
-                Body::Values(rows) => {
-                    self.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?
-                }
-                Body::Set(operator, is_all, pair) => {
-                    let (left, right) = (self.query(&pair[0])?, self.query(&pair[1])?);
-                    let (pair, fields) = self.matched(*operator, left, right)?;
-                    if !is_all || *operator != SetOperator::Union {
-                        fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
-                    }
-                    (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
-                }
-            };
-            let width = fields.len();
-            let columns = self.add_fields(&ast::Alias::default(), numbered(fields), width)?;
-            let all = ast::Select {
-                items: vec![(ast::Expr::Star(None, 0..0), None)],
-                ..ast::Select::default()
-            };
-            self.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
+                (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
+            }
+        };
+        let width = fields.len();
+        let columns = self.add_fields(&ast::Alias::default(), numbered(fields), width)?;
+        let all = ast::Select {
+            items: vec![(ast::Expr::Star(None, 0..0), None)],
+            ..ast::Select::default()
+        };
+        self.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
     }
 
     /// Plans a query whose columns are converted to these types.

@@ -42,7 +42,8 @@ impl Binder<'_> {
         let over = self.resolve_window(over)?;
         let Definition { keys, frame, shifts } = self.window_definition(&over, &mut inputs)?;
         let partition_keys = over.partition.len();
-        let window = Window { function, result, inputs, count, keys, partition_keys, frame, shifts };
+        let window =
+            Window { function, result, inputs, count, keys, partition_keys, frame, shifts };
         let level = self.level();
         let may_share = level.may_share(window.inputs[..=count].iter());
         let shared = level.windows.iter().position(|it| may_share && *it == window);
@@ -89,12 +90,20 @@ impl Binder<'_> {
     }
 
     /// Binds a window, and appends its keys to the inputs of a call.
-    fn window_definition(&mut self, over: &ast::Window, inputs: &mut Vec<Expr>) -> Result<Definition> {
+    fn window_definition(
+        &mut self,
+        over: &ast::Window,
+        inputs: &mut Vec<Expr>,
+    ) -> Result<Definition> {
         let mut keys = Vec::new();
         for expr in &over.partition {
             let key = self.expr(expr)?;
             self.check_equality(key.ty)?;
-            keys.push(SortKey { column: inputs.len(), is_descending: false, has_nulls_first: false });
+            keys.push(SortKey {
+                column: inputs.len(),
+                is_descending: false,
+                has_nulls_first: false,
+            });
             inputs.push(key.expr);
         }
         let written = over.frame.clone().unwrap_or_default();
@@ -122,8 +131,10 @@ impl Binder<'_> {
         let frame = Frame { units: written.units, bounds, exclusion: written.exclusion };
         let mut shifts = None;
         if let Some(ty @ (Type::Timestamp | Type::TimestampTz)) = measured {
-            let pair = [Typed::new(Expr::Column(0), ty), Typed::new(Expr::Column(1), Type::Interval)];
-            shifts = Some([self.apply("+", pair.to_vec())?.expr, self.apply("-", pair.to_vec())?.expr]);
+            let pair =
+                [Typed::new(Expr::Column(0), ty), Typed::new(Expr::Column(1), Type::Interval)];
+            shifts =
+                Some([self.apply("+", pair.to_vec())?.expr, self.apply("-", pair.to_vec())?.expr]);
         }
         Ok(Definition { keys, frame, shifts })
     }

@@ -142,13 +142,21 @@ impl StoredTable {
     }
 
     pub fn is_unique(&self, column: usize) -> bool {
-        let is_key = |it: &PlacedIndex| it.predicate.is_empty() && it.keys == [Expr::Column(column)];
+        let is_key =
+            |it: &PlacedIndex| it.predicate.is_empty() && it.keys == [Expr::Column(column)];
         self.indexes.iter().any(|it| it.rule.is_unique && is_key(it))
     }
 
     pub fn scan(&self, path: Path, terms: Vec<Expr>, used: &[bool]) -> Scan {
         let columns = self.columns.clone();
-        Scan { table: self.table.clone(), columns, used: used.to_vec(), lock: self.lock, terms, path }
+        Scan {
+            table: self.table.clone(),
+            columns,
+            used: used.to_vec(),
+            lock: self.lock,
+            terms,
+            path,
+        }
     }
 
     /// Returns the cost of a path, in rows of a plain scan.
@@ -204,7 +212,8 @@ impl StoredTable {
     }
 
     fn through(&self, index: &PlacedIndex, wanted: Wanted) -> Path {
-        let is_value = |it: &Expr| !is_volatile(it) && it.columns().into_iter().all(wanted.is_known);
+        let is_value =
+            |it: &Expr| !is_volatile(it) && it.columns().into_iter().all(wanted.is_known);
         let total = self.trusted_rows().unwrap_or(ASSUMED_ROWS);
         let mut path = Path { index: Some(index.rule.clone()), ..Path::default() };
         let mut rows = if index.predicate.is_empty() { total } else { total * PREDICATE_SHARE };

@@ -3,11 +3,11 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Error, Expr, Result};
+use spanner_values::{Comparison, Error, Expr, Result};
 
 use super::access::{Path, StoredTable, Wanted};
 use super::estimate::{Estimate, Estimator};
-use super::rewrite::contains;
+use super::rewrite::{contains, is_within, reads_outer};
 use super::{Plan, SortKey, Subquery};
 
 /// A set of items, with one bit for each.
@@ -52,6 +52,21 @@ impl Item {
         self.columns.iter().cloned().flatten().filter(|column| used[*column]).collect()
     }
 
+    /// Returns each own expression that a term equates with a value of an enclosing query, and that
+    /// value.
+    pub fn outer_keys(&self) -> Vec<(Expr, Expr)> {
+        let mut pairs = Vec::new();
+        for term in &self.terms {
+            let Expr::Compare(Comparison::Equal, pair) = term else { continue };
+            for (key, value) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
+                if !key.columns().is_empty() && is_within(value, &[]) && reads_outer(value) {
+                    pairs.push((key.clone(), value.clone()));
+                }
+            }
+        }
+        pairs
+    }
+
     pub fn estimator<'a>(&'a self, subqueries: &'a [Subquery]) -> Estimator<'a> {
         Estimator { tables: Vec::from_iter(self.table()), subqueries }
     }
@@ -65,7 +80,8 @@ impl Item {
     ) -> Option<Path> {
         let terms = Vec::from_iter(links.iter().copied().chain(&self.terms));
         let is_known = &|column| contains(known, column);
-        let path = self.table()?.best_path(Wanted { terms: &terms, is_known, order: &[], subqueries });
+        let path =
+            self.table()?.best_path(Wanted { terms: &terms, is_known, order: &[], subqueries });
         path.is_lookup().then_some(path)
     }
 }

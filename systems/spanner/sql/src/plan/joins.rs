@@ -11,7 +11,7 @@ use super::dependence::Constancy;
 use super::estimate::Estimate;
 use super::items::{Input, Item, Planned, check_count, own_path};
 use super::order::{Goal, JoinSearch};
-use super::rewrite::{Part, flatten, is_within, simplify};
+use super::rewrite::{Part, flatten, is_within, reads_outer, simplify};
 use super::subqueries::has_row_subquery;
 use super::{HashSide, Join, Method, Plan, Planner, Source, Tree};
 
@@ -99,7 +99,8 @@ impl Planner<'_> {
             estimate.cost = table.cost(&own_path(table, &terms, &[], self.subqueries));
         }
         let mut item = Item { input, columns, captures, on, terms, estimate, all_rows };
-        item.estimate = estimate.filtered(item.estimator(self.subqueries).share_of_all(&item.terms));
+        item.estimate =
+            estimate.filtered(item.estimator(self.subqueries).share_of_all(&item.terms));
         Ok(item)
     }
 
@@ -136,9 +137,10 @@ impl Planner<'_> {
         item.terms.extend(ready);
         let path = item.table().map(|it| own_path(it, &item.terms, &goal.order, self.subqueries));
         let late = self.take_late_terms(&mut item.terms, path.as_ref(), item.estimate.rows);
-        let estimate = item.estimate.filtered(item.estimator(self.subqueries).share_of_all(
-            late.iter().filter(|term| has_row_subquery(term)),
-        ));
+        let estimate = item.estimate.filtered(
+            item.estimator(self.subqueries)
+                .share_of_all(late.iter().filter(|term| has_row_subquery(term))),
+        );
         let is_ordered = path.as_ref().is_some_and(|it| it.is_ordered);
         let plan = self.read(item, path, used, goal);
         let plan = Arc::into_inner(plan).expect("No other plan has the read of an item.");
@@ -147,7 +149,8 @@ impl Planner<'_> {
 
     /// Plans the rows of an item that pass its own terms.
     fn read(&mut self, item: Item, path: Option<Path>, used: &[bool], goal: &Goal) -> Arc<Plan> {
-        let path = path.or_else(|| Some(own_path(item.table()?, &item.terms, &[], self.subqueries)));
+        let path =
+            path.or_else(|| Some(own_path(item.table()?, &item.terms, &[], self.subqueries)));
         let side = self.probe_side(&item, path.as_ref(), used, goal);
         let direct = match (item.input, path) {
             (Input::Table(table), Some(path)) => {
@@ -177,11 +180,12 @@ impl Planner<'_> {
         used: &[bool],
         rows: f64,
     ) -> Planned {
-        let (kind, mut links, mut late) = match item.on.take() {
+        let (kind, mut links, mut after) = match item.on.take() {
             Some(on) => (JoinKind::Left, on, ready),
             None => (JoinKind::Inner, ready, Vec::new()),
         };
         let lookup = item.lookup(&Vec::from_iter(&links), known, self.subqueries);
+        let mut late = self.take_late_terms(&mut after, None, rows);
         if kind == JoinKind::Inner {
             if lookup.is_some() {
                 late = self.take_late_terms(&mut item.terms, lookup.as_ref(), rows);
@@ -205,6 +209,10 @@ impl Planner<'_> {
                 (Method::Lateral(captures), self.read(item, None, used, &Goal::ALL))
             }
             _ => {
+                if item.outer_keys().is_empty() {
+                    // The hash table can then serve every run of a subquery.
+                    links.extend(item.terms.extract_if(.., |term| reads_outer(term)));
+                }
                 let (own, estimate) = (item.columns.clone(), item.estimate);
                 let right = self.read(item, None, used, &Goal::ALL);
                 (self.hash_method((&right, estimate), &mut links, [known, &own], used), right)
@@ -212,10 +220,15 @@ impl Planner<'_> {
         };
         let pair = [left.plan.into(), right];
         let join = Join { kind, pair, method, columns, condition: Expr::all_of(links) };
-        Planned { plan: self.test_subqueries(Plan::Join(join.into()), late), ..left }
+        Planned { plan: self.test_subqueries(Plan::Join(join.into()).filter(after), late), ..left }
     }
 
-    fn full_join(&mut self, pair: [Tree; 2], mut terms: Vec<Expr>, used: &[bool]) -> Result<Planned> {
+    fn full_join(
+        &mut self,
+        pair: [Tree; 2],
+        mut terms: Vec<Expr>,
+        used: &[bool],
+    ) -> Result<Planned> {
         let [known, own] = [pair[0].columns(), pair[1].columns()];
         let [left, right] = pair.map(|tree| self.tree(tree, Vec::new(), used, &Goal::ALL));
         let (left, right) = (left?, right?);
@@ -262,7 +275,9 @@ impl Planner<'_> {
 fn key_pair(term: &Expr, left: &[Range<usize>], right: &[Range<usize>]) -> Option<(Expr, Expr)> {
     let Expr::Compare(Comparison::Equal, pair) = term else { return None };
     let fits = |side: &usize| {
-        is_within(&pair[*side], right) && is_within(&pair[1 - side], left) && !is_within(term, right)
+        is_within(&pair[*side], right)
+            && is_within(&pair[1 - side], left)
+            && !is_within(term, right)
     };
     (0..2).find(fits).map(|side| (pair[side].clone(), pair[1 - side].clone()))
 }

@@ -68,7 +68,10 @@ impl<'a> JoinSearch<'a> {
             items,
             terms: steady.map(|term| (term, items_of(term, items))).collect(),
             needs: items.iter().enumerate().map(needs_of).collect(),
-            estimator: Estimator { tables: items.iter().filter_map(Item::table).collect(), subqueries },
+            estimator: Estimator {
+                tables: items.iter().filter_map(Item::table).collect(),
+                subqueries,
+            },
         }
     }
 
@@ -78,8 +81,15 @@ impl<'a> JoinSearch<'a> {
             self.items[*index].on.is_none() && self.items[*index].captures.is_empty()
         };
         let mut firsts = Vec::from_iter((0..self.items.len()).filter(may_lead));
+        // A subquery runs many times. If it begins with a probe, only its first runs read the others.
+        let is_probed = |index: &usize| !self.items[*index].outer_keys().is_empty();
+        if firsts.iter().any(is_probed) {
+            firsts.retain(is_probed);
+        }
         if self.items.len() > MAX_SEARCHED_ITEMS {
-            firsts.sort_by(|a, b| self.items[*a].estimate.rows.total_cmp(&self.items[*b].estimate.rows));
+            firsts.sort_by(|a, b| {
+                self.items[*a].estimate.rows.total_cmp(&self.items[*b].estimate.rows)
+            });
             firsts.truncate(1);
         }
         let orders = firsts.into_iter().filter_map(|first| self.order_from(first));
@@ -181,7 +191,8 @@ impl<'a> JoinSearch<'a> {
                     let share = distinct(&pair[0]).max(distinct(&pair[1])).recip();
                     // Several equalities with one table tend to be one foreign key.
                     let before: f64 = by_item[other];
-                    by_item[other] = (before * share).max(before.min(share).min(fewer_rows.recip()));
+                    by_item[other] =
+                        (before * share).max(before.min(share).min(fewer_rows.recip()));
                 }
                 _ => other_share *= self.estimator.share(term),
             }

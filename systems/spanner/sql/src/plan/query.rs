@@ -82,7 +82,8 @@ impl Planner<'_> {
         if let Some(grouping) = grouping {
             estimate.rows = if grouping.keys.is_empty() { 1.0 } else { estimate.rows / GROUP_ROWS };
             if let (true, [(extreme, _)]) = (planned.is_ordered, &goal.order[..]) {
-                let present = plan.filter(vec![Expr::Not(Expr::IsNull(extreme.clone().into()).into())]);
+                let present =
+                    plan.filter(vec![Expr::Not(Expr::IsNull(extreme.clone().into()).into())]);
                 let one = Expr::Constant(1.into(), Type::Int8);
                 plan = Plan::Limit(present.into(), [one, no_count()]);
             }
@@ -172,4 +173,3 @@ impl Grouping {
         (is_extreme && only.filter.is_none()).then(|| (only.inputs[0].clone(), key))
     }
 }
-

@@ -45,6 +45,11 @@ pub fn is_volatile(expr: &Expr) -> bool {
     expr.volatility() == Volatility::Volatile
 }
 
+/// Returns whether an expression reads a value of an enclosing query.
+pub fn reads_outer(expr: &Expr) -> bool {
+    expr.contains(&mut |part| matches!(part, Expr::Outer(_)))
+}
+
 pub fn contains(columns: &[Range<usize>], column: usize) -> bool {
     columns.iter().any(|range| range.contains(&column))
 }

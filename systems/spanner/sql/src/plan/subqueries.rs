@@ -25,6 +25,9 @@ const CALL_COST: f64 = 30.0;
 /// A table is read by the values of a subquery of EXISTS only if that is this many times cheaper.
 const MIN_GAIN: f64 = 4.0;
 
+/// The most semi-joins above one item. Each makes the plan one level deeper.
+const MAX_SEMI_JOINS: usize = 4;
+
 impl Planner<'_> {
     /// Adds a subquery to the statement, and returns its number.
     pub fn add_subquery(&mut self, mut subquery: Subquery) -> usize {
@@ -47,7 +50,8 @@ impl Planner<'_> {
         if !query.is_plain() || !query.distinct.as_ref().is_none_or(is_whole_row) {
             return Ok(None);
         }
-        let is_nullable = query.outputs[..query.shown].iter().any(|it| may_be_null(it, &query.from));
+        let is_nullable =
+            query.outputs[..query.shown].iter().any(|it| may_be_null(it, &query.from));
         let equality = |(output, slot): (Expr, &usize)| {
             Expr::Compare(Comparison::Equal, [output, Expr::Outer(*slot)].into())
         };
@@ -64,7 +68,7 @@ impl Planner<'_> {
     /// Removes the terms that are better tested above a read with this path, which gives about
     /// `rows` rows.
     pub(super) fn take_late_terms(
-        &mut self,
+        &self,
         terms: &mut Vec<Expr>,
         path: Option<&Path>,
         rows: f64,
@@ -91,20 +95,15 @@ impl Planner<'_> {
         terms.extract_if(.., is_late).collect()
     }
 
-    /// Tests terms on the rows of a plan: the plain ones, then semi-joins, then other subqueries.
-    pub(super) fn test_subqueries(&mut self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
-        let (mut plain, mut joins, mut others) = (Vec::new(), Vec::new(), Vec::new());
+    /// Tests terms on the rows of a plan, as semi-joins where they can be.
+    pub(super) fn test_subqueries(&self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
+        let (mut joins, mut others) = (Vec::new(), Vec::new());
         for term in terms {
-            // Each semi-join makes the plan one level deeper.
-            const MAX_SEMI_JOINS: usize = 4;
             match self.semi_join(&term) {
-                _ if !has_row_subquery(&term) && term.columns().is_empty() => plain.push(term),
                 Some(join) if joins.len() < MAX_SEMI_JOINS => joins.push(join),
-                _ if has_row_subquery(&term) => others.push(term),
-                _ => plain.push(term),
+                _ => others.push(term),
             }
         }
-        plan = plan.filter(plain);
         for join in joins {
             plan = Plan::Semi(plan.into(), join.into());
         }
@@ -120,19 +119,10 @@ impl Planner<'_> {
         goal: &Goal,
     ) -> Option<HashSide> {
         let is_outer = &mut |part: &Expr| matches!(part, Expr::Outer(_));
-        let mut pairs = Vec::new();
-        for term in &item.terms {
-            let Expr::Compare(Comparison::Equal, pair) = term else { continue };
-            for (key, value) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
-                if !key.columns().is_empty() && is_within(value, &[]) && value.contains(is_outer) {
-                    pairs.push((key.clone(), value.clone()));
-                }
-            }
-        }
         let is_ordered = path.is_some_and(|it| it.is_ordered);
         let order = if is_ordered { &goal.order[..] } else { &[] };
         let is_indexed = path.is_some_and(|it| it.seeks(is_outer));
-        self.optional_side(item, pairs, order, used, is_indexed)
+        self.optional_side(item, item.outer_keys(), order, used, is_indexed)
     }
 
     /// Returns a hash table that can replace the repeated reads of an item, with rows in an order.
@@ -175,12 +165,26 @@ impl Planner<'_> {
         let (keys, values) = pairs.into_iter().unzip();
         let estimate = Estimate { rows: rows.max(1.0), cost };
         let (columns, width) = (item.used_columns(used), used.len());
-        Some(HashSide { plan: plan.into(), estimate, keys, values, terms, columns, width, is_indexed })
+        Some(HashSide {
+            plan: plan.into(),
+            estimate,
+            keys,
+            values,
+            terms,
+            columns,
+            width,
+            is_indexed,
+        })
     }
 
     /// Adds `key IN (SELECT ..)` to a table's terms where an EXISTS implies that, and an index then
     /// finds the few rows that it can hold for.
-    pub(super) fn add_implied_sets(&mut self, table: &StoredTable, terms: &mut Vec<Expr>, pool: &[Expr]) {
+    pub(super) fn add_implied_sets(
+        &mut self,
+        table: &StoredTable,
+        terms: &mut Vec<Expr>,
+        pool: &[Expr],
+    ) {
         for term in pool {
             let Expr::Subquery(..) = term else { continue };
             let Some((value, set)) = self.implied_set(term, table) else { continue };
@@ -198,7 +202,8 @@ impl Planner<'_> {
 
     /// Returns a value of a table's row, and a set that has it whenever a term of EXISTS is true.
     fn implied_set(&self, term: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
-        let join = self.semi_join(term).filter(|it| self.subqueries[it.subquery].search.is_none())?;
+        let join =
+            self.semi_join(term).filter(|it| self.subqueries[it.subquery].search.is_none())?;
         let Plan::Probe(_, side) = &*join.plan else { return None };
         let Plan::Scan(_) = *side.plan else { return None };
         let (key, value) = side.keys.iter().zip(&side.values).find_map(|(key, value)| {
@@ -221,7 +226,8 @@ impl Planner<'_> {
 
     /// Returns the semi-join that a term of EXISTS or IN, or its negation, can become.
     fn semi_join(&self, term: &Expr) -> Option<SemiJoin> {
-        let (is_anti, test) = if let Expr::Not(inner) = term { (true, &**inner) } else { (false, term) };
+        let (is_anti, test) =
+            if let Expr::Not(inner) = term { (true, &**inner) } else { (false, term) };
         let (number, arguments) = match test {
             Expr::Subquery(number, arguments) => (*number, arguments.clone()),
             Expr::Any(Comparison::Equal, _, pair) => {
@@ -243,7 +249,9 @@ impl Planner<'_> {
                 nullable = if is_anti { search.slots.len() } else { 0 };
                 &search.plan
             }
-            None if subquery.kind == SubqueryKind::Exists => find_probe(&subquery.plan, &mut counts)?,
+            None if subquery.kind == SubqueryKind::Exists => {
+                find_probe(&subquery.plan, &mut counts)?
+            }
             None => return None,
         };
         let (term, plan) = (term.clone(), plan.clone());
@@ -259,7 +267,8 @@ pub fn has_row_subquery(term: &Expr) -> bool {
 /// Returns the probe that has rows exactly if a plan has, unless the counts of its LIMIT forbid.
 fn find_probe<'a>(plan: &'a Arc<Plan>, counts: &mut Vec<Expr>) -> Option<&'a Arc<Plan>> {
     let is_simple = |part: &Expr| {
-        !is_volatile(part) && !part.contains(&mut |it| matches!(it, Expr::Outer(_) | Expr::Subquery(..)))
+        !is_volatile(part)
+            && !part.contains(&mut |it| matches!(it, Expr::Outer(_) | Expr::Subquery(..)))
     };
     match &**plan {
         Plan::Probe(..) => Some(plan),

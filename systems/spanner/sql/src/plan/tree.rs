@@ -78,8 +78,7 @@ impl Query {
     pub(super) fn absorb(&mut self, term: &Expr, offset: usize) -> bool {
         let is_bare =
             |column: &usize| matches!(self.outputs.get(column - offset), Some(Expr::Column(_)));
-        let fits = self.is_plain() && self.distinct.is_none()
-            && term.columns().iter().all(is_bare);
+        let fits = self.is_plain() && self.distinct.is_none() && term.columns().iter().all(is_bare);
         let (Tree::Inner(_, terms), true) = (&mut self.from, fits) else { return false };
         let mut term = term.clone();
         term.substitute(&|column| self.outputs[column - offset].clone());
@@ -87,4 +86,3 @@ impl Query {
         true
     }
 }
-

@@ -36,7 +36,8 @@ impl Computed {
     /// Fails if a scan of a table would see the statement's own writes.
     pub fn check_unwritten(&self, table: &Table) -> Result<()> {
         if self.parts.iter().any(|it| it.is_applied && it.change.rules.table.oid == table.oid) {
-            let feature = format!("a read of \"{}\" after a change in WITH and ON CONFLICT", table.name);
+            let feature =
+                format!("a read of \"{}\" after a change in WITH and ON CONFLICT", table.name);
             return Err(Error::unsupported(feature));
         }
         Ok(())
@@ -45,7 +46,11 @@ impl Computed {
 
 impl Operator {
     /// Computes all rows of a query, between computing and applying the changes in its WITH.
-    pub(super) async fn query_with_changes(&mut self, with: &[CommonChange], context: &mut Context) -> Result<()> {
+    pub(super) async fn query_with_changes(
+        &mut self,
+        with: &[CommonChange],
+        context: &mut Context,
+    ) -> Result<()> {
         context.compute_parts(with).await?;
         self.output = self.inputs[0].collect(context, usize::MAX).await?.into();
         self.is_done = true;
@@ -56,7 +61,10 @@ impl Operator {
 
 impl Context {
     /// Runs a change that has others in its WITH. Returns the number of its rows, and RETURNING.
-    pub(super) async fn change_with_others(&mut self, change: &Change) -> Result<(usize, Vec<Row>)> {
+    pub(super) async fn change_with_others(
+        &mut self,
+        change: &Change,
+    ) -> Result<(usize, Vec<Row>)> {
         self.compute_parts(&change.with).await?;
         let (rows, returned) = self.compute(change).await?;
         let parts = self.apply_parts().await?;

@@ -33,7 +33,9 @@ enum Limit {
 
 /// Fails unless the values of a frame's offsets are valid. Those of RANGE are checked at their use.
 pub fn check_offsets(window: &Window, offsets: &[Value; 2]) -> Result<()> {
-    for ((bound, offset), name) in window.frame.bounds.iter().zip(offsets).zip(["starting", "ending"]) {
+    for ((bound, offset), name) in
+        window.frame.bounds.iter().zip(offsets).zip(["starting", "ending"])
+    {
         if bound.offset().is_some() && offset.is_null() {
             fail!(NULL_NOT_ALLOWED, "frame {name} offset must not be null");
         } else if window.frame.units != FrameUnits::Range && offset.int() < 0 {
@@ -140,7 +142,9 @@ impl<'a> Partition<'a> {
         let value = match (base, &self.window.shifts) {
             (_, Some(shifts)) => {
                 let row = [base.clone(), offset.clone()];
-                match Evaluator::new(self.environment, &row).evaluate(&shifts[usize::from(subtracts)]) {
+                match Evaluator::new(self.environment, &row)
+                    .evaluate(&shifts[usize::from(subtracts)])
+                {
                     Ok(value) => value,
                     Err(Stop::Failed(error)) => return Err(error),
                     Err(Stop::Needs(_)) => fail!(INTERNAL, "the limit of a frame needs an effect"),
@@ -148,7 +152,9 @@ impl<'a> Partition<'a> {
             }
             (Value::Float(number), _) if subtracts => (number - offset.float()).into(),
             (Value::Float(number), _) => (number + offset.float()).into(),
-            (Value::Numeric(number), _) if subtracts => number.add(&offset.numeric().negate())?.into(),
+            (Value::Numeric(number), _) if subtracts => {
+                number.add(&offset.numeric().negate())?.into()
+            }
             (Value::Numeric(number), _) => number.add(offset.numeric())?.into(),
             _ if subtracts => return Ok(Limit::Wide(wide(base) - distance)),
             _ => return Ok(Limit::Wide(wide(base) + distance)),

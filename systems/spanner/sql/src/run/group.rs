@@ -40,7 +40,12 @@ struct Groups {
 }
 
 impl Operator {
-    pub(super) async fn group(&mut self, grouping: &Grouping, width: usize, context: &mut Context) -> Result<()> {
+    pub(super) async fn group(
+        &mut self,
+        grouping: &Grouping,
+        width: usize,
+        context: &mut Context,
+    ) -> Result<()> {
         let mut sets = Vec::new();
         for set in &grouping.sets {
             let mut groups = Groups::default();
@@ -86,7 +91,8 @@ impl Context {
         }
         for (set, groups) in grouping.sets.iter().zip(&mut *sets).filter(|it| !it.1.is_total) {
             if set.has_key.contains(&false) {
-                let own = |(value, has): (&Value, &bool)| if *has { value.clone() } else { Value::Null };
+                let own =
+                    |(value, has): (&Value, &bool)| if *has { value.clone() } else { Value::Null };
                 let key = Vec::from_iter(values.iter().zip(&set.has_key).map(own));
                 groups.select(&key, row, grouping, self)?;
             } else {
@@ -113,7 +119,13 @@ impl Context {
 
 impl Groups {
     /// Makes the group with a key the current one, and begins it with this row if it is new.
-    fn select(&mut self, key: &Row, row: &Row, grouping: &Grouping, context: &mut Context) -> Result<()> {
+    fn select(
+        &mut self,
+        key: &Row,
+        row: &Row,
+        grouping: &Grouping,
+        context: &mut Context,
+    ) -> Result<()> {
         if let Some(index) = self.by_key.get(key) {
             self.current = *index;
             return Ok(());

@@ -33,7 +33,12 @@ enum Matches {
 }
 
 impl Operator {
-    pub(super) async fn join(&mut self, join: &Join, context: &mut Context, want: usize) -> Result<()> {
+    pub(super) async fn join(
+        &mut self,
+        join: &Join,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         let mut state = self.join.take().unwrap_or_default();
         if state.pending.is_empty() {
             let rows = self.pull(context, want.max(state.count)).await?;
@@ -47,7 +52,9 @@ impl Operator {
         {
             self.match_row(join, left, matches, &mut state, context).await?;
         }
-        if let (true, Method::Hash { side, .. }, Some(table)) = (self.is_done, &join.method, &state.table) {
+        if let (true, Method::Hash { side, .. }, Some(table)) =
+            (self.is_done, &join.method, &state.table)
+        {
             for (index, _) in state.is_matched.iter().enumerate().filter(|it| !it.1) {
                 let mut row = vec![Value::Null; side.width];
                 table.copy(side, index, &mut row);

@@ -81,7 +81,11 @@ impl Context {
     }
 
     /// Returns a whole hash table. If `is_kept`, the statement builds it only once.
-    pub(super) async fn whole_table(&mut self, side: &HashSide, is_kept: bool) -> Result<Arc<HashTable>> {
+    pub(super) async fn whole_table(
+        &mut self,
+        side: &HashSide,
+        is_kept: bool,
+    ) -> Result<Arc<HashTable>> {
         if let Some((_, Stage::Complete(table))) = self.frame.kept.tables.get(&address(side)) {
             return Ok(table.clone());
         }
@@ -102,7 +106,10 @@ impl Context {
     }
 
     /// Builds as much of an optional hash table as is paid for. Returns it if it is complete.
-    pub(super) async fn optional_table(&mut self, side: &HashSide) -> Result<Option<Arc<HashTable>>> {
+    pub(super) async fn optional_table(
+        &mut self,
+        side: &HashSide,
+    ) -> Result<Option<Arc<HashTable>>> {
         let Some((_, stage)) = self.frame.kept.tables.get_mut(&address(side)) else {
             return Ok(None);
         };
@@ -115,7 +122,9 @@ impl Context {
             Stage::Building(build) if is_due(build) => {}
             _ => return Ok(None),
         }
-        let Stage::Building(build) = std::mem::replace(stage, Stage::GivenUp) else { return Ok(None) };
+        let Stage::Building(build) = std::mem::replace(stage, Stage::GivenUp) else {
+            return Ok(None);
+        };
         let stage = Box::pin(self.continue_build(side, build)).await?;
         let table = if let Stage::Complete(table) = &stage { Some(table.clone()) } else { None };
         self.set_stage(side, stage);
@@ -135,7 +144,9 @@ impl Context {
             (side.plan.clone(), Stage::Building(build.into()))
         };
         let page_rows = self.transaction.page_rows();
-        if let (_, Stage::Building(build)) = self.frame.kept.tables.entry(address(side)).or_insert_with(begin) {
+        if let (_, Stage::Building(build)) =
+            self.frame.kept.tables.entry(address(side)).or_insert_with(begin)
+        {
             let gain = if side.is_indexed { work } else { build.earned.max(page_rows) };
             build.earned = build.earned.saturating_add(gain);
         }
@@ -156,7 +167,8 @@ impl Context {
             build.spent += if is_scan { self.transaction.page_rows() } else { rows.len() };
             for row in rows {
                 let held = build.table.bytes;
-                let bytes = self.try_key(&side.keys, &row).map(|key| build.table.insert(side, key, row));
+                let bytes =
+                    self.try_key(&side.keys, &row).map(|key| build.table.insert(side, key, row));
                 if !bytes.is_some_and(|bytes| self.try_to_keep(bytes)) {
                     self.release_kept(held);
                     return Ok(Stage::GivenUp);

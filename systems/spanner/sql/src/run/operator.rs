@@ -162,7 +162,9 @@ impl Operator {
             Plan::Join(join) => Box::pin(self.join(join, context, want)),
             Plan::Semi(_, join) => Box::pin(self.semi_join(join, context, want)),
             Plan::Probe(_, side) => Box::pin(self.probe(side, context, want)),
-            Plan::Ties(_, keys, counts) => Box::pin(self.limit_with_ties(keys, counts, context, want)),
+            Plan::Ties(_, keys, counts) => {
+                Box::pin(self.limit_with_ties(keys, counts, context, want))
+            }
             Plan::WithChanges(_, with) => Box::pin(self.query_with_changes(with, context)),
             Plan::Analysis(subject, options) => Box::pin(self.analyze(subject, *options, context)),
             Plan::Group(_, grouping, width) => Box::pin(self.group(grouping, *width, context)),

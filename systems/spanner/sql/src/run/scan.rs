@@ -43,7 +43,12 @@ pub struct Lookups {
 }
 
 impl Operator {
-    pub(super) async fn scan(&mut self, scan: &Scan, context: &mut Context, want: usize) -> Result<()> {
+    pub(super) async fn scan(
+        &mut self,
+        scan: &Scan,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         let state = &mut self.scan;
         let is_union = !scan.path.arms.is_empty();
         if is_union && state.cursors.is_empty() {
@@ -55,7 +60,8 @@ impl Operator {
         let limit = want.max(state.count).min(PAGE_ROWS);
         let cursors = state.cursors.make_contiguous();
         // Several spans at once would mix their rows, and read far more than a LIMIT needs.
-        let is_batched = path.is_point() || !path.is_ordered && limit >= context.transaction.page_rows();
+        let is_batched =
+            path.is_point() || !path.is_ordered && limit >= context.transaction.page_rows();
         let count = if is_batched { limit } else { 1 }.min(cursors.len());
         let each = limit.min(CALL_ROWS / count.max(1));
         for mut page in context.read(scan, path, &mut cursors[..count], each).await? {
@@ -102,7 +108,13 @@ impl ScanState {
 
 impl Lookups {
     /// Adds the reads of a scan whose bounds depend on a row, or on the current slots.
-    pub async fn add(&mut self, scan: &Scan, owner: usize, row: &[Value], context: &mut Context) -> Result<()> {
+    pub async fn add(
+        &mut self,
+        scan: &Scan,
+        owner: usize,
+        row: &[Value],
+        context: &mut Context,
+    ) -> Result<()> {
         self.cursors.extend(context.cursors(scan, &scan.path, row).await?);
         self.owners.resize(self.cursors.len(), owner);
         self.owner_count += 1;
@@ -182,7 +194,8 @@ impl Context {
             bounds.push((*bound, self.evaluate(std::slice::from_ref(expr), row).await?.remove(0)));
         }
         let filter = if path.is_secondary() { None } else { self.replica_filter(scan, None) };
-        let cursor = |it: &Vec<u8>| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone());
+        let cursor =
+            |it: &Vec<u8>| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone());
         Ok(prefixes.iter().map(cursor).collect())
     }
 

@@ -17,7 +17,12 @@ pub struct Chain {
 }
 
 impl Operator {
-    pub(super) async fn probe(&mut self, side: &HashSide, context: &mut Context, want: usize) -> Result<()> {
+    pub(super) async fn probe(
+        &mut self,
+        side: &HashSide,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         if !self.has_started {
             self.chain = context.find_chain(side).await?;
         }
@@ -38,7 +43,12 @@ impl Operator {
         Ok(())
     }
 
-    pub(super) async fn semi_join(&mut self, join: &SemiJoin, context: &mut Context, want: usize) -> Result<()> {
+    pub(super) async fn semi_join(
+        &mut self,
+        join: &SemiJoin,
+        context: &mut Context,
+        want: usize,
+    ) -> Result<()> {
         // Few rows may pass, so each batch is larger than the last.
         let rows = self.pull(context, want.max(self.count)).await?;
         self.count += rows.len();
@@ -103,7 +113,8 @@ impl Context {
 
     /// Returns for each list of arguments whether the plan of a semi-join has a row.
     async fn search(&mut self, join: &SemiJoin, searches: &[Row]) -> Result<Vec<bool>> {
-        let probe = if let Plan::Probe(direct, side) = &*join.plan { Some((direct, side)) } else { None };
+        let probe =
+            if let Plan::Probe(direct, side) = &*join.plan { Some((direct, side)) } else { None };
         if let Some((direct, side)) = probe
             && let Plan::Scan(scan) = &**direct
             && side.is_indexed
@@ -138,7 +149,12 @@ impl Context {
     }
 
     /// Searches an index for all lists of arguments at once. Each search ends with its first row.
-    async fn search_index(&mut self, scan: &Scan, slots: &[usize], searches: &[Row]) -> Result<Vec<bool>> {
+    async fn search_index(
+        &mut self,
+        scan: &Scan,
+        slots: &[usize],
+        searches: &[Row],
+    ) -> Result<Vec<bool>> {
         let mut lookups = Lookups::default();
         for (index, arguments) in searches.iter().enumerate() {
             self.set_slots(slots, arguments);

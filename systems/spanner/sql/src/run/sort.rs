@@ -14,7 +14,12 @@ const RUN_ROWS: usize = 8 * PAGE_ROWS;
 
 impl Operator {
     /// Sorts its input. With counts, it holds at most twice the rows that they allow, and one batch.
-    pub(super) async fn sort(&mut self, keys: &[SortKey], counts: &[Expr], context: &mut Context) -> Result<()> {
+    pub(super) async fn sort(
+        &mut self,
+        keys: &[SortKey],
+        counts: &[Expr],
+        context: &mut Context,
+    ) -> Result<()> {
         let (limit, offset) = limit_and_offset(counts, context).await?;
         let kept = limit.saturating_add(offset);
         let mut rows = Vec::new();

@@ -28,7 +28,11 @@ pub struct RowSet {
 
 impl Context {
     /// Runs a subquery. It returns `None` if it has made the result known for all rows.
-    pub(super) async fn subquery(&mut self, number: usize, arguments: &[Value]) -> Result<Option<Value>> {
+    pub(super) async fn subquery(
+        &mut self,
+        number: usize,
+        arguments: &[Value],
+    ) -> Result<Option<Value>> {
         let all = self.frame.subqueries.clone();
         let subquery = &all[number];
         if !subquery.is_correlated {
@@ -50,14 +54,20 @@ impl Context {
         Ok(Some(value))
     }
 
-    async fn run_once(&mut self, number: usize, subquery: &Subquery, wanted: &[Value]) -> Result<Option<Value>> {
+    async fn run_once(
+        &mut self,
+        number: usize,
+        subquery: &Subquery,
+        wanted: &[Value],
+    ) -> Result<Option<Value>> {
         if !self.frame.kept.row_sets.contains_key(&number) {
             let rows = self.subquery_rows(subquery).await?;
             if subquery.kind != SubqueryKind::HasRow {
                 self.frame.known[number] = Some(result(subquery.kind, rows, wanted)?);
                 return Ok(None);
             }
-            let (with_null, complete): (Vec<_>, Vec<_>) = rows.into_iter().partition(|it| has_null(it));
+            let (with_null, complete): (Vec<_>, Vec<_>) =
+                rows.into_iter().partition(|it| has_null(it));
             let set = RowSet { complete: complete.into_iter().collect(), with_null };
             self.frame.kept.row_sets.insert(number, set);
         }

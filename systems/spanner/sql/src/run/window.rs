@@ -56,7 +56,11 @@ impl Operator {
 
 /// Returns an aggregate over the frame of each row. It adds only the new rows to a frame that has
 /// grown, and begins again for one that has lost a row.
-async fn aggregates(partition: &Partition<'_>, kind: AggregateKind, context: &mut Context) -> Result<Vec<Value>> {
+async fn aggregates(
+    partition: &Partition<'_>,
+    kind: AggregateKind,
+    context: &mut Context,
+) -> Result<Vec<Value>> {
     let Window { frame, result, count, .. } = partition.window;
     let length = partition.rows.len();
     // Frames that all reach the end grow from the last row to the first.
@@ -118,7 +122,9 @@ fn result(partition: &Partition, at: usize) -> Result<Value> {
         "row_number" => (at + 1).into(),
         "rank" => (partition.peers(at).start + 1).into(),
         "dense_rank" => (partition.group(at) + 1).into(),
-        "percent_rank" => (partition.peers(at).start as f64 / (rows.len() - 1).max(1) as f64).into(),
+        "percent_rank" => {
+            (partition.peers(at).start as f64 / (rows.len() - 1).max(1) as f64).into()
+        }
         "cume_dist" => (partition.peers(at).end as f64 / rows.len() as f64).into(),
         "first_value" => argument_of(framed()?.next()),
         "last_value" => argument_of(framed()?.next_back()),

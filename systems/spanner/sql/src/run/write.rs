@@ -53,7 +53,9 @@ impl Context {
     /// Returns the changes of a statement, and the rows of RETURNING.
     pub(super) async fn compute(&mut self, change: &Change) -> Result<(Vec<RowChange>, Vec<Row>)> {
         match &change.action {
-            Action::Insert(exprs, conflict) => self.inserted_rows(change, exprs, conflict.as_ref()).await,
+            Action::Insert(exprs, conflict) => {
+                self.inserted_rows(change, exprs, conflict.as_ref()).await
+            }
             Action::Update(_) | Action::Delete => self.changed_rows(change).await,
         }
     }

@@ -13,7 +13,11 @@ impl Parser<'_> {
         else {
             let has_change = with.iter().any(|it| it.change.is_some());
             let query = self.query_after(with)?.into();
-            return Ok(if has_change { Statement::ChangingQuery(query) } else { Statement::Query(query) });
+            return Ok(if has_change {
+                Statement::ChangingQuery(query)
+            } else {
+                Statement::Query(query)
+            });
         };
         self.eat("only");
         let table = self.name()?;

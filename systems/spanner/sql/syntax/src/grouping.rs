@@ -26,7 +26,8 @@ impl Parser<'_> {
             if let [only] = &choices[..] {
                 sets.iter_mut().for_each(|set| set.extend(only));
             } else {
-                let extended = |set: &Set| Vec::from_iter(choices.iter().map(|it| [&set[..], it].concat()));
+                let extended =
+                    |set: &Set| Vec::from_iter(choices.iter().map(|it| [&set[..], it].concat()));
                 sets = sets.iter().flat_map(extended).collect();
             }
             if !self.eat(",") {

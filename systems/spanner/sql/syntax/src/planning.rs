@@ -18,8 +18,12 @@ impl Parser<'_> {
                 _ => return Err(self.refuse(&format!("the option {name} of {tag}"))),
             }
         }
-        let names = if self.is_identifier() { self.list(Self::maintained_table)? } else { Vec::new() };
-        Ok(Statement::Maintain(if analyzes && tag == "VACUUM" { "VACUUM ANALYZE" } else { tag }, names))
+        let names =
+            if self.is_identifier() { self.list(Self::maintained_table)? } else { Vec::new() };
+        Ok(Statement::Maintain(
+            if analyzes && tag == "VACUUM" { "VACUUM ANALYZE" } else { tag },
+            names,
+        ))
     }
 
     pub fn explain(&mut self) -> Result<Statement> {
@@ -32,9 +36,14 @@ impl Parser<'_> {
                 ("summary", _) => summary = Some(is_on(&name, value)?),
                 ("format", Some("text")) => options.is_json = false,
                 ("format", Some("json")) => options.is_json = true,
-                ("format", Some("xml" | "yaml")) => return Err(self.refuse("this format of EXPLAIN")),
+                ("format", Some("xml" | "yaml")) => {
+                    return Err(self.refuse("this format of EXPLAIN"));
+                }
                 ("format", Some(other)) => {
-                    fail!(INVALID_PARAMETER, "unrecognized value for EXPLAIN option \"format\": \"{other}\"")
+                    fail!(
+                        INVALID_PARAMETER,
+                        "unrecognized value for EXPLAIN option \"format\": \"{other}\""
+                    )
                 }
                 ("costs" | "verbose" | "buffers" | "wal" | "settings", _) => {
                     if is_on(&name, value)? {

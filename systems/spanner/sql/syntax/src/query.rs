@@ -143,7 +143,8 @@ impl Parser<'_> {
         select.filter = self.after("where", Self::expr)?;
         self.after("group by", |it| it.group_by(&mut select))?;
         select.having = self.after("having", Self::expr)?;
-        select.windows = self.after("window", |it| it.list(Self::named_window))?.unwrap_or_default();
+        select.windows =
+            self.after("window", |it| it.list(Self::named_window))?.unwrap_or_default();
         Ok(Body::Select(select.into()))
     }
 

@@ -56,7 +56,8 @@ impl Parser<'_> {
         use FrameBound::{Current, First, Following, Last, Preceding};
         let has_end = self.eat("between");
         let start = self.frame_bound()?;
-        let end = if has_end { self.expect("and").and_then(|()| self.frame_bound())? } else { Current };
+        let end =
+            if has_end { self.expect("and").and_then(|()| self.frame_bound())? } else { Current };
         match (&start, &end) {
             (Last, _) => fail!(WINDOWING, "frame start cannot be UNBOUNDED FOLLOWING"),
             (_, First) => fail!(WINDOWING, "frame end cannot be UNBOUNDED PRECEDING"),

@@ -84,7 +84,6 @@ fn missing_features_and_large_statements_are_refused() {
         let mut session = node(&Arc::default());
         let deepest = "(repeat('[', 1000) || repeat(']', 1000))::json";
         for (text, code) in [
-            ("select count(*) over (rows 1 preceding)".into(), "0A000"),
             ("select (1, 2) = any(array[1])".into(), "0A000"),
             ("create temp table t (a int)".into(), "0A000"),
             ("create table t (a tsvector)".into(), "0A000"),

@@ -5,5 +5,6 @@ mod client;
 mod definitions;
 mod isolation;
 mod listings;
+mod plans;
 mod sequences;
 mod transactions;

@@ -112,7 +112,8 @@ impl Binder<'_> {
         } else if container.ty == Type::Jsonb && bounds.len() == 1 {
             return self.json_subscript(container, index);
         } else if container.ty == Type::Name && bounds.len() == 1 {
-            let index = self.expr(index).and_then(|it| self.require(it, Type::Int4, "a subscript"))?;
+            let index =
+                self.expr(index).and_then(|it| self.require(it, Type::Int4, "a subscript"))?;
             return self.apply("name/element", vec![container, Typed::new(index, Type::Int4)]);
         } else if container.ty == Type::Name {
             return Err(Error::unsupported("a slice of a name"));

@@ -1,0 +1,260 @@
+//! The work of plans, in the calls that they make and the rows that those return.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
+
+use spanner_keys::{Refusal, Request, Response, Timestamp};
+use spanner_sql::{Database, Limits, Map, MemoryMap, Session, Sizes, Task};
+
+use crate::client::{connect, run, wait};
+
+/// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
+const TRANSCRIPT: &str = include_str!("../plans.txt");
+
+/// A map that counts its reads, and the rows that they return.
+#[derive(Default)]
+struct CountingMap {
+    inner: MemoryMap,
+    calls: AtomicUsize,
+    rows: AtomicUsize,
+    /// The calls that take a lock or write.
+    intrusions: AtomicUsize,
+}
+
+struct Shop {
+    map: Arc<CountingMap>,
+    database: Database,
+    session: Session,
+}
+
+impl Map for CountingMap {
+    fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        if !matches!(&request, Request::Read { view, .. } if view.locker().is_none()) {
+            self.intrusions.fetch_add(1, SeqCst);
+        }
+        let response = wait(self.inner.call(request));
+        if let Ok(Response::Read { pages, .. }) = &response {
+            self.calls.fetch_add(1, SeqCst);
+            self.rows.fetch_add(pages.iter().map(|page| page.rows.len()).sum(), SeqCst);
+        }
+        Box::pin(std::future::ready(response))
+    }
+
+    fn abort(&self, number: u64) {
+        self.inner.abort(number);
+    }
+
+    fn now(&self) -> Timestamp {
+        self.inner.now()
+    }
+
+    fn random(&self) -> u64 {
+        self.inner.random()
+    }
+
+    fn sleep(&self, time: Duration) -> Task<'_, ()> {
+        self.inner.sleep(time)
+    }
+}
+
+impl Shop {
+    /// Opens a shop with 1,000 customers, of whom the first 500 have 4 sales each. A page of the map
+    /// has 100 keys, so a scan of the sales takes 20 calls.
+    fn open(limits: Limits) -> Shop {
+        let map = Arc::new(CountingMap::default());
+        let database = Database::new(map.clone(), limits);
+        let mut session = connect(&database);
+        let output = run(
+            &mut session,
+            "create table customer (id int primary key, town int, code int unique);
+             create table sale (id int primary key, customer int, price int);
+             insert into customer select g, g % 5, nullif(g, 7) from generate_series(1, 1000) g;
+             insert into sale select g, 1 + g % 500, g * 7 % 2003 from generate_series(1, 2000) g",
+        );
+        assert!(!output.contains("ERROR"), "{output}");
+        Shop { map, database, session }
+    }
+
+    /// Checks a statement's output, and the most calls and rows that it may need.
+    #[track_caller]
+    fn check(&mut self, text: &str, output: &str, most_calls: usize, most_rows: usize) {
+        self.map.calls.store(0, SeqCst);
+        self.map.rows.store(0, SeqCst);
+        assert_eq!(self.run(text), output, "{text}");
+        let (calls, rows) = (self.map.calls.load(SeqCst), self.map.rows.load(SeqCst));
+        assert!(calls <= most_calls && rows <= most_rows, "{calls} calls, {rows} rows: {text}");
+    }
+
+    fn run(&mut self, text: &str) -> String {
+        run(&mut self.session, text)
+    }
+}
+
+/// Small pages and statistics make every hash table pay at once.
+#[test]
+fn answers_are_those_of_postgresql_with_and_without_statistics() {
+    for is_analyzed in [false, true] {
+        let mut sizes = Sizes::default();
+        if is_analyzed {
+            sizes.page_rows = 2;
+        }
+        let map = Arc::new(MemoryMap::default());
+        let mut session = connect(&Database::with_sizes(map, Limits::default(), sizes));
+        let mut expected = TRANSCRIPT.lines().peekable();
+        while let Some(statement) = expected.next() {
+            let lines = std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';')));
+            assert_eq!(
+                run(&mut session, statement),
+                Vec::from_iter(lines).join("\n"),
+                "{statement}"
+            );
+            if is_analyzed {
+                assert_eq!(run(&mut session, "analyze"), "ANALYZE");
+            }
+        }
+    }
+}
+
+#[test]
+fn subqueries_without_an_index_are_not_quadratic() {
+    let mut shop = Shop::open(Limits::default());
+    let own = "from sale s where s.customer = c.id";
+    let joined = "from sale s join sale t using (price) where s.customer = c.id";
+    for (condition, count) in [
+        (format!("not exists (select {own})"), "500"),
+        (format!("exists (select 1 {own} limit 1)"), "500"),
+        (format!("town = 9 or exists (select {own})"), "500"),
+        (format!("(select count(*) {own}) = 0"), "500"),
+        (format!("(select max(id) {own}) > 1900"), "100"),
+        (format!("id not in (select customer {own})"), "500"),
+        (format!("id in (select customer {own})"), "500"),
+        (format!("exists (select {joined})"), "500"),
+        (format!("exists (select {joined} and t.id + 1 >= c.id)"), "500"),
+        ("id > (select avg(id) from customer d where d.town = c.town)".into(), "500"),
+    ] {
+        shop.check(&format!("select count(*) from customer c where {condition}"), count, 250, 6000);
+    }
+    let text = format!("update customer c set town = 0 where not exists (select {own})");
+    shop.check(&text, "UPDATE 500", 250, 6000);
+}
+
+#[test]
+fn subqueries_use_an_index_in_batches_and_stop_early() {
+    let mut shop = Shop::open(Limits::default());
+    shop.run("create index on sale (customer)");
+    let exists = "exists (select from sale s where s.customer = c.id)";
+    shop.check(&format!("select id from customer c where id = 3 and {exists}"), "3", 4, 4);
+    shop.check(&format!("select id from customer c where {exists} limit 1"), "1", 4, 4);
+    shop.check(&format!("select count(*) from customer c where not {exists}"), "500", 25, 2010);
+    shop.check("select id from customer where id = 3 and code in (select id from sale)", "3", 3, 3);
+    shop.check(
+        "select id from customer where id = 3 and code not in (select id from sale)",
+        "",
+        3,
+        3,
+    );
+    let few = "exists (select from sale s where s.price = c.id and s.customer = 2)";
+    shop.check(&format!("select id from customer c where {few}"), "7\n492\n998", 8, 40);
+}
+
+#[test]
+fn a_hash_table_that_does_not_fit_is_given_up() {
+    let mut shop = Shop::open(Limits::default());
+    let small =
+        Database::new(shop.map.clone(), Limits { statement_bytes: 20_000, ..Limits::default() });
+    shop.session = connect(&small);
+    let exists = "exists (select from sale s where s.customer = c.id)";
+    assert_eq!(
+        shop.run(&format!("select count(*) from customer c where id < 30 and {exists}")),
+        "29"
+    );
+    assert_eq!(small.held_bytes(), 0);
+}
+
+#[test]
+fn indexes_serve_or_and_is_null() {
+    let mut shop = Shop::open(Limits::default());
+    for (condition, ids, calls, rows) in [
+        ("id = 5 or id = 900", "5\n900", 1, 2),
+        ("id = 5 or code = 900 or code = 5", "5\n900", 3, 5),
+        ("id < 2 or id > 999", "1\n1000", 2, 2),
+        ("code is null", "7", 2, 2),
+        ("(id = 5 and town = 0) or (id = 5 and town = 1)", "5", 1, 1),
+    ] {
+        shop.check(&format!("select id from customer where {condition}"), ids, calls, rows);
+    }
+}
+
+#[test]
+fn replicas_drop_the_rows_after_the_top_ones() {
+    let mut shop = Shop::open(Limits::default());
+    shop.check("select price from sale order by price limit 2", "1\n2", 21, 110);
+    shop.check("select id from customer order by code desc limit 2", "7\n1000", 4, 4);
+    shop.check("select id from customer order by nullif(id, 900) desc limit 1", "900", 11, 1000);
+    shop.run("update sale set price = null where id = 1999");
+    shop.check("select id from sale order by price nulls first limit 1", "1999", 21, 110);
+}
+
+#[test]
+fn statistics_come_by_themselves_take_no_lock_and_renew_a_plan() {
+    let mut shop = Shop::open(Limits::default());
+    shop.run("create table few (id int primary key); insert into few values (1), (2)");
+    shop.run("prepare q as select count(*) from sale join few on few.id = sale.id");
+    shop.check("execute q", "2", 50, 2010);
+    shop.map.intrusions.store(0, SeqCst);
+    wait(shop.database.refresh_statistics());
+    shop.check("execute q", "2", 3, 5);
+    shop.map.calls.store(0, SeqCst);
+    wait(shop.database.refresh_statistics());
+    assert_eq!(shop.map.calls.load(SeqCst), 0, "The statistics are still fresh.");
+    assert_eq!(shop.run("analyze; vacuum analyze few"), "ANALYZE\nVACUUM");
+    assert_eq!(shop.map.intrusions.load(SeqCst), 0);
+}
+
+#[test]
+fn a_styled_cast_is_computed_in_the_styles_of_the_session() {
+    let mut session = connect(&Database::new(Arc::new(MemoryMap::default()), Limits::default()));
+    run(
+        &mut session,
+        "create table t (f float8); insert into t values (0.1::float8 + 0.2::float8)",
+    );
+    let query = "select count(*) from t where f::text = '0.3'";
+    for change in ["select 1", "create index on t ((f::text))"] {
+        assert!(!run(&mut session, &format!("reset all; {change}")).contains("ERROR"));
+        assert_eq!(run(&mut session, query), "0");
+        run(&mut session, "set extra_float_digits = 0");
+        assert_eq!(run(&mut session, query), "1");
+    }
+}
+
+#[test]
+fn explain_analyze_runs_the_statement_and_counts_its_rows() {
+    let mut shop = Shop::open(Limits::default());
+    let explain = "explain (analyze, timing off, summary off)";
+    let text =
+        "delete from customer c where id < 4 and exists (select from sale where id = c.town)";
+    let expected = "\
+Delete on customer
+  ->  LockRows (actual rows=3 loops=1)
+        ->  Semi Join (actual rows=3 loops=1)
+              ->  Index Scan using customer_pkey on customer (actual rows=3 loops=1)
+                    Replica Filter: (id < 4)
+              ->  Probe (actual rows=1 loops=3)
+                    ->  Index Lookup using sale_pkey on sale (actual rows=1 loops=3)
+                          Filter: (id = outer0)";
+    assert_eq!(shop.run(&format!("{explain} {text}")), expected);
+    assert_eq!(shop.run("select min(id) from customer"), "4");
+    let timed = shop.run("explain (analyze, format json) select pg_sleep(2)");
+    assert!(timed.contains("\"Execution Time\":2000."), "{timed}");
+    assert_eq!(shop.run("explain (analyze, buffers) select 1"), "ERROR:  0A000");
+}
+
+#[test]
+fn a_read_that_would_see_a_change_of_its_own_statement_is_refused() {
+    let mut shop = Shop::open(Limits::default());
+    let text = "with d as (delete from sale where id = 1), \
+        i as (insert into sale values (1) on conflict do nothing) select price from sale where id = 1";
+    assert_eq!(shop.run(text), "ERROR:  0A000");
+    assert_eq!(shop.run("select price from sale where id = 1"), "7");
+}
