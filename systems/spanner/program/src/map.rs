@@ -12,9 +12,13 @@ use spanner_sql::{Map, Task};
 use truetime::MachineTime;
 
 use crate::machine_time::{error_bound, time_of_day};
+use crate::scram::Verifier;
 
 /// The time between two readings of the machine's time service: a fifth of their lease.
 const READING_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The length of a password that is hashed with MD5: "md5" and 32 digits.
+const MD5_PASSWORD_BYTES: usize = 35;
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
@@ -49,6 +53,16 @@ impl Map for Ranges {
 
     fn lack_of_room(&self) -> Option<String> {
         self.0.status().health().check_room().err().map(|why| why.to_string())
+    }
+
+    fn password_verifier(&self, password: &str) -> Option<String> {
+        let is_md5 = password.len() == MD5_PASSWORD_BYTES && password.starts_with("md5");
+        match password.parse::<Verifier>() {
+            Ok(verifier) => Some(verifier.to_string()),
+            // Clients normalise other characters with the tables of SASLprep.
+            Err(_) if is_md5 || !password.is_ascii() => None,
+            Err(_) => Some(Verifier::new(password).to_string()),
+        }
     }
 
     fn random(&self) -> u64 {

@@ -2,6 +2,7 @@
 //!
 //! A statement is parsed, bound, planned and run. The crate does no I/O and has no runtime: a
 //! [`Session`] waits only for its [`Map`] and its [`Client`].
+mod account;
 mod bind;
 mod catalog;
 mod copy;
@@ -17,7 +18,9 @@ mod statistics;
 mod store;
 mod survivor;
 mod system;
+mod temporary;
 
+pub use account::Accounts;
 pub use copy::fuzz_copy;
 pub use database::{Database, Sizes};
 pub use interface::{Client, Column, Limits, Map, Message, Status, Task};

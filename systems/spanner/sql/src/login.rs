@@ -1,6 +1,6 @@
 //! The identity of a session.
 
-use std::sync::Mutex;
+use std::sync::{Mutex, PoisonError};
 
 use crate::catalog::{FIRST_DATABASE, SUPERUSER};
 
@@ -16,5 +16,12 @@ pub struct Login {
 impl Default for Login {
     fn default() -> Login {
         Login { database: FIRST_DATABASE, role: SUPERUSER, temporary: Mutex::default() }
+    }
+}
+
+impl Login {
+    /// Hides its temporary tables. Its node then drops them.
+    pub fn abandon_temporary_schema(&self) {
+        *self.temporary.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }

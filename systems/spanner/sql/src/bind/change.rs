@@ -1,32 +1,14 @@
-//! INSERT, UPDATE and DELETE, and the rules that every row of a table obeys.
+//! INSERT, UPDATE and DELETE.
 
 use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Alias, ChangeKind, Expr as Syntax, LockStrength};
-use spanner_values::{Expr, Result, Type, Value, error, fail};
+use spanner_values::{Expr, Result, error, fail};
 
+use super::rules::{IndexRule, Rules};
 use super::{Binder, Field};
-use crate::catalog::{Key, Relation, Table};
+use crate::catalog::{Relation, Table, privilege};
 use crate::plan::{Plan, RowLock, Tree};
-
-/// A table, with its stored expressions bound over its rows.
-pub struct Rules {
-    pub table: Arc<Table>,
-    pub indexes: Vec<IndexRule>,
-    pub checks: Vec<Expr>,
-    pub defaults: Vec<Expr>,
-    pub is_referenced: bool,
-}
-
-#[derive(Clone)]
-pub struct IndexRule {
-    pub name: String,
-    pub number: u8,
-    pub is_unique: bool,
-    pub keys: Vec<Expr>,
-    pub types: Vec<Type>,
-    pub predicate: Option<Expr>,
-}
 
 pub struct Change {
     pub rules: Rules,
@@ -57,52 +39,11 @@ pub struct Conflict {
 }
 
 impl Binder<'_> {
-    pub fn rules(&mut self, table: &Arc<Table>) -> Result<Rules> {
-        self.note_use(&Relation::Table(table.clone()));
-        // A sequence in a default is dropped only with a change of the table.
-        let reads_catalog = self.reads_catalog;
-        let checks = table
-            .checks
-            .iter()
-            .map(|it| Ok(self.stored(table, &it.text)?.expr))
-            .collect::<Result<_>>()?;
-        let defaults =
-            (0..table.columns.len()).map(|it| self.default(table, it)).collect::<Result<_>>()?;
-        let is_referenced = self.catalog.foreign_keys().any(|it| it.1.parent == table.oid);
-        self.reads_catalog = reads_catalog;
-        Ok(Rules {
-            table: table.clone(),
-            indexes: self.index_rules(table)?,
-            checks,
-            defaults,
-            is_referenced,
-        })
-    }
-
-    pub(super) fn index_rules(&mut self, table: &Table) -> Result<Vec<IndexRule>> {
-        let mut rules = Vec::new();
-        for index in &table.indexes {
-            let key = |(key, _): &(Key, u8)| match key {
-                Key::Column(column) => Ok((Expr::Column(*column), table.columns[*column].ty())),
-                Key::Expression(text) => self.stored(table, text).map(|it| (it.expr, it.ty)),
-            };
-            let (keys, types) = index.keys.iter().map(key).collect::<Result<_>>()?;
-            let predicate = index
-                .predicate
-                .as_ref()
-                .map(|it| self.stored(table, it))
-                .transpose()?
-                .map(|it| it.expr);
-            let (name, number, is_unique) = (index.name.clone(), index.number, index.is_unique);
-            rules.push(IndexRule { name, number, is_unique, keys, types, predicate });
-        }
-        Ok(rules)
-    }
-
     pub fn change(&mut self, change: &ast::Change) -> Result<(Change, Vec<Field>)> {
         let table = &self.names.find_table(&change.table)?.clone();
         let alias =
             Alias { name: change.alias.clone().unwrap_or(table.name.clone()), columns: Vec::new() };
+        self.check_change(table, &change.kind)?;
         let rules = self.rules(table)?;
         self.takes_locks = true;
         self.with(&change.with)?;
@@ -148,11 +89,17 @@ impl Binder<'_> {
         Ok((Change { rules, source, action, returning, has_late_currval, with }, fields))
     }
 
-    fn default(&mut self, table: &Table, column: usize) -> Result<Expr> {
-        let column = &table.columns[column];
-        match &column.default {
-            Some(text) => self.stored(table, text).and_then(|it| self.assign(it, column)),
-            None => Ok(Expr::Constant(Value::Null, column.ty())),
+    fn check_change(&self, table: &Arc<Table>, kind: &ChangeKind) -> Result<()> {
+        let relation = Relation::Table(table.clone());
+        match kind {
+            ChangeKind::Insert(insert) => {
+                if insert.conflict.as_ref().is_some_and(|it| !it.assignments.is_empty()) {
+                    self.check_right(&relation, privilege::UPDATE)?;
+                }
+                self.check_right(&relation, privilege::INSERT)
+            }
+            ChangeKind::Update(..) => self.check_right(&relation, privilege::UPDATE),
+            ChangeKind::Delete(..) => self.check_right(&relation, privilege::DELETE),
         }
     }
 
@@ -312,18 +259,15 @@ impl Action {
     }
 }
 
-impl Rules {
-    /// Returns the expressions that make a row from the values of some columns.
-    pub fn row_from(&self, columns: &[usize]) -> Vec<Expr> {
-        let mut row = self.defaults.clone();
-        columns.iter().enumerate().for_each(|(index, column)| row[*column] = Expr::Column(index));
-        row
-    }
-}
-
 fn check_identity(table: &Table, column: usize, may_override: bool) -> Result<()> {
     let column = &table.columns[column];
-    if column.identity == Some('a') && !may_override {
+    if column.is_generated {
+        fail!(
+            GENERATED_ALWAYS,
+            "the generated column \"{}\" can only be set to DEFAULT",
+            column.name
+        );
+    } else if column.identity == Some('a') && !may_override {
         let error =
             error!(GENERATED_ALWAYS, "column \"{}\" can only be set to DEFAULT", column.name);
         return Err(error.with_hint("In an INSERT, use OVERRIDING SYSTEM VALUE to override."));

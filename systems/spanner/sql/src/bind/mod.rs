@@ -13,23 +13,27 @@ mod literals;
 mod locks;
 mod planning;
 mod query;
+mod rules;
 mod select;
 mod sequence_calls;
 mod spelling;
+mod system;
 mod types;
 mod user_types;
 mod window;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use change::{Action, Change, Conflict, IndexRule, Rules};
+pub use change::{Action, Change, Conflict};
 pub use common_changes::CommonChange;
 pub use literals::{Literals, neutral_environment};
+pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
-pub use spelling::{show_expression, spell_view, spell_views};
+pub use spelling::{StoredText, show_expression, spell_view};
 
-use crate::catalog::{Catalog, Namespace, Relation, Table};
+use crate::catalog::{Catalog, Namespace, Relation, Table, privilege};
 use crate::plan::{Aggregate, Plan, Subquery, Window};
 
 /// The most parts of one statement, with its views. BETWEEN and CASE repeat their operands.
@@ -65,6 +69,8 @@ struct Level {
     tables: Vec<(String, Vec<Field>)>,
     /// The aliases of the functions whose row is one value and not a record.
     scalars: Vec<String>,
+    /// The aliases of the system tables, each with its column `tableoid`.
+    table_oids: Vec<(String, usize)>,
     /// The fields that need no qualifier, in the order of `*`.
     fields: Vec<Field>,
     /// For each column of the wide row, whether an expression reads it.
@@ -109,6 +115,13 @@ pub struct Binder<'a> {
     pub catalog: &'a Catalog,
     /// The namespace of the text that is being bound.
     pub names: Arc<Namespace>,
+    /// The role whose privileges are checked. Within a view it is the view's owner.
+    pub role: u32,
+    /// Whether the owners of views need their privileges, as they do only in a statement.
+    pub checks_views: bool,
+    /// The origins of the fields that the text reads.
+    pub read_columns: BTreeSet<(u32, i16)>,
+    pub has_user_types: bool,
     pub environment: &'a Environment,
     /// The types of the parameters, as far as they are known.
     pub parameters: Vec<Type>,
@@ -128,6 +141,8 @@ pub struct Binder<'a> {
     /// The replacements in the text of a view that is being shown.
     spelling: Option<spelling::Spelling>,
     pub has_system_table: bool,
+    /// Whether casts and arrays of constants stay as written, for a text that clients will see.
+    pub is_verbatim: bool,
     pub sequence_calls: sequence_calls::SequenceCalls,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
@@ -149,6 +164,10 @@ impl<'a> Binder<'a> {
         Binder {
             catalog: &names.catalog,
             names: names.clone(),
+            role: names.scope.role,
+            checks_views: !names.scope.is_stored,
+            read_columns: BTreeSet::new(),
+            has_user_types: false,
             environment,
             parameters: Vec::new(),
             subqueries: Vec::new(),
@@ -163,6 +182,7 @@ impl<'a> Binder<'a> {
             literals: None,
             spelling: None,
             has_system_table: false,
+            is_verbatim: false,
             sequence_calls: Default::default(),
             recursive_names: Vec::new(),
             inherited_locks: Vec::new(),
@@ -207,10 +227,30 @@ impl<'a> Binder<'a> {
     fn in_stored_text<T>(&mut self, bind: impl FnOnce(&mut Self) -> T) -> T {
         let literals = self.literals.take();
         let spelling = self.spelling.take();
+        let read_columns = std::mem::take(&mut self.read_columns);
+        let stored = self.names.stored();
+        let names = std::mem::replace(&mut self.names, stored);
+        let is_verbatim = std::mem::take(&mut self.is_verbatim);
         let bound = bind(self);
+        self.is_verbatim = is_verbatim;
+        self.names = names;
+        self.read_columns = read_columns;
         self.literals = literals;
         self.spelling = spelling;
         bound
+    }
+
+    /// Fails unless the statement may use a relation in this way.
+    pub fn check_right(&self, relation: &Relation, privilege: char) -> Result<()> {
+        self.names.check_relation(self.role, relation, &[privilege])
+    }
+
+    /// Fails unless the statement may read each table of which it has read a column. A change needs
+    /// that right only if it does.
+    pub fn check_reads(&self) -> Result<()> {
+        let is_read = |it: &&Relation| self.read_columns.iter().any(|read| read.0 == it.oid());
+        let mut read = self.relations.iter().filter(is_read);
+        read.try_for_each(|it| self.check_right(it, privilege::SELECT))
     }
 
     fn level(&mut self) -> &mut Level {
@@ -287,6 +327,9 @@ impl<'a> Binder<'a> {
 
     /// Finds a column in the innermost query that has it.
     fn column(&mut self, table: Option<&str>, name: &str, position: u32) -> Result<Field> {
+        if let Some(field) = self.table_oid(table, name) {
+            return Ok(field);
+        }
         for depth in (0..self.levels.len()).rev() {
             let level = &self.levels[depth];
             let fields = match table.map(|table| level.tables.iter().find(|it| it.0 == table)) {
@@ -336,6 +379,7 @@ impl<'a> Binder<'a> {
 
     /// Makes a field of the query at some depth readable in the innermost one.
     fn reach(&mut self, depth: usize, mut field: Field) -> Field {
+        self.read_columns.insert(field.origin);
         let (innermost, level) = (self.levels.len() - 1, &mut self.levels[depth]);
         field.value.expr.columns().into_iter().for_each(|column| level.used[column] = true);
         if depth < innermost {

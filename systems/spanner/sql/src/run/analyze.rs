@@ -10,14 +10,14 @@ impl Context {
     /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
     /// ANALYZE has work to do. Without names, it covers all tables.
     pub async fn maintain(&mut self, tag: &str, names: &[Name]) -> Result<String> {
-        let catalog = self.transaction.snapshot.catalog.clone();
-        let namespace = self.namespace();
+        let visible = self.namespace();
+        let catalog = &visible.catalog;
         let mut tables = Vec::new();
         for name in names {
-            tables.extend(catalog.table(namespace.find(name)?.1).ok());
+            tables.extend(catalog.table(visible.find(name)?.1).ok());
         }
         if names.is_empty() {
-            tables.extend(catalog.tables());
+            tables.extend(visible.tables());
         }
         if !tag.ends_with("ANALYZE") {
             return Ok(tag.into());

@@ -89,12 +89,12 @@ impl Context {
         transaction.get_all(&guards, Lock::Shared).await.map(drop)
     }
 
-    /// Sets the next value of a new or locked sequence, as a part of the transaction.
-    pub fn start_sequence(&mut self, oid: u32, value: i64) -> Result<()> {
+    /// Sets the state of a new or locked sequence, as a part of the transaction.
+    pub fn start_sequence(&mut self, oid: u32, value: i64, is_called: bool) -> Result<()> {
         assert!(self.transaction.base.is_some(), "A restart changes the catalog's version.");
         self.sequences.reserved.remove(&oid);
         self.note_restart(oid);
-        self.transaction.buffer.write(state_key(oid), Some(encode_state(value, false)), false)
+        self.transaction.buffer.write(state_key(oid), Some(encode_state(value, is_called)), false)
     }
 
     /// Removes the state of a sequence, as a part of the transaction.
@@ -129,6 +129,7 @@ impl Context {
         else {
             fail!(WRONG_OBJECT, "the relation with OID {oid} is not a sequence");
         };
+        self.check_sequence_right(name, &sequence)?;
         let value = match (name, arguments) {
             ("currval" | "lastval", _) => {
                 return self.sequences.returned.current.get(&oid).copied().ok_or_else(undefined);
@@ -176,6 +177,29 @@ impl Context {
         }
         let missing = || error!(UNDEFINED_TABLE, "the sequence with OID {oid} does not exist");
         catalog::decode(&stored.ok_or_else(missing)?)
+    }
+
+    fn check_sequence_right(&self, function: &str, sequence: &Arc<Sequence>) -> Result<()> {
+        use crate::catalog::privilege::{INSERT, SELECT, UPDATE, USAGE};
+        let (names, role) = (&self.names, self.names.scope.role);
+        if role == catalog::SUPERUSER {
+            return Ok(());
+        }
+        // An identity column needs no right to its sequence.
+        if function == "nextval"
+            && let Some((table, column)) = sequence.owner
+            && let Some(table) = names.catalog.relations.get(&table)
+            && table.columns().get(column).is_some_and(|it| it.identity.is_some())
+            && names.check_relation(role, table, &[INSERT, UPDATE]).is_ok()
+        {
+            return Ok(());
+        }
+        let any_of: &[char] = match function {
+            "nextval" => &[USAGE, UPDATE],
+            "setval" => &[UPDATE],
+            _ => &[USAGE, SELECT],
+        };
+        names.check_relation(role, &Relation::Sequence(sequence.clone()), any_of)
     }
 
     fn note_restart(&mut self, oid: u32) {
@@ -249,6 +273,11 @@ impl Context {
                     caller.check_catalog_lock(&own.snapshot.catalog)?;
                     // After a restart, the caller's statement begins again and wastes no value.
                     caller.catch_up()?;
+                    // ALTER SEQUENCE may have committed while the step waited.
+                    let sequence = match caller.snapshot.catalog.relations.get(&sequence.oid) {
+                        Some(Relation::Sequence(latest)) => latest,
+                        _ => sequence,
+                    };
                     let values = advance(&mut own, sequence, stored.pop().flatten(), state, count)?;
                     match own.commit().await? {
                         Ok(_) => return Ok(values),

@@ -2,18 +2,23 @@
 //!
 //! The tree holds only what Spanner obeys. The parser refuses other clauses of PostgreSQL with
 //! 0A000, and bounds the depth of the tree, so that every later step can recurse over it.
+mod alteration;
 pub mod ast;
 mod change;
+mod cursors;
 mod definition;
 mod expression;
 mod grouping;
 mod lexer;
 mod locks;
+mod objects;
 mod parser;
 mod planning;
 mod query;
+mod roles;
 mod settings;
 mod statement;
+mod table_parts;
 mod types;
 mod window;
 

@@ -2,7 +2,7 @@
 
 use spanner_values::Type;
 
-use super::name::{Name, TypeName};
+use super::name::{Name, TypeName, UserType};
 use super::query::{Expr, Order, Query};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -11,20 +11,166 @@ pub enum ObjectKind {
     Index,
     Sequence,
     View,
+    Schema,
+    Database,
+    Role,
+    Type,
+    Domain,
+    Extension,
 }
 
 /// `is_optional` stands for IF EXISTS or IF NOT EXISTS.
 #[derive(Clone, Debug)]
 pub enum Definition {
-    CreateTable { name: Name, is_optional: bool, parts: Vec<Alteration> },
-    CreateTableAs { name: Name, is_optional: bool, query: Query },
-    CreateIndex { table: Name, is_optional: bool, index: Index },
-    CreateSequence { name: Name, is_optional: bool, options: SequenceOptions },
-    CreateView { name: Name, replaces: bool, columns: Vec<String>, text: String },
-    Alter { kind: ObjectKind, name: Name, is_optional: bool, alterations: Vec<Alteration> },
-    Drop { kind: ObjectKind, names: Vec<Name>, is_optional: bool, cascades: bool },
-    Truncate { names: Vec<Name>, restarts: bool, cascades: bool },
+    CreateTable {
+        name: Name,
+        is_optional: bool,
+        parts: Vec<Alteration>,
+    },
+    CreateTableAs {
+        name: Name,
+        is_optional: bool,
+        query: Query,
+    },
+    CreateIndex {
+        table: Name,
+        is_optional: bool,
+        index: Index,
+    },
+    CreateSequence {
+        name: Name,
+        is_optional: bool,
+        options: SequenceOptions,
+    },
+    CreateView {
+        name: Name,
+        replaces: bool,
+        columns: Vec<String>,
+        text: String,
+    },
+    Alter {
+        kind: ObjectKind,
+        name: Name,
+        is_optional: bool,
+        alterations: Vec<Alteration>,
+    },
+    Drop {
+        kind: ObjectKind,
+        names: Vec<Name>,
+        is_optional: bool,
+        cascades: bool,
+    },
+    Truncate {
+        names: Vec<Name>,
+        restarts: bool,
+        cascades: bool,
+    },
+    /// CREATE TABLE AS with further clauses.
+    CreateTableFrom(Box<TableFromQuery>),
+    /// A definition that cannot run inside a transaction block.
+    Alone(Box<Definition>),
+    CreateSchema {
+        name: Option<String>,
+        is_optional: bool,
+        owner: Option<RoleName>,
+    },
+    CreateDatabase {
+        name: String,
+        options: Vec<(String, String)>,
+    },
+    CreateRole {
+        name: String,
+        options: Vec<RoleOption>,
+    },
+    CreateEnum {
+        name: Name,
+        labels: Vec<String>,
+    },
+    /// The column has the name `value`.
+    CreateDomain {
+        name: Name,
+        base: Box<Column>,
+    },
+    CreateExtension {
+        name: String,
+        is_optional: bool,
+        schema: Option<String>,
+        version: Option<String>,
+    },
+    Comment {
+        target: CommentTarget,
+        text: Option<String>,
+    },
+    /// GRANT or REVOKE of privileges.
+    Grant(Box<Grant>),
+    /// GRANT or REVOKE of roles.
+    GrantRoles {
+        roles: Vec<String>,
+        members: Vec<RoleName>,
+        is_granted: bool,
+    },
 }
+
+#[derive(Clone, Debug)]
+pub struct TableFromQuery {
+    pub name: Name,
+    pub is_optional: bool,
+    pub columns: Vec<String>,
+    pub parts: Vec<Alteration>,
+    pub query: Query,
+    pub has_data: bool,
+}
+
+#[derive(Clone, Debug)]
+pub enum CommentTarget {
+    Object(ObjectKind, Name),
+    Column(Name, String),
+    /// A constraint of a table or a domain.
+    Constraint(ObjectKind, Name, String),
+}
+
+#[derive(Clone, Debug)]
+pub struct Grant {
+    pub is_granted: bool,
+    /// They are empty for ALL.
+    pub privileges: Vec<String>,
+    pub kind: ObjectKind,
+    /// Whether the names are schemas, whose objects of that kind are meant.
+    pub is_of_schemas: bool,
+    pub names: Vec<Name>,
+    pub grantees: Vec<RoleName>,
+}
+
+#[derive(Clone, Debug)]
+pub enum RoleName {
+    Named(String),
+    CurrentUser,
+    SessionUser,
+}
+
+#[derive(Clone, Debug)]
+pub enum RoleOption {
+    /// An attribute, and whether the role has it.
+    Flag(RoleFlag, bool),
+    Password(Option<String>),
+    ValidUntil(String),
+    InRoles(Vec<String>),
+    Members(Vec<RoleName>),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RoleFlag {
+    Superuser,
+    Inherit,
+    CreateRole,
+    CreateDb,
+    Login,
+    Replication,
+    BypassRls,
+}
+
+/// The name of each storage parameter, and its value. RESET has none.
+pub type StorageParameters = Vec<(String, Option<String>)>;
 
 #[derive(Clone, Debug, Default)]
 pub struct Index {
@@ -32,6 +178,11 @@ pub struct Index {
     pub keys: Vec<Order>,
     pub is_unique: bool,
     pub predicate: Option<Expr>,
+    pub method: Option<String>,
+    /// The operator class of each key. The list may end early.
+    pub classes: Vec<Option<String>>,
+    pub included: Vec<String>,
+    pub parameters: StorageParameters,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -43,6 +194,25 @@ pub struct SequenceOptions {
     pub max: Option<i64>,
     pub cache: Option<i64>,
     pub cycles: bool,
+    pub has_no_cycle: bool,
+    pub has_no_min: bool,
+    pub has_no_max: bool,
+    /// SEQUENCE NAME of an identity column.
+    pub name: Option<Name>,
+    pub restart: Option<Restart>,
+    pub owner: Option<SequenceOwner>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Restart {
+    AtStart,
+    With(i64),
+}
+
+#[derive(Clone, Debug)]
+pub enum SequenceOwner {
+    None,
+    Column(Name, String),
 }
 
 #[derive(Clone, Debug)]
@@ -54,6 +224,10 @@ pub struct Column {
     /// For a serial or an identity column: its code in `attidentity`, if any, and its sequence.
     pub sequence: Option<(Option<char>, SequenceOptions)>,
     pub constraints: Vec<(Option<String>, Constraint)>,
+    /// If it has one, that replaces `ty`.
+    pub user_type: Option<UserType>,
+    /// Whether `default` is the expression of GENERATED ALWAYS AS.
+    pub is_generated: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -71,18 +245,92 @@ pub enum Constraint {
     },
     /// A DEFERRABLE foreign key. The flag is INITIALLY DEFERRED.
     Deferrable(Box<Constraint>, bool),
+    NotValid(Box<Constraint>),
+    /// A unique constraint with INCLUDE or WITH. The flag is PRIMARY KEY.
+    Indexed(Box<Index>, bool),
+    /// A unique constraint that takes over an index. The flag is PRIMARY KEY.
+    UsingIndex(String, bool),
 }
 
 #[derive(Clone, Debug)]
 pub enum Alteration {
-    AddColumn { column: Box<Column>, is_optional: bool },
+    AddColumn {
+        column: Box<Column>,
+        is_optional: bool,
+    },
     AddConstraint(Option<String>, Constraint),
-    DropColumn { name: String, is_optional: bool, cascades: bool },
-    DropConstraint { name: String, is_optional: bool, cascades: bool },
+    DropColumn {
+        name: String,
+        is_optional: bool,
+        cascades: bool,
+    },
+    DropConstraint {
+        name: String,
+        is_optional: bool,
+        cascades: bool,
+    },
     SetDefault(String, Option<Expr>),
     SetNotNull(String, bool),
     SetType(String, TypeName, Option<Expr>),
     Rename(String),
     RenameColumn(String, String),
     Restart(Option<i64>),
+    SetUserType(String, UserType, Option<Expr>),
+    SetOwner(RoleName),
+    SetSchema(String),
+    SetParameters(StorageParameters),
+    SetUnlogged(bool),
+    /// ON COMMIT of a new table.
+    OnCommit(CommitAction),
+    /// LIKE in a new table. The flag is INCLUDING DEFAULTS.
+    Like(Name, bool),
+    RenameConstraint(String, String),
+    ValidateConstraint(String),
+    /// If the constraint becomes deferrable, the flag is INITIALLY DEFERRED.
+    SetTiming(String, Option<bool>),
+    /// The identities have their codes in `attidentity`.
+    AddIdentity(String, char, SequenceOptions),
+    SetIdentity(String, Option<char>, SequenceOptions),
+    DropIdentity {
+        column: String,
+        is_optional: bool,
+    },
+    DropExpression {
+        column: String,
+        is_optional: bool,
+    },
+    SetSequence(SequenceOptions),
+    /// A label of an enum. The flag beside its neighbour is AFTER.
+    AddLabel {
+        label: String,
+        is_optional: bool,
+        neighbour: Option<(String, bool)>,
+    },
+    RenameLabel(String, String),
+    SetRole(Vec<RoleOption>),
+    /// SET or RESET for a database or a role. No name stands for ALL.
+    Configure {
+        database: Option<String>,
+        name: Option<String>,
+        value: Option<String>,
+    },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CommitAction {
+    PreserveRows,
+    DeleteRows,
+    Drop,
+}
+
+impl Index {
+    /// Returns the index of a unique constraint.
+    pub fn unique(columns: &[String]) -> Index {
+        let key = |name: &String| Order {
+            expr: Expr::Column(None, name.clone(), 1),
+            is_descending: false,
+            has_nulls_first: false,
+        };
+        Index { keys: columns.iter().map(key).collect(), is_unique: true, ..Index::default() }
+    }
 }

@@ -1,0 +1,287 @@
+//! Changes the columns of existing tables.
+
+use std::sync::Arc;
+
+use spanner_syntax::ast::{self, Alteration, SequenceOptions};
+use spanner_values::{Error, Expr, Result, Type, code, error, fail};
+
+use crate::bind::spell_view;
+use crate::catalog::{Column, Relation, Table, View};
+use crate::run::Context;
+
+impl Context {
+    pub(super) async fn alter_column(
+        &mut self,
+        table: &Arc<Table>,
+        alteration: &Alteration,
+    ) -> Result<()> {
+        match alteration {
+            Alteration::AddColumn { column, is_optional } => {
+                self.add_filled_column(table.oid, column, *is_optional).await
+            }
+            Alteration::DropColumn { name, is_optional, cascades } => match table.column(name) {
+                Ok(column) => self.drop_column(table.oid, column, *cascades).await,
+                Err(error) => self.skip(*is_optional, error.code, error.message.clone()),
+            },
+            Alteration::SetDefault(name, expr) => {
+                self.set_default(table, table.column(name)?, expr.as_ref())
+            }
+            Alteration::SetNotNull(name, is_not_null) => {
+                self.set_not_null(table, table.column(name)?, *is_not_null).await
+            }
+            Alteration::SetType(name, ty, using) => {
+                self.set_type(table, self.typed_column(name, *ty, None)?, using.as_ref()).await
+            }
+            Alteration::SetUserType(name, ty, using) => {
+                let typed = self.typed_column(name, (Type::Unknown, -1), Some(ty))?;
+                self.set_type(table, typed, using.as_ref()).await
+            }
+            Alteration::RenameColumn(old, new) => {
+                self.rename_column(table, table.column(old)?, new)
+            }
+            Alteration::AddIdentity(name, code, options) => {
+                self.add_identity(table, table.column(name)?, *code, options)
+            }
+            Alteration::SetIdentity(name, code, options) => {
+                self.set_identity(table, table.column(name)?, *code, options).await
+            }
+            Alteration::DropIdentity { column, is_optional } => {
+                self.drop_identity(table, table.column(column)?, *is_optional)
+            }
+            Alteration::DropExpression { column, is_optional } => {
+                self.drop_generation(table, table.column(column)?, *is_optional)
+            }
+            _ => self.set_table_option(table.oid, alteration),
+        }
+    }
+
+    pub(super) async fn drop_column(
+        &mut self,
+        oid: u32,
+        position: usize,
+        cascades: bool,
+    ) -> Result<()> {
+        let table = self.table(oid)?;
+        let title = format!("column {} of table {}", table.columns[position].name, table.name);
+        self.drop_views(&self.views_of_column(&table, position), &title, cascades).await?;
+        for generated in self.generated_from(&table, position)? {
+            self.cascade(cascades, &title, format!("column {}", table.columns[generated].name))?;
+            // A generated column has no generated dependents, so this recursion ends there.
+            Box::pin(self.drop_column(oid, generated, true)).await?;
+        }
+        self.lock_table(oid).await?;
+        let table = self.table(oid)?;
+        let rules = self.rules(&table)?;
+        let reads = |expr: &Expr| expr.columns().contains(&position);
+        self.drop_foreign_keys(
+            &|child, key| child.oid == oid && key.columns.contains(&position),
+            true,
+            "",
+        )?;
+        for (index, rule) in table.indexes.iter().zip(&rules.indexes) {
+            if rule.keys.iter().chain(&rule.predicate).any(reads)
+                || index.included.contains(&position)
+            {
+                self.drop_index(oid, index, cascades).await?;
+            }
+        }
+        self.edit_table(oid, |it| {
+            let mut checks = rules.checks.iter();
+            it.checks.retain(|_| !checks.next().is_some_and(reads));
+            let name = format!("........pg.dropped.{}........", position + 1);
+            it.columns[position] =
+                Column { is_dropped: true, ..Column::new(&name, it.columns[position].ty(), -1) };
+        })?;
+        for sequence in self.catalog().sequences().filter(|it| it.owner == Some((oid, position))) {
+            self.drop_views(&self.views_of(sequence.oid), &title, cascades).await?;
+            self.drop_sequence(sequence);
+        }
+        Ok(())
+    }
+
+    async fn add_filled_column(
+        &mut self,
+        oid: u32,
+        new: &ast::Column,
+        is_optional: bool,
+    ) -> Result<()> {
+        let Some(position) = self.add_column(oid, new, is_optional)? else { return Ok(()) };
+        if let (Some(expr), true) = (&new.default, new.is_generated) {
+            self.set_generation(oid, position, expr)?;
+        }
+        let table = self.table(oid)?;
+        let column = &table.columns[position];
+        if column.default.is_some() || column.is_not_null || column.domain.is_some() {
+            let default = self.rules(&table)?.defaults.remove(position);
+            self.rewrite(oid, &[(position, default)]).await?;
+        }
+        for (name, constraint) in &new.constraints {
+            self.add_constraint(oid, name.as_deref(), constraint).await?;
+        }
+        Ok(())
+    }
+
+    fn set_default(
+        &mut self,
+        table: &Table,
+        position: usize,
+        expr: Option<&ast::Expr>,
+    ) -> Result<()> {
+        let column = &table.columns[position];
+        if column.identity.is_some() || column.is_generated {
+            let (name, table) = (&column.name, &table.name);
+            fail!(
+                SYNTAX,
+                "column \"{name}\" of relation \"{table}\" is an identity or is generated"
+            );
+        }
+        let text = expr.map(|it| self.default_text(column, it)).transpose()?;
+        self.edit_table(table.oid, |it| it.columns[position].default = text).map(drop)
+    }
+
+    fn drop_generation(&mut self, table: &Table, position: usize, is_optional: bool) -> Result<()> {
+        let column = &table.columns[position];
+        if !column.is_generated {
+            let message = format!("column \"{}\" is not a stored generated column", column.name);
+            return self.skip(is_optional, code::PREREQUISITE, message);
+        }
+        self.edit_table(table.oid, |it| {
+            it.columns[position].is_generated = false;
+            it.columns[position].default = None;
+        })?;
+        Ok(())
+    }
+
+    async fn set_not_null(
+        &mut self,
+        table: &Table,
+        position: usize,
+        is_not_null: bool,
+    ) -> Result<()> {
+        let column = &table.columns[position];
+        if is_not_null {
+            let error = error!(
+                NOT_NULL,
+                "column \"{}\" of relation \"{}\" contains null values", column.name, table.name
+            );
+            self.validate(
+                table,
+                &Expr::Not(Expr::IsNull(Expr::Column(position).into()).into()),
+                error,
+            )
+            .await?;
+        } else if column.identity.is_some()
+            || table
+                .primary_key()
+                .and_then(|it| it.columns())
+                .is_some_and(|it| it.contains(&position))
+        {
+            fail!(
+                TABLE_DEFINITION,
+                "column \"{}\" is in a primary key or is an identity column",
+                column.name
+            );
+        }
+        self.edit_table(table.oid, |it| it.columns[position].is_not_null = is_not_null).map(drop)
+    }
+
+    /// Gives a column the type of another with the same name.
+    async fn set_type(
+        &mut self,
+        table: &Arc<Table>,
+        typed: Column,
+        using: Option<&ast::Expr>,
+    ) -> Result<()> {
+        let position = table.column(&typed.name)?;
+        let old = &table.columns[position];
+        let Column { type_oid, modifier, domain, .. } = typed;
+        let new = Column { type_oid, modifier, domain, ..old.clone() };
+        // Migrations write `USING id::bigint`, which keeps the values wherever no USING would.
+        let is_plain_cast = matches!(using, Some(ast::Expr::Cast(inner, to))
+            if *to == (new.ty(), modifier)
+                && matches!(&**inner, ast::Expr::Column(None, name, _) if *name == old.name));
+        self.check_new_type(table, position, &new, using.is_some() && !is_plain_cast)?;
+        if let Some(sequence) = self.identity_sequence(table, position) {
+            let options = SequenceOptions { ty: Some(new.ty()), ..Default::default() };
+            self.alter_sequence(&sequence, &options).await?;
+        }
+        let own = ast::Expr::Column(None, old.name.clone(), 1);
+        let expr = self.bind(|it| {
+            it.over_table(table, using.unwrap_or(&own)).and_then(|typed| it.assign(typed, &new))
+        })?;
+        self.edit_table(table.oid, |it| it.columns[position] = new)?;
+        self.check_indexes(table.oid)?;
+        self.check_generations(table.oid)?;
+        self.rewrite(table.oid, &[(position, expr)]).await
+    }
+
+    fn check_new_type(
+        &mut self,
+        table: &Arc<Table>,
+        position: usize,
+        new: &Column,
+        has_using: bool,
+    ) -> Result<()> {
+        self.refuse_views(table, position, "changing the type of")?;
+        let old = &table.columns[position];
+        if !self.generated_from(table, position)?.is_empty() {
+            fail!(UNSUPPORTED, "cannot alter type of a column used by a generated column");
+        } else if old.is_generated && has_using {
+            return Err(Error::unsupported("USING for a generated column"));
+        }
+        let is_linked = self.catalog().foreign_keys().any(|(child, key)| {
+            child.oid == table.oid && key.columns.contains(&position)
+                || key.parent == table.oid && key.parent_columns.contains(&position)
+        });
+        // A modifier can round or cut values, unless it is a greater length.
+        let keeps_values = new.modifier < 0
+            || new.modifier == old.modifier
+            || new.ty().is_string() && (0..new.modifier).contains(&old.modifier);
+        if is_linked && (has_using || !old.ty().is_stored_as(new.ty()) || !keeps_values) {
+            return Err(Error::unsupported("this change of a column in a foreign key"));
+        }
+        Ok(())
+    }
+
+    fn rename_column(&mut self, table: &Table, position: usize, name: &str) -> Result<()> {
+        self.refuse_views(table, position, "renaming")?;
+        if table.column(name).is_ok() {
+            fail!(
+                DUPLICATE_COLUMN,
+                "column \"{name}\" of relation \"{}\" already exists",
+                table.name
+            );
+        }
+        // The new name must not capture a name in a view that has no qualifier.
+        let stored = self.namespace().stored();
+        let views = self.views_of(table.oid);
+        for view in &views {
+            self.put(Relation::View(
+                View { text: spell_view(&stored, view), ..View::clone(view) }.into(),
+            ));
+        }
+        let mut renamed = table.clone();
+        renamed.columns[position].name = name.into();
+        let columns = renamed.quoted_columns();
+        for text in renamed.texts() {
+            *text = self.deparse_over(&columns, &self.bind(|it| it.stored(table, text))?.expr)?;
+        }
+        self.edit_table(table.oid, |it| *it = renamed)?;
+        self.refuse_broken_views(&stored, &views)
+    }
+
+    /// A view is stored as text, so the names and types of the columns that it reads must stay.
+    fn refuse_views(&self, table: &Table, position: usize, change: &str) -> Result<()> {
+        match self.views_of_column(table, position).first() {
+            Some(view) => Err(Error::unsupported(format!("{change} a column that a view uses"))
+                .with_hint(format!("Drop the view \"{}\" first.", view.name))),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the generated columns that read a column.
+    fn generated_from(&mut self, table: &Arc<Table>, position: usize) -> Result<Vec<usize>> {
+        let generated = self.rules(table)?.generated.into_iter();
+        Ok(generated.filter(|it| it.1.columns().contains(&position)).map(|it| it.0).collect())
+    }
+}

@@ -1,0 +1,261 @@
+//! Roles and their memberships.
+
+use spanner_syntax::ast::{Alteration, Name, ObjectKind, RoleFlag, RoleName, RoleOption};
+use spanner_values::{Error, Result, Type, code, error, fail};
+
+use crate::catalog::{
+    ALL_DATABASES, Class, DATABASE_OWNER, FIRST_OID, Kind, Object, Properties, Role, SUPERUSER,
+    Securable, privilege,
+};
+use crate::run::Context;
+
+pub const INVALID_GRANT: &str = "0LP01";
+
+impl Context {
+    pub(super) fn create_role(&mut self, name: &str, options: &[RoleOption]) -> Result<()> {
+        let new = Object::new(0, name, Kind::Role(Role { inherits: true, ..Role::default() }));
+        self.check_role_administration(&new)?;
+        self.is_free_object(Class::Role, name, false)?;
+        let oid = self.add_object(name, new.properties, new.kind);
+        self.set_role_options(oid, options)
+    }
+
+    pub(super) fn alter_role(&mut self, role: &Object, alteration: &Alteration) -> Result<()> {
+        let is_own = role.oid == self.namespace().scope.role;
+        let is_personal = match alteration {
+            Alteration::SetRole(options) => {
+                options.iter().all(|it| matches!(it, RoleOption::Password(_)))
+            }
+            other => matches!(other, Alteration::Configure { .. }),
+        };
+        if !(is_own && is_personal) {
+            self.check_role_administration(role)?;
+        }
+        if role.oid < FIRST_OID && role.oid != SUPERUSER {
+            return Err(Error::unsupported("a change of a role of the system"));
+        }
+        match alteration {
+            Alteration::SetRole(options) => self.set_role_options(role.oid, options),
+            Alteration::Rename(name) => {
+                self.check_other_role(role)?;
+                self.is_free_object(Class::Role, name, false)?;
+                self.edit_header(role.oid, |old, _| old.clone_from(name));
+                Ok(())
+            }
+            Alteration::Configure { database, name, value } => {
+                let find = |name: &String| {
+                    let name = Name { name: name.clone(), ..Name::default() };
+                    self.find_object(ObjectKind::Database, &name).map(|it| it.oid)
+                };
+                let database = database.as_ref().map_or(Ok(ALL_DATABASES), find)?;
+                self.configure(role.oid, database, name.as_deref(), value.as_deref())
+            }
+            _ => fail!(SYNTAX, "a role has no owner"),
+        }
+    }
+
+    /// Prepares for the drop of a role: it must own nothing, and its members leave it.
+    pub(super) fn release_role(&mut self, role: &Object) -> Result<()> {
+        self.check_role_administration(role)?;
+        self.check_other_role(role)?;
+        let catalog = self.catalog();
+        let relations =
+            catalog.relations.values().map(|it| (it.noun(), it.identity().0, it.properties()));
+        let objects = catalog.objects.values().map(|it| (it.noun(), &*it.name, &it.properties));
+        if let Some((noun, name, _)) = relations.chain(objects).find(|it| it.2.mentions(role.oid)) {
+            let error = error!(
+                DEPENDENT_OBJECTS,
+                "role \"{}\" cannot be dropped because some objects depend on it", role.name
+            );
+            return Err(
+                error.with_detail(format!("It owns {noun} {name}, or has privileges on it."))
+            );
+        }
+        for member in catalog.objects.values() {
+            if member.role().is_some_and(|it| it.member_of.contains(&role.oid)) {
+                self.edit_role(member.oid, |it| it.member_of.retain(|other| *other != role.oid));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn grant_roles(
+        &mut self,
+        roles: &[String],
+        members: &[RoleName],
+        is_granted: bool,
+    ) -> Result<()> {
+        for name in roles {
+            let role = self.find_role(&RoleName::Named(name.clone()))?;
+            for member in members {
+                self.set_membership(role, self.find_role(member)?, is_granted)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the OID of a role. A user without a role may name itself, and then means `postgres`.
+    pub(super) fn find_role(&self, name: &RoleName) -> Result<u32> {
+        let catalog = self.catalog();
+        let (name, stored) = match name {
+            RoleName::Named(name) => (name.as_str(), catalog.object_named(Class::Role, name)),
+            RoleName::CurrentUser => (self.settings.user(), None),
+            RoleName::SessionUser => (self.settings.session_user(), None),
+        };
+        let found = stored.or_else(|| catalog.object(self.session_role(&catalog, name)?));
+        found
+            .map(|it| it.oid)
+            .ok_or_else(|| error!(UNDEFINED_OBJECT, "role \"{name}\" does not exist"))
+    }
+
+    /// Returns a role of which the current one is a member.
+    pub(super) fn role_to_become(&self, name: &RoleName) -> Result<u32> {
+        let role = self.find_role(name)?;
+        let names = self.namespace();
+        if !names.is_member(names.scope.role, role) {
+            fail!(PRIVILEGE, "must be member of role \"{}\"", names.catalog.object_name(role));
+        }
+        Ok(role)
+    }
+
+    /// Returns the role of OWNER TO, unless it owns the object already.
+    pub(super) fn new_owner(&self, object: &Properties, name: &RoleName) -> Result<Option<u32>> {
+        if self.find_role(name)? == object.owner {
+            return Ok(None);
+        }
+        let owner = self.role_to_become(name)?;
+        let names = self.namespace();
+        if let Some(schema) = names.catalog.object(object.schema)
+            && !names.is_superuser(names.scope.role)
+            && !names.allows(owner, &schema.properties, Securable::Schema, privilege::CREATE)
+        {
+            fail!(PRIVILEGE, "permission denied for schema {}", schema.name);
+        }
+        Ok(Some(owner))
+    }
+
+    /// Fails unless the current role may change another.
+    pub(super) fn check_role_administration(&self, other: &Object) -> Result<()> {
+        let names = self.namespace();
+        let own = names.scope.role;
+        let is_protected = other.role().is_some_and(|it| it.is_superuser || it.replicates);
+        if !names.is_superuser(own) && (is_protected || !names.role_has(own, |it| it.creates_roles))
+        {
+            fail!(
+                PRIVILEGE,
+                "permission denied to create, change or grant role \"{}\"",
+                other.name
+            );
+        }
+        Ok(())
+    }
+
+    fn check_other_role(&self, role: &Object) -> Result<()> {
+        if [self.namespace().scope.role, self.transaction.database.login.role].contains(&role.oid) {
+            fail!(OBJECT_IN_USE, "current user cannot be dropped or renamed");
+        } else if role.oid < FIRST_OID {
+            fail!(DEPENDENT_OBJECTS, "role {} is required by the database system", role.name);
+        }
+        Ok(())
+    }
+
+    fn set_role_options(&mut self, oid: u32, options: &[RoleOption]) -> Result<()> {
+        for option in options {
+            match option {
+                RoleOption::Flag(flag, is_set) => self.set_flag(oid, *flag, *is_set)?,
+                RoleOption::Password(password) => {
+                    let password = password.as_deref().filter(|it| !it.is_empty());
+                    let verifier = password.map(|it| self.verifier_of(it)).transpose()?;
+                    self.edit_role(oid, |it| it.verifier = verifier);
+                }
+                RoleOption::ValidUntil(text) => {
+                    let end = Type::TimestampTz.parse(text, &self.environment)?.int();
+                    self.edit_role(oid, |it| it.valid_until = Some(end));
+                }
+                RoleOption::InRoles(roles) => {
+                    for role in roles {
+                        self.set_membership(
+                            self.find_role(&RoleName::Named(role.clone()))?,
+                            oid,
+                            true,
+                        )?;
+                    }
+                }
+                RoleOption::Members(members) => {
+                    for member in members {
+                        self.set_membership(oid, self.find_role(member)?, true)?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn set_flag(&mut self, oid: u32, flag: RoleFlag, is_set: bool) -> Result<()> {
+        let names = self.namespace();
+        let is_powerful =
+            matches!(flag, RoleFlag::Superuser | RoleFlag::Replication | RoleFlag::BypassRls);
+        if is_powerful && is_set && !names.is_superuser(names.scope.role) {
+            fail!(PRIVILEGE, "must be superuser to give a role this attribute");
+        } else if oid == SUPERUSER
+            && !is_set
+            && matches!(flag, RoleFlag::Superuser | RoleFlag::Login)
+        {
+            return Err(Error::unsupported("taking this attribute from the role postgres"));
+        }
+        self.edit_role(oid, |role| {
+            *match flag {
+                RoleFlag::Superuser => &mut role.is_superuser,
+                RoleFlag::Inherit => &mut role.inherits,
+                RoleFlag::CreateRole => &mut role.creates_roles,
+                RoleFlag::CreateDb => &mut role.creates_databases,
+                RoleFlag::Login => &mut role.logs_in,
+                RoleFlag::Replication => &mut role.replicates,
+                RoleFlag::BypassRls => &mut role.bypasses_policies,
+            } = is_set
+        });
+        Ok(())
+    }
+
+    fn set_membership(&mut self, role: u32, member: u32, is_granted: bool) -> Result<()> {
+        let names = self.namespace();
+        let object = names.catalog.object(role).expect("The statement has found it.");
+        self.check_role_administration(object)?;
+        let title = format!("role \"{}\"", names.catalog.object_name(member));
+        let is_member = names.role_has(member, |it| it.member_of.contains(&role));
+        if [role, member].contains(&DATABASE_OWNER) {
+            return Err(Error::unsupported("a membership of pg_database_owner"));
+        } else if is_granted && names.memberships(role, false).contains(&member) {
+            return Err(Error::new(
+                INVALID_GRANT,
+                format!("role \"{}\" is a member of {title}", object.name),
+            ));
+        } else if is_granted && is_member {
+            let message = format!("{title} is already a member of role \"{}\"", object.name);
+            self.notify("NOTICE", code::SUCCESS, message);
+        } else if is_granted {
+            self.edit_role(member, |it| it.member_of.push(role));
+        } else if is_member {
+            self.edit_role(member, |it| it.member_of.retain(|other| *other != role));
+        } else {
+            let message = format!("{title} is not a member of role \"{}\"", object.name);
+            self.notify("WARNING", code::WARNING, message);
+        }
+        Ok(())
+    }
+
+    fn verifier_of(&self, password: &str) -> Result<String> {
+        self.transaction.database.map.password_verifier(password).ok_or_else(|| {
+            Error::unsupported("a password in MD5, or one that is not in ASCII")
+                .with_hint("Let the client compute the verifier, as psql's \\password does.")
+        })
+    }
+
+    fn edit_role(&mut self, oid: u32, change: impl FnOnce(&mut Role)) {
+        self.edit_object(oid, |object| {
+            if let Kind::Role(role) = &mut object.kind {
+                change(role);
+            }
+        });
+    }
+}
