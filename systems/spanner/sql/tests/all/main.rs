@@ -6,5 +6,6 @@ mod definitions;
 mod isolation;
 mod listings;
 mod plans;
+mod schema;
 mod sequences;
 mod transactions;
