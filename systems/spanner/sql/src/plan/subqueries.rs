@@ -25,6 +25,9 @@ const CALL_COST: f64 = 30.0;
 /// A table is read by the values of a subquery of EXISTS only if that is this many times cheaper.
 const MIN_GAIN: f64 = 4.0;
 
+/// The most semi-joins above one item. Each makes the plan one level deeper.
+const MAX_SEMI_JOINS: usize = 4;
+
 impl Planner<'_> {
     /// Adds a subquery to the statement, and returns its number.
     pub fn add_subquery(&mut self, mut subquery: Subquery) -> usize {
@@ -65,7 +68,7 @@ impl Planner<'_> {
     /// Removes the terms that are better tested above a read with this path, which gives about
     /// `rows` rows.
     pub(super) fn take_late_terms(
-        &mut self,
+        &self,
         terms: &mut Vec<Expr>,
         path: Option<&Path>,
         rows: f64,
@@ -92,20 +95,15 @@ impl Planner<'_> {
         terms.extract_if(.., is_late).collect()
     }
 
-    /// Tests terms on the rows of a plan: the plain ones, then semi-joins, then other subqueries.
-    pub(super) fn test_subqueries(&mut self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
-        let (mut plain, mut joins, mut others) = (Vec::new(), Vec::new(), Vec::new());
+    /// Tests terms on the rows of a plan, as semi-joins where they can be.
+    pub(super) fn test_subqueries(&self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
+        let (mut joins, mut others) = (Vec::new(), Vec::new());
         for term in terms {
-            // Each semi-join makes the plan one level deeper.
-            const MAX_SEMI_JOINS: usize = 4;
             match self.semi_join(&term) {
-                _ if !has_row_subquery(&term) && term.columns().is_empty() => plain.push(term),
                 Some(join) if joins.len() < MAX_SEMI_JOINS => joins.push(join),
-                _ if has_row_subquery(&term) => others.push(term),
-                _ => plain.push(term),
+                _ => others.push(term),
             }
         }
-        plan = plan.filter(plain);
         for join in joins {
             plan = Plan::Semi(plan.into(), join.into());
         }
@@ -121,19 +119,10 @@ impl Planner<'_> {
         goal: &Goal,
     ) -> Option<HashSide> {
         let is_outer = &mut |part: &Expr| matches!(part, Expr::Outer(_));
-        let mut pairs = Vec::new();
-        for term in &item.terms {
-            let Expr::Compare(Comparison::Equal, pair) = term else { continue };
-            for (key, value) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
-                if !key.columns().is_empty() && is_within(value, &[]) && value.contains(is_outer) {
-                    pairs.push((key.clone(), value.clone()));
-                }
-            }
-        }
         let is_ordered = path.is_some_and(|it| it.is_ordered);
         let order = if is_ordered { &goal.order[..] } else { &[] };
         let is_indexed = path.is_some_and(|it| it.seeks(is_outer));
-        self.optional_side(item, pairs, order, used, is_indexed)
+        self.optional_side(item, item.outer_keys(), order, used, is_indexed)
     }
 
     /// Returns a hash table that can replace the repeated reads of an item, with rows in an order.
