@@ -239,7 +239,9 @@ impl Binder<'_> {
         let (count, mut order) = (inputs.len(), Vec::new());
         for key in &call.order {
             order.push(SortKey::new(inputs.len(), key));
-            inputs.push(self.expr(&key.expr)?.expr);
+            let value = self.expr(&key.expr)?;
+            self.check_order(value.ty)?;
+            inputs.push(value.expr);
         }
         let filter = call.filter.as_ref().map(|it| self.condition(it, "FILTER")).transpose()?;
         // An aggregate belongs to the innermost query whose columns it reads.

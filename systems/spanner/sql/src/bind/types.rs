@@ -163,6 +163,14 @@ impl Binder<'_> {
 
     /// Converts an operand of a comparison. A column stays bare if it can, so its index applies.
     pub(super) fn comparable(&mut self, typed: Typed, ty: Type) -> Result<Expr> {
+        match (&typed.expr, typed.ty, ty) {
+            // PostgreSQL shows this cast in a stored text. A plan has no need of it.
+            (_, Type::Varchar, Type::Text) if self.is_verbatim => return self.convert(typed, ty),
+            (Expr::Cast(Type::Varchar, Type::Text, inner), _, Type::Text) if !self.is_verbatim => {
+                return Ok((**inner).clone());
+            }
+            _ => {}
+        }
         let is_number_of_xid = ty == Type::Xid && typed.ty.is_integer();
         if typed.ty.is_stored_as(ty) || is_number_of_xid {
             Ok(typed.expr)

@@ -88,6 +88,12 @@ impl Namespace {
     }
 
     fn type_oid(&self, text: &str) -> Result<u32> {
+        if let Ok(name) = parse_name(text)
+            && name.schema.as_deref() == Some("pg_catalog")
+            && let Some(ty) = Type::from_name(&name.name)
+        {
+            return Ok(ty.oid());
+        }
         let Some(user_type) = parse_user_type(text)? else { return Ok(parse_type(text)?.0.oid()) };
         let mut name = user_type.name;
         name.position = 0;
