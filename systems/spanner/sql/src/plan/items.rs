@@ -3,11 +3,11 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Error, Expr, Result};
+use spanner_values::{Comparison, Error, Expr, Result};
 
 use super::access::{Path, StoredTable, Wanted};
 use super::estimate::{Estimate, Estimator};
-use super::rewrite::contains;
+use super::rewrite::{contains, is_within, reads_outer};
 use super::{Plan, SortKey, Subquery};
 
 /// A set of items, with one bit for each.
@@ -50,6 +50,21 @@ impl Item {
     /// Returns the columns that an expression reads.
     pub fn used_columns(&self, used: &[bool]) -> Vec<usize> {
         self.columns.iter().cloned().flatten().filter(|column| used[*column]).collect()
+    }
+
+    /// Returns each own expression that a term equates with a value of an enclosing query, and that
+    /// value.
+    pub fn outer_keys(&self) -> Vec<(Expr, Expr)> {
+        let mut pairs = Vec::new();
+        for term in &self.terms {
+            let Expr::Compare(Comparison::Equal, pair) = term else { continue };
+            for (key, value) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
+                if !key.columns().is_empty() && is_within(value, &[]) && reads_outer(value) {
+                    pairs.push((key.clone(), value.clone()));
+                }
+            }
+        }
+        pairs
     }
 
     pub fn estimator<'a>(&'a self, subqueries: &'a [Subquery]) -> Estimator<'a> {

@@ -11,7 +11,7 @@ use super::dependence::Constancy;
 use super::estimate::Estimate;
 use super::items::{Input, Item, Planned, check_count, own_path};
 use super::order::{Goal, JoinSearch};
-use super::rewrite::{Part, flatten, is_within, simplify};
+use super::rewrite::{Part, flatten, is_within, reads_outer, simplify};
 use super::subqueries::has_row_subquery;
 use super::{HashSide, Join, Method, Plan, Planner, Source, Tree};
 
@@ -180,11 +180,12 @@ impl Planner<'_> {
         used: &[bool],
         rows: f64,
     ) -> Planned {
-        let (kind, mut links, mut late) = match item.on.take() {
+        let (kind, mut links, mut after) = match item.on.take() {
             Some(on) => (JoinKind::Left, on, ready),
             None => (JoinKind::Inner, ready, Vec::new()),
         };
         let lookup = item.lookup(&Vec::from_iter(&links), known, self.subqueries);
+        let mut late = self.take_late_terms(&mut after, None, rows);
         if kind == JoinKind::Inner {
             if lookup.is_some() {
                 late = self.take_late_terms(&mut item.terms, lookup.as_ref(), rows);
@@ -208,6 +209,10 @@ impl Planner<'_> {
                 (Method::Lateral(captures), self.read(item, None, used, &Goal::ALL))
             }
             _ => {
+                if item.outer_keys().is_empty() {
+                    // The hash table can then serve every run of a subquery.
+                    links.extend(item.terms.extract_if(.., |term| reads_outer(term)));
+                }
                 let (own, estimate) = (item.columns.clone(), item.estimate);
                 let right = self.read(item, None, used, &Goal::ALL);
                 (self.hash_method((&right, estimate), &mut links, [known, &own], used), right)
@@ -215,7 +220,7 @@ impl Planner<'_> {
         };
         let pair = [left.plan.into(), right];
         let join = Join { kind, pair, method, columns, condition: Expr::all_of(links) };
-        Planned { plan: self.test_subqueries(Plan::Join(join.into()), late), ..left }
+        Planned { plan: self.test_subqueries(Plan::Join(join.into()).filter(after), late), ..left }
     }
 
     fn full_join(

@@ -81,6 +81,11 @@ impl<'a> JoinSearch<'a> {
             self.items[*index].on.is_none() && self.items[*index].captures.is_empty()
         };
         let mut firsts = Vec::from_iter((0..self.items.len()).filter(may_lead));
+        // A subquery runs many times. If it begins with a probe, only its first runs read the others.
+        let is_probed = |index: &usize| !self.items[*index].outer_keys().is_empty();
+        if firsts.iter().any(is_probed) {
+            firsts.retain(is_probed);
+        }
         if self.items.len() > MAX_SEARCHED_ITEMS {
             firsts.sort_by(|a, b| {
                 self.items[*a].estimate.rows.total_cmp(&self.items[*b].estimate.rows)

@@ -19,6 +19,11 @@ impl Names for Namespace {
         }
         let name = self.parse_relation(text)?;
         let bare = name.name.as_str();
+        if ty == Type::Regproc
+            && let Some(schema) = &name.schema
+        {
+            self.find_schema(schema)?;
+        }
         match ty {
             Type::Regnamespace => Ok(self.find_schema(bare)?.oid),
             Type::Regrole => match self.catalog.object_named(Class::Role, bare) {
@@ -83,6 +88,12 @@ impl Namespace {
     }
 
     fn type_oid(&self, text: &str) -> Result<u32> {
+        if let Ok(name) = parse_name(text)
+            && name.schema.as_deref() == Some("pg_catalog")
+            && let Some(ty) = Type::from_name(&name.name)
+        {
+            return Ok(ty.oid());
+        }
         let Some(user_type) = parse_user_type(text)? else { return Ok(parse_type(text)?.0.oid()) };
         let mut name = user_type.name;
         name.position = 0;
