@@ -2,7 +2,7 @@
 //!
 //! The key of a row or an index entry is its table's OID, its index's number, and the indexed
 //! values. The catalog is the table 0: a header, and one key for each relation or other object.
-//! All databases share it. `format.rs` says how a definition is stored, and how it can gain a field.
+//! All databases share it. `format.rs` says how a definition is stored, and how to extend it.
 
 mod access;
 mod format;

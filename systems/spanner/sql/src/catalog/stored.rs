@@ -66,7 +66,7 @@ impl Catalog {
         Ok(catalog)
     }
 
-    /// Returns the keys of the objects that differ from those of another catalog, with their values.
+    /// Returns the keys of the objects that differ in another catalog, with their values.
     pub fn object_changes(&self, base: &Catalog) -> Vec<(Bytes, Option<Bytes>)> {
         let mut changes = Vec::new();
         for oid in base.objects.keys().filter(|oid| !self.objects.contains_key(oid)) {

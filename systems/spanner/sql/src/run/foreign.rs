@@ -133,25 +133,10 @@ impl Context {
             for (row_key, row) in children {
                 let old = pick(&row, &key.columns);
                 let target = moved.get(&old).unwrap_or(&None);
-                let value = |(at, column): (usize, &usize)| {
-                    let (own, from) =
-                        (&child.columns[*column], rules.table.columns[key.parent_columns[at]].ty());
-                    let value = match (action(target), target) {
-                        ('d', _) => return Ok((*column, child_rules.defaults[*column].clone())),
-                        ('c', Some(new)) => fit(
-                            cast(&new[at], from, own.ty(), &self.environment)?,
-                            own.ty(),
-                            own.modifier,
-                            false,
-                        )?,
-                        _ => Value::Null,
-                    };
-                    Ok((*column, Expr::Constant(value, own.ty())))
-                };
-                let assignments =
-                    key.columns.iter().enumerate().map(value).collect::<Result<Vec<_>>>()?;
-                let new = match action(target) {
-                    _ if phase == 1 || action(target) == 'r' => {
+                let code = action(target);
+                let assignments = self.reaction(&rules.table, &child_rules, key, code, target)?;
+                let new = match code {
+                    _ if phase == 1 || code == 'r' => {
                         return Err(self.orphan_error(&rules.table, child, key, &old));
                     }
                     'c' if target.is_none() => None,
@@ -165,6 +150,31 @@ impl Context {
             cascades.push_back((child_rules, caused));
         }
         Ok(())
+    }
+
+    /// Returns the assignments of an action to a child whose parent now has the key `target`.
+    fn reaction(
+        &self,
+        parent: &Table,
+        child: &Rules,
+        key: &ForeignKey,
+        action: char,
+        target: &Option<Row>,
+    ) -> Result<Vec<(usize, Expr)>> {
+        let value = |(at, column): (usize, &usize)| {
+            let own = &child.table.columns[*column];
+            let value = match (action, target) {
+                ('d', _) => return Ok((*column, child.defaults[*column].clone())),
+                ('c', Some(new)) => {
+                    let from = parent.columns[key.parent_columns[at]].ty();
+                    let converted = cast(&new[at], from, own.ty(), &self.environment)?;
+                    fit(converted, own.ty(), own.modifier, false)?
+                }
+                _ => Value::Null,
+            };
+            Ok((*column, Expr::Constant(value, own.ty())))
+        };
+        key.columns.iter().enumerate().map(value).collect()
     }
 
     /// Returns those values of a foreign key that no row of its parent has.

@@ -239,24 +239,7 @@ impl Session {
         let mut binder = Binder::new(&names, &environment);
         binder.basis = PlanBasis::new(&self.database.statistics);
         binder.parameters = prepared.declared.clone();
-        let (work, fields) = match &prepared.statement {
-            // The query decides the types of the parameters.
-            Some(Statement::Control(Control::Open(cursor))) => {
-                binder.settled_query(&cursor.query).map(|_| (Work::Direct, None))?
-            }
-            Some(Statement::Control(control)) => (Work::Direct, self.control_fields(control)),
-            Some(Statement::Define(tag, definition))
-                if matches!(**definition, Definition::Alone(_))
-                    && self.block == Block::Explicit =>
-            {
-                fail!(ACTIVE_TRANSACTION, "this {tag} cannot run inside a transaction block")
-            }
-            Some(statement) => {
-                let copy = without_generated_columns(&names, statement);
-                plan(&mut binder, copy.as_ref().unwrap_or(statement))?
-            }
-            None => (Work::Direct, None),
-        };
+        let (work, fields) = self.bind_statement(&mut binder, prepared)?;
         binder.check_reads()?;
         let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
         let is_row_by_row = binder.sequence_calls.is_ordered();
@@ -289,6 +272,31 @@ impl Session {
             plans.insert(0, compiled.clone());
         }
         Ok(compiled)
+    }
+
+    fn bind_statement(
+        &self,
+        binder: &mut Binder,
+        prepared: &Prepared,
+    ) -> Result<(Work, Option<Vec<Field>>)> {
+        Ok(match &prepared.statement {
+            // The query decides the types of the parameters.
+            Some(Statement::Control(Control::Open(cursor))) => {
+                binder.settled_query(&cursor.query).map(|_| (Work::Direct, None))?
+            }
+            Some(Statement::Control(control)) => (Work::Direct, self.control_fields(control)),
+            Some(Statement::Define(tag, definition))
+                if matches!(**definition, Definition::Alone(_))
+                    && self.block == Block::Explicit =>
+            {
+                fail!(ACTIVE_TRANSACTION, "this {tag} cannot run inside a transaction block")
+            }
+            Some(statement) => {
+                let copy = without_generated_columns(&binder.names, statement);
+                plan(binder, copy.as_ref().unwrap_or(statement))?
+            }
+            None => (Work::Direct, None),
+        })
     }
 
     fn control_fields(&self, control: &Control) -> Option<Vec<Field>> {

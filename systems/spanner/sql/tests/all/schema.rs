@@ -104,7 +104,8 @@ fn stored_objects_of_the_third_format_open() {
         (2200, "\x03{\"Dropped\":2200}"),
         (
             16385,
-            "\x03{\"Object\":{\"oid\":16385,\"name\":\"s\",\"properties\":{\"schema\":0,\"owner\":10,\
+            "\x03{\"Object\":{\"oid\":16385,\"name\":\"s\",\
+             \"properties\":{\"schema\":0,\"owner\":10,\
              \"grants\":[{\"grantee\":0,\"privileges\":\"U\"}]},\
              \"kind\":{\"Schema\":{\"database\":5,\"is_temporary\":false}}}}",
         ),
@@ -115,7 +116,8 @@ fn stored_objects_of_the_third_format_open() {
         ),
         (
             16388,
-            "\x03{\"Object\":{\"oid\":16388,\"name\":\"r\",\"properties\":{\"schema\":0,\"owner\":10},\
+            "\x03{\"Object\":{\"oid\":16388,\"name\":\"r\",\
+             \"properties\":{\"schema\":0,\"owner\":10},\
              \"kind\":{\"Role\":{\"logs_in\":true,\"settings\":[{\"database\":0,\
              \"name\":\"search_path\",\"value\":\"s\"}]}}}}",
         ),
