@@ -18,7 +18,7 @@ pub fn expression(names: &Names, table: &Table, text: &str, is_pretty: bool) -> 
 
 pub fn view_definition(names: &Names, oid: u32) -> Option<String> {
     let Relation::View(view) = names.catalog.relations.get(&oid)? else { return None };
-    Some(format!(" {};", spell_view(names, view)))
+    names.has_schema(view.properties.schema).then(|| format!(" {};", spell_view(names, view)))
 }
 
 /// Returns the statement that creates an index.

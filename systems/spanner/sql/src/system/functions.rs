@@ -68,7 +68,7 @@ pub fn call(name: &str, arguments: &[Value], names: &Names, settings: &Settings)
         ("pg_identify_object", [_, object, number]) => {
             identify(names, oid, object.int() as u32, number.int())?
         }
-        _ if name.contains("has_") => has_privilege(names, name, arguments)?,
+        _ if name.contains("has_") => has_privilege(names, settings.user(), name, arguments)?,
         _ => definition(name, arguments, names)?.into(),
     })
 }

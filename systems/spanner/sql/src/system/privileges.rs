@@ -28,9 +28,18 @@ pub fn default_acl(names: &Names, code: &str, owner: u32) -> Result<Value> {
 }
 
 /// Answers `has_KIND_privilege` or `pg_has_role`. The result is NULL for an OID of nothing.
-pub fn has_privilege(names: &Names, function: &str, arguments: &[Value]) -> Result<Value> {
+pub fn has_privilege(
+    names: &Names,
+    user: &str,
+    function: &str,
+    arguments: &[Value],
+) -> Result<Value> {
     let own_count = if function == "has_column_privilege" { 3 } else { 2 };
     let (role, rest) = match arguments {
+        // A user need not have a role of that name.
+        [role, rest @ ..] if rest.len() == own_count && role.text() == user => {
+            (names.scope.role, rest)
+        }
         [role, rest @ ..] if rest.len() == own_count => (find_role(names, role)?, rest),
         _ => (names.scope.role, arguments),
     };
