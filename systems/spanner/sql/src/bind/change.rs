@@ -96,6 +96,9 @@ impl Binder<'_> {
                 if insert.conflict.as_ref().is_some_and(|it| !it.assignments.is_empty()) {
                     self.check_right(&relation, privilege::UPDATE)?;
                 }
+                if insert.conflict.as_ref().is_some_and(|it| it.constraint.is_some()) {
+                    self.check_right(&relation, privilege::SELECT)?;
+                }
                 self.check_right(&relation, privilege::INSERT)
             }
             ChangeKind::Update(..) => self.check_right(&relation, privilege::UPDATE),

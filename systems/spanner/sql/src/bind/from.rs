@@ -267,16 +267,44 @@ impl Binder<'_> {
         self.role = role;
         self.view = outer;
         (self.levels, self.widths, self.recursive_names) = (levels, widths, names);
-        let source = Source::Query(
-            bound
-                .map_err(|mut it| {
-                    it.position = None;
-                    it
-                })?
-                .query
-                .into(),
-        );
+        let bound = bound.map_err(|mut it| {
+            it.position = None;
+            it
+        })?;
+        let types = bound.fields.iter().map(|it| it.value.ty);
+        let source = if types.eq(view.columns.iter().map(Column::ty)) {
+            Source::Query(bound.query.into())
+        } else {
+            let columns = self.stored_columns(view, &bound.fields)?;
+            Source::Plan(self.plan(bound.query)?.project(columns).into())
+        };
         self.leaf(alias, stored_fields(view.oid, &view.columns), source, Vec::new())
+    }
+
+    /// Returns a view's columns as it has stored them. A system table may have changed since: its
+    /// columns can have other types, and `*` can return more, among which names then choose.
+    fn stored_columns(&mut self, view: &View, fields: &[Field]) -> Result<Vec<Expr>> {
+        let mut exprs = Vec::new();
+        for (place, column) in view.columns.iter().enumerate() {
+            let is_meant = |(index, field): &(usize, &Field)| {
+                if fields.len() == view.columns.len() {
+                    *index == place
+                } else {
+                    field.name == column.name
+                }
+            };
+            let mut found = fields.iter().enumerate().filter(is_meant);
+            let (Some((index, field)), None) = (found.next(), found.next()) else {
+                fail!(
+                    PREREQUISITE,
+                    "the tables of view \"{}\" have changed: create it again",
+                    view.name
+                );
+            };
+            let value = Typed::new(Expr::Column(index), field.value.ty);
+            exprs.push(self.cast(value, (column.ty(), -1))?.expr);
+        }
+        Ok(exprs)
     }
 
     fn join(

@@ -327,14 +327,18 @@ impl<'a> Binder<'a> {
 
     /// Finds a column in the innermost query that has it.
     fn column(&mut self, table: Option<&str>, name: &str, position: u32) -> Result<Field> {
+        let (schema, table) = match table.and_then(|it| it.split_once(ast::SCHEMA_SEPARATOR)) {
+            Some((schema, table)) => (Some(schema), Some(table)),
+            None => (None, table),
+        };
         if let Some(field) = self.table_oid(table, name) {
             return Ok(field);
         }
         for depth in (0..self.levels.len()).rev() {
             let level = &self.levels[depth];
             let fields = match table.map(|table| level.tables.iter().find(|it| it.0 == table)) {
-                Some(Some((_, fields))) => fields,
-                Some(None) => continue,
+                Some(Some((_, fields))) if self.is_in_schema(fields, schema) => fields,
+                Some(_) => continue,
                 None => &level.fields,
             };
             let mut found = fields.iter().filter(|field| field.name == name);
@@ -368,6 +372,21 @@ impl<'a> Binder<'a> {
             }
             None => self.no_column(name, &format!("\"{name}\"")),
         })
+    }
+
+    /// Returns whether the table with these fields is in a schema, if a name has one.
+    fn is_in_schema(&self, fields: &[Field], schema: Option<&str>) -> bool {
+        let Some(schema) = schema else { return true };
+        // Earlier releases have stored views with any of these schemas before any table.
+        if self.names.scope.is_stored && ["pg_catalog", "information_schema"].contains(&schema) {
+            return true;
+        }
+        match fields.first().and_then(|it| self.catalog.relations.get(&it.origin.0)) {
+            Some(own) => {
+                self.names.schema(schema).is_some_and(|it| it.oid == own.properties().schema)
+            }
+            None => ["public", "pg_catalog", "information_schema"].contains(&schema),
+        }
     }
 
     fn no_column(&self, name: &str, shown: &str) -> spanner_values::Error {

@@ -18,6 +18,9 @@ impl Context {
         is_optional: bool,
         cascades: bool,
     ) -> Result<()> {
+        if kind != ObjectKind::Schema {
+            self.drop_abandoned_schemas().await?;
+        }
         let before = self.namespace().stored();
         let mut relations = BTreeSet::new();
         let mut objects = Vec::new();

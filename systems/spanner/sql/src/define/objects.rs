@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use spanner_syntax::ast::{Alteration, Name, ObjectKind, RoleName};
 use spanner_values::{Error, Result, code, fail};
 
+use super::places::Place;
 use crate::catalog::{Class, Kind, Object, Properties, Relation, lease_key, privilege};
 use crate::run::Context;
 
@@ -176,6 +177,9 @@ impl Context {
         self.edit_header(schema.oid, |old, _| *old = name.into());
         for table in before.tables().filter(|it| it.properties.schema == schema.oid) {
             self.edit_table(table.oid, |_| {})?;
+        }
+        for relation in before.relations().filter(|it| it.properties().schema == schema.oid) {
+            self.claim(&Place { schema: schema.oid, name: relation.identity().0.into() })?;
         }
         self.respell_references(&before, None)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use spanner_values::Result;
 
-use crate::catalog::{Kind, OnCommit, Properties, SUPERUSER, privilege};
+use crate::catalog::{Kind, Object, OnCommit, Properties, SUPERUSER, privilege};
 use crate::database::lock;
 use crate::run::Context;
 use crate::store::prefix_span;
@@ -35,6 +35,24 @@ impl Context {
             let notices = self.notices.len();
             Box::pin(self.drop_relations(dropped, "table", true)).await?;
             Box::pin(self.drop_references(&names.stored(), true)).await?;
+            self.notices.truncate(notices);
+        }
+        Ok(())
+    }
+
+    /// Drops the temporary schemas that sessions of this node have left, so they block no DROP.
+    pub(super) async fn drop_abandoned_schemas(&mut self) -> Result<()> {
+        let before = self.namespace().stored();
+        let database = &self.transaction.database;
+        let is_abandoned = |it: &&Arc<Object>| {
+            it.is_temporary_schema() && database.is_in_use(&it.name) == Some(false)
+        };
+        let schemas =
+            Vec::from_iter(before.objects().filter(is_abandoned).map(|it| Object::clone(it)));
+        if !schemas.is_empty() {
+            let notices = self.notices.len();
+            Box::pin(self.drop_objects(&schemas, true)).await?;
+            Box::pin(self.drop_references(&before, true)).await?;
             self.notices.truncate(notices);
         }
         Ok(())

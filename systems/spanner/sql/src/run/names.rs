@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use spanner_values::{Result, fail};
+use spanner_values::{Error, Result, fail};
 
 use super::Context;
 use crate::catalog::{
@@ -60,6 +60,28 @@ impl Context {
         self.names.scope.role == SUPERUSER
             && self.names.scope.path.len() == 1
             && self.settings.search_path().iter().all(is_usual)
+    }
+
+    /// Removes the values from the violation of a constraint, unless the role may read its tables.
+    pub fn hide_unreadable_values(&self, error: &mut Error) {
+        let Some(name) = error.table.clone() else { return };
+        let names = self.namespace();
+        if names.is_superuser(names.scope.role) {
+            return;
+        }
+        let mut oids = Vec::new();
+        // The error names no schema, so each table with that name counts.
+        for table in names.tables().filter(|it| it.name == name) {
+            let keys = table.foreign_keys.iter();
+            let violated = keys.filter(|key| error.constraint.as_ref() == Some(&key.name));
+            oids.extend(violated.map(|key| key.parent).chain([table.oid]));
+        }
+        let mut tables = oids.iter().filter_map(|oid| names.catalog.relations.get(oid));
+        if tables
+            .any(|it| names.check_relation(names.scope.role, it, &[privilege::SELECT]).is_err())
+        {
+            error.detail = None;
+        }
     }
 
     /// Fails unless the session may give `role` or `session_authorization` a value.

@@ -383,6 +383,7 @@ impl Session {
 
     fn settle<T>(&mut self, mut result: Result<T>) -> Result<T> {
         if let Err(error) = &mut result {
+            self.context.hide_unreadable_values(error);
             let transaction = &mut self.context.transaction;
             if error.code == crate::code::DEADLOCK {
                 // A savepoint would keep the locks that the others wait for.

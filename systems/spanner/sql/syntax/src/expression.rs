@@ -395,7 +395,13 @@ impl Parser<'_> {
         } else if self.is("(") {
             return Ok(Expr::Call(self.call(Name { schema, name, position })?.into()));
         }
-        Ok(Expr::Column(schema, name, position))
+        let qualifier = match (parts.pop(), schema) {
+            (Some(schema), Some(table)) => {
+                Some(format!("{schema}{}{table}", crate::ast::SCHEMA_SEPARATOR))
+            }
+            (_, table) => table,
+        };
+        Ok(Expr::Column(qualifier, name, position))
     }
 
     pub fn call(&mut self, name: Name) -> Result<Call> {

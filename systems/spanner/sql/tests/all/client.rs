@@ -70,7 +70,8 @@ impl Map for TestMap {
 }
 
 /// The lines so far, and whether the current statement returns rows.
-struct Lines(Vec<String>, bool);
+#[derive(Default)]
+pub struct Lines(Vec<String>, bool);
 
 impl Client for Lines {
     fn send(&mut self, message: Message<'_>) {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use spanner_keys::{Read, Request, Response, Scan, Span, Timestamp, View, Write};
 use spanner_sql::{CATALOG_END, Database, Limits, Map, Session};
 
-use crate::client::{TestMap, connect, node, run, wait};
+use crate::client::{Lines, TestMap, connect, node, run, wait};
 use crate::transactions::two_nodes;
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
@@ -217,6 +217,57 @@ fn generated_columns_and_indexes_do_not_depend_on_the_styles_of_a_session() {
     let insert = "insert into d values ('2024-01-02') returning shown";
     assert_eq!(run(&mut german, insert), "2024-01-02\nINSERT 0 1");
     assert_eq!(run(&mut plain, insert), "ERROR:  23505");
+}
+
+#[test]
+fn the_schema_of_a_column_chooses_its_table() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "create schema s; create table s.t as select 7 k");
+    assert_eq!(run(&mut a, "select (select s.t.k from public.t limit 1) from s.t"), "7");
+    assert_eq!(run(&mut a, "select s.t.k from t"), "ERROR:  42P01");
+}
+
+#[test]
+fn a_violation_shows_no_value_that_the_role_may_not_read() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "create role r; grant update on t to r; set role r");
+    let mut has_detail = |statement| {
+        let error = wait(async {
+            a.parse("", statement, &[]).await?;
+            a.bind("", "", &[], &[], &[]).await?;
+            a.execute("", 0, true, &mut Lines::default()).await
+        });
+        let error = error.unwrap_err();
+        assert_eq!(error.code, "23502");
+        run(&mut a, "reset role");
+        error.detail.is_some()
+    };
+    assert!(!has_detail("update t set k = null"));
+    assert!(has_detail("update t set k = null"));
+}
+
+#[test]
+fn a_discarded_temporary_view_blocks_no_drop() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "create temp view w as table t");
+    run(&mut a, "discard temp");
+    assert_eq!(run(&mut a, "drop table t"), "DROP TABLE");
+}
+
+#[test]
+fn a_stored_view_keeps_its_columns_when_a_system_table_has_changed() {
+    let map = Arc::default();
+    let database = other_node(&map, 1);
+    let view = "\x02{\"View\":{\"oid\":16385,\"name\":\"w\",\"text\":\"select * from pg_type\",\
+        \"columns\":[{\"name\":\"typinput\",\"type_oid\":25,\"modifier\":-1},\
+        {\"name\":\"oid\",\"type_oid\":26,\"modifier\":-1}]}}";
+    let writes = vec![
+        Write::Put([[0; 4], 16385u32.to_be_bytes()].concat().into(), view.into()),
+        Write::Put(Bytes::from_static(&[0; 4]), Bytes::from_static(&[1, 1, 1])),
+    ];
+    let transaction = database.begin();
+    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+    assert_eq!(run(&mut connect(&database), "select * from w where oid = 1007"), "array_in|1007");
 }
 
 #[test]

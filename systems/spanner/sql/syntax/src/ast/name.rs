@@ -19,3 +19,6 @@ pub struct UserType {
     pub name: Name,
     pub is_array: bool,
 }
+
+/// Separates the schema from the table in the qualifier of a column. No name has this character.
+pub const SCHEMA_SEPARATOR: char = '\0';
