@@ -139,7 +139,7 @@ impl Binder<'_> {
         Ok(Definition { keys, frame, shifts })
     }
 
-    /// Binds a bound. Its offset is a distance between keys of the `measured` type, or else a count.
+    /// Binds a bound. Its offset is a distance between keys of the `measured` type, or a count.
     fn frame_bound(
         &mut self,
         bound: &FrameBound<ast::Expr>,

@@ -81,7 +81,7 @@ impl<'a> JoinSearch<'a> {
             self.items[*index].on.is_none() && self.items[*index].captures.is_empty()
         };
         let mut firsts = Vec::from_iter((0..self.items.len()).filter(may_lead));
-        // A subquery runs many times. If it begins with a probe, only its first runs read the others.
+        // A subquery runs many times. After a probe, it reads the others only in its first runs.
         let is_probed = |index: &usize| !self.items[*index].outer_keys().is_empty();
         if firsts.iter().any(is_probed) {
             firsts.retain(is_probed);

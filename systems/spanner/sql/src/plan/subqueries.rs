@@ -1,7 +1,7 @@
 //! Keeps subqueries from reading a whole table for each row.
 //!
 //! A read within a subquery whose terms equate its rows with values of the enclosing query becomes
-//! a *probe*, which can change to a hash table. That needs no rewriting of the subquery, so it suits
+//! a *probe*, which can change to a hash table. That leaves the subquery as it is, so it suits
 //! every kind, with aggregates and NULLs. EXISTS and IN among the terms of WHERE also become
 //! semi-joins, which probe for a batch of rows in one call.
 

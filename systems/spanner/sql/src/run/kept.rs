@@ -1,8 +1,8 @@
-//! What a statement keeps so that it does not compute it again: hash tables and subqueries' results.
+//! The hash tables and the results of subqueries that a statement keeps.
 //!
-//! Repeated reads pay for the hash table that can replace them. Its build begins once they have cost
-//! as much as it is expected to, and never gets ahead of them. So a statement spends at most about
-//! twice as much as with the better of the two methods, whatever the sizes of its tables.
+//! Repeated reads pay for the hash table that can replace them. Its build begins once they have
+//! cost as much as it is expected to, and never gets ahead of them. So a statement with an index
+//! spends about twice as much as with the better method at most, whatever the sizes of its tables.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -29,7 +29,7 @@ pub struct ScanState {
     cursors: VecDeque<Cursor>,
     /// The rows read so far. Each page is at least as large, so a long scan needs few calls.
     count: usize,
-    /// In a union, the number of arms that have begun, and the keys of the rows that they have found.
+    /// In a union, the number of arms that have begun, and the keys of their rows so far.
     arms: usize,
     seen: HashSet<Bytes>,
 }

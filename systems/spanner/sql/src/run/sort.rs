@@ -13,7 +13,7 @@ use crate::store::PAGE_ROWS;
 const RUN_ROWS: usize = 8 * PAGE_ROWS;
 
 impl Operator {
-    /// Sorts its input. With counts, it holds at most twice the rows that they allow, and one batch.
+    /// Sorts its input. With counts, it holds at most twice the rows they allow, and a batch.
     pub(super) async fn sort(
         &mut self,
         keys: &[SortKey],

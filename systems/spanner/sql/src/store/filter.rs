@@ -1,8 +1,8 @@
 //! The filters that a scan sends to the replica: an expression in postfix order.
 //!
 //! A replica may be of an earlier release. It passes every row if it does not know a step, a
-//! function or the format of a constant. So a step never changes its meaning, and a term whose result
-//! depends on a setting of the session is not sent.
+//! function or the format of a constant. So a step never changes its meaning, and a term whose
+//! result depends on a setting of the session is not sent.
 
 use std::sync::Arc;
 

@@ -20,8 +20,9 @@ const AT: u8 = 11;
 const SIGN: u8 = 12;
 const CAST: u8 = 13;
 
-pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
-    localtime current_user session_user user current_role current_catalog current_schema";
+pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time \
+    localtimestamp localtime current_user session_user user current_role current_catalog \
+    current_schema";
 
 impl Parser<'_> {
     pub fn expr(&mut self) -> Result<Expr> {

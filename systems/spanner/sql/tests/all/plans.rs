@@ -59,8 +59,8 @@ impl Map for CountingMap {
 }
 
 impl Shop {
-    /// Opens a shop with 1,000 customers, of whom the first 500 have 4 sales each. A page of the map
-    /// has 100 keys, so a scan of the sales takes 20 calls.
+    /// Opens a shop with 1,000 customers, of whom the first 500 have 4 sales each. A page of the
+    /// map has 100 keys, so a scan of the sales takes 20 calls.
     fn open(limits: Limits) -> Shop {
         let map = Arc::new(CountingMap::default());
         let database = Database::new(map.clone(), limits);
@@ -254,7 +254,8 @@ Delete on customer
 fn a_read_that_would_see_a_change_of_its_own_statement_is_refused() {
     let mut shop = Shop::open(Limits::default());
     let text = "with d as (delete from sale where id = 1), \
-        i as (insert into sale values (1) on conflict do nothing) select price from sale where id = 1";
+        i as (insert into sale values (1) on conflict do nothing) \
+        select price from sale where id = 1";
     assert_eq!(shop.run(text), "ERROR:  0A000");
     assert_eq!(shop.run("select price from sale where id = 1"), "7");
 }
