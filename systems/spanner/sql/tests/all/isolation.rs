@@ -39,6 +39,14 @@ fn only_the_serializable_level_refuses_write_skew() {
 }
 
 #[test]
+fn a_serializable_transaction_accepts_a_weaker_level_after_a_query() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "begin; select * from t");
+    assert_eq!(run(&mut a, "set transaction isolation level read committed"), "SET");
+    assert_eq!(run(&mut a, "show transaction_isolation"), "serializable");
+}
+
+#[test]
 fn another_node_reads_a_deferred_key_and_checks_it_at_the_commit() {
     let (_, mut a, mut b) = two_nodes();
     run(&mut a, "create table child (k int references t deferrable initially deferred)");

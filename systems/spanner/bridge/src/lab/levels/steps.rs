@@ -32,7 +32,8 @@ const DAMAGE: &str = "select
 
 const LATE_ORPHANS: &str = "select count(*) from late where p not in (select u from parent)";
 
-const SCHEMA_CHANGES: [&str; 6] = [
+const SCHEMA_CHANGES: [&str; 7] = [
+    "analyze",
     "create index if not exists account_v on account (v)",
     "drop index if exists account_v",
     "create index if not exists child_p on child (p)",
