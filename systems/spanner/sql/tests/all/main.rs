@@ -5,6 +5,7 @@ mod client;
 mod definitions;
 mod isolation;
 mod listings;
+mod plans;
 mod schema;
 mod sequences;
 mod transactions;
