@@ -101,9 +101,6 @@ impl Parser<'_> {
             LIKE => self.membership(left)?,
             AT if self.eat("at time zone") => call("timezone", vec![self.above(AT)?, left]),
             AT => self.collation().map(|()| left)?,
-            CAST if is_array_input(&left) && self.eat(":: regproc") => {
-                Expr::Cast(Expr::String("array_in".into()).into(), (Type::Text, -1))
-            }
             CAST if self.eat("::") => self.cast_of(left)?,
             CAST if self.is("overlaps") => self.overlaps(left)?,
             CAST => Expr::Subscript([left, self.subscript()?].into()),
@@ -489,9 +486,4 @@ fn call(name: &str, arguments: Vec<Expr>) -> Expr {
         Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }
             .into(),
     )
-}
-
-/// Drivers tell arrays by this function in `pg_type`, whose `typinput` is its name as text.
-fn is_array_input(expr: &Expr) -> bool {
-    matches!(expr, Expr::Literal(name, _) if name.trim_start_matches("pg_catalog.") == "array_in")
 }
