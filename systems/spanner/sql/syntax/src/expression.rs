@@ -20,8 +20,9 @@ const AT: u8 = 11;
 const SIGN: u8 = 12;
 const CAST: u8 = 13;
 
-pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time localtimestamp \
-    localtime current_user session_user user current_role current_catalog current_schema";
+pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date current_time \
+    localtimestamp localtime current_user session_user user current_role current_catalog \
+    current_schema";
 
 impl Parser<'_> {
     pub fn expr(&mut self) -> Result<Expr> {
@@ -100,9 +101,6 @@ impl Parser<'_> {
             LIKE => self.membership(left)?,
             AT if self.eat("at time zone") => call("timezone", vec![self.above(AT)?, left]),
             AT => self.collation().map(|()| left)?,
-            CAST if is_array_input(&left) && self.eat(":: regproc") => {
-                Expr::Cast(Expr::String("array_in".into()).into(), (Type::Text, -1))
-            }
             CAST if self.eat("::") => self.cast_of(left)?,
             CAST if self.is("overlaps") => self.overlaps(left)?,
             CAST => Expr::Subscript([left, self.subscript()?].into()),
@@ -494,9 +492,4 @@ fn call(name: &str, arguments: Vec<Expr>) -> Expr {
         Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }
             .into(),
     )
-}
-
-/// Drivers tell arrays by this function in `pg_type`, whose `typinput` is its name as text.
-fn is_array_input(expr: &Expr) -> bool {
-    matches!(expr, Expr::Literal(name, _) if name.trim_start_matches("pg_catalog.") == "array_in")
 }
