@@ -113,6 +113,12 @@ impl Context {
             (Relation::Table(table), _) if table.oid != own => {
                 self.alter_index(table, own, alteration)
             }
+            (Relation::Table(table), Alteration::Rename(_))
+                if !self.views_of(table.oid).is_empty() =>
+            {
+                Err(Error::unsupported("renaming a table that a view uses")
+                    .with_hint("Drop the view first."))
+            }
             (_, Alteration::Rename(name)) => {
                 let place = Place { schema: relation.properties().schema, name: name.clone() };
                 self.check_creation(place.schema)?;

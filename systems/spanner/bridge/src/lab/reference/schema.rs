@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::state::State;
+use super::state::{State, VIEW_COLUMNS};
 use super::table::{Expected, ForeignKey, Index, IndexName, Rejection, Sequence, Table, require};
 use crate::lab::definition::{Definition, IndexKind, Shape};
 use crate::lab::terms::{Column, NULL, Operand};
@@ -71,7 +71,6 @@ impl State {
             Definition::DropKey { shape, cascades } => {
                 let is_it = |it: &Index| it.is_constraint() && it.name == Some((name, shape));
                 if table.indexes.iter().any(is_it) {
-                    require(shape.is_some() || table.view.is_none())?;
                     self.drop_index(name, (name, shape), cascades)?;
                 }
             }
@@ -80,7 +79,7 @@ impl State {
                     (child == name && key.columns.contains(&column))
                         || (key.parent == name && key.reference.parent_columns().contains(&column))
                 });
-                require(table.has(column) && table.view.is_none() && !(is_linked && rotates))?;
+                require(table.has(column) && !table.shows(column) && !(is_linked && rotates))?;
                 if rotates {
                     self.edit(name)?.rows.iter_mut().for_each(|row| row.rotate(column));
                 }
@@ -207,7 +206,7 @@ impl Table {
             }
             Definition::DropColumn(column) if !self.has(column) => {}
             Definition::DropColumn(column) => {
-                require(self.view.is_none())?;
+                require(!self.shows(column))?;
                 self.columns.retain(|it| *it != column);
                 self.fill(column, NULL);
                 self.not_null.retain(|it| *it != column);
@@ -252,9 +251,14 @@ impl Table {
         self.rows.iter_mut().chain([&mut self.defaults]).for_each(|row| row[column] = value);
     }
 
+    /// Returns whether a view reads a column.
+    fn shows(&self, column: Column) -> bool {
+        self.view.is_some() && VIEW_COLUMNS.contains(&column)
+    }
+
     fn rename_column(&mut self, old: Column) -> Expected<()> {
         let new = old.counterpart();
-        require(self.has(old) && !self.has(new) && self.view.is_none())?;
+        require(self.has(old) && !self.has(new) && !self.shows(old))?;
         for row in self.rows.iter_mut().chain([&mut self.defaults]) {
             row.0.swap(old as usize, new as usize);
         }
