@@ -93,7 +93,7 @@ fn definitions_without_new_features_keep_the_first_format() {
     let statements = "create table u (id serial primary key, k int references t check (k > 0), \
         n int generated always as identity) with (fillfactor = 90); create index on u (k desc); \
         create view w as select * from public.u; alter table u owner to postgres; \
-        truncate u restart identity; alter table u rename to renamed";
+        truncate u restart identity; alter table log rename to renamed";
     assert!(!run(&mut a, statements).contains("ERROR"));
     assert!(stored_catalog(&map).iter().all(|(_, value)| value[0] == 1));
 }
