@@ -48,6 +48,11 @@ impl Users {
         self.0.is_empty()
     }
 
+    /// Returns whether it has a user.
+    pub fn contains(&self, name: &str) -> bool {
+        self.0.contains_key(name)
+    }
+
     /// Returns the verifier of a user. An unknown one gets a verifier that no password matches.
     pub fn verifier(&self, name: &str) -> Verifier {
         // All nodes have this secret, and no client does.

@@ -1,18 +1,19 @@
 //! The state that the sessions of one node share.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use spanner_keys::{Read, Request, SessionNumber, Timestamp, View};
-use spanner_values::Result;
+use spanner_keys::{Read, Refusal, Request, SessionNumber, Timestamp, View};
 
+use crate::login::Login;
 use crate::session::{PACKET_BYTES, Prepared};
+use crate::statistics::{REFRESH_PERIOD, Statistics};
 use crate::store::{Budget, PAGE_ROWS, Signal, Snapshot, within};
-use crate::{Limits, Map, Session};
+use crate::{Limits, Map};
 
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
 const MAX_TEMPLATES: usize = 2000;
@@ -74,12 +75,19 @@ impl Default for Sizes {
 
 /// SQL on one node. Its clones share the caches.
 #[derive(Clone)]
-pub struct Database(Arc<Shared>);
+pub struct Database {
+    shared: Arc<Shared>,
+    /// In the clones of a session, the database and the role with which it has logged in.
+    pub(crate) login: Arc<Login>,
+}
 
 pub struct Shared {
     pub(crate) map: Arc<dyn Map>,
     pub(crate) limits: Limits,
     pub(crate) sizes: Sizes,
+    pub(crate) statistics: Statistics,
+    /// The sessions that have asked for a temporary schema, by its name.
+    pub(crate) temporary_schemas: Mutex<BTreeMap<String, Weak<Login>>>,
     snapshot: Mutex<Snapshot>,
     /// The node's time at the start of its last read of the current catalog.
     catalog_read_at: AtomicU64,
@@ -104,11 +112,13 @@ impl Database {
     /// Creates the database of a simulated node.
     #[doc(hidden)]
     pub fn with_sizes(map: Arc<dyn Map>, limits: Limits, sizes: Sizes) -> Self {
-        Database(Arc::new(Shared {
+        let shared = Arc::new(Shared {
             instance: map.random(),
             map,
             limits,
             sizes,
+            statistics: Statistics::default(),
+            temporary_schemas: Mutex::default(),
             snapshot: Mutex::default(),
             catalog_read_at: AtomicU64::new(0),
             templates: Mutex::default(),
@@ -117,12 +127,27 @@ impl Database {
             last_age: Mutex::default(),
             memory: Arc::default(),
             last_row: AtomicU64::new(0),
-        }))
+        });
+        Database { shared, login: Arc::default() }
     }
 
-    /// Starts a session with the parameters of a StartupMessage.
-    pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
-        Session::new(self, parameters)
+    /// Returns a clone for a session.
+    pub(crate) fn with_login(&self, login: Login) -> Database {
+        Database { shared: self.shared.clone(), login: Arc::new(login) }
+    }
+
+    /// Collects the statistics that plans ask for. It never ends.
+    pub async fn keep_statistics(&self) {
+        loop {
+            self.map.sleep(REFRESH_PERIOD).await;
+            self.refresh_statistics().await;
+        }
+    }
+
+    /// Runs one round of [`Self::keep_statistics`].
+    #[doc(hidden)]
+    pub async fn refresh_statistics(&self) {
+        self.statistics.refresh(&*self.map, &self.snapshot().catalog).await;
     }
 
     /// Returns a transaction with an unused number.
@@ -136,13 +161,18 @@ impl Database {
 
     /// Keeps the snapshots of the node's sessions readable, even of idle ones. It never ends.
     pub async fn hold_snapshots(&self) {
+        let mut horizon = Timestamp::default();
         loop {
             self.map.sleep(HOLD_PERIOD).await;
-            let Some(time) = self.oldest_snapshot() else { continue };
+            let Some(time) = self.oldest_snapshot(horizon) else { continue };
             let reads = vec![Read::Get(bytes::Bytes::from_static(crate::catalog::HEADER_KEY))];
             let read = Request::Read { view: View::At(time), known: Timestamp(u64::MAX), reads };
             // After a failure the next round tries again.
-            within(&*self.map, HOLD_PERIOD, self.map.call(read)).await;
+            let outcome = within(&*self.map, HOLD_PERIOD, self.map.call(read)).await;
+            if let Some(Err(Refusal::TooOld(time))) = outcome {
+                // That snapshot is lost, but the later ones can still be kept.
+                horizon = time;
+            }
         }
     }
 
@@ -158,8 +188,10 @@ impl Database {
         signal
     }
 
-    fn oldest_snapshot(&self) -> Option<Timestamp> {
-        lock(&self.signals).iter().filter_map(|it| it.upgrade()?.held_time()).min()
+    fn oldest_snapshot(&self, horizon: Timestamp) -> Option<Timestamp> {
+        let signals = lock(&self.signals);
+        let times = signals.iter().filter_map(|it| it.upgrade()?.held_time());
+        times.filter(|time| *time >= horizon).min()
     }
 
     /// Returns the memory that its sessions count towards [`Limits::node_bytes`].
@@ -255,7 +287,7 @@ impl Deref for Database {
     type Target = Shared;
 
     fn deref(&self) -> &Shared {
-        &self.0
+        &self.shared
     }
 }
 

@@ -23,6 +23,10 @@ pub trait Map: Send + Sync {
     fn lack_of_room(&self) -> Option<String> {
         None
     }
+    /// Returns the verifier of SCRAM for a password, or for a text that is a verifier already.
+    fn password_verifier(&self, _password: &str) -> Option<String> {
+        None
+    }
     /// Returns random bits.
     fn random(&self) -> u64;
     /// Waits.

@@ -23,7 +23,7 @@ use served::Output;
 use spanner_keys::{Refusal, Request, Response, SessionNumber, Timestamp, TransactionNumber};
 use truetime::{Status, TrueTime};
 
-use crate::message::{Answer, Message, RangeId, RangeRequest, RequestId};
+use crate::message::{self, Answer, Message, RangeId, RangeRequest, RequestId};
 use crate::mutant::Mutant;
 use crate::node::{Counts, Local, Node, Reply, Timer};
 use crate::range::Range;
@@ -36,9 +36,6 @@ use transactions::Open;
 
 const NO_LEADER: &str = "A range has no leader that answers. Start a majority of its replicas.";
 
-const NO_ATTEMPTS: &str = "A range has no leader that answers a read that must not wait. Start a \
-    majority of its replicas, and upgrade all nodes.";
-
 const TIME_AHEAD: &str = "A timestamp is ahead of the time that has certainly passed. Check the \
     nodes for a clock that has jumped, and for stalled disks.";
 
@@ -49,6 +46,7 @@ pub struct Context<'a> {
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
     pub time: &'a TrueTime,
+    pub statuses: &'a BTreeMap<NodeId, message::Status>,
     /// The size of the replicas on the fullest node.
     pub fullest: u64,
     pub counts: &'a mut Counts,
@@ -143,7 +141,7 @@ impl Gateway {
             }
             Request::Read { view, .. } => (view.locker().map(|(it, _)| it.number), view.session()),
             Request::Commit { transaction, .. } => (Some(transaction.number), transaction.session),
-            Request::Now | Request::Split(_) => (None, 0),
+            Request::Now | Request::Split(_) | Request::IsUpgraded => (None, 0),
         };
         if let Some(number) = transaction {
             self.begin_call(number, session, id, cx);
@@ -352,6 +350,9 @@ impl Gateway {
                 }
             }
             Request::Split(key) => Job::Split(Bytes::copy_from_slice(key)),
+            Request::IsUpgraded => {
+                return Some((Ok(Response::IsUpgraded(cx.is_upgraded()?)), Timestamp(0)));
+            }
             Request::Now | Request::Abort(_) | Request::Withdraw(_) => {
                 return Some((Ok(Response::Now(earliest, now)), Timestamp(0)));
             }
@@ -369,6 +370,19 @@ impl Gateway {
 impl Context<'_> {
     fn is_mutant(&self, mutant: Mutant) -> bool {
         self.local.mutant == Some(mutant)
+    }
+
+    /// Returns whether all nodes know patient transactions, or `None` while a status is due.
+    fn is_upgraded(&self) -> Option<bool> {
+        let mut is_upgraded = true;
+        for peer in self.groups.peers() {
+            match self.statuses.get(&peer) {
+                Some(status) => is_upgraded &= status.knows_patience(),
+                None if self.groups.silence(peer)? > self.local.settings.groups.election => {}
+                None => return None,
+            }
+        }
+        Some(is_upgraded)
     }
 
     fn has_passed(&self, time: Timestamp) -> bool {
@@ -420,7 +434,6 @@ fn give_up(job: &Job, cx: &Context<'_>) -> Option<Ending> {
             true => Refusal::Aborted(NO_LEADER.into()),
             false => Refusal::Unknown(NO_LEADER.into()),
         },
-        Job::Read(reading) if reading.attempt.is_some() => Refusal::Unavailable(NO_ATTEMPTS.into()),
         Job::Read(_) | Job::Commit(_) | Job::Split(_) => {
             Refusal::Unavailable(String::from(NO_LEADER))
         }

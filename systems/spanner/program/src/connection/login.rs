@@ -2,6 +2,7 @@
 
 use std::io;
 
+use spanner_sql::Accounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -49,6 +50,7 @@ pub async fn open(mut stream: TcpStream, access: &Access) -> io::Result<Opened> 
 pub async fn log_in(
     startup: &Startup,
     access: &Access,
+    accounts: &Accounts,
     input: &Input,
     output: &mut Output,
 ) -> Result<(), End> {
@@ -59,7 +61,7 @@ pub async fn log_in(
     if startup.minor > 0 || !startup.extensions.is_empty() {
         backend::negotiate_version(&mut output.buffer, &startup.extensions);
     }
-    if let Some(verifier) = access.verifier(user) {
+    if let Some(verifier) = access.verifier(user, accounts.verifier(user)) {
         let mut exchange = async |code, data: &str| {
             backend::authentication(&mut output.buffer, code, data);
             output.flush().await?;

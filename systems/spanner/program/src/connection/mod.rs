@@ -10,7 +10,7 @@ use std::io;
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
-use spanner_sql::{Error, Session};
+use spanner_sql::{Accounts, Error, Session};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -82,10 +82,15 @@ pub async fn serve(
             let login = async {
                 refusal.map_or(Ok(()), |error| Err(End::Fatal(error)))?;
                 front.check_health().await.map_err(End::Fatal)?;
-                login::log_in(&startup, &flags.access, &input, &mut output).await
+                let accounts = front.database.accounts(&startup.user, &startup.database);
+                let accounts = accounts.await.map_err(End::Fatal)?;
+                login::log_in(&startup, &flags.access, &accounts, &input, &mut output).await?;
+                Ok(accounts)
             };
             match timeout_at(deadline, login).await? {
-                Ok(()) => run_session(&startup, flags, front, &input, &mut output).await,
+                Ok(accounts) => {
+                    run_session(&startup, accounts, flags, front, &input, &mut output).await
+                }
                 Err(end) => end,
             }
         }
@@ -114,13 +119,14 @@ pub async fn serve(
 
 async fn run_session(
     startup: &Startup,
+    accounts: Accounts,
     flags: &Spanner,
     front: &Front,
     input: &Input,
     output: &mut Output,
 ) -> End {
     let mut registration = front.sessions.register();
-    let session = match connect(startup, registration.key.session, flags, front) {
+    let session = match connect(startup, registration.key.session, flags, accounts) {
         Ok(session) => session,
         Err(error) => return End::Fatal(error),
     };
@@ -134,7 +140,7 @@ fn connect(
     startup: &Startup,
     number: i32,
     flags: &Spanner,
-    front: &Front,
+    accounts: Accounts,
 ) -> Result<Session, Error> {
     let mut parameters = startup.all_settings().map_err(|word| {
         Error::new("0A000", format!("the option {word} is not supported: use -c NAME=VALUE"))
@@ -145,7 +151,7 @@ fn connect(
     let own = [("user", &startup.user), ("database", &startup.database)];
     parameters.splice(..0, own.map(|(name, value)| (name.into(), value.clone())));
     let isolation = flags.default_transaction_isolation.clone();
-    parameters.insert(0, ("default_transaction_isolation".into(), isolation));
+    parameters.insert(0, ("synod.default.default_transaction_isolation".into(), isolation));
     parameters.push(("synod.process_id".into(), number.to_string()));
-    front.database.connect(&parameters)
+    accounts.connect(&parameters)
 }

@@ -7,7 +7,7 @@ use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
 use super::expression::fields_of;
 use super::{Binder, Field, Typed};
-use crate::catalog::{Column, Relation, Table, View};
+use crate::catalog::{Column, INFORMATION_SCHEMA, Relation, Sequence, Table, View, privilege};
 use crate::plan::{Plan, RowLock, Source, Tree};
 use crate::system;
 
@@ -39,9 +39,10 @@ impl Binder<'_> {
         lock: Option<RowLock>,
     ) -> Result<Tree> {
         self.note_use(&Relation::Table(table.clone()));
-        let indexes = self.index_rules(table)?;
-        self.needs_literals |=
-            table.indexes.iter().any(|it| it.predicate.is_some() || it.columns().is_none());
+        let mut indexes = self.index_rules(table)?;
+        indexes.retain(|it| it.has_entries);
+        let mut filled = table.indexes.iter().filter(|it| it.method.has_entries());
+        self.needs_literals |= filled.any(|it| it.predicate.is_some() || it.columns().is_none());
         let source = Source::Table { table: table.clone(), indexes, lock };
         let columns = self.add_table(table, alias)?;
         if lock.is_some() {
@@ -58,6 +59,8 @@ impl Binder<'_> {
         mut fields: Vec<Field>,
         width: usize,
     ) -> Result<Range<usize>> {
+        // A list of aliases depends on the columns that it counts.
+        self.read_columns.extend(fields.iter().take(alias.columns.len()).map(|it| it.origin));
         rename(&mut fields, alias)?;
         let level = self.level();
         if level.tables.iter().any(|it| it.0 == alias.name) {
@@ -77,7 +80,7 @@ impl Binder<'_> {
         Ok(offset..level.used.len())
     }
 
-    fn leaf(
+    pub(super) fn leaf(
         &mut self,
         alias: &Alias,
         fields: Vec<Field>,
@@ -96,7 +99,7 @@ impl Binder<'_> {
         let named = |name: &str| Alias { name: name.into(), columns: Vec::new() };
         match item {
             ast::From::Table(name, alias) => {
-                self.relation(name, alias.as_ref().unwrap_or(&named(&name.name)))
+                self.relation(name, alias.as_ref().unwrap_or(&named(&name.name)), alias.is_some())
             }
             ast::From::Query(query, is_lateral, alias) => {
                 let level = self.level();
@@ -120,6 +123,9 @@ impl Binder<'_> {
     }
 
     fn function(&mut self, call: &ast::Call, has_ordinality: bool, alias: &Alias) -> Result<Tree> {
+        if call.name.name == "unnest" && call.arguments.len() > 1 {
+            return self.unnest_together(call, has_ordinality, alias);
+        }
         let (typed, captures, _) = self.capturing(|it| it.within(|it| it.scalar_call(call)))?;
         let function = if let Expr::Call(function, _) = typed.expr { Some(function) } else { None };
         if function.is_some_and(|it| matches!(it.body, Body::Aggregate(_))) {
@@ -153,7 +159,7 @@ impl Binder<'_> {
         self.leaf(alias, fields, Source::Plan(plan.into()), captures)
     }
 
-    fn relation(&mut self, name: &ast::Name, alias: &Alias) -> Result<Tree> {
+    fn relation(&mut self, name: &ast::Name, alias: &Alias, has_alias: bool) -> Result<Tree> {
         for depth in (0..self.levels.len()).rev().filter(|_| name.schema.is_none()) {
             if let Some(common) =
                 self.levels[depth].common.iter_mut().rfind(|it| it.name == name.name)
@@ -178,30 +184,64 @@ impl Binder<'_> {
                 name.name
             )));
         } else if let Some(table) = system::find(name.schema.as_deref(), &name.name) {
-            (self.reads_catalog, self.has_system_table) = (true, true);
-            let fields = stored_fields(table.oid, &table.columns());
-            return self.leaf(alias, fields, Source::Plan(Plan::System(table).into()), Vec::new());
+            return self.system_table(table, alias);
         }
         let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
             it == "pg_catalog" || it == "information_schema"
         });
-        match self.catalog.find(name) {
-            Ok((Relation::Table(table), oid)) if table.oid == oid => {
-                let lock = self.lock_of(&alias.name);
-                self.stored_table(table, alias, lock)
+        match self.names.clone().find(name) {
+            Ok((relation, oid)) if relation.oid() == oid => {
+                self.note_name(name, oid, !has_alias);
+                self.user_relation(relation, alias)
             }
-            Ok((relation @ Relation::View(view), _)) => {
-                // A fence vouches only for a table that is read, and a view may read none.
-                self.reads_catalog = true;
-                self.note_use(relation);
-                self.view(view, alias)
-            }
-            Ok(_) => Err(Error::unsupported("reading a sequence or an index as a table")),
+            Ok(_) => fail!(WRONG_OBJECT, "\"{}\" is an index", name.name),
             Err(_) if is_system => {
                 Err(Error::unsupported(format!("the system table {}", name.name)))
             }
-            Err(error) => Err(error),
+            Err(error) => match system::find(Some("information_schema"), &name.name) {
+                Some(table)
+                    if name.schema.is_none()
+                        && self.names.scope.path.contains(&INFORMATION_SCHEMA) =>
+                {
+                    if self.literals.is_some() {
+                        return Err(Error::unsupported("this name without its schema in a view"));
+                    }
+                    self.system_table(table, alias)
+                }
+                _ => Err(error),
+            },
         }
+    }
+
+    fn user_relation(&mut self, relation: &Relation, alias: &Alias) -> Result<Tree> {
+        let lock = self.lock_of(&alias.name);
+        self.check_right(relation, privilege::SELECT)?;
+        if lock.is_some() {
+            self.check_right(relation, privilege::UPDATE)?;
+        }
+        self.note_use(relation);
+        // A fence vouches only for a table that is read, and a view may read none.
+        self.reads_catalog |= !matches!(relation, Relation::Table(_));
+        match relation {
+            Relation::Table(table) => self.stored_table(table, alias, lock),
+            Relation::View(view) => self.view(view, alias),
+            Relation::Sequence(_) if lock.is_some() => {
+                fail!(WRONG_OBJECT, "cannot lock rows in sequence \"{}\"", alias.name)
+            }
+            Relation::Sequence(sequence) => self.sequence(sequence, alias),
+        }
+    }
+
+    /// Binds the one row of a sequence.
+    fn sequence(&mut self, sequence: &Sequence, alias: &Alias) -> Result<Tree> {
+        let mut part = |name| self.apply(name, vec![Typed::constant(sequence.oid, Type::Oid)]);
+        let fields = vec![
+            Field::new("last_value", part("sequence/last_value")?),
+            Field::new("log_cnt", Typed::constant(0, Type::Int8)),
+            Field::new("is_called", part("sequence/is_called")?),
+        ];
+        let row = fields.iter().map(|it| it.value.expr.clone()).collect();
+        self.leaf(alias, fields, Source::Plan(Plan::Values(vec![row]).into()), Vec::new())
     }
 
     /// Binds a view's query as if it were the statement.
@@ -219,19 +259,52 @@ impl Binder<'_> {
         let widths = std::mem::replace(&mut self.widths, view.uses.clone());
         let names = std::mem::take(&mut self.recursive_names);
         let outer = self.view.replace(view.name.clone());
+        let role = self.role;
+        if self.checks_views {
+            self.role = view.properties.owner;
+        }
         let bound = self.in_stored_text(|it| it.settled_query(&query));
+        self.role = role;
         self.view = outer;
         (self.levels, self.widths, self.recursive_names) = (levels, widths, names);
-        let source = Source::Query(
-            bound
-                .map_err(|mut it| {
-                    it.position = None;
-                    it
-                })?
-                .query
-                .into(),
-        );
+        let bound = bound.map_err(|mut it| {
+            it.position = None;
+            it
+        })?;
+        let types = bound.fields.iter().map(|it| it.value.ty);
+        let source = if types.eq(view.columns.iter().map(Column::ty)) {
+            Source::Query(bound.query.into())
+        } else {
+            let columns = self.stored_columns(view, &bound.fields)?;
+            Source::Plan(self.plan(bound.query)?.project(columns).into())
+        };
         self.leaf(alias, stored_fields(view.oid, &view.columns), source, Vec::new())
+    }
+
+    /// Returns a view's columns as it has stored them. A system table may have changed since: its
+    /// columns can have other types, and `*` can return more, among which names then choose.
+    fn stored_columns(&mut self, view: &View, fields: &[Field]) -> Result<Vec<Expr>> {
+        let mut exprs = Vec::new();
+        for (place, column) in view.columns.iter().enumerate() {
+            let is_meant = |(index, field): &(usize, &Field)| {
+                if fields.len() == view.columns.len() {
+                    *index == place
+                } else {
+                    field.name == column.name
+                }
+            };
+            let mut found = fields.iter().enumerate().filter(is_meant);
+            let (Some((index, field)), None) = (found.next(), found.next()) else {
+                fail!(
+                    PREREQUISITE,
+                    "the tables of view \"{}\" have changed: create it again",
+                    view.name
+                );
+            };
+            let value = Typed::new(Expr::Column(index), field.value.ty);
+            exprs.push(self.cast(value, (column.ty(), -1))?.expr);
+        }
+        Ok(exprs)
     }
 
     fn join(
@@ -340,7 +413,7 @@ fn query_of(view: &View) -> Result<Box<ast::Query>> {
     }
 }
 
-fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {
+pub(super) fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {
     let field = |(index, column): (usize, &Column)| Field {
         name: column.name.clone(),
         value: Typed { expr: Expr::Column(index), ty: column.ty(), modifier: column.modifier },

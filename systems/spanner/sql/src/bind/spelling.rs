@@ -3,14 +3,15 @@
 //! A view keeps its meaning when its tables gain columns. The text that clients see must keep it
 //! too, because they create views from it again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
 use spanner_values::{Deparser, Expr, quote_name};
 
-use super::{Binder, Field, neutral_environment};
-use crate::catalog::{Catalog, Relation, View};
+use super::literals::{Literals, append_tokens, neutral_environment};
+use super::{Binder, Field};
+use crate::catalog::{Namespace, Table, View};
 
 /// The replacements in one text.
 pub(super) struct Spelling {
@@ -21,27 +22,76 @@ pub(super) struct Spelling {
     edits: BTreeMap<(usize, usize), String>,
 }
 
-/// Returns the definition of a view as clients see it.
-pub fn spell_view(catalog: &Arc<Catalog>, view: &View) -> String {
-    let environment = neutral_environment(catalog.clone());
-    let mut binder = Binder::new(catalog, &environment);
+/// A text of the catalog, which is written for [`Namespace::stored`].
+#[derive(Clone, Copy)]
+pub enum StoredText<'a> {
+    View(&'a View),
+    Expression(&'a Table, &'a str),
+}
+
+/// The facts that binding a stored text shows.
+pub struct Analysis {
+    pub literals: Literals,
+    /// The OID of the relation and the number of each column that it reads.
+    pub columns: BTreeSet<(u32, i16)>,
+    /// An earlier version may have left a name without its relation.
+    pub is_valid: bool,
+}
+
+impl StoredText<'_> {
+    pub fn text(&self) -> &str {
+        match self {
+            StoredText::View(view) => &view.text,
+            StoredText::Expression(_, text) => text,
+        }
+    }
+
+    pub fn analyze(&self, stored: &Arc<Namespace>) -> Analysis {
+        let environment = neutral_environment(stored.clone());
+        let mut binder = Binder::new(stored, &environment);
+        binder.literals = Some(Literals::default());
+        let outcome = match self {
+            StoredText::View(view) => binder.view_definition(view),
+            StoredText::Expression(table, text) => spanner_syntax::parse_expression(text)
+                .and_then(|expr| binder.over_table(table, &expr).map(drop)),
+        };
+        let literals = binder.literals.unwrap_or_default();
+        Analysis { literals, columns: binder.read_columns, is_valid: outcome.is_ok() }
+    }
+
+    /// Returns the text with the names that a session needs.
+    fn show(&self, names: &Arc<Namespace>) -> String {
+        let stored = names.stored();
+        let text = self.text();
+        if names.scope.path == stored.scope.path && names.scope.temporary.is_none() {
+            // Only the functions of extensions are stored without a schema that they need.
+            if !text.contains("uuid_generate") {
+                return text.into();
+            }
+        }
+        self.analyze(&stored).literals.respell(text, names).unwrap_or_else(|_| text.into())
+    }
+}
+
+/// Returns the definition of a view as a session sees it.
+pub fn spell_view(names: &Arc<Namespace>, view: &View) -> String {
+    let stored = names.stored();
+    let environment = neutral_environment(stored.clone());
+    let mut binder = Binder::new(&stored, &environment);
     let offsets = view.text.char_indices().map(|it| it.0).collect();
     binder.spelling = Some(Spelling { text: view.text.clone(), offsets, edits: BTreeMap::new() });
     match (binder.view_definition(view), binder.spelling) {
-        (Ok(()), Some(spelling)) => spelling.apply(),
+        (Ok(()), Some(spelling)) => {
+            StoredText::View(&View { text: spelling.apply(), ..view.clone() }).show(names)
+        }
         // An earlier version may have left a name without its relation.
         _ => view.text.clone(),
     }
 }
 
-/// Returns a catalog whose views have the definitions that clients see.
-pub fn spell_views(catalog: &Arc<Catalog>) -> Catalog {
-    let mut shown = Catalog::clone(catalog);
-    for view in catalog.views() {
-        let text = spell_view(catalog, view);
-        shown.put(Relation::View(View { text, ..View::clone(view) }.into()));
-    }
-    shown
+/// Returns a stored expression of a table as a session sees it.
+pub fn show_expression(names: &Arc<Namespace>, table: &Table, text: &str) -> String {
+    StoredText::Expression(table, text).show(names)
 }
 
 impl Binder<'_> {
@@ -151,13 +201,4 @@ impl Spelling {
 
 fn is_ambiguous(field: &Field, all: &[Field]) -> bool {
     all.iter().filter(|it| it.name == field.name).count() > 1
-}
-
-/// Appends a text, after a space if two names would touch.
-fn append_tokens(text: &mut String, more: &str) {
-    let is_in_name = |it: char| it.is_alphanumeric() || "_$\"".contains(it) || !it.is_ascii();
-    if text.ends_with(is_in_name) && more.starts_with(is_in_name) {
-        text.push(' ');
-    }
-    text.push_str(more);
 }

@@ -1,9 +1,13 @@
 //! DROP and TRUNCATE, and the objects that depend on what they remove.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use spanner_syntax::ast::{Name, ObjectKind};
 use spanner_values::{Result, code, error, fail};
 
-use crate::catalog::{ForeignKey, Index, Relation, Sequence, Table, index_prefix};
+use super::is_relation;
+use crate::catalog::{ForeignKey, Index, Relation, Sequence, Table, View, index_prefix, privilege};
 use crate::run::Context;
 
 impl Context {
@@ -14,23 +18,60 @@ impl Context {
         is_optional: bool,
         cascades: bool,
     ) -> Result<()> {
-        let found = names
-            .iter()
-            .map(|it| self.existing(kind, it, is_optional))
-            .collect::<Result<Vec<_>>>()?;
-        let (found, catalog): (Vec<(u32, u32)>, _) =
-            (found.into_iter().flatten().collect(), self.catalog());
-        let is_dropped = |oid: u32| found.iter().any(|it| it.1 == oid);
-        for view in catalog
-            .views()
-            .filter(|view| is_dropped(view.oid) || view.uses.iter().any(|it| is_dropped(it.0)))
-        {
+        if kind != ObjectKind::Schema {
+            self.drop_abandoned_schemas().await?;
+        }
+        let before = self.namespace().stored();
+        let mut relations = BTreeSet::new();
+        let mut objects = Vec::new();
+        for name in names {
+            if is_relation(kind) {
+                relations
+                    .extend(self.own_relation(kind, name, is_optional, false)?.map(|it| it.own));
+            } else {
+                objects.extend(self.own_object(kind, name, is_optional)?);
+            }
+        }
+        let noun = format!("{kind:?}").to_lowercase();
+        self.drop_relations(relations, &noun, cascades).await?;
+        self.drop_objects(&objects, cascades).await?;
+        self.drop_references(&before, cascades).await
+    }
+
+    /// Drops views that depend on an object.
+    pub(super) async fn drop_views(
+        &mut self,
+        views: &[Arc<View>],
+        object: &str,
+        cascades: bool,
+    ) -> Result<()> {
+        for view in views {
+            self.cascade(cascades, object, format!("view {}", view.name))?;
+        }
+        Box::pin(self.drop_relations(views.iter().map(|it| it.oid).collect(), "view", true)).await
+    }
+
+    /// Drops relations and indexes. The caller then drops the references to them.
+    pub(super) async fn drop_relations(
+        &mut self,
+        mut oids: BTreeSet<u32>,
+        noun: &str,
+        cascades: bool,
+    ) -> Result<()> {
+        if oids.is_empty() {
+            return Ok(());
+        }
+        let catalog = self.catalog();
+        let owned =
+            catalog.sequences().filter(|it| it.owner.is_some_and(|it| oids.contains(&it.0)));
+        oids.extend(Vec::from_iter(owned.map(|it| it.oid)));
+        let is_dropped = |oid: u32| oids.contains(&oid);
+        for view in catalog.views() {
             if !is_dropped(view.oid) {
-                self.cascade(
-                    cascades,
-                    &format!("{kind:?}").to_lowercase(),
-                    format!("view {}", view.name),
-                )?;
+                if !view.uses.iter().any(|it| is_dropped(it.0)) {
+                    continue;
+                }
+                self.cascade(cascades, noun, format!("view {}", view.name))?;
             }
             self.fence_under(view)?;
             self.edit().remove(view.oid);
@@ -53,10 +94,7 @@ impl Context {
             self.transaction.buffer.clear(&table.oid.to_be_bytes());
             self.edit().remove(table.oid);
         }
-        let sequences = catalog
-            .sequences()
-            .filter(|it| is_dropped(it.oid) || it.owner.is_some_and(|it| is_dropped(it.0)));
-        sequences.for_each(|it| self.drop_sequence(it));
+        catalog.sequences().filter(|it| is_dropped(it.oid)).for_each(|it| self.drop_sequence(it));
         Ok(())
     }
 
@@ -71,8 +109,12 @@ impl Context {
             cascades,
             &format!("index {}", index.name),
         )?;
+        let before = self.namespace().stored();
         self.edit_table(table, |it| it.indexes.retain(|other| other.oid != index.oid))?;
         if index.number == 0 {
+            // A view may group by the primary key, and return the other columns.
+            let views = self.broken_views(&before, &self.views_of(table));
+            self.drop_views(&views, &format!("constraint {}", index.name), cascades).await?;
             return self.rewrite(table, &[]).await;
         }
         self.transaction.buffer.clear(&index_prefix(table, index.number));
@@ -112,8 +154,10 @@ impl Context {
         cascades: bool,
     ) -> Result<()> {
         let catalog = self.catalog();
-        let mut oids =
-            names.iter().map(|it| Ok(catalog.find_table(it)?.oid)).collect::<Result<Vec<_>>>()?;
+        let mut oids = names
+            .iter()
+            .map(|it| Ok(self.namespace().find_table(it)?.oid))
+            .collect::<Result<Vec<_>>>()?;
         while let Some((child, _)) = catalog
             .foreign_keys()
             .find(|it| oids.contains(&it.1.parent) && !oids.contains(&it.0.oid))
@@ -135,7 +179,13 @@ impl Context {
             );
             oids.push(child.oid);
         }
+        let visible = self.namespace();
         for oid in &oids {
+            visible.check_relation(
+                visible.scope.role,
+                &catalog.relations[oid],
+                &[privilege::TRUNCATE],
+            )?;
             self.lock_table(*oid).await?;
             self.transaction.buffer.clear(&oid.to_be_bytes());
         }
@@ -143,7 +193,8 @@ impl Context {
             if let Relation::Sequence(sequence) = relation
                 && sequence.owner.is_some_and(|it| oids.contains(&it.0))
             {
-                self.restart(sequence, sequence.start).await?;
+                visible.check_owner(&sequence.properties, "sequence", &sequence.name)?;
+                self.restart(sequence, None).await?;
             }
         }
         Ok(())

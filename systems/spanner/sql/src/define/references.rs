@@ -1,155 +1,190 @@
-//! The references of stored texts to relations, such as `'t'::regclass` and `nextval('s')`.
+//! The references of stored texts to other objects, such as `FROM t`, `nextval('s')` and `'a'::e`.
 //!
-//! A reference means one relation for good: a rename changes its text, and a drop needs CASCADE.
-//! The texts are bound under the catalog from before the change, in which their names still hold.
+//! A reference means one object for good: a rename changes its text, and a drop needs CASCADE.
+//! The texts are bound in the namespace from before the change, in which their names still hold.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use spanner_syntax::ast::ObjectKind;
 use spanner_values::Result;
 
-use super::plain;
-use crate::bind::{Binder, Literals, neutral_environment};
-use crate::catalog::{Catalog, Key, Relation, Table, View};
+use crate::bind::{StoredText, spell_view};
+use crate::catalog::{Class, Column, Domain, Key, Namespace, Object, Relation, Table, View};
 use crate::run::Context;
 
-/// A relation or an index, as it was before a change.
+/// An object as it was before a change.
 struct Referent<'a> {
-    catalog: &'a Arc<Catalog>,
+    names: &'a Arc<Namespace>,
+    noun: &'static str,
     name: &'a str,
     oid: u32,
 }
 
 impl Context {
-    /// Gives the references to a table or an index its new name.
-    pub(super) fn rename_references(&mut self, before: &Arc<Catalog>, oid: u32) -> Result<()> {
-        let referent = referents(before).find(|it| it.oid == oid).expect("It was renamed.");
+    /// Gives all references the present names of their objects. If only one object has changed, its
+    /// old name spares binding most texts.
+    pub(super) fn respell_references(
+        &mut self,
+        before: &Arc<Namespace>,
+        old: Option<&str>,
+    ) -> Result<()> {
+        let after = self.namespace().stored();
+        let respell = |stored: StoredText| match stored.text() {
+            text if old.is_some_and(|name| !may_have_name(text, name)) => Ok(text.to_owned()),
+            text => stored.analyze(before).literals.respell(text, &after),
+        };
+        let mut views = Vec::new();
         for view in before.views() {
-            if let Some(literals) = referent.find_in_view(view) {
-                let text = literals.rename(&view.text, oid, &self.environment)?;
-                self.put(Relation::View(View { text, ..View::clone(view) }.into()));
+            if respell(StoredText::View(view))? != view.text
+                && let Some(Relation::View(current)) = after.catalog.relations.get(&view.oid)
+            {
+                // A renamed table needs an alias, for which `TABLE t` has no room.
+                let spelled = View { text: spell_view(before, view), ..View::clone(view) };
+                let text = respell(StoredText::View(&spelled))?;
+                self.put(Relation::View(View { text, ..View::clone(current) }.into()));
+                views.push(view.clone());
             }
         }
-        for table in self.catalog().tables() {
-            let mut changed = Table::clone(table);
+        let respell_all = |table: &Table| {
+            let mut changed = table.clone();
             for text in changed.texts() {
-                if let Some(literals) = referent.find_in_expression(table, text) {
-                    *text = literals.rename(text, oid, &self.environment)?;
-                }
+                *text = respell(StoredText::Expression(table, text))?;
             }
+            Ok::<_, spanner_values::Error>(changed)
+        };
+        for table in after.tables() {
+            let changed = respell_all(table)?;
             if changed != **table {
                 self.edit_table(table.oid, |it| *it = changed)?;
             }
         }
-        Ok(())
+        for (object, domain) in domains(&after) {
+            self.set_domain(object.oid, Domain::from_table(respell_all(&domain.as_table())?))?;
+        }
+        self.refuse_broken_views(before, &views)
     }
 
-    /// Drops everything that refers to a relation or an index which is gone since `before`.
+    /// Drops everything that refers to an object which is gone since `before`.
     pub(super) async fn drop_references(
         &mut self,
-        before: &Arc<Catalog>,
+        before: &Arc<Namespace>,
         cascades: bool,
     ) -> Result<()> {
-        let mut left = Vec::from_iter(referents(before));
+        let mut left = referents(before);
         loop {
-            let catalog = self.catalog();
-            let gone = Vec::from_iter(left.extract_if(.., |it| catalog.lookup(it.name).is_none()));
+            let current = self.namespace();
+            let existing = BTreeSet::from_iter(referents(&current).iter().map(|it| it.oid));
+            let gone = Vec::from_iter(left.extract_if(.., |it| !existing.contains(&it.oid)));
             if gone.is_empty() {
                 return Ok(());
             }
             for referent in &gone {
-                for view in catalog.views() {
-                    if referent.find_in_view(view).is_some()
-                        && self.catalog().relations.contains_key(&view.oid)
-                    {
-                        self.cascade(cascades, &referent.title(), format!("view {}", view.name))?;
-                        self.drop_all(ObjectKind::View, &[plain(&view.name)], false, true).await?;
-                    }
+                let current = self.namespace();
+                let views = current.views().filter(|it| referent.is_in(StoredText::View(it)));
+                self.drop_views(&Vec::from_iter(views.cloned()), &referent.title(), cascades)
+                    .await?;
+                for oid in current.tables().map(|it| it.oid) {
+                    self.drop_expressions(&*self.table(oid)?, referent, cascades).await?;
                 }
-                for table in self.catalog().tables() {
-                    self.drop_expressions(table, referent, cascades).await?;
+                for (object, domain) in domains(&current) {
+                    let table = Table { name: object.name.clone(), ..domain.as_table() };
+                    let kept = self.without_references(&table, referent, cascades)?;
+                    self.set_domain(object.oid, Domain::from_table(kept))?;
                 }
             }
         }
     }
 
-    /// Drops the defaults, checks and indexes of a table that have a reference.
+    /// Drops the defaults, checks, indexes and generated columns of a table that have a reference.
     async fn drop_expressions(
         &mut self,
         table: &Table,
         referent: &Referent<'_>,
         cascades: bool,
     ) -> Result<()> {
-        let refers = |text: &String| referent.find_in_expression(table, text).is_some();
+        let refers = |text: &String| referent.is_in(StoredText::Expression(table, text));
+        let kept = self.without_references(table, referent, cascades)?;
+        let indexes = Vec::from_iter(table.indexes.iter().filter(|index| {
+            index.predicate.as_ref().is_some_and(refers)
+                || index.keys.iter().any(|it| matches!(&it.0, Key::Expression(it) if refers(it)))
+        }));
+        let is_orphan = |(_, it): &(usize, &Column)| it.is_generated && it.default.is_none();
+        let orphans = Vec::from_iter(kept.live_columns().filter(is_orphan).map(|it| it.0));
+        if kept != *table {
+            self.edit_table(table.oid, |it| *it = kept)?;
+        }
+        for index in indexes {
+            self.cascade(cascades, &referent.title(), format!("index {}", index.name))?;
+            self.drop_index(table.oid, index, cascades).await?;
+        }
+        for position in orphans {
+            self.drop_column(table.oid, position, cascades).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns a table without the defaults and checks that have a reference.
+    fn without_references(
+        &mut self,
+        table: &Table,
+        referent: &Referent,
+        cascades: bool,
+    ) -> Result<Table> {
+        let refers = |text: &String| referent.is_in(StoredText::Expression(table, text));
+        let mut kept = table.clone();
         for (position, column) in table.live_columns() {
             if column.default.as_ref().is_some_and(refers) {
                 let dependent =
                     format!("default value for column {} of table {}", column.name, table.name);
                 self.cascade(cascades && column.identity.is_none(), &referent.title(), dependent)?;
-                self.edit_table(table.oid, |it| it.columns[position].default = None)?;
+                kept.columns[position].default = None;
             }
         }
-        for check in table.checks.iter().filter(|it| refers(&it.text)) {
+        for check in kept.checks.extract_if(.., |it| refers(&it.text)) {
             let dependent = format!("constraint {} on table {}", check.name, table.name);
             self.cascade(cascades, &referent.title(), dependent)?;
-            self.edit_table(table.oid, |it| it.checks.retain(|other| other.oid != check.oid))?;
         }
-        for index in &table.indexes {
-            if index.predicate.as_ref().is_some_and(refers)
-                || index.keys.iter().any(|it| matches!(&it.0, Key::Expression(it) if refers(it)))
-            {
-                self.cascade(cascades, &referent.title(), format!("index {}", index.name))?;
-                self.drop_index(table.oid, index, cascades).await?;
-            }
-        }
-        Ok(())
+        Ok(kept)
     }
 }
 
 impl Referent<'_> {
     fn title(&self) -> String {
-        let kind = match self.catalog.relations.get(&self.oid) {
-            Some(Relation::Table(_)) => "table",
-            Some(Relation::Sequence(_)) => "sequence",
-            Some(Relation::View(_)) => "view",
-            None => "index",
-        };
-        format!("{kind} {}", self.name)
+        format!("{} {}", self.noun, self.name)
     }
 
-    fn find_in_view(&self, view: &View) -> Option<Literals> {
-        self.find(&view.text, |it| it.view_definition(view))
-    }
-
-    fn find_in_expression(&self, table: &Table, text: &str) -> Option<Literals> {
-        self.find(text, |it| {
-            it.over_table(table, &spanner_syntax::parse_expression(text)?).map(drop)
-        })
-    }
-
-    /// Returns the strings of a text, if one of them is a reference.
-    fn find(&self, text: &str, bind: impl FnOnce(&mut Binder) -> Result<()>) -> Option<Literals> {
-        if !self.may_be_in(text) {
-            return None;
-        }
-        let environment = neutral_environment(self.catalog.clone());
-        let mut binder = Binder::new(self.catalog, &environment);
-        binder.literals = Some(Literals::default());
-        // An earlier version may have left a name without its relation. That blocks no change.
-        _ = bind(&mut binder);
-        binder.literals.filter(|it| it.has_name_of(self.oid))
-    }
-
-    /// Returns false only if a text has no spelling of the name. That spares binding most texts.
-    fn may_be_in(&self, text: &str) -> bool {
-        let text = text.to_ascii_lowercase();
-        text.contains('\\')
-            || text.contains(&self.oid.to_string())
-            || self.name.to_ascii_lowercase().split(['"', '\'']).all(|part| text.contains(part))
+    fn is_in(&self, stored: StoredText) -> bool {
+        let text = stored.text();
+        // A text has the names of an extension's functions, and not its own.
+        let may_be_in = self.noun == "extension"
+            || may_have_name(text, self.name)
+            || text.contains(&self.oid.to_string());
+        may_be_in && stored.analyze(self.names).literals.refers_to(self.oid)
     }
 }
 
-fn referents(catalog: &Arc<Catalog>) -> impl Iterator<Item = Referent<'_>> {
-    let names = catalog.relations.values().flat_map(Relation::names);
-    names.map(move |(name, oid)| Referent { catalog, name, oid })
+/// Returns false only if a text has no spelling of a name.
+fn may_have_name(text: &str, name: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    text.contains('\\')
+        || name.to_ascii_lowercase().split(['"', '\'']).all(|part| text.contains(part))
+}
+
+fn domains(names: &Namespace) -> impl Iterator<Item = (&Arc<Object>, &Domain)> {
+    names.objects().filter_map(|object| Some((object, object.domain()?)))
+}
+
+fn referents(names: &Arc<Namespace>) -> Vec<Referent<'_>> {
+    let mut all = Vec::new();
+    for relation in names.relations() {
+        for (name, oid) in relation.names() {
+            let noun = if oid == relation.oid() { relation.noun() } else { "index" };
+            all.push(Referent { names, noun, name, oid });
+        }
+    }
+    for object in names.objects().filter(|it| !matches!(it.class(), Class::Database | Class::Role))
+    {
+        all.push(Referent { names, noun: object.noun(), name: &object.name, oid: object.oid });
+    }
+    all
 }

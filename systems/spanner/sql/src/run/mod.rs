@@ -1,14 +1,25 @@
 //! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
 
 mod advisory;
+mod analyze;
+mod common_changes;
 mod deferred;
+mod explain;
 mod foreign;
+mod frames;
 mod group;
+mod hash_table;
 mod join;
+mod kept;
 mod lock;
+mod names;
 mod operator;
 mod scan;
+mod semi_join;
 mod sequence;
+mod sort;
+mod subquery;
+mod system;
 mod window;
 mod write;
 
@@ -21,17 +32,17 @@ pub use deferred::{Deferred, Timings};
 pub use operator::Operator;
 pub use sequence::Sequences;
 use spanner_values::{
-    Comparison, Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop,
-    UNIX_EPOCH, Value, fail,
+    Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value,
+    fail,
 };
 pub use write::{RowChange, duplicate_error};
 
-use crate::bind::spell_view;
-use crate::catalog::Catalog;
-use crate::plan::{Subquery, SubqueryKind};
-use crate::settings::Settings;
-use crate::store::{Budget, Transaction};
-use crate::{Task, system};
+use crate::Task;
+use crate::catalog::{Catalog, Namespace};
+use crate::plan::Subquery;
+use crate::settings::{Settings, is_identity};
+use crate::store::{Budget, Isolation, Transaction};
+use crate::system::SessionRows;
 
 /// The time in microseconds after which slow expressions let other sessions run.
 const MAX_TURN: u64 = 5_000;
@@ -46,8 +57,12 @@ pub struct Context {
     /// The settings that stay after a commit: those without SET LOCAL.
     pub lasting: Settings,
     pub environment: Environment,
+    /// The namespace of `environment`, in which the last statement was planned.
+    pub names: Arc<Namespace>,
     pub statement_start: i64,
     pub is_read_only: bool,
+    /// The isolation level of a block that has failed, and whether it was read-only.
+    pub failed_modes: Option<(Isolation, bool)>,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// Whether the statement can begin again with its locks, because the client has seen nothing.
@@ -74,6 +89,7 @@ pub struct Frame {
     pub is_row_by_row: bool,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
+    pub session: SessionRows,
     /// Whether a row that refers to another was gone when it was to be locked.
     has_missed_row: bool,
     subqueries: Arc<[Subquery]>,
@@ -81,8 +97,7 @@ pub struct Frame {
     known: Vec<Option<Value>>,
     /// The rows of each query of WITH so far, and the operator for the rest.
     tables: HashMap<usize, (Vec<Row>, Option<Operator>)>,
-    /// The rows of the subqueries of the kind `HasRow` that run once.
-    row_sets: HashMap<usize, Vec<Row>>,
+    kept: kept::Kept,
 }
 
 impl Frame {
@@ -97,31 +112,36 @@ impl Frame {
             budget: database.budget(database.limits.statement_bytes),
             is_row_by_row: false,
             listed: None,
+            session: SessionRows::default(),
             has_missed_row: false,
             slots: vec![Value::Null; slots],
             known: vec![None; subqueries.len()],
             subqueries,
             tables: HashMap::new(),
-            row_sets: HashMap::new(),
+            kept: kept::Kept::default(),
         }
     }
 }
 
 impl Context {
     pub fn new(transaction: Transaction, settings: &Settings) -> Context {
-        Context {
+        let database = transaction.database.login.database;
+        let names = Namespace::of_stored_texts(&transaction.snapshot.catalog, database);
+        let mut context = Context {
             environment: Environment {
                 zone: settings.zone().clone(),
                 transaction_start: 0,
-                names: transaction.snapshot.catalog.clone(),
-                styles: Default::default(),
+                names: names.clone(),
+                styles: settings.styles(),
             },
+            names,
             frame: Frame::new(&transaction.database, Arc::default(), 0, Vec::new()),
             transaction,
             settings: settings.clone(),
             lasting: settings.clone(),
             statement_start: 0,
             is_read_only: false,
+            failed_modes: None,
             is_single: false,
             may_restart: false,
             must_restart: false,
@@ -132,7 +152,9 @@ impl Context {
             work: 0,
             resumed: 0,
             evaluations: 0,
-        }
+        };
+        context.update_names();
+        context
     }
 
     /// Evaluates expressions over a row, and performs their effects.
@@ -185,9 +207,36 @@ impl Context {
     }
 
     pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
+        if is_identity(name)
+            && let Some(role) = value
+            && (name, role) != ("role", "none")
+        {
+            self.check_identity(name, role)?;
+        }
         self.settings.set(name, value)?;
+        self.obey_settings();
+        if !is_local {
+            self.lasting.set(name, value)?;
+            self.lasting.set_superuser(self.is_superuser(self.lasting.user()));
+        }
+        Ok(())
+    }
+
+    /// Returns the isolation level of the transaction, and whether it is read-only.
+    pub fn modes(&self) -> (Isolation, bool) {
+        (self.transaction.isolation, self.is_read_only)
+    }
+
+    fn is_superuser(&self, user: &str) -> bool {
+        self.session_role(&self.names.catalog, user).is_some_and(|it| self.names.is_superuser(it))
+    }
+
+    /// Brings the environment up to date after a change of the settings.
+    pub fn obey_settings(&mut self) {
         self.environment.zone = self.settings.zone().clone();
-        if is_local { Ok(()) } else { self.lasting.set(name, value) }
+        self.environment.styles = self.settings.styles();
+        self.update_names();
+        self.settings.set_superuser(self.is_superuser(self.settings.user()));
     }
 
     /// Returns the current settings, and those that stay after a commit.
@@ -198,7 +247,7 @@ impl Context {
     pub fn restore_settings(&mut self, [settings, lasting]: &[Settings; 2]) {
         self.settings = settings.clone();
         self.lasting = lasting.clone();
-        self.environment.zone = settings.zone().clone();
+        self.obey_settings();
     }
 
     pub fn show(&self, name: &str) -> Result<String> {
@@ -259,51 +308,6 @@ impl Context {
         })
     }
 
-    /// Runs a subquery. It returns `None` if it has made the result known for all rows.
-    async fn subquery(&mut self, number: usize, arguments: &[Value]) -> Result<Option<Value>> {
-        let all = self.frame.subqueries.clone();
-        let Subquery { kind, plan, slots, is_correlated } = &all[number];
-        slots
-            .iter()
-            .zip(arguments)
-            .for_each(|(slot, value)| self.frame.slots[*slot] = value.clone());
-        let most = match kind {
-            SubqueryKind::Exists => 1,
-            SubqueryKind::Scalar => 2,
-            _ => usize::MAX,
-        };
-        let held = self.frame.budget.used;
-        let rows = match self.frame.row_sets.remove(&number) {
-            Some(rows) => rows,
-            None => Operator::new(plan).collect(self, most).await?,
-        };
-        if *is_correlated {
-            self.frame.budget.shrink(held);
-        }
-        let column = || rows.iter().map(|row| row[0].clone());
-        let value = match kind {
-            SubqueryKind::Exists => (!rows.is_empty()).into(),
-            SubqueryKind::Scalar if rows.len() > 1 => {
-                fail!(CARDINALITY, "more than one row returned by a subquery used as an expression")
-            }
-            SubqueryKind::Scalar => column().next().into(),
-            SubqueryKind::Array => column().collect::<Vec<_>>().into(),
-            SubqueryKind::Set => {
-                Vec::from_iter(column().collect::<std::collections::BTreeSet<_>>()).into()
-            }
-            SubqueryKind::HasRow => {
-                let (value, count) = (has_row(&rows, &arguments[slots.len()..]), rows.len());
-                self.frame.row_sets.extend((!is_correlated).then_some((number, rows)));
-                return self.tick(count / 16).await.map(|()| Some(value));
-            }
-        };
-        Ok(if *is_correlated {
-            Some(value)
-        } else {
-            self.frame.known[number].replace(value).and(None)
-        })
-    }
-
     async fn call(&mut self, function: &Function, arguments: &[Value]) -> Result<Value> {
         let map = self.transaction.database.map.clone();
         Ok(match (function.name, arguments) {
@@ -312,7 +316,7 @@ impl Context {
             }
             (name, _) if name.contains("_advisory_") => self.advisory_call(name, arguments).await?,
             ("random", _) => ((map.random() >> 11) as f64 / (1u64 << 53) as f64).into(),
-            ("gen_random_uuid", _) => {
+            ("gen_random_uuid" | "uuid_generate_v4", _) => {
                 let mut bytes = [map.random().to_be_bytes(), map.random().to_be_bytes()].concat();
                 (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
                 bytes.into()
@@ -341,27 +345,7 @@ impl Context {
                 self.set(&name, (!value.is_null()).then(|| value.text()), is_local.is_true())?;
                 self.show(&name)?.into()
             }
-            ("pg_get_viewdef", [oid, ..]) if !arguments.contains(&Value::Null) => {
-                let catalog = &self.transaction.snapshot.catalog;
-                let view = catalog.views().find(|it| i64::from(it.oid) == oid.int());
-                view.map(|it| format!(" {};", spell_view(catalog, it))).into()
-            }
-            (name, _) => {
-                system::call(name, arguments, &self.transaction.snapshot.catalog, &self.settings)?
-            }
+            (name, _) => Box::pin(self.system_call(name, arguments)).await?,
         })
     }
-}
-
-fn has_row(rows: &[Row], wanted: &[Value]) -> Value {
-    let mut result = Value::Bool(false);
-    for row in rows {
-        let mut tests = row.iter().zip(wanted).map(|(a, b)| Comparison::Equal.apply(a, b));
-        if tests.clone().all(|it| it.is_true()) {
-            return true.into();
-        } else if tests.all(|it| it != Value::Bool(false)) {
-            result = Value::Null;
-        }
-    }
-    result
 }

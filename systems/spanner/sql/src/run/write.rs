@@ -10,7 +10,7 @@ use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_values::stored::{decode_row, encode_key, encode_row};
 use spanner_values::{
-    Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Value, error, fail,
+    Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Styles, Value, error, fail,
 };
 
 use super::{Context, Operator};
@@ -32,12 +32,10 @@ impl Context {
     /// Runs INSERT, UPDATE or DELETE. Returns the number of rows, and those of RETURNING.
     /// If `may_defer`, the commit follows at once, and checks that new keys are unique.
     pub async fn change(&mut self, change: &Change, may_defer: bool) -> Result<(usize, Vec<Row>)> {
-        let (changes, returned) = match &change.action {
-            Action::Insert(exprs, conflict) => {
-                self.inserted_rows(change, exprs, conflict.as_ref()).await?
-            }
-            Action::Update(_) | Action::Delete => self.changed_rows(change).await?,
-        };
+        if !change.with.is_empty() {
+            return Box::pin(self.change_with_others(change)).await;
+        }
+        let (changes, returned) = self.compute(change).await?;
         // The locks of a parent must not be taken before a wait for the row's own key.
         let may_defer = may_defer
             && (self.transaction.mode == Mode::Locking
@@ -52,6 +50,16 @@ impl Context {
         Ok((changes.len(), returned))
     }
 
+    /// Returns the changes of a statement, and the rows of RETURNING.
+    pub(super) async fn compute(&mut self, change: &Change) -> Result<(Vec<RowChange>, Vec<Row>)> {
+        match &change.action {
+            Action::Insert(exprs, conflict) => {
+                self.inserted_rows(change, exprs, conflict.as_ref()).await
+            }
+            Action::Update(_) | Action::Delete => self.changed_rows(change).await,
+        }
+    }
+
     /// Returns the changes of an INSERT, and the rows of RETURNING.
     async fn inserted_rows(
         &mut self,
@@ -63,7 +71,7 @@ impl Context {
         let mut rows = Vec::new();
         let mut returned = Vec::new();
         while let Some(batch) = self.next_batch(&mut source).await? {
-            for row in self.complete_rows(exprs, batch).await? {
+            for row in self.complete_rows(&change.rules, exprs, batch).await? {
                 if conflict.is_none() && !change.returning.is_empty() {
                     returned.push(self.returning(&change.returning, &row).await?);
                 }
@@ -78,6 +86,7 @@ impl Context {
             let error = Error::unsupported("currval or lastval after ON CONFLICT of several rows");
             return Err(error.with_hint("Use the column instead, or insert one row at a time."));
         }
+        Box::pin(self.apply_parts_of(&change.rules.table)).await?;
         let changes = Box::pin(self.resolve(&change.rules, conflict, rows)).await?;
         if !change.returning.is_empty() {
             for row in changes.iter().flat_map(|it| &it.new) {
@@ -97,13 +106,13 @@ impl Context {
         while let Some(batch) = self.next_batch(&mut source).await? {
             for mut row in batch {
                 let key = Bytes::copy_from_slice(row[width].bytes());
-                if !seen.insert(key.clone()) {
+                if !seen.insert(key.clone()) || self.frame.kept.computed.has_changed(&key) {
                     continue;
                 }
                 let old = row[..width].to_vec();
                 let mut new = None;
                 if let Action::Update(assignments) = &change.action {
-                    let assigned = self.assigned(assignments, &row, width).await?;
+                    let assigned = self.assigned(&change.rules, assignments, &row).await?;
                     row[..width].clone_from_slice(new.insert(assigned));
                 }
                 if !change.returning.is_empty() {
@@ -124,11 +133,17 @@ impl Context {
     }
 
     /// Makes rows of a table from the values of some columns.
-    pub async fn complete_rows(&mut self, exprs: &[Expr], mut rows: Vec<Row>) -> Result<Vec<Row>> {
+    pub async fn complete_rows(
+        &mut self,
+        rules: &Rules,
+        exprs: &[Expr],
+        mut rows: Vec<Row>,
+    ) -> Result<Vec<Row>> {
         let count = rows.len();
         for (index, row) in rows.iter_mut().enumerate() {
             self.sequences.expected = count - index;
             *row = self.evaluate(exprs, row).await?;
+            generate(rules, row, &self.environment)?;
             self.tick(1).await?;
         }
         self.sequences.expected = 1;
@@ -175,6 +190,10 @@ impl Context {
                 // A deletion has its key lock from its scan.
                 if entry.unique.is_some() && new.is_some() {
                     locks.push(key_lock(&entry.row_key));
+                }
+                if entry.key == entry.row_key && new.is_some() {
+                    // This tells a statement that waits for the row that it has another key now.
+                    removals.push(key_lock(&entry.row_key));
                 }
                 removals.push(entry.key);
             }
@@ -282,18 +301,24 @@ impl Context {
 
     pub(super) async fn assigned(
         &mut self,
+        rules: &Rules,
         assignments: &[(usize, Expr)],
         row: &[Value],
-        width: usize,
     ) -> Result<Row> {
-        let mut new = row[..width].to_vec();
+        let mut new = row[..rules.table.columns.len()].to_vec();
         for (column, expr) in assignments {
             new[*column] = self.evaluate(std::slice::from_ref(expr), row).await?.remove(0);
         }
+        generate(rules, &mut new, &self.environment)?;
         self.frame.budget.take_row(&new).map(|()| new)
     }
 
     async fn check(&mut self, rules: &Rules, row: &Row) -> Result<()> {
+        for (condition, error) in &rules.domain_checks {
+            if self.evaluate(std::slice::from_ref(condition), row).await? == [Value::Bool(false)] {
+                return Err(error.clone());
+            }
+        }
         let table = &rules.table;
         let missing =
             table.live_columns().find(|(index, it)| it.is_not_null && row[*index].is_null());
@@ -367,7 +392,9 @@ impl Context {
         index: &IndexRule,
         row: &[Value],
     ) -> Result<Option<(Vec<u8>, bool)>> {
-        if !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true) {
+        if !index.has_entries
+            || !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true)
+        {
             return Ok(None);
         }
         let (mut key, values) = (
@@ -439,7 +466,7 @@ impl Context {
                         continue;
                     }
                     claims.iter().for_each(|key| _ = stored.remove(key));
-                    let new = self.assigned(&conflict.assignments, &both, width).await?;
+                    let new = self.assigned(rules, &conflict.assignments, &both).await?;
                     RowChange { old: Some((key, both[..width].to_vec())), new: Some(new) }
                 }
             };
@@ -457,7 +484,7 @@ impl Context {
     pub fn rules(&mut self, table: &Arc<crate::catalog::Table>) -> Result<Rules> {
         self.transaction.check_listed(table.oid)?;
         self.transaction.note_use(&crate::catalog::Relation::Table(table.clone()));
-        crate::bind::Binder::new(&self.transaction.snapshot.catalog, &self.environment).rules(table)
+        crate::bind::Binder::new(&self.namespace(), &self.environment).rules(table)
     }
 }
 
@@ -481,11 +508,22 @@ fn encoded(row: &Row) -> Result<Bytes> {
     Ok(bytes.into())
 }
 
-/// Evaluates the expressions of an index, which have no effects.
+/// Computes the generated columns of a row.
+fn generate(rules: &Rules, row: &mut Row, environment: &Environment) -> Result<()> {
+    for (column, expr) in &rules.generated {
+        row[*column] = pure(std::slice::from_ref(expr), row, environment)?.remove(0);
+    }
+    Ok(())
+}
+
+/// Evaluates expressions that have no effects, and whose results must be alike in all sessions.
 fn pure(exprs: &[Expr], row: &[Value], environment: &Environment) -> Result<Row> {
+    if environment.styles != Styles::default() {
+        return pure(exprs, row, &environment.with_default_styles());
+    }
     Evaluator::new(environment, row).all(exprs).map_err(|stop| match stop {
         Stop::Failed(error) => error,
-        Stop::Needs(_) => error!(INTERNAL, "the expression of an index is not immutable"),
+        Stop::Needs(_) => error!(INTERNAL, "a stored expression is not immutable"),
     })
 }
 

@@ -3,6 +3,7 @@
 mod compile;
 mod control;
 mod copy_in;
+mod cursors;
 mod execute;
 mod listing;
 mod output;
@@ -24,6 +25,7 @@ pub use output::PACKET_BYTES;
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
 
+use crate::catalog::{FIRST_OID, Object, type_with_oid};
 use crate::run::{CONFIRMED_AT_ONCE, Context};
 use crate::settings::Settings;
 use crate::store::{Budget, Isolation, Signal, Transaction};
@@ -76,10 +78,9 @@ impl Canceller {
 }
 
 impl Session {
-    pub(crate) fn new(database: &Database, parameters: &[(String, String)]) -> Result<Session> {
-        let settings = Settings::new(parameters)?;
+    pub(crate) fn new(database: &Database, settings: Settings) -> Session {
         let context = Context::new(Transaction::new(database, &database.new_signal()), &settings);
-        Ok(Session {
+        Session {
             database: database.clone(),
             context,
             block: Block::Closed,
@@ -91,7 +92,18 @@ impl Session {
             reported: None,
             commit_timestamp: None,
             inherited_age: None,
-        })
+        }
+    }
+
+    /// Fails if the session starts with a role that its user may not take.
+    pub(crate) fn check_first_role(&mut self) -> Result<()> {
+        let context = &mut self.context;
+        context.check_identity("role", context.settings.user())?;
+        let is_superuser = context.names.is_superuser(context.names.scope.role);
+        for settings in [&mut context.settings, &mut context.lasting, &mut self.committed] {
+            settings.set_superuser(is_superuser);
+        }
+        Ok(())
     }
 
     /// Runs a simple query. Its statements are one transaction, unless they say otherwise.
@@ -111,9 +123,13 @@ impl Session {
             self.close_statement(name);
         }
         let result = async {
+            if types.iter().any(|oid| *oid >= FIRST_OID) {
+                self.context.transaction.revalidate().await?;
+            }
             let find = |oid: &u32| match oid {
                 0 => Ok(Type::Unknown),
-                _ => Type::from_oid(*oid)
+                _ => self
+                    .parameter_type(*oid)
                     .filter(|it| *it != Type::Any)
                     .ok_or_else(|| Error::unsupported(format!("the type with OID {oid}"))),
             };
@@ -123,6 +139,7 @@ impl Session {
             let prepared = self.cached(text, types.iter().map(find).collect::<Result<_>>()?)?;
             // The columns of `*` must be current, since the client is about to learn them.
             self.prepare(name, prepared, !name.is_empty() || text.contains('*')).await?;
+            self.note_origin(name, text, false);
             if let Some((memory, described)) = memory.zip(self.statements.get_mut(name)) {
                 described.memory = Some(Arc::new(memory));
             }
@@ -218,7 +235,7 @@ impl Session {
         }
         let limit = if max_rows == 0 { usize::MAX } else { max_rows as usize };
         let result = self.run(&mut taken, &mut Output::new(client, false, limit), is_last).await;
-        if result.is_ok() && self.block != Block::Closed {
+        if result.is_ok() && (self.block != Block::Closed || taken.outlives(false)) {
             self.portals.insert(portal.into(), taken);
         }
         self.settle(result)
@@ -334,6 +351,17 @@ impl Session {
         self.end_implicit().await
     }
 
+    /// Returns the type with an OID. A domain stands for its base type.
+    fn parameter_type(&self, oid: u32) -> Option<Type> {
+        let catalog = &self.context.transaction.snapshot.catalog;
+        if let Some(domain) = catalog.object(oid).and_then(Object::domain) {
+            return Some(domain.base.ty());
+        }
+        let is_enum = |oid| catalog.object(oid).and_then(Object::enumeration).is_some();
+        // The OID of an array follows the even one of its enum.
+        if oid < FIRST_OID || is_enum(oid & !1) { type_with_oid(oid) } else { None }
+    }
+
     /// Counts memory that outlasts a message, until the result is dropped.
     fn reserve(&self, bytes: usize) -> Result<Budget> {
         let mut budget = self.database.budget(self.database.limits.statement_bytes);
@@ -355,6 +383,7 @@ impl Session {
 
     fn settle<T>(&mut self, mut result: Result<T>) -> Result<T> {
         if let Err(error) = &mut result {
+            self.context.hide_unreadable_values(error);
             let transaction = &mut self.context.transaction;
             if error.code == crate::code::DEADLOCK {
                 // A savepoint would keep the locks that the others wait for.

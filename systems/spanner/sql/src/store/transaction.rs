@@ -286,6 +286,12 @@ impl Transaction {
         Ok(())
     }
 
+    /// Renews the lease of a temporary schema.
+    pub fn renew_lease(&mut self, schema: u32) -> Result<()> {
+        let now = catalog::encode(&self.database.map.now().0);
+        self.buffer.write(catalog::lease_key(schema), Some(now), false)
+    }
+
     /// Releases the locks for good. Every further call fails.
     pub fn give_up(&mut self) {
         self.database.map.abort(self.id.number);
@@ -339,6 +345,7 @@ impl Transaction {
         }
         if let Some(listing) = &mut self.listing
             && listing.catalog.relations == fresh.catalog.relations
+            && listing.catalog.objects == fresh.catalog.objects
         {
             listing.catalog = fresh.catalog.clone();
         }

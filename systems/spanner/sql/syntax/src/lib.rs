@@ -2,17 +2,28 @@
 //!
 //! The tree holds only what Spanner obeys. The parser refuses other clauses of PostgreSQL with
 //! 0A000, and bounds the depth of the tree, so that every later step can recurse over it.
+mod alteration;
 pub mod ast;
 mod change;
+mod cursors;
 mod definition;
 mod expression;
+mod grouping;
 mod lexer;
 mod locks;
+mod objects;
 mod parser;
 mod planning;
 mod query;
+mod roles;
+mod settings;
 mod statement;
+mod table_parts;
 mod types;
+mod window;
 
 pub use lexer::{Template, template};
-pub use parser::{MAX_DEPTH, parse, parse_expression, parse_name, parse_type, token_length};
+pub use parser::{
+    MAX_DEPTH, parse, parse_expression, parse_name, parse_type, parse_user_type, token_length,
+};
+pub use types::is_built_in_type;

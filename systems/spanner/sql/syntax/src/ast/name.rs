@@ -12,3 +12,13 @@ pub struct Name {
 
 /// A type and its modifier, or -1.
 pub type TypeName = (Type, i32);
+
+/// A type that is not built in, or an array of one. Only the catalog knows whether it exists.
+#[derive(Clone, Debug)]
+pub struct UserType {
+    pub name: Name,
+    pub is_array: bool,
+}
+
+/// Separates the schema from the table in the qualifier of a column. No name has this character.
+pub const SCHEMA_SEPARATOR: char = '\0';

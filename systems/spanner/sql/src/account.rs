@@ -1,0 +1,110 @@
+//! Starts sessions: finds the database and the role of a login, and their stored settings.
+//!
+//! A user who has no role acts as `postgres`. The node has authenticated that user by other means.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use spanner_keys::Timestamp;
+use spanner_values::{Error, Result, UNIX_EPOCH, fail};
+
+use crate::catalog::{
+    ALL_DATABASES, Catalog, Class, FIRST_DATABASE, Kind, Namespace, Object, SUPERUSER, Securable,
+    privilege,
+};
+use crate::login::Login;
+use crate::settings::{Settings, Source};
+use crate::store::Transaction;
+use crate::{Database, Session};
+
+/// The time for which a login waits for the catalog. That covers an election.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The time after which it uses the node's copy instead, if that has nothing that concerns logins.
+const SHORT_PATIENCE: Duration = Duration::from_secs(1);
+
+const INVALID_AUTHORIZATION: &str = "28000";
+const CANNOT_CONNECT_NOW: &str = "57P03";
+
+/// The roles and databases at one time, against which a login is both authenticated and started.
+pub struct Accounts {
+    database: Database,
+    catalog: Arc<Catalog>,
+}
+
+impl Database {
+    /// Starts a session with the parameters of a StartupMessage. It knows only the databases and
+    /// roles that this node has seen, unlike one from [`Self::accounts`].
+    pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
+        Accounts { database: self.clone(), catalog: self.snapshot().catalog }.connect(parameters)
+    }
+
+    /// Returns the current roles and databases, for a user who asks for a database.
+    pub async fn accounts(&self, user: &str, database: &str) -> Result<Accounts> {
+        let mut reader = Transaction::new(self, &self.new_signal());
+        let has_copy = reader.snapshot.known > Timestamp::default();
+        let is_plain = reader.snapshot.catalog.objects == Catalog::default().objects
+            && reader.snapshot.catalog.object_name(FIRST_DATABASE) == database
+            && (has_copy || reader.snapshot.catalog.object_name(SUPERUSER) == user);
+        let patience = if is_plain && has_copy { SHORT_PATIENCE } else { PATIENCE };
+        reader.deadline = Some(Timestamp(self.map.now().0 + patience.as_micros() as u64));
+        match reader.revalidate().await {
+            Err(error) if !is_plain => {
+                let message = "this node cannot read the catalog: try another";
+                Err(Error::new(CANNOT_CONNECT_NOW, message).with_detail(error.message.clone()))
+            }
+            _ => Ok(Accounts { database: self.clone(), catalog: reader.snapshot.catalog.clone() }),
+        }
+    }
+}
+
+impl Accounts {
+    /// Returns the verifier of SCRAM that a role has, unless its password has expired.
+    pub fn verifier(&self, user: &str) -> Option<&str> {
+        let role = self.catalog.object_named(Class::Role, user)?.role()?;
+        let now = self.database.map.now().0 as i64 + UNIX_EPOCH;
+        if role.valid_until.is_some_and(|end| end < now) { None } else { role.verifier.as_deref() }
+    }
+
+    /// Starts the session of an authenticated user, with the parameters of a StartupMessage.
+    pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
+        let mut settings = Settings::new(parameters)?;
+        let catalog = &self.catalog;
+        let user = settings.authenticated_user();
+        let role = catalog.object_named(Class::Role, user);
+        if role.and_then(Object::role).is_some_and(|it| !it.logs_in) {
+            let message = format!("role \"{user}\" is not permitted to log in");
+            return Err(Error::new(INVALID_AUTHORIZATION, message));
+        }
+        let Some(database) = catalog.object_named(Class::Database, settings.database()) else {
+            fail!(UNDEFINED_DATABASE, "database \"{}\" does not exist", settings.database());
+        };
+        let oid = role.map_or(SUPERUSER, |it| it.oid);
+        let names = Namespace::of_stored_texts(catalog, database.oid);
+        if !names.allows(oid, &database.properties, Securable::Database, privilege::CONNECT) {
+            fail!(PRIVILEGE, "permission denied for database \"{}\"", database.name);
+        }
+        apply_stored_settings(&mut settings, database, role);
+        let login = Login { database: database.oid, role: oid, ..Login::default() };
+        let mut session = Session::new(&self.database.with_login(login), settings);
+        session.check_first_role()?;
+        Ok(session)
+    }
+}
+
+fn apply_stored_settings(settings: &mut Settings, database: &Object, role: Option<&Object>) {
+    let mut stored = Vec::new();
+    if let Kind::Database { settings } = &database.kind {
+        stored.extend(settings.iter().map(|it| (it, Source::Database)));
+    }
+    for setting in role.and_then(Object::role).iter().flat_map(|it| &it.settings) {
+        if setting.database == ALL_DATABASES {
+            stored.push((setting, Source::User));
+        } else if setting.database == database.oid {
+            stored.push((setting, Source::DatabaseUser));
+        }
+    }
+    for (setting, source) in stored {
+        // A value that another release has accepted must not lock everyone out.
+        _ = settings.set_default(&setting.name, &setting.value, source);
+    }
+}

@@ -1,0 +1,77 @@
+//! The temporary schema of a session, and the effects of a commit on its tables.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use spanner_values::Result;
+
+use crate::catalog::{Kind, Object, OnCommit, Properties, SUPERUSER, privilege};
+use crate::database::lock;
+use crate::run::Context;
+use crate::store::prefix_span;
+
+impl Context {
+    /// Obeys ON COMMIT.
+    pub async fn end_temporary_rows(&mut self) -> Result<()> {
+        if lock(&self.transaction.database.login.temporary).is_none() {
+            return Ok(());
+        }
+        let names = self.namespace();
+        let mut dropped = BTreeSet::new();
+        for table in names.tables().filter(|it| Some(it.properties.schema) == names.scope.temporary)
+        {
+            let prefix = table.oid.to_be_bytes();
+            let buffer = &mut self.transaction.buffer;
+            match table.on_commit {
+                // Its rows are never stored, so only the buffer has any.
+                OnCommit::DeleteRows if buffer.range(&prefix_span(&prefix)).next().is_some() => {
+                    buffer.clear(&prefix)
+                }
+                OnCommit::Drop => _ = dropped.insert(table.oid),
+                _ => {}
+            }
+        }
+        if !dropped.is_empty() {
+            let notices = self.notices.len();
+            Box::pin(self.drop_relations(dropped, "table", true)).await?;
+            Box::pin(self.drop_references(&names.stored(), true)).await?;
+            self.notices.truncate(notices);
+        }
+        Ok(())
+    }
+
+    /// Drops the temporary schemas that sessions of this node have left, so they block no DROP.
+    pub(super) async fn drop_abandoned_schemas(&mut self) -> Result<()> {
+        let before = self.namespace().stored();
+        let database = &self.transaction.database;
+        let is_abandoned = |it: &&Arc<Object>| {
+            it.is_temporary_schema() && database.is_in_use(&it.name) == Some(false)
+        };
+        let schemas =
+            Vec::from_iter(before.objects().filter(is_abandoned).map(|it| Object::clone(it)));
+        if !schemas.is_empty() {
+            let notices = self.notices.len();
+            Box::pin(self.drop_objects(&schemas, true)).await?;
+            Box::pin(self.drop_references(&before, true)).await?;
+            self.notices.truncate(notices);
+        }
+        Ok(())
+    }
+
+    /// Returns the session's temporary schema, which this may create.
+    pub(super) fn temporary_schema(&mut self) -> Result<u32> {
+        self.check_database_right(privilege::TEMPORARY)?;
+        if let Some(schema) = self.namespace().scope.temporary {
+            return Ok(schema);
+        }
+        let database = self.transaction.database.clone();
+        let login = &database.login;
+        // An OID would not do as the name: after a rollback, another session can get it.
+        let new_name = || format!("pg_temp_{}", database.map.random());
+        let name = lock(&login.temporary).get_or_insert_with(new_name).clone();
+        lock(&database.temporary_schemas).insert(name.clone(), Arc::downgrade(login));
+        let kind = Kind::Schema { database: login.database, is_temporary: true };
+        let schema = self.add_object(&name, Properties::new(0, SUPERUSER), kind);
+        self.transaction.renew_lease(schema).map(|()| schema)
+    }
+}

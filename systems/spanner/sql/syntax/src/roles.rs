@@ -1,0 +1,122 @@
+//! Roles, GRANT and REVOKE.
+
+use spanner_values::Result;
+
+use crate::ast::*;
+use crate::parser::Parser;
+
+const FLAGS: [(&str, RoleFlag); 7] = [
+    ("superuser", RoleFlag::Superuser),
+    ("inherit", RoleFlag::Inherit),
+    ("createrole", RoleFlag::CreateRole),
+    ("createdb", RoleFlag::CreateDb),
+    ("login", RoleFlag::Login),
+    ("replication", RoleFlag::Replication),
+    ("bypassrls", RoleFlag::BypassRls),
+];
+
+impl Parser<'_> {
+    pub fn role_name(&mut self) -> Result<RoleName> {
+        Ok(if self.eat("current_user") || self.eat("current_role") {
+            RoleName::CurrentUser
+        } else if self.eat("session_user") {
+            RoleName::SessionUser
+        } else {
+            self.eat("group");
+            RoleName::Named(self.identifier()?)
+        })
+    }
+
+    /// Parses the rest of CREATE ROLE, or of CREATE USER.
+    pub fn create_role(&mut self, is_user: bool) -> Result<Definition> {
+        let name = self.identifier()?;
+        let mut options = vec![RoleOption::Flag(RoleFlag::Login, is_user)];
+        options.extend(self.role_options()?);
+        Ok(Definition::CreateRole { name, options })
+    }
+
+    pub fn role_alteration(&mut self) -> Result<Alteration> {
+        let database = self.after("in database", Self::identifier)?;
+        if database.is_some() || self.is("set") || self.is("reset") {
+            return self.configuration(database);
+        }
+        Ok(Alteration::SetRole(self.role_options()?))
+    }
+
+    /// Parses the rest of GRANT or REVOKE.
+    pub fn grant(&mut self, is_granted: bool) -> Result<Definition> {
+        if self.is("grant option") || self.is("admin option") {
+            return Err(self.refuse("the right to pass on a grant"));
+        }
+        let is_all = self.eat("all privileges") || self.eat("all");
+        let privileges = if is_all { Vec::new() } else { self.list(Self::label)? };
+        if self.is("(") {
+            return Err(self.refuse("a privilege on columns"));
+        }
+        let preposition = if is_granted { "to" } else { "from" };
+        let definition = if !is_all && self.eat(preposition) {
+            let members = self.list(Self::role_name)?;
+            Definition::GrantRoles { roles: privileges, members, is_granted }
+        } else {
+            self.expect("on")?;
+            let (kind, is_of_schemas) = self.grant_target()?;
+            let named = if is_of_schemas { ObjectKind::Schema } else { kind };
+            let names = self.list(|it| it.object_name(named))?;
+            self.expect(preposition)?;
+            let grantees = self.list(Self::role_name)?;
+            let grant = Grant { is_granted, privileges, kind, is_of_schemas, names, grantees };
+            Definition::Grant(grant.into())
+        };
+        if self.is("with") || self.is("granted") {
+            return Err(self.refuse("the right to pass on a grant"));
+        }
+        self.cascades();
+        Ok(definition)
+    }
+
+    /// Returns the kind of the objects of a grant, and whether they are all those of some schemas.
+    fn grant_target(&mut self) -> Result<(ObjectKind, bool)> {
+        let is_name = ["to", "from", ",", "."].iter().any(|it| self.is_at(1, it));
+        if is_name {
+            return Ok((ObjectKind::Table, false));
+        }
+        let found = self.choose(&[
+            ("all tables in schema", (ObjectKind::Table, true)),
+            ("all sequences in schema", (ObjectKind::Sequence, true)),
+            ("table", (ObjectKind::Table, false)),
+            ("sequence", (ObjectKind::Sequence, false)),
+            ("schema", (ObjectKind::Schema, false)),
+            ("database", (ObjectKind::Database, false)),
+        ]);
+        found.ok_or_else(|| self.refuse("a grant on this kind of object"))
+    }
+
+    fn role_options(&mut self) -> Result<Vec<RoleOption>> {
+        self.eat("with");
+        let mut options = Vec::new();
+        loop {
+            options.push(if let Some(flag) = self.choose(&FLAGS) {
+                RoleOption::Flag(flag, true)
+            } else if let Some((_, flag)) = FLAGS.iter().find(|it| self.eat(&format!("no{}", it.0)))
+            {
+                RoleOption::Flag(*flag, false)
+            } else if self.eat("password null") {
+                RoleOption::Password(None)
+            } else if self.eat("password") || self.eat("encrypted password") {
+                RoleOption::Password(Some(self.string()?))
+            } else if self.eat("valid until") {
+                RoleOption::ValidUntil(self.string()?)
+            } else if self.eat("in role") || self.eat("in group") {
+                RoleOption::InRoles(self.list(Self::identifier)?)
+            } else if self.eat("role") || self.eat("user") {
+                RoleOption::Members(self.list(Self::role_name)?)
+            } else if self.eat("connection limit - 1") {
+                continue;
+            } else if self.is("connection") || self.is("admin") {
+                return Err(self.refuse("this option of a role"));
+            } else {
+                return Ok(options);
+            });
+        }
+    }
+}
