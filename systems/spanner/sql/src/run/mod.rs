@@ -41,7 +41,7 @@ use crate::Task;
 use crate::catalog::{Catalog, Namespace};
 use crate::plan::Subquery;
 use crate::settings::{Settings, is_identity};
-use crate::store::{Budget, Isolation, Transaction};
+use crate::store::{Budget, Transaction};
 use crate::system::SessionRows;
 
 /// The time in microseconds after which slow expressions let other sessions run.
@@ -49,6 +49,9 @@ const MAX_TURN: u64 = 5_000;
 
 /// The evaluations between two readings of the clock, which costs as much as a simple one.
 const CLOCK_PERIOD: u64 = 16;
+
+/// The names and values of the settings that BEGIN can give.
+type Modes = [(&'static str, String); 3];
 
 /// The state of a session that statements use.
 pub struct Context {
@@ -61,8 +64,8 @@ pub struct Context {
     pub names: Arc<Namespace>,
     pub statement_start: i64,
     pub is_read_only: bool,
-    /// The isolation level of a block that has failed, and whether it was read-only.
-    pub failed_modes: Option<(Isolation, bool)>,
+    /// The modes of a block that has failed.
+    pub failed_modes: Option<Modes>,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// Whether the statement can begin again with its locks, because the client has seen nothing.
@@ -222,9 +225,10 @@ impl Context {
         Ok(())
     }
 
-    /// Returns the isolation level of the transaction, and whether it is read-only.
-    pub fn modes(&self) -> (Isolation, bool) {
-        (self.transaction.isolation, self.is_read_only)
+    /// Returns the settings that are the modes of the transaction.
+    pub fn modes(&self) -> Modes {
+        let names = ["transaction_isolation", "transaction_read_only", "transaction_deferrable"];
+        names.map(|name| (name, self.show(name).unwrap_or_default()))
     }
 
     fn is_superuser(&self, user: &str) -> bool {

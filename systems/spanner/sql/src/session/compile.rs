@@ -7,7 +7,7 @@ use spanner_values::{Environment, Result, Styles, Type, Zone, fail};
 
 use super::control::Block;
 use super::copy_in::without_generated_columns;
-use super::execute::{Arguments, Portal};
+use super::portal::{Arguments, Portal};
 use super::work::{Work, plan, text_field};
 use super::{Session, check_count};
 use crate::Column;

@@ -7,8 +7,8 @@ use spanner_syntax::ast::{self, Control, Statement};
 use spanner_values::stored::decode_row;
 use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, parse_bool};
 
-use super::execute::{Arguments, Portal};
 use super::output::Output;
+use super::portal::{Arguments, Portal};
 use super::{Prepared, Session, check_count, undefined_portal};
 use crate::Task;
 use crate::bind::Binder;
@@ -200,7 +200,8 @@ impl Session {
                     Ok("SET CONSTRAINTS".into())
                 }
                 _ => {
-                    if matches!(control, Control::Set(pairs, _) if pairs.iter().any(|it| is_identity(&it.0)))
+                    if let Control::Set(pairs, _) = control
+                        && pairs.iter().any(|it| is_identity(&it.0))
                     {
                         // Another node may have created the role.
                         self.context.transaction.revalidate().await?;
@@ -245,14 +246,14 @@ impl Session {
         if !matches!(self.block, Block::Explicit | Block::Failed) {
             fail!(NO_TRANSACTION, "AND CHAIN can only be used in transaction blocks");
         }
-        let (isolation, is_read_only) =
-            self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
+        let modes = self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
         let tag =
             self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
         self.open(portal.prepared())?;
         self.block = Block::Explicit;
-        self.set("transaction_isolation", Some(isolation.name()), true)?;
-        self.set("transaction_read_only", Some(if is_read_only { "on" } else { "off" }), true)?;
+        for (name, value) in modes {
+            self.set(name, Some(&value), true)?;
+        }
         Ok(tag)
     }
 

@@ -9,8 +9,8 @@ use spanner_syntax::ast::{self, Direction, Statement};
 use spanner_values::{Error, Result, Row, Value, error, fail};
 
 use super::control::Block;
-use super::execute::{Arguments, Portal};
 use super::output::Output;
+use super::portal::{Arguments, Portal};
 use super::{Prepared, Session, undefined_portal};
 use crate::store::Budget;
 use crate::system::SessionRows;

@@ -8,135 +8,24 @@ use std::time::Duration;
 
 use spanner_keys::Timestamp;
 use spanner_syntax::ast::{Direction, Statement};
-use spanner_values::{Environment, Error, Result, Row, Type, Value, code, fail};
+use spanner_values::{Error, Result, Row, Type, Value, code, fail};
 
 use super::Session;
-use super::compile::{Compiled, Prepared};
+use super::compile::Compiled;
 use super::control::Block;
-use super::cursors::{Declaration, StoredRows};
 use super::output::Output;
+use super::portal::{Portal, Running};
 use super::work::Work;
 use crate::bind::Action;
 use crate::copy::{Format, binary};
-use crate::run::{CONFIRMED_AT_ONCE, Context, Frame, Operator};
-use crate::store::{Budget, Isolation, Mark, Mode};
-use crate::{CHANGED_RESULT, Client, Message, Task};
+use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator};
+use crate::store::{Isolation, Mark, Mode};
+use crate::{Client, Message, Task};
 
 /// A statement keeps its age, so it wins long before this many attempts.
 const MAX_ATTEMPTS: u64 = 200;
 /// The most times that a statement begins again in search of rows that have got another key.
 const MAX_RESTARTS: u64 = 8;
-
-pub struct Portal {
-    prepared: Arc<Prepared>,
-    arguments: Arguments,
-    /// Whether each column is binary.
-    pub formats: Vec<bool>,
-    running: Option<Running>,
-    /// Whether it has run a statement that returns no rows.
-    is_spent: bool,
-    /// The memory of its parameters, if it has a name.
-    pub memory: Option<Budget>,
-    pub declaration: Option<Declaration>,
-    pub stored: Option<StoredRows>,
-}
-
-pub enum Arguments {
-    /// The values of parameters, and the plan that the client was told of.
-    Values(Vec<Value>, Arc<Compiled>),
-    /// The texts of a template's literals.
-    Literals(Vec<String>),
-}
-
-struct Running {
-    rows: Operator,
-    /// The state of the statement while its portal is suspended.
-    frame: Option<Frame>,
-    /// The time that the statement reads, if it has one of its own.
-    time: Option<Timestamp>,
-    types: Vec<Type>,
-    copy: Option<Format>,
-    /// The command tag, and whether the number of rows follows it.
-    tag: (String, bool),
-    /// The number of its rows so far, and whether it has found their end.
-    passed: usize,
-    is_done: bool,
-}
-
-impl Portal {
-    pub fn new(prepared: Arc<Prepared>, arguments: Arguments) -> Portal {
-        Portal {
-            prepared,
-            arguments,
-            formats: Vec::new(),
-            running: None,
-            is_spent: false,
-            memory: None,
-            declaration: None,
-            stored: None,
-        }
-    }
-
-    /// Computes the remaining rows of a portal that has started, and ends its query.
-    pub async fn store_rows(&mut self, context: &mut Context) -> Result<()> {
-        let Some(mut running) = self.running.take() else { return Ok(()) };
-        let database = &context.transaction.database;
-        let mut frame =
-            running.frame.unwrap_or_else(|| Frame::new(database, Arc::default(), 0, Vec::new()));
-        let mut memory = database.budget(database.limits.statement_bytes);
-        std::mem::swap(&mut frame, &mut context.frame);
-        let time = std::mem::replace(&mut context.transaction.statement_time, running.time);
-        let rows = running.rows.collect(context, usize::MAX).await;
-        context.transaction.statement_time = time;
-        context.frame = frame;
-        let rows = rows?;
-        rows.iter().try_for_each(|row| memory.take_row(row))?;
-        let skipped = running.passed as i64;
-        let position = skipped + i64::from(running.is_done);
-        self.stored = Some(StoredRows { skipped, rows, position, _memory: memory });
-        Ok(())
-    }
-
-    pub fn prepared(&self) -> &Prepared {
-        &self.prepared
-    }
-
-    /// Returns the types and the values of the parameters that the client has bound.
-    pub fn parameters(&self) -> (Vec<Type>, Vec<Value>) {
-        match &self.arguments {
-            Arguments::Values(values, compiled) => (compiled.parameters.clone(), values.clone()),
-            Arguments::Literals(_) => Default::default(),
-        }
-    }
-
-    pub fn described(&self) -> Option<&Arc<Compiled>> {
-        if let Arguments::Values(_, compiled) = &self.arguments { Some(compiled) } else { None }
-    }
-}
-
-impl Arguments {
-    pub fn values(&self, compiled: &Compiled, environment: &Environment) -> Result<Vec<Value>> {
-        match self {
-            Arguments::Values(values, told)
-                if std::ptr::eq(&**told, compiled)
-                    || (&told.parameters, told.types())
-                        == (&compiled.parameters, compiled.types()) =>
-            {
-                Ok(values.clone())
-            }
-            Arguments::Values(..) => fail!(UNSUPPORTED, "{CHANGED_RESULT}"),
-            Arguments::Literals(texts) if texts.len() < compiled.parameters.len() => {
-                fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", compiled.parameters.len())
-            }
-            Arguments::Literals(texts) => compiled
-                .parameters
-                .iter()
-                .zip(texts)
-                .map(|(ty, text)| ty.parse(text, environment))
-                .collect(),
-        }
-    }
-}
 
 impl Session {
     /// Runs a portal, and sends its rows and its end.

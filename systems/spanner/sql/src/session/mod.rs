@@ -7,6 +7,7 @@ mod cursors;
 mod execute;
 mod listing;
 mod output;
+mod portal;
 mod room;
 mod work;
 
@@ -18,10 +19,10 @@ use bytes::Bytes;
 pub use compile::Prepared;
 use compile::{Compiled, Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
-use execute::{Arguments, Portal};
 use listing::CatalogQuery;
 use output::Output;
 pub use output::PACKET_BYTES;
+use portal::{Arguments, Portal};
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
 

@@ -52,6 +52,13 @@ pub(super) fn add(all: &mut Registry) {
     all.add("@>", PAIR, |a, _| Ok(found(&a[1], &a[0]).all(|is_found| is_found).into()));
     all.add("<@", PAIR, |a, _| Ok(found(&a[0], &a[1]).all(|is_found| is_found).into()));
     all.add("&&", PAIR, |a, _| Ok(found(&a[0], &a[1]).any(|is_found| is_found).into()));
+    add_texts(all);
+    add_sets(all);
+    add_shapes(all);
+    add_searches(all);
+}
+
+fn add_texts(all: &mut Registry) {
     const JOIN: &str = "_text text: text nullable, _text text text: text nullable";
     all.add("array_to_string", JOIN, |a, _| {
         if a[0].is_null() || a[1].is_null() {
@@ -77,9 +84,6 @@ pub(super) fn add(all: &mut Registry) {
         let or_null = |part| if a.get(2) == Some(&part) { Value::Null } else { part };
         Ok(parts.into_iter().map(or_null).collect::<Vec<_>>().into())
     });
-    add_sets(all);
-    add_shapes(all);
-    add_searches(all);
 }
 
 fn add_shapes(all: &mut Registry) {

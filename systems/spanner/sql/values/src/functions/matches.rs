@@ -1,7 +1,8 @@
 //! The functions that return the matches of a regular expression, and SIMILAR TO.
 //!
 //! PostgreSQL takes the longest match, and the library the first alternative that fits. Where the
-//! two can differ, a second search finds the longest match. It finds no groups, so they are refused.
+//! two can differ, a second search finds the longest match. It finds no groups, so they are
+//! refused.
 
 use std::ops::Range;
 

@@ -145,7 +145,8 @@ struct Registry(HashMap<&'static str, Vec<Function>>);
 
 impl Registry {
     /// Adds overloads under each of several names. Signatures look like `int4 int4: int4`, and are
-    /// separated by commas. A volatility, `nullable`, `variadic`, `typed` and `as COLUMN` may follow.
+    /// separated by commas. A volatility, `nullable`, `variadic`, `typed` and `as COLUMN` may
+    /// follow.
     fn define(&mut self, names: &'static str, signatures: &str, body: Body) {
         let parse = |name| match name {
             "any" => Some(Type::Any),

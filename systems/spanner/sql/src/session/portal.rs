@@ -1,0 +1,124 @@
+//! A portal: a statement with its arguments, and the state of its execution.
+
+use std::sync::Arc;
+
+use spanner_keys::Timestamp;
+use spanner_values::{Environment, Result, Type, Value, fail};
+
+use super::compile::{Compiled, Prepared};
+use super::cursors::{Declaration, StoredRows};
+use crate::CHANGED_RESULT;
+use crate::copy::Format;
+use crate::run::{Context, Frame, Operator};
+use crate::store::Budget;
+
+pub struct Portal {
+    pub prepared: Arc<Prepared>,
+    pub arguments: Arguments,
+    /// Whether each column is binary.
+    pub formats: Vec<bool>,
+    pub running: Option<Running>,
+    /// Whether it has run a statement that returns no rows.
+    pub is_spent: bool,
+    /// The memory of its parameters, if it has a name.
+    pub memory: Option<Budget>,
+    pub declaration: Option<Declaration>,
+    pub stored: Option<StoredRows>,
+}
+
+pub enum Arguments {
+    /// The values of parameters, and the plan that the client was told of.
+    Values(Vec<Value>, Arc<Compiled>),
+    /// The texts of a template's literals.
+    Literals(Vec<String>),
+}
+
+pub struct Running {
+    pub rows: Operator,
+    /// The state of the statement while its portal is suspended.
+    pub frame: Option<Frame>,
+    /// The time that the statement reads, if it has one of its own.
+    pub time: Option<Timestamp>,
+    pub types: Vec<Type>,
+    pub copy: Option<Format>,
+    /// The command tag, and whether the number of rows follows it.
+    pub tag: (String, bool),
+    /// The number of its rows so far, and whether it has found their end.
+    pub passed: usize,
+    pub is_done: bool,
+}
+
+impl Portal {
+    pub fn new(prepared: Arc<Prepared>, arguments: Arguments) -> Portal {
+        Portal {
+            prepared,
+            arguments,
+            formats: Vec::new(),
+            running: None,
+            is_spent: false,
+            memory: None,
+            declaration: None,
+            stored: None,
+        }
+    }
+
+    /// Computes the remaining rows of a portal that has started, and ends its query.
+    pub async fn store_rows(&mut self, context: &mut Context) -> Result<()> {
+        let Some(mut running) = self.running.take() else { return Ok(()) };
+        let database = &context.transaction.database;
+        let mut frame =
+            running.frame.unwrap_or_else(|| Frame::new(database, Arc::default(), 0, Vec::new()));
+        let mut memory = database.budget(database.limits.statement_bytes);
+        std::mem::swap(&mut frame, &mut context.frame);
+        let time = std::mem::replace(&mut context.transaction.statement_time, running.time);
+        let rows = running.rows.collect(context, usize::MAX).await;
+        context.transaction.statement_time = time;
+        context.frame = frame;
+        let rows = rows?;
+        rows.iter().try_for_each(|row| memory.take_row(row))?;
+        let skipped = running.passed as i64;
+        let position = skipped + i64::from(running.is_done);
+        self.stored = Some(StoredRows { skipped, rows, position, _memory: memory });
+        Ok(())
+    }
+
+    pub fn prepared(&self) -> &Prepared {
+        &self.prepared
+    }
+
+    /// Returns the types and the values of the parameters that the client has bound.
+    pub fn parameters(&self) -> (Vec<Type>, Vec<Value>) {
+        match &self.arguments {
+            Arguments::Values(values, compiled) => (compiled.parameters.clone(), values.clone()),
+            Arguments::Literals(_) => Default::default(),
+        }
+    }
+
+    pub fn described(&self) -> Option<&Arc<Compiled>> {
+        if let Arguments::Values(_, compiled) = &self.arguments { Some(compiled) } else { None }
+    }
+}
+
+impl Arguments {
+    pub fn values(&self, compiled: &Compiled, environment: &Environment) -> Result<Vec<Value>> {
+        match self {
+            Arguments::Values(values, told)
+                if std::ptr::eq(&**told, compiled)
+                    || (&told.parameters, told.types())
+                        == (&compiled.parameters, compiled.types()) =>
+            {
+                Ok(values.clone())
+            }
+            Arguments::Values(..) => fail!(UNSUPPORTED, "{CHANGED_RESULT}"),
+            Arguments::Literals(texts) if texts.len() < compiled.parameters.len() => {
+                fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", compiled.parameters.len())
+            }
+            Arguments::Literals(texts) => compiled
+                .parameters
+                .iter()
+                .zip(texts)
+                .map(|(ty, text)| ty.parse(text, environment))
+                .collect(),
+        }
+    }
+}
