@@ -13,6 +13,8 @@ use crate::plan::Plan;
 pub struct CommonChange {
     pub slot: usize,
     pub change: Arc<Change>,
+    /// Whether another part of the statement reads it.
+    pub is_read: bool,
 }
 
 #[derive(Default)]
@@ -32,20 +34,23 @@ impl Binder<'_> {
             self.capturing(|it| it.within(|it| it.change(change)))?;
         rename(&mut fields, alias)?;
         let slot = self.slot();
-        self.changes.all.push(CommonChange { slot, change: change.into() });
+        self.changes.all.push(CommonChange { slot, change: change.into(), is_read: false });
         let plan = Plan::Shared(slot, Plan::Values(Vec::new()).into()).into();
         let name = alias.name.clone();
         Ok(CommonTable { name, fields, plan, is_correlated: false, references: 0, height: 0 })
     }
 
-    /// Fails if the current query reads a change in its WITH that has no RETURNING.
+    /// Notes which changes in the current query's WITH are read. Those must have RETURNING.
     pub(super) fn check_returning(&mut self, with: &[ast::CommonTable]) -> Result<()> {
-        for (written, bound) in with.iter().zip(&self.level().common) {
-            if written.change.is_some() && bound.fields.is_empty() && bound.references > 0 {
+        let common = self.levels.last().map_or(&[][..], |level| &level.common);
+        let bound = with.iter().zip(common).filter(|(written, _)| written.change.is_some());
+        for ((_, table), change) in bound.zip(&mut self.changes.all) {
+            change.is_read = table.references > 0;
+            if change.is_read && table.fields.is_empty() {
                 fail!(
                     UNSUPPORTED,
                     "WITH query \"{}\" does not have a RETURNING clause",
-                    bound.name
+                    table.name
                 );
             }
         }

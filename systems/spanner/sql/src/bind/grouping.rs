@@ -35,14 +35,24 @@ impl Binder<'_> {
         let mut keys: Vec<Expr> = Vec::new();
         // The place among the keys of each written one.
         let mut places = Vec::new();
+        let mut outputs: Vec<usize> = Vec::new();
         for written in &select.groups {
-            let key = self.group_key(written, fields)?;
+            let (key, output) = self.group_key(written, fields)?;
+            if let (Some(output), Some(_)) = (output, &select.grouping_sets) {
+                // PostgreSQL takes equal outputs for different keys.
+                if outputs.iter().any(|it| *it != output && fields[*it].value.expr == key) {
+                    return Err(Error::unsupported("a grouping set with two equal outputs"));
+                }
+                outputs.push(output);
+            }
             let known = keys.iter().position(|it| *it == key);
             places.push(known.unwrap_or(keys.len()));
             if known.is_none() {
                 keys.push(key);
             }
         }
+        // As parameters, the literals of a key and of an output would differ.
+        self.needs_literals |= select.grouping_sets.is_some();
         let level = self.level();
         let has_clause = !keys.is_empty() || select.grouping_sets.is_some() || having.is_some();
         if !has_clause && level.aggregates.is_empty() && level.groupings.is_empty() {
@@ -87,7 +97,8 @@ impl Binder<'_> {
         Ok(Typed::new(Expr::Column(FIRST_GROUPING + index), Type::Int4))
     }
 
-    fn group_key(&mut self, key: &Syntax, fields: &[Field]) -> Result<Expr> {
+    /// Binds a key. Returns with it the output that it names, if any.
+    fn group_key(&mut self, key: &Syntax, fields: &[Field]) -> Result<(Expr, Option<usize>)> {
         let mut inputs = self.level().fields.iter().map(|it| &it.name);
         let is_input = matches!(key, Syntax::Column(None, name, _) if inputs.any(|it| it == name));
         let output = if is_input { None } else { named_output(key, fields, "GROUP BY")? };
@@ -109,7 +120,7 @@ impl Binder<'_> {
             Some(column) if column >= self.level().used.len() => {
                 fail!(GROUPING, "aggregate functions are not allowed in GROUP BY")
             }
-            _ => Ok(key.expr),
+            _ => Ok((key.expr, output)),
         }
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use spanner_values::{Comparison, Expr, Type};
 
 use super::estimate::{ASSUMED_ROWS, array_length};
-use super::rewrite::{arms, conjuncts, is_volatile, simplify};
+use super::rewrite::{arms, conjuncts, is_volatile, reads_outer, simplify};
 use super::{Planner, RowLock, SortKey, Subquery};
 use crate::bind::IndexRule;
 use crate::catalog::Table;
@@ -274,6 +274,19 @@ impl Path {
             KeyValue::One(expr) | KeyValue::Many(expr) => expr.contains(test),
             KeyValue::Null => false,
         })
+    }
+
+    /// Returns whether other rows narrow it by anything but equalities with these values.
+    pub(super) fn is_narrower_than(&self, values: &[&Expr]) -> bool {
+        let varies = |expr: &Expr| !expr.columns().is_empty() || reads_outer(expr);
+        let is_extra = |value: &KeyValue| match value {
+            KeyValue::One(expr) => varies(expr) && !values.contains(&expr),
+            KeyValue::Many(expr) => varies(expr),
+            KeyValue::Null => false,
+        };
+        self.equal.iter().any(is_extra)
+            || self.bounds.iter().any(|(_, value)| varies(value))
+            || self.arms.iter().any(|arm| arm.is_narrower_than(&[]))
     }
 
     /// Returns whether its first keys depend on the rows of another table.

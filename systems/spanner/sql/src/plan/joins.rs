@@ -200,7 +200,13 @@ impl Planner<'_> {
         let (method, right) = match (lookup, item.table()) {
             (Some(path), Some(table)) => {
                 let pairs = links.iter().filter_map(|term| key_pair(term, known, &item.columns));
-                let side = self.optional_side(&item, pairs.collect(), &[], used, true);
+                let pairs = Vec::from_iter(pairs);
+                let values = Vec::from_iter(pairs.iter().map(|(_, value)| value));
+                let side = if path.is_narrower_than(&values) {
+                    None
+                } else {
+                    self.optional_side(&item, pairs, &[], used, true)
+                };
                 let scan = table.scan(path, item.terms.clone(), used);
                 (Method::Lookup(side), Arc::new(Plan::Scan(scan)))
             }

@@ -250,6 +250,13 @@ impl<'a> Planner<'a> {
     }
 }
 
+impl HashSide {
+    /// Returns whether each read that it replaces scans a table, without an index for the key.
+    pub fn is_whole_scan(&self) -> bool {
+        !self.is_indexed && matches!(*self.plan, Plan::Scan(_))
+    }
+}
+
 impl Plan {
     pub fn project(self, exprs: Vec<Expr>) -> Plan {
         let is_identity = exprs.iter().enumerate().all(|(index, it)| *it == Expr::Column(index));

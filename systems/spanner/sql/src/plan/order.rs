@@ -64,7 +64,7 @@ impl<'a> JoinSearch<'a> {
             exprs.fold(earlier, |set: ItemSet, it| set | items_of(it, items)) & !(1 << index)
         };
         let steady = terms.iter().filter(|term| !is_volatile(term));
-        JoinSearch {
+        let mut search = JoinSearch {
             items,
             terms: steady.map(|term| (term, items_of(term, items))).collect(),
             needs: items.iter().enumerate().map(needs_of).collect(),
@@ -72,13 +72,36 @@ impl<'a> JoinSearch<'a> {
                 tables: items.iter().filter_map(Item::table).collect(),
                 subqueries,
             },
+        };
+        search.keep_guards();
+        search
+    }
+
+    /// Lets a join that parses a string follow the joins that were written before it and that may
+    /// reject the rows with other strings.
+    fn keep_guards(&mut self) {
+        let parses = &mut |part: &Expr| {
+            matches!(part, Expr::Cast(from, to, _) if from.is_string() && !to.is_string())
+                && !part.columns().is_empty()
+        };
+        for (term, set) in &self.terms {
+            let last = set.checked_ilog2().unwrap_or(0) as usize;
+            if set.count_ones() > 1 && last < self.items.len() && term.contains(parses) {
+                let others = set & !(1 << last);
+                let earlier = self.terms.iter().map(|it| it.1).filter(|it| *it < 1 << last);
+                let guards = earlier.filter(|it| it & others != 0).fold(0, |all, it| all | it);
+                if guards & !others != 0 {
+                    self.needs[last] |= guards | others;
+                }
+            }
         }
     }
 
     /// Returns the cheapest order that it finds.
     pub fn best_order(&self, goal: &Goal) -> Result<Vec<Step>> {
         let may_lead = |index: &usize| {
-            self.items[*index].on.is_none() && self.items[*index].captures.is_empty()
+            let item = &self.items[*index];
+            item.on.is_none() && item.captures.is_empty() && self.needs[*index] == 0
         };
         let mut firsts = Vec::from_iter((0..self.items.len()).filter(may_lead));
         // A subquery runs many times. After a probe, it reads the others only in its first runs.

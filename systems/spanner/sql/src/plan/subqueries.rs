@@ -28,6 +28,9 @@ const MIN_GAIN: f64 = 4.0;
 /// The most semi-joins above one item. Each makes the plan one level deeper.
 const MAX_SEMI_JOINS: usize = 4;
 
+/// The fewest values of a key whose hash table replaces a read with one bound.
+const MIN_KEY_VALUES: f64 = 100.0;
+
 impl Planner<'_> {
     /// Adds a subquery to the statement, and returns its number.
     pub fn add_subquery(&mut self, mut subquery: Subquery) -> usize {
@@ -47,7 +50,11 @@ impl Planner<'_> {
         captured: &[usize],
     ) -> Result<Option<Search>> {
         let is_whole_row = |keys: &Vec<usize>| keys.iter().copied().eq(0..query.shown);
-        if !query.is_plain() || !query.distinct.as_ref().is_none_or(is_whole_row) {
+        // As a term, an output would also be computed for rows that the other terms reject.
+        if outputs.iter().any(may_fail)
+            || !query.is_plain()
+            || !query.distinct.as_ref().is_none_or(is_whole_row)
+        {
             return Ok(None);
         }
         let is_nullable =
@@ -122,7 +129,18 @@ impl Planner<'_> {
         let is_ordered = path.is_some_and(|it| it.is_ordered);
         let order = if is_ordered { &goal.order[..] } else { &[] };
         let is_indexed = path.is_some_and(|it| it.seeks(is_outer));
-        self.optional_side(item, item.outer_keys(), order, used, is_indexed)
+        let pairs = item.outer_keys();
+        let values = Vec::from_iter(pairs.iter().map(|(_, value)| value));
+        if let Some(path) = path.filter(|it| it.is_narrower_than(&values)) {
+            // One bound leaves a long span, so a key with many values finds the rows sooner.
+            let estimator = item.estimator(self.subqueries);
+            let is_varied = |key| estimator.distinct(key).is_some_and(|it| it >= MIN_KEY_VALUES);
+            let is_open = path.equal.is_empty() && path.bounds.len() == 1 && !is_ordered;
+            if !is_open || !pairs.iter().any(|(key, _)| is_varied(key)) {
+                return None;
+            }
+        }
+        self.optional_side(item, pairs, order, used, is_indexed)
     }
 
     /// Returns a hash table that can replace the repeated reads of an item, with rows in an order.

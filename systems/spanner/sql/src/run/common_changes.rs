@@ -1,8 +1,9 @@
 //! INSERT, UPDATE and DELETE inside WITH.
 //!
-//! All parts of the statement read the state from before it. So each computes its changes in the
-//! order of the text, and all are applied at the end. Only ON CONFLICT must see the earlier changes
-//! of its table. Those are applied before it, and a later scan of that table is refused.
+//! All parts of the statement read the state from before it. So each computes its changes, and all
+//! are applied at the end. As in PostgreSQL, the parts that are read come first, then the statement
+//! itself, and then the others from the last to the first. Only ON CONFLICT must see the earlier
+//! changes of its table. Those are applied before it, and a later scan of that table is refused.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use bytes::Bytes;
 use spanner_values::{Error, Result, Row};
 
 use super::{Context, Operator, RowChange};
-use crate::bind::{Change, CommonChange};
+use crate::bind::{Action, Change, CommonChange};
 use crate::catalog::Table;
 
 /// The changes that the parts of a statement have computed so far.
@@ -33,6 +34,10 @@ impl Computed {
         self.keys.contains(key)
     }
 
+    fn note_keys(&mut self, rows: &[RowChange]) {
+        self.keys.extend(rows.iter().flat_map(|it| &it.old).map(|(key, _)| key.clone()));
+    }
+
     /// Fails if a scan of a table would see the statement's own writes.
     pub fn check_unwritten(&self, table: &Table) -> Result<()> {
         if self.parts.iter().any(|it| it.is_applied && it.change.rules.table.oid == table.oid) {
@@ -51,9 +56,10 @@ impl Operator {
         with: &[CommonChange],
         context: &mut Context,
     ) -> Result<()> {
-        context.compute_parts(with).await?;
+        context.compute_parts(with, true).await?;
         self.output = self.inputs[0].collect(context, usize::MAX).await?.into();
         self.is_done = true;
+        context.compute_parts(with, false).await?;
         let parts = context.apply_parts().await?;
         context.enforce_parts(parts).await
     }
@@ -65,12 +71,32 @@ impl Context {
         &mut self,
         change: &Change,
     ) -> Result<(usize, Vec<Row>)> {
-        self.compute_parts(&change.with).await?;
+        self.compute_parts(&change.with, true).await?;
         let (rows, returned) = self.compute(change).await?;
-        let parts = self.apply_parts().await?;
+        let is_own_upsert = |it: &CommonChange| {
+            matches!(it.change.action, Action::Insert(_, Some(_)))
+                && it.change.rules.table.oid == change.rules.table.oid
+        };
+        if change.with.iter().any(|it| !it.is_read && is_own_upsert(it)) {
+            return Err(Error::unsupported(
+                "an unread ON CONFLICT in WITH on the statement's table",
+            ));
+        }
+        let earlier = self.frame.kept.computed.parts.len();
+        self.frame.kept.computed.note_keys(&rows);
+        self.compute_parts(&change.with, false).await?;
+        let mut parts = std::mem::take(&mut self.frame.kept.computed).parts;
+        let mut later = parts.split_off(earlier);
+        for part in &mut parts {
+            self.apply_part(part).await?;
+        }
         self.apply(&change.rules, &rows, false).await?;
+        for part in &mut later {
+            self.apply_part(part).await?;
+        }
         self.enforce_parts(parts).await?;
         self.enforce(&change.rules, &rows).await?;
+        self.enforce_parts(later).await?;
         Ok((rows.len(), returned))
     }
 
@@ -86,12 +112,17 @@ impl Context {
         Ok(())
     }
 
-    async fn compute_parts(&mut self, with: &[CommonChange]) -> Result<()> {
-        for CommonChange { slot, change } in with {
+    /// Computes the parts that are read, or the others.
+    async fn compute_parts(&mut self, with: &[CommonChange], are_read: bool) -> Result<()> {
+        let mut chosen = Vec::from_iter(with.iter().filter(|it| it.is_read == are_read));
+        if !are_read {
+            chosen.reverse();
+        }
+        for CommonChange { slot, change, .. } in chosen {
             let (rows, returned) = self.compute(change).await?;
             self.frame.tables.insert(*slot, (returned, None));
             let computed = &mut self.frame.kept.computed;
-            computed.keys.extend(rows.iter().flat_map(|it| &it.old).map(|(key, _)| key.clone()));
+            computed.note_keys(&rows);
             computed.parts.push(Part { change: change.clone(), rows, is_applied: false });
         }
         Ok(())

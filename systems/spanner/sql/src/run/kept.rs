@@ -14,7 +14,7 @@ use super::hash_table::HashTable;
 use super::subquery::{Results, RowSet};
 use super::{Context, Operator};
 use crate::plan::{HashSide, Plan, Profile};
-use crate::store::Mode;
+use crate::store::{Isolation, Mode};
 
 /// An optional hash table is given up when its statement holds more than this part of its limit.
 const MEMORY_DIVISOR: usize = 2;
@@ -131,11 +131,14 @@ impl Context {
         Ok(table)
     }
 
-    /// Notes reads that an optional hash table would have spared. Without an index, their cost is
-    /// hidden at the replicas, so each doubles the allowance.
+    /// Notes reads that an optional hash table would have spared. The cost of a whole scan
+    /// is hidden at the replicas, so each one at least doubles the allowance.
     pub(super) fn earn(&mut self, side: &HashSide, work: usize) {
-        if side.is_indexed && self.transaction.mode == Mode::Locking {
-            // The build would lock rows that the statement does not need.
+        let may_lock_later = self.transaction.isolation == Isolation::Serializable
+            && !self.is_single
+            && !self.is_read_only;
+        if side.is_indexed && (may_lock_later || self.transaction.mode == Mode::Locking) {
+            // The transaction would lock rows that the statement does not need.
             return;
         }
         let begin = || {
@@ -147,7 +150,8 @@ impl Context {
         if let (_, Stage::Building(build)) =
             self.frame.kept.tables.entry(address(side)).or_insert_with(begin)
         {
-            let gain = if side.is_indexed { work } else { build.earned.max(page_rows) };
+            let gain =
+                if side.is_whole_scan() { work.max(build.earned).max(page_rows) } else { work };
             build.earned = build.earned.saturating_add(gain);
         }
     }

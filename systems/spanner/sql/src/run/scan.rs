@@ -177,7 +177,10 @@ impl Context {
         let mut prefixes =
             vec![index_prefix(scan.table.oid, path.index.as_ref().map_or(0, |it| it.number))];
         for wanted in &path.equal {
-            let values = self.key_values(wanted, row).await?;
+            let values = match self.key_values(wanted, row).await {
+                Err(error) if error.code.starts_with("22") && self.is_ruled_out(scan) => Vec::new(),
+                values => values?,
+            };
             let longer = |prefix: &Vec<u8>| {
                 values.iter().map(|value| extended(prefix, value)).collect::<Vec<_>>()
             };
@@ -197,6 +200,12 @@ impl Context {
         let cursor =
             |it: &Vec<u8>| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone());
         Ok(prefixes.iter().map(cursor).collect())
+    }
+
+    /// Returns whether a term that reads no column rejects all rows of a scan.
+    fn is_ruled_out(&self, scan: &Scan) -> bool {
+        let mut guards = scan.terms.iter().filter(|term| term.columns().is_empty());
+        guards.any(|term| self.attempt(term, &[], &[]).is_ok_and(|value| !value.is_true()))
     }
 
     /// Returns the values of one key in their order.

@@ -28,8 +28,12 @@ impl Operator {
         }
         let Some(chain) = &mut self.chain else {
             let work = context.frame.kept.work;
+            let tested = self.inputs[0].count;
             self.output = self.pull(context, want).await?.into();
-            if side.is_indexed || !self.has_started {
+            if !matches!(*side.plan, Plan::Scan(_)) {
+                // The input is a filter, which counts the rows that it tests.
+                context.earn(side, self.inputs[0].count - tested);
+            } else if side.is_indexed || !self.has_started {
                 context.earn(side, context.frame.kept.work - work);
             }
             return Ok(());

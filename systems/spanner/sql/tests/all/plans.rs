@@ -159,6 +159,17 @@ fn subqueries_use_an_index_in_batches_and_stop_early() {
 }
 
 #[test]
+fn no_hash_table_replaces_a_narrower_index_or_an_endless_source() {
+    let mut shop = Shop::open(Limits::default());
+    shop.run("create index on customer (town, code); analyze");
+    let near = "customer a join customer b on b.town = a.town and b.code between a.code and a.code";
+    assert!(!shop.run(&format!("explain analyze select from {near}")).contains("Hash"));
+    let endless = "with recursive r (n) as (select 1 union all select n + 1 from r) \
+        select count(*) from sale where id < 30 and exists (select from r where n = id)";
+    assert_eq!(shop.run(endless), "29");
+}
+
+#[test]
 fn a_hash_table_that_does_not_fit_is_given_up() {
     let mut shop = Shop::open(Limits::default());
     let small =
@@ -251,11 +262,18 @@ Delete on customer
 }
 
 #[test]
+fn equal_outputs_in_grouping_sets_are_refused() {
+    let mut session = connect(&Database::new(Arc::new(MemoryMap::default()), Limits::default()));
+    let text = "select g a, g b from generate_series(1, 3) g group by a, rollup (b)";
+    assert_eq!(run(&mut session, text), "ERROR:  0A000");
+}
+
+#[test]
 fn a_read_that_would_see_a_change_of_its_own_statement_is_refused() {
     let mut shop = Shop::open(Limits::default());
-    let text = "with d as (delete from sale where id = 1), \
-        i as (insert into sale values (1) on conflict do nothing) \
-        select price from sale where id = 1";
+    let text = "with d as (delete from sale where id = 1 returning id), \
+        i as (insert into sale table d on conflict do nothing returning id) \
+        select price from sale join i using (id)";
     assert_eq!(shop.run(text), "ERROR:  0A000");
     assert_eq!(shop.run("select price from sale where id = 1"), "7");
 }
