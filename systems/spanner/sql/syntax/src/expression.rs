@@ -101,9 +101,6 @@ impl Parser<'_> {
             LIKE => self.membership(left)?,
             AT if self.eat("at time zone") => call("timezone", vec![self.above(AT)?, left]),
             AT => self.collation().map(|()| left)?,
-            CAST if is_array_input(&left) && self.eat(":: regproc") => {
-                Expr::Cast(Expr::String("array_in".into()).into(), (Type::Text, -1))
-            }
             CAST if self.eat("::") => self.cast_of(left)?,
             CAST if self.is("overlaps") => self.overlaps(left)?,
             CAST => Expr::Subscript([left, self.subscript()?].into()),
@@ -396,7 +393,13 @@ impl Parser<'_> {
         } else if self.is("(") {
             return Ok(Expr::Call(self.call(Name { schema, name, position })?.into()));
         }
-        Ok(Expr::Column(schema, name, position))
+        let qualifier = match (parts.pop(), schema) {
+            (Some(schema), Some(table)) => {
+                Some(format!("{schema}{}{table}", crate::ast::SCHEMA_SEPARATOR))
+            }
+            (_, table) => table,
+        };
+        Ok(Expr::Column(qualifier, name, position))
     }
 
     pub fn call(&mut self, name: Name) -> Result<Call> {
@@ -489,9 +492,4 @@ fn call(name: &str, arguments: Vec<Expr>) -> Expr {
         Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }
             .into(),
     )
-}
-
-/// Drivers tell arrays by this function in `pg_type`, whose `typinput` is its name as text.
-fn is_array_input(expr: &Expr) -> bool {
-    matches!(expr, Expr::Literal(name, _) if name.trim_start_matches("pg_catalog.") == "array_in")
 }
