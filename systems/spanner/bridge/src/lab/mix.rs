@@ -227,5 +227,10 @@ fn draw_subjects(random: &mut Random) -> Vec<Subject> {
     use Subject::*;
     let rare = [Table, Reset, Name, PrimaryKey, ColumnName, Type, NotNull, Check, View];
     let common = [Truncation, Index, Column, ForeignKey, Sequence];
-    some(random, &[&rare[..], &common, &common].concat())
+    let mut subjects = some(random, &[&rare[..], &common, &common].concat());
+    if subjects.contains(&View) {
+        // A view follows the rename of its table, but the reference model finds it by that name.
+        subjects.retain(|subject| *subject != Name);
+    }
+    subjects
 }

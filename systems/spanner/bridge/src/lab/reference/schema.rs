@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::state::State;
+use super::state::{State, VIEW_COLUMNS};
 use super::table::{Expected, ForeignKey, Index, IndexName, Rejection, Sequence, Table, require};
 use crate::lab::definition::{Definition, IndexKind, Shape};
 use crate::lab::terms::{Column, NULL, Operand};
@@ -80,7 +80,7 @@ impl State {
                     (child == name && key.columns.contains(&column))
                         || (key.parent == name && key.reference.parent_columns().contains(&column))
                 });
-                require(table.has(column) && table.view.is_none() && !(is_linked && rotates))?;
+                require(table.has(column) && !table.is_in_view(column) && !(is_linked && rotates))?;
                 if rotates {
                     self.edit(name)?.rows.iter_mut().for_each(|row| row.rotate(column));
                 }
@@ -197,6 +197,10 @@ impl State {
 
 impl Table {
     /// Makes a change that concerns no other table.
+    fn is_in_view(&self, column: Column) -> bool {
+        self.view.is_some() && VIEW_COLUMNS.contains(&column)
+    }
+
     fn alter(&mut self, definition: Definition) -> Expected<()> {
         match definition {
             Definition::AddColumn { .. } if self.has(Column::W) => {}
@@ -207,7 +211,7 @@ impl Table {
             }
             Definition::DropColumn(column) if !self.has(column) => {}
             Definition::DropColumn(column) => {
-                require(self.view.is_none())?;
+                require(!self.is_in_view(column))?;
                 self.columns.retain(|it| *it != column);
                 self.fill(column, NULL);
                 self.not_null.retain(|it| *it != column);
@@ -254,7 +258,7 @@ impl Table {
 
     fn rename_column(&mut self, old: Column) -> Expected<()> {
         let new = old.counterpart();
-        require(self.has(old) && !self.has(new) && self.view.is_none())?;
+        require(self.has(old) && !self.has(new) && !self.is_in_view(old))?;
         for row in self.rows.iter_mut().chain([&mut self.defaults]) {
             row.0.swap(old as usize, new as usize);
         }

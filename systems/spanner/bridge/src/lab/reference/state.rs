@@ -9,7 +9,7 @@ use crate::lab::probe::Probe;
 use crate::lab::statement::{Query, Rows};
 use crate::lab::terms::{Column, KEYS, NULL};
 
-const VIEW_COLUMNS: [Column; 3] = [Column::K, Column::U, Column::V];
+pub const VIEW_COLUMNS: [Column; 3] = [Column::K, Column::U, Column::V];
 
 /// The tables that exist, in the order of their creation.
 #[derive(Clone, PartialEq, Hash, Debug, Default)]
