@@ -1,8 +1,9 @@
 //! Advisory locks. Each is a lock of the map, which a transaction of its own holds.
 //!
 //! Such a lock is lost with its leader. So the session confirms its locks before statements and
-//! while it is idle, and ends if one is gone. A commit that writes first locks the *witness* of each
-//! lock, and then confirms. A new holder passes that witness, so no write of the old one follows.
+//! while it is idle, and ends if one is gone. A commit that writes first locks the *witness* of
+//! each lock, and then confirms. A new holder passes that witness, so no write of the old one
+//! follows.
 
 use std::collections::BTreeMap;
 
