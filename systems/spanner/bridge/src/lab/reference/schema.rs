@@ -71,6 +71,7 @@ impl State {
             Definition::DropKey { shape, cascades } => {
                 let is_it = |it: &Index| it.is_constraint() && it.name == Some((name, shape));
                 if table.indexes.iter().any(is_it) {
+                    require(shape.is_some() || table.view.is_none())?;
                     self.drop_index(name, (name, shape), cascades)?;
                 }
             }
@@ -79,7 +80,7 @@ impl State {
                     (child == name && key.columns.contains(&column))
                         || (key.parent == name && key.reference.parent_columns().contains(&column))
                 });
-                require(table.has(column) && !table.shows(column) && !(is_linked && rotates))?;
+                require(table.has(column) && !table.is_in_view(column) && !(is_linked && rotates))?;
                 if rotates {
                     self.edit(name)?.rows.iter_mut().for_each(|row| row.rotate(column));
                 }
@@ -196,6 +197,10 @@ impl State {
 
 impl Table {
     /// Makes a change that concerns no other table.
+    fn is_in_view(&self, column: Column) -> bool {
+        self.view.is_some() && VIEW_COLUMNS.contains(&column)
+    }
+
     fn alter(&mut self, definition: Definition) -> Expected<()> {
         match definition {
             Definition::AddColumn { .. } if self.has(Column::W) => {}
@@ -206,7 +211,7 @@ impl Table {
             }
             Definition::DropColumn(column) if !self.has(column) => {}
             Definition::DropColumn(column) => {
-                require(!self.shows(column))?;
+                require(!self.is_in_view(column))?;
                 self.columns.retain(|it| *it != column);
                 self.fill(column, NULL);
                 self.not_null.retain(|it| *it != column);
@@ -251,14 +256,9 @@ impl Table {
         self.rows.iter_mut().chain([&mut self.defaults]).for_each(|row| row[column] = value);
     }
 
-    /// Returns whether a view reads a column.
-    fn shows(&self, column: Column) -> bool {
-        self.view.is_some() && VIEW_COLUMNS.contains(&column)
-    }
-
     fn rename_column(&mut self, old: Column) -> Expected<()> {
         let new = old.counterpart();
-        require(self.has(old) && !self.has(new) && !self.shows(old))?;
+        require(self.has(old) && !self.has(new) && !self.is_in_view(old))?;
         for row in self.rows.iter_mut().chain([&mut self.defaults]) {
             row.0.swap(old as usize, new as usize);
         }
