@@ -194,14 +194,15 @@ impl Session {
         let is_writable = !self.context.is_read_only;
         let transaction = &mut self.context.transaction;
         transaction.statement_time = None;
+        let is_query = matches!(
+            statement,
+            Statement::Query(_) | Statement::Explain(_) | Statement::CopyOut(..)
+        );
         match statement {
             Statement::Lock(..) => {}
             Statement::Define(..) if is_writable => transaction.begin_defining().await?,
-            Statement::Query(_) | Statement::Explain(_) | Statement::CopyOut(..) => {
-                if !is_single {
-                    transaction.begin_snapshot(may_write).await?;
-                }
-            }
+            _ if is_query && is_single => {}
+            _ if is_query => transaction.begin_snapshot(may_write).await?,
             _ if is_writable => {
                 transaction.begin_snapshot(true).await?;
                 transaction.begin_writing()?;

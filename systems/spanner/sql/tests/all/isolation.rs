@@ -147,13 +147,14 @@ impl Map for RowLocks {
             {
                 return Box::pin(ready(Err(Refusal::Aborted("its leader is gone".into()))));
             }
-            Request::Read { view: View::Locked(locker, _), reads, .. } if locker.is_patient() => {
-                // The keys of advisory locks follow the catalog, before those of all tables.
-                if reads.iter().any(|read| !read.span().start.starts_with(CATALOG_END)) {
-                    let action = self.before_row_lock.lock().unwrap().take();
-                    action.into_iter().for_each(|action| action());
-                    self.locked.lock().unwrap().extend(reads.iter().map(Read::span));
-                }
+            // The keys of advisory locks follow the catalog, before those of all tables.
+            Request::Read { view: View::Locked(locker, _), reads, .. }
+                if locker.is_patient()
+                    && reads.iter().any(|read| !read.span().start.starts_with(CATALOG_END)) =>
+            {
+                let action = self.before_row_lock.lock().unwrap().take();
+                action.into_iter().for_each(|action| action());
+                self.locked.lock().unwrap().extend(reads.iter().map(Read::span));
             }
             Request::Read { view: View::Tried(..) | View::Peeked(..), reads, .. } => {
                 let locked = self.locked.lock().unwrap();
