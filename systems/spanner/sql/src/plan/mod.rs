@@ -31,6 +31,7 @@ pub use access::{Bound, KeyValue, Path, Scan};
 pub use estimate::Estimate;
 pub use explain::{Explanation, Profile, Subject};
 pub use locks::{Conditions, LockedTable, Locking, RowLock};
+pub use rewrite::conjuncts;
 use spanner_syntax::ast::{self, ExplainOptions, JoinKind, SetOperator};
 use spanner_values::{AggregateKind, Expr, Function, Type};
 pub use tree::{Query, Source, Tree};

@@ -38,6 +38,12 @@ impl Computed {
         self.keys.extend(rows.iter().flat_map(|it| &it.old).map(|(key, _)| key.clone()));
     }
 
+    /// Returns the rows that the parts have inserted into a table or updated in it.
+    pub fn new_rows(&self, table: &Table) -> impl Iterator<Item = &Row> {
+        let parts = self.parts.iter().filter(|it| it.change.rules.table.oid == table.oid);
+        parts.flat_map(|part| &part.rows).flat_map(|change| &change.new)
+    }
+
     /// Fails if a scan of a table would see the statement's own writes.
     pub fn check_unwritten(&self, table: &Table) -> Result<()> {
         if self.parts.iter().any(|it| it.is_applied && it.change.rules.table.oid == table.oid) {

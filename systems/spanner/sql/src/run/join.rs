@@ -7,9 +7,9 @@ use spanner_syntax::ast::JoinKind;
 use spanner_values::{Result, Row, Value};
 
 use super::hash_table::HashTable;
-use super::scan::Lookups;
+use super::scan::{Lookups, is_data_error};
 use super::{Context, Operator};
-use crate::plan::{HashSide, Join, Method, Plan};
+use crate::plan::{HashSide, Join, Method, Plan, conjuncts};
 
 #[derive(Default)]
 pub struct JoinState {
@@ -142,7 +142,7 @@ impl JoinState {
             self.pending.push_back((row, chain.unwrap_or(Matches::Rows(Vec::new()))));
         }
         let work = context.frame.kept.work;
-        self.look_up(&join.pair[1], context).await?;
+        self.look_up(join, context).await?;
         if let Some(side) = side {
             context.earn(side, context.frame.kept.work - work);
         }
@@ -150,13 +150,17 @@ impl JoinState {
     }
 
     /// Reads the right rows of the left ones that the hash table has not answered.
-    async fn look_up(&mut self, right: &Plan, context: &mut Context) -> Result<()> {
+    async fn look_up(&mut self, join: &Join, context: &mut Context) -> Result<()> {
+        let right = &*join.pair[1];
         let Plan::Scan(scan) = right else { unreachable!("A lookup reads a table.") };
         let began = context.begin_measuring();
         let mut lookups = Lookups::default();
         for (index, (row, matches)) in self.pending.iter().enumerate() {
             if let Matches::Rows(_) = matches {
-                lookups.add(scan, index, row, context).await?;
+                match lookups.add(scan, index, row, context).await {
+                    Err(error) if is_data_error(&error) && is_ruled_out(join, row, context) => {}
+                    result => result?,
+                }
             }
         }
         let mut count = 0;
@@ -194,6 +198,13 @@ impl JoinState {
             _ => unreachable!("A batch is prepared before its rows are matched."),
         }
     }
+}
+
+/// Returns whether a term of a join that reads only the left row rejects all its matches.
+fn is_ruled_out(join: &Join, left: &Row, context: &Context) -> bool {
+    let terms = join.condition.iter().flat_map(conjuncts);
+    let mut guards = terms.filter(|it| !it.columns().iter().any(|it| join.columns.contains(it)));
+    guards.any(|term| context.attempt(term, left, &[]).is_ok_and(|value| !value.is_true()))
 }
 
 fn hash_side(join: &Join) -> Option<&HashSide> {

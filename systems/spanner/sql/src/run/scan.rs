@@ -6,7 +6,7 @@ use bytes::Bytes;
 use spanner_keys::Span;
 use spanner_syntax::ast::{LockStrength, LockWait};
 use spanner_values::stored::{ABSENT, decode_row, encode_key};
-use spanner_values::{Comparison, Expr, Result, Row, Value, error, like_prefix};
+use spanner_values::{Comparison, Error, Expr, Result, Row, Value, error, like_prefix};
 
 use super::{Context, Operator};
 use crate::catalog::index_prefix;
@@ -178,7 +178,7 @@ impl Context {
             vec![index_prefix(scan.table.oid, path.index.as_ref().map_or(0, |it| it.number))];
         for wanted in &path.equal {
             let values = match self.key_values(wanted, row).await {
-                Err(error) if error.code.starts_with("22") && self.is_ruled_out(scan) => Vec::new(),
+                Err(error) if is_data_error(&error) && self.is_ruled_out(scan) => Vec::new(),
                 values => values?,
             };
             let longer = |prefix: &Vec<u8>| {
@@ -311,6 +311,11 @@ impl Context {
         }
         Ok(())
     }
+}
+
+/// Returns whether an error is due to a value, such as a failed cast or a division by zero.
+pub(super) fn is_data_error(error: &Error) -> bool {
+    error.code.starts_with("22")
 }
 
 fn extended(prefix: &[u8], value: &Value) -> Vec<u8> {

@@ -439,8 +439,13 @@ impl Context {
             keys.extend(self.claims(rules, conflict, row)?);
         }
         let mut stored = self.lock_claims(keys, !conflict.assignments.is_empty()).await?;
-        let (mut taken, mut changes, width) =
-            (HashSet::new(), Vec::new(), rules.table.columns.len());
+        // These are the claims of the rows that the statement has written, also inside its WITH.
+        let mut taken = HashSet::new();
+        for row in self.frame.kept.computed.new_rows(&rules.table) {
+            taken.extend(self.claims(rules, conflict, row)?);
+        }
+        let mut changes = Vec::new();
+        let width = rules.table.columns.len();
         for row in rows {
             self.tick(1).await?;
             let claims = self.claims(rules, conflict, &row)?;

@@ -23,6 +23,10 @@ fn adds_data(statement: &Statement) -> bool {
     match statement {
         Statement::Change(change) => adds_rows(change) || change.with.iter().any(has_new_rows),
         Statement::ChangingQuery(query) => query.with.iter().any(has_new_rows),
+        Statement::Explain(inner) => match &**inner {
+            Statement::Explained(options, inner) => options.analyzes && adds_data(inner),
+            _ => false,
+        },
         Statement::CopyIn(..) => true,
         Statement::Define(_, definition) => match &**definition {
             Definition::Alone(inner) => !matches!(**inner, Definition::Drop { .. }),

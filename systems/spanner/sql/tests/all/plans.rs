@@ -1,7 +1,7 @@
 //! The work of plans, in the calls that they make and the rows that those return.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use spanner_keys::{Refusal, Request, Response, Timestamp};
@@ -20,6 +20,7 @@ struct CountingMap {
     rows: AtomicUsize,
     /// The calls that take a lock or write.
     intrusions: AtomicUsize,
+    is_full: AtomicBool,
 }
 
 struct Shop {
@@ -43,6 +44,10 @@ impl Map for CountingMap {
 
     fn abort(&self, number: u64) {
         self.inner.abort(number);
+    }
+
+    fn lack_of_room(&self) -> Option<String> {
+        self.is_full.load(SeqCst).then(|| "the disk is full".into())
     }
 
     fn now(&self) -> Timestamp {
@@ -276,4 +281,68 @@ fn a_read_that_would_see_a_change_of_its_own_statement_is_refused() {
         select price from sale join i using (id)";
     assert_eq!(shop.run(text), "ERROR:  0A000");
     assert_eq!(shop.run("select price from sale where id = 1"), "7");
+}
+
+#[test]
+fn no_hash_table_widens_the_reads_of_a_serializable_transaction() {
+    let mut shop = Shop::open(Limits::default());
+    let mut other = connect(&shop.database);
+    shop.run("create table town (id int primary key, size int)");
+    shop.run("insert into town select g, 0 from generate_series(0, 7) g; analyze");
+    let query = "select count((select size from town t where t.id = c.town)) from customer c";
+    assert!(shop.run(&format!("explain analyze {query}")).contains("Hash"));
+    shop.run("begin");
+    assert_eq!(shop.run(query), "1000");
+    assert_eq!(run(&mut other, "update town set size = 1 where id = 7"), "UPDATE 1");
+    assert_eq!(shop.run("update sale set price = 0 where id = 1; commit"), "UPDATE 1\nCOMMIT");
+}
+
+/// Statements that add rows although they begin like queries or deletions.
+const HIDDEN_WRITES: [&str; 6] = [
+    "explain analyze insert into sale values (0)",
+    "explain (analyze, format json) update sale set price = 0 where id = 1",
+    "with i as (insert into sale values (0)) select 1",
+    "with i as (insert into sale values (0)) delete from sale where id = 1",
+    "explain analyze with i as (insert into sale values (0)) select 1",
+    "explain analyze with i as (insert into sale values (0)) delete from sale where id = 1",
+];
+
+#[test]
+fn a_full_disk_stops_the_writes_inside_explain_and_with() {
+    let mut shop = Shop::open(Limits::default());
+    shop.map.is_full.store(true, SeqCst);
+    for text in HIDDEN_WRITES {
+        assert_eq!(shop.run(text), "ERROR:  53100", "{text}");
+    }
+    for text in [
+        "explain insert into sale values (0)",
+        "explain (analyze off) insert into sale values (0)",
+        "explain analyze delete from sale where id = 1",
+        "with d as (delete from sale where id = 2) select 1",
+    ] {
+        assert!(!shop.run(text).contains("ERROR"), "{text}");
+    }
+    assert_eq!(shop.run("select min(id) from sale"), "3");
+}
+
+#[test]
+fn a_read_only_transaction_stops_the_writes_inside_explain_and_with() {
+    let mut shop = Shop::open(Limits::default());
+    shop.run("set default_transaction_read_only = on");
+    for text in HIDDEN_WRITES {
+        assert_eq!(shop.run(text), "ERROR:  25006", "{text}");
+        shop.run("begin read only");
+        assert_eq!(shop.run(text), "ERROR:  25006", "{text}");
+        shop.run("rollback");
+    }
+    assert!(shop.run("explain insert into sale values (0)").starts_with("Insert on sale"));
+}
+
+/// PostgreSQL fails here, unless it can leave the join out.
+#[test]
+fn a_lookup_needs_no_key_for_a_row_that_its_left_join_rejects() {
+    let mut shop = Shop::open(Limits::default());
+    let text = "select c.id, s.id from customer c \
+        left join sale s on c.town > 0 and s.id = 8 / c.town where c.id in (4, 5) order by 1";
+    assert_eq!(shop.run(text), "4|2\n5|NULL");
 }
