@@ -1,6 +1,7 @@
 //! Starts sessions: finds the database and the role of a login, and their stored settings.
 //!
-//! A user who has no role acts as `postgres`. The node has authenticated that user by other means.
+//! A user who has never had a role acts as `postgres`. The node has authenticated that user by
+//! other means.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crate::catalog::{
     ALL_DATABASES, Catalog, Class, FIRST_DATABASE, Kind, Namespace, Object, SUPERUSER, Securable,
     privilege,
 };
-use crate::login::Login;
+use crate::login::{INVALID_AUTHORIZATION, Login};
 use crate::settings::{Settings, Source};
 use crate::store::Transaction;
 use crate::{Database, Session};
@@ -22,29 +23,30 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// The time after which it uses the node's copy instead, if that has nothing that concerns logins.
 const SHORT_PATIENCE: Duration = Duration::from_secs(1);
 
-const INVALID_AUTHORIZATION: &str = "28000";
 const CANNOT_CONNECT_NOW: &str = "57P03";
 
 /// The roles and databases at one time, against which a login is both authenticated and started.
 pub struct Accounts {
     database: Database,
     catalog: Arc<Catalog>,
+    /// Whether the catalog was unreachable, so that roles may be missing from this copy.
+    is_fallback: bool,
 }
 
 impl Database {
     /// Starts a session with the parameters of a StartupMessage. It knows only the databases and
     /// roles that this node has seen, unlike one from [`Self::accounts`].
     pub fn connect(&self, parameters: &[(String, String)]) -> Result<Session> {
-        Accounts { database: self.clone(), catalog: self.snapshot().catalog }.connect(parameters)
+        let catalog = self.snapshot().catalog;
+        Accounts { database: self.clone(), catalog, is_fallback: false }.connect(parameters)
     }
 
-    /// Returns the current roles and databases, for a user who asks for a database.
-    pub async fn accounts(&self, user: &str, database: &str) -> Result<Accounts> {
+    /// Returns the current roles and databases, for a login to a database.
+    pub async fn accounts(&self, database: &str) -> Result<Accounts> {
         let mut reader = Transaction::new(self, &self.new_signal());
         let has_copy = reader.snapshot.known > Timestamp::default();
         let is_plain = reader.snapshot.catalog.objects == Catalog::default().objects
-            && reader.snapshot.catalog.object_name(FIRST_DATABASE) == database
-            && (has_copy || reader.snapshot.catalog.object_name(SUPERUSER) == user);
+            && reader.snapshot.catalog.object_name(FIRST_DATABASE) == database;
         let patience = if is_plain && has_copy { SHORT_PATIENCE } else { PATIENCE };
         reader.deadline = Some(Timestamp(self.map.now().0 + patience.as_micros() as u64));
         match reader.revalidate().await {
@@ -52,7 +54,11 @@ impl Database {
                 let message = "this node cannot read the catalog: try another";
                 Err(Error::new(CANNOT_CONNECT_NOW, message).with_detail(error.message.clone()))
             }
-            _ => Ok(Accounts { database: self.clone(), catalog: reader.snapshot.catalog.clone() }),
+            outcome => Ok(Accounts {
+                database: self.clone(),
+                catalog: reader.snapshot.catalog.clone(),
+                is_fallback: outcome.is_err(),
+            }),
         }
     }
 }
@@ -74,6 +80,10 @@ impl Accounts {
         if role.and_then(Object::role).is_some_and(|it| !it.logs_in) {
             let message = format!("role \"{user}\" is not permitted to log in");
             return Err(Error::new(INVALID_AUTHORIZATION, message));
+        } else if catalog.object_named(Class::FormerRole, user).is_some() {
+            let message = format!("role \"{user}\" does not exist");
+            return Err(Error::new(INVALID_AUTHORIZATION, message)
+                .with_hint("It was dropped or renamed. Create it again."));
         }
         let Some(database) = catalog.object_named(Class::Database, settings.database()) else {
             fail!(UNDEFINED_DATABASE, "database \"{}\" does not exist", settings.database());
@@ -87,6 +97,7 @@ impl Accounts {
         let login = Login { database: database.oid, role: oid, ..Login::default() };
         let mut session = Session::new(&self.database.with_login(login), settings);
         session.check_first_role()?;
+        session.is_login_unconfirmed = self.is_fallback && role.is_none();
         Ok(session)
     }
 }

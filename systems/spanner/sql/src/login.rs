@@ -4,6 +4,8 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::catalog::{FIRST_DATABASE, SUPERUSER};
 
+pub const INVALID_AUTHORIZATION: &str = "28000";
+
 /// The OIDs that the names of a login had when it began. They stay, even if their objects go.
 pub struct Login {
     pub database: u32,

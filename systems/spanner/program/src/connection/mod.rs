@@ -82,7 +82,7 @@ pub async fn serve(
             let login = async {
                 refusal.map_or(Ok(()), |error| Err(End::Fatal(error)))?;
                 front.check_health().await.map_err(End::Fatal)?;
-                let accounts = front.database.accounts(&startup.user, &startup.database);
+                let accounts = front.database.accounts(&startup.database);
                 let accounts = accounts.await.map_err(End::Fatal)?;
                 login::log_in(&startup, &flags.access, &accounts, &input, &mut output).await?;
                 Ok(accounts)

@@ -3,6 +3,7 @@
 
 use std::fs;
 
+use synod_spanner::protocol::backend::VERSION;
 use testkit::{Running, free_ports};
 
 use crate::client::Client;
@@ -53,6 +54,33 @@ fn a_view_whose_literals_were_not_fixed_gives_one_answer_or_none() {
         client.rows("SELECT * FROM total; RESET timezone; SELECT n FROM total"),
         "0|origin 0"
     );
+}
+
+/// `samples/catalog-3.sql` has made these definitions, whose formats have the versions 2 and 3.
+#[test]
+fn the_catalog_of_format_3_is_restored() {
+    let cluster = cluster(1, &[]);
+    let (file, into) = (format!("{SAMPLES}/catalog-3.backup"), cluster.peer_endpoint(0));
+    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
+    let mut client = Client::new(&cluster.endpoint(0));
+    let insert = "INSERT INTO shop.items (size) VALUES ('small') RETURNING id > 1, doubled";
+    assert_eq!(client.rows(insert), "t|10");
+    assert!(client.query(insert).responses().ends_with("E:23505 Z:I"));
+    assert_eq!(client.query("UPDATE shop.items SET price = 0").responses(), "E:23514 Z:I");
+    let facts = "SELECT obj_description('shop.items'::regclass) = 'for sale', \
+        uuid_generate_v4() IS NULL";
+    assert_eq!(client.rows(facts), "t|f");
+
+    let log_in = |user, database| {
+        let mut client = Client::open(&cluster.endpoint(0));
+        (client.start(VERSION, &["user", user, "database", database]).responses(), client)
+    };
+    let (_, mut clerk) = log_in("clerk", "postgres");
+    assert_eq!(clerk.rows("TABLE shop.large"), "1|large|7|14");
+    assert_eq!(clerk.query("TABLE shop.items").responses(), "E:42501 Z:I");
+    let is_weaker = "SELECT current_setting('transaction_isolation') = 'read committed'";
+    assert_eq!(log_in("clerk", "other").1.rows(is_weaker), "t");
+    assert_eq!(log_in("former", "postgres").0, "R:0 E:28000 closed");
 }
 
 fn check(mut client: Client) {

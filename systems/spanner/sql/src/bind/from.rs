@@ -183,7 +183,10 @@ impl Binder<'_> {
                 "a reference to \"{}\" before its definition",
                 name.name
             )));
-        } else if let Some(table) = system::find(name.schema.as_deref(), &name.name) {
+        } else if let Some(table) = self.names.system_table(name) {
+            if self.literals.is_some() && self.names.stored().system_table(name).is_none() {
+                return Err(Error::unsupported("this name without its schema in a view"));
+            }
             return self.system_table(table, alias);
         }
         let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {

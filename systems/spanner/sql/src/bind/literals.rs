@@ -69,6 +69,9 @@ impl Literals {
     /// Returns the text as it is stored: with the names of `stored`, and with each date, time and
     /// interval in a form that [`parse_frozen`] reads as the session's environment does.
     pub fn freeze(&self, text: &str, stored: &Arc<Namespace>, own: &Environment) -> Result<String> {
+        for (ty, _) in self.by_start.values().flat_map(|it| &it.conversions) {
+            check_stored_constant(*ty)?;
+        }
         // Only this style changes the input of an interval.
         let is_standard = own.styles.interval == IntervalStyle::SqlStandard;
         let environment = Environment { names: stored.clone(), ..own.with_default_styles() };
@@ -158,6 +161,14 @@ impl NameUse {
         }
         Some((start..end, new))
     }
+}
+
+/// Fails unless a stored text may have a constant of a type. No text follows the name of a role.
+pub fn check_stored_constant(ty: Type) -> Result<()> {
+    if ty.element().unwrap_or(ty) == Type::Regrole {
+        return Err(Error::unsupported("a constant of the type regrole in a definition"));
+    }
+    Ok(())
 }
 
 /// Appends a text, after a space if two names would touch.

@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 pub use change::{Action, Change, Conflict};
 pub use common_changes::CommonChange;
-pub use literals::{Literals, neutral_environment};
+pub use literals::{Literals, check_stored_constant, neutral_environment};
 pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
@@ -327,11 +327,12 @@ impl<'a> Binder<'a> {
 
     /// Finds a column in the innermost query that has it.
     fn column(&mut self, table: Option<&str>, name: &str, position: u32) -> Result<Field> {
-        let (schema, table) = match table.and_then(|it| it.split_once(ast::SCHEMA_SEPARATOR)) {
-            Some((schema, table)) => (Some(schema), Some(table)),
-            None => (None, table),
-        };
-        if let Some(field) = self.table_oid(table, name) {
+        let (schema, table) = table.map(split_qualifier).unzip();
+        let schema = schema.flatten();
+        let mut innermost = self.levels.last().into_iter().flat_map(|it| &it.tables);
+        let is_innermost = schema.is_none()
+            || innermost.any(|it| Some(&*it.0) == table && self.is_in_schema(&it.1, schema));
+        if is_innermost && let Some(field) = self.table_oid(table, name) {
             return Ok(field);
         }
         for depth in (0..self.levels.len()).rev() {
@@ -374,6 +375,19 @@ impl<'a> Binder<'a> {
         })
     }
 
+    /// Returns the depth and the fields of the innermost table that a qualifier means.
+    fn find_table(&self, qualifier: &str) -> Result<(usize, Vec<Field>)> {
+        let (schema, name) = split_qualifier(qualifier);
+        for (depth, level) in self.levels.iter().enumerate().rev() {
+            if let Some((_, fields)) = level.tables.iter().find(|it| it.0 == name)
+                && self.is_in_schema(fields, schema)
+            {
+                return Ok((depth, fields.clone()));
+            }
+        }
+        Err(error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{name}\""))
+    }
+
     /// Returns whether the table with these fields is in a schema, if a name has one.
     fn is_in_schema(&self, fields: &[Field], schema: Option<&str>) -> bool {
         let Some(schema) = schema else { return true };
@@ -381,10 +395,13 @@ impl<'a> Binder<'a> {
         if self.names.scope.is_stored && ["pg_catalog", "information_schema"].contains(&schema) {
             return true;
         }
-        match fields.first().and_then(|it| self.catalog.relations.get(&it.origin.0)) {
-            Some(own) => {
-                self.names.schema(schema).is_some_and(|it| it.oid == own.properties().schema)
-            }
+        let oid = fields.first().map_or(0, |it| it.origin.0);
+        let mut own = self.catalog.relations.get(&oid).map(Relation::properties);
+        if !self.names.scope.is_stored {
+            own = own.or_else(|| Some(&crate::system::with_oid(oid)?.properties));
+        }
+        match own {
+            Some(own) => self.names.schema(schema).is_some_and(|it| it.oid == own.schema),
             None => ["public", "pg_catalog", "information_schema"].contains(&schema),
         }
     }
@@ -426,5 +443,13 @@ impl Typed {
 impl Field {
     pub fn new(name: &str, value: Typed) -> Field {
         Field { name: name.into(), value, origin: (0, 0) }
+    }
+}
+
+/// Returns the schema and the table in the qualifier of a column.
+fn split_qualifier(qualifier: &str) -> (Option<&str>, &str) {
+    match qualifier.split_once(ast::SCHEMA_SEPARATOR) {
+        Some((schema, table)) => (Some(schema), table),
+        None => (None, qualifier),
     }
 }

@@ -15,6 +15,14 @@ use super::stored::Catalog;
 /// The name that stands for the session's temporary schema.
 pub const TEMPORARY_SCHEMA: &str = "pg_temp";
 
+/// The system tables that hide a relation with their name. Earlier releases let users take the
+/// names of all others, so those yield. The list never grows.
+const HIDING_TABLES: &str = "pg_am pg_attrdef pg_attribute pg_auth_members pg_class pg_collation \
+    pg_constraint pg_database pg_depend pg_description pg_enum pg_extension pg_index pg_indexes \
+    pg_inherits pg_namespace pg_opclass pg_partitioned_table pg_policy pg_proc pg_publication \
+    pg_publication_namespace pg_publication_rel pg_range pg_roles pg_sequence pg_settings \
+    pg_statistic_ext pg_tables pg_tablespace pg_trigger pg_type pg_views";
+
 /// The facts of a session on which the meaning of a name depends. Equal ones can share a plan.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Scope {
@@ -78,8 +86,14 @@ impl Namespace {
 
     /// Returns the relation that has a name, or has an index with it, and the name's own OID.
     pub fn find(&self, name: &Name) -> Result<(&Relation, u32)> {
-        self.search(name, |schema| self.catalog.lookup(schema, &name.name))?
-            .ok_or_else(|| undefined(name))
+        let is_hiding = || HIDING_TABLES.split(' ').any(|it| it == name.name);
+        let find = |schema| {
+            if schema == PG_CATALOG && name.name.starts_with("pg_") && is_hiding() {
+                return Some(Err(Error::unsupported("this statement on a system table")));
+            }
+            self.catalog.lookup(schema, &name.name).map(Ok)
+        };
+        self.search(name, find)?.unwrap_or_else(|| Err(undefined(name)))
     }
 
     pub fn find_table(&self, name: &Name) -> Result<&Arc<Table>> {
@@ -145,6 +159,7 @@ impl Namespace {
     pub fn objects(&self) -> impl Iterator<Item = &Arc<Object>> {
         self.catalog.objects.values().filter(|it| match it.class() {
             Class::Database | Class::Role => true,
+            Class::FormerRole => false,
             Class::Schema(_) => self.has_schema(it.oid),
             Class::Extension(database) => database == self.scope.database,
             Class::Type(schema) => self.has_schema(schema),

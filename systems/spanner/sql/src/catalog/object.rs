@@ -30,12 +30,23 @@ pub struct Object {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub enum Kind {
-    Database { settings: Vec<Setting> },
+    Database {
+        settings: Vec<Setting>,
+    },
     Role(Role),
-    Schema { database: u32, is_temporary: bool },
+    Schema {
+        database: u32,
+        is_temporary: bool,
+    },
     Enum(Enumeration),
     Domain(Domain),
-    Extension { database: u32, version: String },
+    Extension {
+        database: u32,
+        version: String,
+    },
+    /// The name of a role that was dropped or renamed. Without it, a user with that name would
+    /// count as one who has never had a role, and so have every right.
+    FormerRole,
 }
 
 /// The objects among which a name is unique, with the OID of their database or schema.
@@ -43,6 +54,7 @@ pub enum Kind {
 pub enum Class {
     Database,
     Role,
+    FormerRole,
     Schema(u32),
     Extension(u32),
     Type(u32),
@@ -130,6 +142,7 @@ impl Object {
         match &self.kind {
             Kind::Database { .. } => Class::Database,
             Kind::Role(_) => Class::Role,
+            Kind::FormerRole => Class::FormerRole,
             Kind::Schema { database, .. } => Class::Schema(*database),
             Kind::Extension { database, .. } => Class::Extension(*database),
             Kind::Enum(_) | Kind::Domain(_) => Class::Type(self.properties.schema),
@@ -191,7 +204,7 @@ impl Class {
     pub fn noun(self) -> &'static str {
         match self {
             Class::Database => "database",
-            Class::Role => "role",
+            Class::Role | Class::FormerRole => "role",
             Class::Schema(_) => "schema",
             Class::Extension(_) => "extension",
             Class::Type(_) => "type",

@@ -5,7 +5,7 @@ use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
 use crate::bind::{Binder, Field};
-use crate::catalog::{Column, Relation, Table, privilege};
+use crate::catalog::{Catalog, Column, Relation, Table, privilege};
 use crate::run::{Context, RowChange};
 
 /// PostgreSQL's limit, which also counts dropped columns.
@@ -59,10 +59,12 @@ impl Context {
     ) -> Result<Option<usize>> {
         let Some(place) = self.free_place(&new.name, new.is_optional)? else { return Ok(None) };
         let mut columns = Vec::new();
+        let mut domains = Vec::new();
         let mut plan = |binder: &mut Binder| {
             let bound = binder.settled_query(&new.query)?;
             columns = columns_of(&bound.fields, &new.columns)?;
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
+            domains = Vec::from_iter(bound.fields.iter().map(|it| domain_of(binder.catalog, it)));
             binder.plan(bound.query)
         };
         let mut changes = Vec::new();
@@ -76,6 +78,14 @@ impl Context {
         new.parts.iter().try_for_each(|part| self.set_table_option(oid, part))?;
         let rules = self.rules(&self.table(oid)?)?;
         self.apply(&rules, &changes, false).await?;
+        // The domains come after the rows, since an outer join can give any of them a NULL.
+        if domains.iter().any(Option::is_some) {
+            self.edit_table(oid, |table| {
+                for (column, domain) in table.columns.iter_mut().zip(domains) {
+                    column.domain = domain;
+                }
+            })?;
+        }
         Ok(new.has_data.then_some(changes.len()))
     }
 
@@ -245,4 +255,11 @@ pub(super) fn columns_of(fields: &[Field], names: &[String]) -> Result<Vec<Colum
         columns.push(Column::new(name, field.value.ty, field.value.modifier));
     }
     Ok(columns)
+}
+
+/// Returns the domain of the stored column that a field repeats.
+fn domain_of(catalog: &Catalog, field: &Field) -> Option<u32> {
+    let (oid, number) = field.origin;
+    let place = usize::try_from(number - 1).ok()?;
+    catalog.table(oid).ok()?.columns.get(place)?.domain
 }

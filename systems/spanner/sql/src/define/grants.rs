@@ -86,7 +86,7 @@ impl Context {
             }
             let (kind, noun) = (object.securable(), object.noun());
             return Ok(vec![Target { oid: object.oid, kind, noun, name: object.name }]);
-        } else if crate::system::find(name.schema.as_deref(), &name.name).is_some() {
+        } else if names.system_table(name).is_some() {
             return Err(Error::unsupported("a grant on a table of the system"));
         }
         let (relation, own) = names.find(name)?;

@@ -26,7 +26,7 @@ use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
 use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
-use crate::bind::{Binder, Rules};
+use crate::bind::{Binder, Rules, check_stored_constant};
 use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
 use crate::store::{Cursor, Entry, PAGE_ROWS, listing_conflict, prefix_span, refusal_error};
@@ -47,6 +47,7 @@ impl Context {
                     Some(_) => Box::pin(self.define_as_listed(definition)).await?,
                     None => self.define(definition).await?,
                 };
+                self.check_temporary_references()?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
             Statement::Split(name, query) => {
@@ -242,6 +243,14 @@ impl Context {
     }
 
     fn deparse_over(&self, columns: &[String], expr: &Expr) -> Result<String> {
+        let mut types = Vec::new();
+        expr.contains(&mut |part| {
+            if let Expr::Constant(_, ty) = part {
+                types.push(*ty);
+            }
+            false
+        });
+        types.into_iter().try_for_each(check_stored_constant)?;
         let environment =
             Environment { names: self.namespace().stored(), ..self.environment.clone() };
         let text = Deparser { environment: &environment, columns }.text(expr);

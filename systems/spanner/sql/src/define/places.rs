@@ -96,11 +96,15 @@ impl Context {
         let names = self.namespace();
         if names.catalog.object_named(Class::Type(place.schema), &place.name).is_some() {
             fail!(DUPLICATE_OBJECT, "type \"{}\" already exists", place.name);
+        } else if crate::system::find(None, &place.name).is_some() {
+            let what = format!("a relation with the name of the system table {}", place.name);
+            return Err(Error::unsupported(what).with_hint("Choose another name."));
         }
         // With the default path, sessions learn only from a fence that `$user` now hides a table.
-        let schema = names.catalog.object_name(place.schema);
-        if ["postgres", self.settings.authenticated_user()].contains(&schema)
+        // The catalog does not list the users without a role, so any schema may be that of one.
+        if names.scope.temporary != Some(place.schema)
             && let Some(public) = names.schema("public")
+            && public.oid != place.schema
             && let Some((Relation::Table(hidden), _)) =
                 names.catalog.lookup(public.oid, &place.name)
         {

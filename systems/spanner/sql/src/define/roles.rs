@@ -15,7 +15,7 @@ impl Context {
     pub(super) fn create_role(&mut self, name: &str, options: &[RoleOption]) -> Result<()> {
         let new = Object::new(0, name, Kind::Role(Role { inherits: true, ..Role::default() }));
         self.check_role_administration(&new)?;
-        self.is_free_object(Class::Role, name, false)?;
+        self.take_role_name(name)?;
         let oid = self.add_object(name, new.properties, new.kind);
         self.set_role_options(oid, options)
     }
@@ -38,7 +38,8 @@ impl Context {
             Alteration::SetRole(options) => self.set_role_options(role.oid, options),
             Alteration::Rename(name) => {
                 self.check_other_role(role)?;
-                self.is_free_object(Class::Role, name, false)?;
+                self.take_role_name(name)?;
+                self.retire_role_name(&role.name);
                 self.edit_header(role.oid, |old, _| old.clone_from(name));
                 Ok(())
             }
@@ -76,6 +77,7 @@ impl Context {
                 self.edit_role(member.oid, |it| it.member_of.retain(|other| *other != role.oid));
             }
         }
+        self.retire_role_name(&role.name);
         Ok(())
     }
 
@@ -148,6 +150,20 @@ impl Context {
             );
         }
         Ok(())
+    }
+
+    /// Prepares for a role that takes a name, which must be free.
+    fn take_role_name(&mut self, name: &str) -> Result<()> {
+        self.is_free_object(Class::Role, name, false)?;
+        if let Some(former) = self.catalog().object_named(Class::FormerRole, name) {
+            self.edit().remove(former.oid);
+        }
+        Ok(())
+    }
+
+    /// Keeps users from logging in with a name that its role gives up.
+    fn retire_role_name(&mut self, name: &str) {
+        self.add_object(name, Properties::new(0, SUPERUSER), Kind::FormerRole);
     }
 
     fn check_other_role(&self, role: &Object) -> Result<()> {

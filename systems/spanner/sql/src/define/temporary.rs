@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use spanner_values::Result;
+use spanner_values::{Error, Result};
 
-use crate::catalog::{Kind, Object, OnCommit, Properties, SUPERUSER, privilege};
+use crate::catalog::{Kind, Object, OnCommit, Properties, Relation, SUPERUSER, Table, privilege};
 use crate::database::lock;
 use crate::run::Context;
 use crate::store::prefix_span;
@@ -54,6 +54,31 @@ impl Context {
             Box::pin(self.drop_objects(&schemas, true)).await?;
             Box::pin(self.drop_references(&before, true)).await?;
             self.notices.truncate(notices);
+        }
+        Ok(())
+    }
+
+    /// Fails if a permanent definition names a temporary object of the session, since other
+    /// sessions would then use that object.
+    pub(super) fn check_temporary_references(&self) -> Result<()> {
+        let Some(schema) = lock(&self.transaction.database.login.temporary).clone() else {
+            return Ok(());
+        };
+        // A stored text has the schema of each temporary object, and the name of that is random.
+        let has_reference = |mut it: Table| it.texts().iter().any(|text| text.contains(&schema));
+        let catalog = self.catalog();
+        let committed = &self.transaction.committed_catalog().relations;
+        let mut changed = catalog.relations.values().filter(|it| {
+            committed.get(&it.oid()) != Some(it) && !catalog.is_temporary(it.properties())
+        });
+        let is_in_relation = changed.any(|relation| match relation {
+            Relation::Table(table) => has_reference(Table::clone(table)),
+            Relation::View(view) => view.text.contains(&schema),
+            Relation::Sequence(_) => false,
+        });
+        let mut domains = catalog.objects.values().filter_map(|it| it.domain());
+        if is_in_relation || domains.any(|it| has_reference(it.as_table())) {
+            return Err(Error::unsupported("a temporary object in a permanent definition"));
         }
         Ok(())
     }

@@ -26,7 +26,8 @@ use portal::{Arguments, Portal};
 use spanner_keys::Timestamp;
 use spanner_values::{Error, Result, Type, Value, error, fail};
 
-use crate::catalog::{FIRST_OID, Object, type_with_oid};
+use crate::catalog::{Class, FIRST_OID, Object, type_with_oid};
+use crate::login::INVALID_AUTHORIZATION;
 use crate::run::{CONFIRMED_AT_ONCE, Context};
 use crate::settings::Settings;
 use crate::store::{Budget, Isolation, Signal, Transaction};
@@ -65,6 +66,8 @@ pub struct Session {
     commit_timestamp: Option<Timestamp>,
     /// The age of a transaction that has lost a conflict. The next one keeps it.
     inherited_age: Option<Timestamp>,
+    /// Whether its user counts as one without a role only because the catalog was unreachable.
+    pub(crate) is_login_unconfirmed: bool,
 }
 
 /// Cancels the statement that a session is running.
@@ -93,6 +96,7 @@ impl Session {
             reported: None,
             commit_timestamp: None,
             inherited_age: None,
+            is_login_unconfirmed: false,
         }
     }
 
@@ -124,6 +128,9 @@ impl Session {
             self.close_statement(name);
         }
         let result = async {
+            if self.is_login_unconfirmed {
+                Box::pin(self.confirm_login()).await?;
+            }
             if types.iter().any(|oid| *oid >= FIRST_OID) {
                 self.context.transaction.revalidate().await?;
             }
@@ -323,6 +330,9 @@ impl Session {
     }
 
     async fn run_query(&mut self, text: &str, client: &mut dyn Client) -> Result<()> {
+        if self.is_login_unconfirmed {
+            Box::pin(self.confirm_login()).await?;
+        }
         if let Some(mut portal) = self.templated(text) {
             self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
             return self.end_implicit().await;
@@ -350,6 +360,20 @@ impl Session {
             }
         }
         self.end_implicit().await
+    }
+
+    /// Reads the catalog, and fails if the user has a role in it, or has had one.
+    async fn confirm_login(&mut self) -> Result<()> {
+        self.context.transaction.revalidate().await?;
+        let catalog = &self.context.transaction.snapshot.catalog;
+        let user = self.context.settings.authenticated_user();
+        let has_name = |class| catalog.object_named(class, user).is_some();
+        if has_name(Class::Role) || has_name(Class::FormerRole) {
+            let message = format!("the login has missed the role \"{user}\": connect again");
+            return Err(Error::new(INVALID_AUTHORIZATION, message));
+        }
+        self.is_login_unconfirmed = false;
+        Ok(())
     }
 
     /// Returns the type with an OID. A domain stands for its base type.

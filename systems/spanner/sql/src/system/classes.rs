@@ -27,6 +27,11 @@ pub struct Class<'a> {
 
 /// Returns the relations of users, their indexes, and the tables of the system.
 pub fn all(names: &Names) -> impl Iterator<Item = Class<'_>> {
+    of_users(names).chain(of_system())
+}
+
+/// Returns the relations of users, and their indexes.
+pub fn of_users(names: &Names) -> impl Iterator<Item = Class<'_>> {
     let own = names.relations().map(|relation| Class {
         oid: relation.oid(),
         name: relation.identity().0,
@@ -49,7 +54,11 @@ pub fn all(names: &Names) -> impl Iterator<Item = Class<'_>> {
         index: Some((table, index)),
         own_columns: &[],
     });
-    let system = TABLES.iter().map(|table| Class {
+    own.chain(indexes)
+}
+
+pub fn of_system<'a>() -> impl Iterator<Item = Class<'a>> {
+    TABLES.iter().map(|table| Class {
         oid: table.oid,
         name: table.name,
         kind: if table.is_view { "v" } else { "r" },
@@ -57,8 +66,7 @@ pub fn all(names: &Names) -> impl Iterator<Item = Class<'_>> {
         relation: None,
         index: None,
         own_columns: &table.columns,
-    });
-    own.chain(indexes).chain(system)
+    })
 }
 
 impl Class<'_> {

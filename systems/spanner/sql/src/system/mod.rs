@@ -12,6 +12,7 @@ macro_rules! row {
 }
 
 mod classes;
+mod columns;
 mod constraints;
 mod definitions;
 mod dependencies;
@@ -28,7 +29,7 @@ mod types;
 mod view_lines;
 
 pub use functions::{call, reads_catalog};
-pub use layout::{SystemTable, find};
+pub use layout::{SystemTable, find, with_oid};
 pub use session::{SessionRows, SessionState};
 use spanner_values::Row;
 
@@ -41,7 +42,7 @@ impl SystemTable {
     pub fn rows(&self, names: &Names, session: &SessionState) -> Vec<Row> {
         self.complete(match self.name {
             "pg_class" => relations::classes(names),
-            "pg_attribute" => relations::attributes(names),
+            "pg_attribute" => return columns::attributes(self, names),
             "pg_attrdef" => relations::defaults(names),
             "pg_index" => relations::indexes(names),
             "pg_sequence" => relations::sequences(names),
@@ -79,7 +80,7 @@ impl SystemTable {
             "information_schema_catalog_name" => vec![row![standard::database(names)]],
             "schemata" => standard::schemas(names),
             "tables" => standard::tables(names),
-            "columns" => standard::columns(names),
+            "columns" => return columns::standard_columns(self, names),
             "views" => standard::views(names),
             "sequences" => standard::sequences(names),
             "table_privileges" => standard::table_privileges(names),

@@ -1,11 +1,12 @@
 //! The names that `regclass` and the other aliases of `oid` stand for.
 
+use spanner_syntax::ast::Name;
 use spanner_syntax::{parse_name, parse_type, parse_user_type};
 use spanner_values::{
     Enumeration, Error, Names, Result, Type, fail, is_in_postgres, overloads, quote_name,
 };
 
-use super::layout;
+use super::layout::{self, SystemTable};
 use super::types::{PROCEDURES, procedure};
 use crate::catalog::{Class, Namespace, PG_CATALOG};
 
@@ -37,7 +38,7 @@ impl Names for Namespace {
                 }
                 None => fail!(UNDEFINED_FUNCTION, "function \"{text}\" does not exist"),
             },
-            _ => match layout::find(name.schema.as_deref(), bare) {
+            _ => match self.system_table(&name) {
                 Some(table) => Ok(table.oid),
                 None => Namespace::find(self, &name).map(|it| it.1),
             },
@@ -78,8 +79,15 @@ impl Names for Namespace {
 }
 
 impl Namespace {
+    /// Returns the system table that a name means, unless it means a relation of a user.
+    pub fn system_table(&self, name: &Name) -> Option<&'static SystemTable> {
+        let table = layout::find(name.schema.as_deref(), &name.name)?;
+        let is_of_user = self.find(name).is_ok_and(|(it, own)| it.oid() == own);
+        if is_of_user { None } else { Some(table) }
+    }
+
     /// Parses a name, which may begin with the current database.
-    fn parse_relation(&self, text: &str) -> Result<spanner_syntax::ast::Name> {
+    fn parse_relation(&self, text: &str) -> Result<Name> {
         parse_name(text).or_else(|error| {
             let database = self.catalog.object_name(self.scope.database);
             let prefixes = [format!("\"{database}\"."), format!("{}.", quote_name(database))];

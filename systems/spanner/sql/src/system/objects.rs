@@ -149,7 +149,7 @@ pub fn comment(
 pub fn class_of(object: &Object) -> u32 {
     match object.class() {
         Class::Database => class::DATABASE,
-        Class::Role => class::ROLE,
+        Class::Role | Class::FormerRole => class::ROLE,
         Class::Schema(_) => class::SCHEMA,
         Class::Extension(_) => class::EXTENSION,
         Class::Type(_) => class::TYPE,

@@ -52,9 +52,9 @@ pub fn classes(names: &Names) -> Vec<Row> {
     classes::all(names).map(describe).collect()
 }
 
-pub fn attributes(names: &Names) -> Vec<Row> {
+pub fn attributes<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -> Vec<Row> {
     let mut rows = Vec::new();
-    for class in classes::all(names) {
+    for class in classes {
         let columns = class.columns(names);
         rows.extend(columns.iter().enumerate().map(|(place, it)| attribute(class.oid, place, it)));
     }

@@ -40,12 +40,12 @@ pub fn tables(names: &Names) -> Vec<Row> {
     shown_tables(names).map(describe).collect()
 }
 
-pub fn columns(names: &Names) -> Vec<Row> {
+pub fn columns<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -> Vec<Row> {
     let sequences =
         BTreeMap::from_iter(names.sequences().filter_map(|it| Some((it.owner?, &**it))));
     let no_table = Table::default();
     let mut rows = Vec::new();
-    for class in shown_tables(names) {
+    for class in classes.filter(|it| is_shown_table(names, it)) {
         let start = path(names, class.properties, class.name);
         let table = class.table().unwrap_or(&no_table);
         for (place, it) in class.columns(names).iter().enumerate().filter(|it| !it.1.is_dropped) {
@@ -286,8 +286,12 @@ fn shown_constraints(names: &Names) -> impl Iterator<Item = (Constraint<'_>, &Ta
 }
 
 fn shown_tables(names: &Names) -> impl Iterator<Item = Class<'_>> {
-    let tables = classes::all(names).filter(|it| matches!(it.kind, "r" | "v"));
-    tables.filter(|it| it.relation.is_none() || is_shown(names, it.properties, Securable::Table))
+    classes::all(names).filter(|it| is_shown_table(names, it))
+}
+
+fn is_shown_table(names: &Names, class: &Class) -> bool {
+    matches!(class.kind, "r" | "v")
+        && (class.relation.is_none() || is_shown(names, class.properties, Securable::Table))
 }
 
 fn is_shown(names: &Names, object: &Properties, kind: Securable) -> bool {

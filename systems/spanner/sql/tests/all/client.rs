@@ -1,6 +1,6 @@
 //! A client that prints as `psql -At` does, and a map that counts and refuses calls.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -16,6 +16,8 @@ pub struct TestMap {
     /// The microseconds that pass between two readings of the clock.
     pub step: AtomicU64,
     nodes: AtomicUsize,
+    /// Whether every call fails.
+    pub is_down: AtomicBool,
     /// The number of commits that succeed before `refusal` applies.
     pub spared: AtomicUsize,
     /// The answer to the next commit.
@@ -31,6 +33,9 @@ pub struct TestMap {
 impl Map for TestMap {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         self.calls.fetch_add(1, SeqCst);
+        if self.is_down.load(SeqCst) {
+            return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
+        }
         if let Request::Commit { transaction, .. } = &request {
             self.ages.lock().unwrap().push(transaction.age);
         }

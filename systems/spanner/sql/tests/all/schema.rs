@@ -1,6 +1,7 @@
 //! Schemas, databases, types, temporary tables and roles.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -26,7 +27,7 @@ fn other_node(map: &Arc<TestMap>, number: usize) -> Database {
 
 fn log_in(node: &Database, user: &str, database: &str) -> Result<Session, &'static str> {
     let parameters = [("user".into(), user.into()), ("database".into(), database.into())];
-    wait(node.accounts(user, database)).and_then(|it| it.connect(&parameters)).map_err(|it| it.code)
+    wait(node.accounts(database)).and_then(|it| it.connect(&parameters)).map_err(|it| it.code)
 }
 
 fn stored_catalog(map: &TestMap) -> Vec<(Bytes, Bytes)> {
@@ -276,4 +277,168 @@ fn an_open_reader_can_prepare_a_statement_on_a_newer_table() {
     run(&mut b, "begin; select v from t where k = 1");
     run(&mut a, "create table later (k int)");
     assert_eq!(wait(b.parse("p", "select k from later", &[])).map_err(|it| it.code), Ok(()));
+}
+
+#[test]
+fn a_name_that_has_lost_its_role_has_no_rights() {
+    for change in ["drop role r", "alter role r rename to other"] {
+        let (map, mut a, _) = two_nodes();
+        run(&mut a, "create user r");
+        let other = other_node(&map, 1);
+        let mut open = log_in(&other, "r", "postgres").unwrap();
+        assert!(!run(&mut a, change).contains("ERROR"));
+        assert_eq!(log_in(&other, "r", "postgres").err(), Some("28000"), "{change}");
+        for text in ["table t", "reset role; table t", "set session authorization postgres"] {
+            assert!(run(&mut open, text).ends_with("ERROR:  42501"), "{change}: {text}");
+        }
+        assert_eq!(run(&mut a, "select count(*) from pg_roles where rolname = 'r'"), "0");
+        assert!(log_in(&other, "anyone", "postgres").is_ok());
+        run(&mut a, "create user r superuser");
+        let mut again = log_in(&other, "r", "postgres").unwrap();
+        assert_eq!(run(&mut again, "select count(*) from t"), "300");
+    }
+}
+
+#[test]
+fn a_user_logs_in_while_a_catalog_without_roles_is_unreachable() {
+    let (map, _, _) = two_nodes();
+    let other = other_node(&map, 1);
+    for state in ["The node has never read the catalog.", "The node has a copy."] {
+        wait(map.sleep(Duration::from_secs(1)));
+        map.is_down.store(true, SeqCst);
+        let mut session = log_in(&other, "app", "postgres").expect(state);
+        map.is_down.store(false, SeqCst);
+        assert_eq!(run(&mut session, "select count(*) from t"), "300", "{state}");
+    }
+}
+
+#[test]
+fn a_login_with_an_outdated_catalog_gains_no_rights() {
+    let (map, mut a, _) = two_nodes();
+    let other = other_node(&map, 1);
+    run(&mut connect(&other), "select count(*) from t");
+    run(&mut a, "create user r");
+    map.is_down.store(true, SeqCst);
+    let mut session = log_in(&other, "r", "postgres").unwrap();
+    map.is_down.store(false, SeqCst);
+    assert_eq!(run(&mut session, "select count(*) from t"), "ERROR:  28000");
+    assert_eq!(wait(session.parse("", "table t", &[])).map_err(|it| it.code), Err("28000"));
+}
+
+#[test]
+fn a_stored_table_with_the_name_of_a_system_table_stays_usable() {
+    let map = Arc::default();
+    let database = other_node(&map, 1);
+    let mut session = connect(&database);
+    // An earlier release has chosen the names, so the test replaces them in the stored catalog.
+    run(&mut session, "create table xx_cursors (a int); create table xx_class (a int)");
+    run(&mut session, "create view w as select a from xx_cursors");
+    let rename = |(key, value): (Bytes, Bytes)| {
+        let mut value = value.to_vec();
+        while let Some(start) = value.windows(3).position(|it| it == b"xx_") {
+            value[start..start + 3].copy_from_slice(b"pg_");
+        }
+        Write::Put(key, value.into())
+    };
+    let writes = stored_catalog(&map).into_iter().map(rename).collect();
+    let transaction = database.begin();
+    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+    let mut session = connect(&other_node(&map, 2));
+    for (text, outcome) in [
+        ("insert into pg_cursors values (7)", "INSERT 0 1"),
+        ("select * from pg_cursors, w", "7|7"),
+        ("select count(*) from pg_catalog.pg_cursors", "0"),
+        ("select 'pg_cursors'::regclass = 'public.pg_cursors'::regclass", "t"),
+        ("select relname from pg_class where oid = 1259", "pg_class"),
+        ("insert into pg_class values (8)", "ERROR:  0A000"),
+        ("drop table pg_class", "ERROR:  0A000"),
+        ("insert into public.pg_class values (8)", "INSERT 0 1"),
+        ("set search_path = public, pg_catalog", "SET"),
+        ("table pg_class", "8"),
+        ("set search_path = ''", "SET"),
+        ("create view public.x as table pg_cursors", "ERROR:  0A000"),
+        ("reset search_path", "RESET"),
+        ("drop table pg_cursors", "ERROR:  2BP01"),
+        ("drop view w", "DROP VIEW"),
+        ("alter table pg_cursors rename to cursors", "ALTER TABLE"),
+        ("select a, (select count(*) from pg_cursors) from cursors", "7|0"),
+    ] {
+        assert_eq!(run(&mut session, text), outcome, "{text}");
+    }
+}
+
+#[test]
+fn no_new_relation_takes_the_name_of_a_system_table() {
+    let (_, mut a, _) = two_nodes();
+    for text in ["create table pg_cursors (a int)", "alter table t rename to pg_class"] {
+        assert_eq!(run(&mut a, text), "ERROR:  0A000", "{text}");
+    }
+    assert_eq!(run(&mut a, "create table pg_own (a int)"), "CREATE TABLE");
+}
+
+#[test]
+fn the_schema_of_a_system_column_chooses_its_table() {
+    let (_, mut a, _) = two_nodes();
+    assert_eq!(run(&mut a, "select pg_catalog.pg_am.tableoid from pg_am limit 1"), "2601");
+    assert_eq!(run(&mut a, "select public.pg_am.tableoid from pg_am"), "ERROR:  42P01");
+}
+
+#[test]
+fn another_node_finds_a_new_table_in_the_schema_of_its_user() {
+    let (map, mut a, _) = two_nodes();
+    let mut user = log_in(&other_node(&map, 1), "app", "postgres").unwrap();
+    assert_eq!(run(&mut user, "select count(*) from t"), "300");
+    run(&mut a, "create schema app; create table app.t (k int)");
+    assert_eq!(run(&mut user, "select count(*) from t"), "0");
+}
+
+#[test]
+fn no_stored_text_has_a_constant_of_a_role() {
+    let (_, mut a, _) = two_nodes();
+    for text in [
+        "create table u (a oid default 'postgres'::regrole)",
+        "create table u (a oid check (a <> 'postgres'::regrole::oid))",
+        "create view w as select 'postgres'::regrole::text",
+    ] {
+        assert_eq!(run(&mut a, text), "ERROR:  0A000", "{text}");
+    }
+    assert_eq!(run(&mut a, "create view w as select 'postgres'::text::regrole"), "CREATE VIEW");
+}
+
+#[test]
+fn no_permanent_definition_uses_a_temporary_sequence() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "create temp sequence q");
+    assert_eq!(run(&mut a, "create temp table own (a int default nextval('q'))"), "CREATE TABLE");
+    for text in [
+        "create table u (a int default nextval('q'))",
+        "create table u (like own including defaults)",
+        "create domain d int default nextval('q')",
+        "create view w as select nextval('q')",
+    ] {
+        assert_eq!(run(&mut a, text), "ERROR:  0A000", "{text}");
+    }
+}
+
+#[test]
+fn a_copy_of_a_column_keeps_its_domain() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "create domain d int check (value > 0); create table u (a d)");
+    run(&mut a, "create table copied as select a, a + 0 b from u");
+    assert_eq!(run(&mut a, "insert into copied values (0, 1)"), "ERROR:  23514");
+    assert_eq!(run(&mut a, "insert into copied values (1, 0)"), "INSERT 0 1");
+    run(&mut a, "create table mixed as select a from u union select 0");
+    assert_eq!(run(&mut a, "insert into mixed values (0)"), "INSERT 0 1");
+}
+
+#[test]
+fn the_columns_of_system_tables_are_listed_in_the_current_database() {
+    let (map, mut a, _) = two_nodes();
+    run(&mut a, "create database shop");
+    let query = "select distinct table_catalog, domain_catalog, udt_catalog \
+        from information_schema.columns";
+    for name in ["shop", "postgres"] {
+        let mut session = log_in(&other_node(&map, name.len()), "postgres", name).unwrap();
+        assert_eq!(run(&mut session, query), format!("{name}|NULL|{name}"));
+    }
 }

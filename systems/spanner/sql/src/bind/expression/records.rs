@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::Expr as Syntax;
-use spanner_values::{Error, Expr, Origin, Result, Shape, Type, code, error, fail, overloads};
+use spanner_values::{Error, Expr, Origin, Result, Shape, Type, code, fail, overloads};
 
 use crate::bind::{Binder, Field, Level, Typed};
 
@@ -137,16 +137,6 @@ impl Binder<'_> {
         let step = self.convert(index, Type::Text)?;
         let path = self.fold(Expr::Array(Type::Text, vec![step]), PATH);
         self.apply("#>", vec![document, Typed::new(path, PATH)])
-    }
-
-    /// Returns the depth of the innermost query with a table of this name, and the table's fields.
-    fn find_table(&self, name: &str) -> Result<(usize, Vec<Field>)> {
-        for (depth, level) in self.levels.iter().enumerate().rev() {
-            if let Some((_, fields)) = level.tables.iter().find(|it| it.0 == name) {
-                return Ok((depth, fields.clone()));
-            }
-        }
-        Err(error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{name}\""))
     }
 
     /// Returns whether a field has another name than the stored column that it comes from.
