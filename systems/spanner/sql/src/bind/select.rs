@@ -105,15 +105,7 @@ impl Binder<'_> {
                 fail!(SYNTAX, "SELECT * with no tables specified is not valid")
             }
             None => (self.levels.len() - 1, self.level().fields.clone()),
-            Some(table) => {
-                let find = |(depth, level): (usize, &Level)| {
-                    Some((depth, level.tables.iter().find(|it| it.0 == table)?.1.clone()))
-                };
-                let found = self.levels.iter().enumerate().rev().find_map(find);
-                found.ok_or_else(|| {
-                    error!(UNDEFINED_TABLE, "missing FROM-clause entry for table \"{table}\"")
-                })?
-            }
+            Some(table) => self.find_table(table)?,
         };
         self.spell_star(bytes, depth, &fields);
         Ok(fields.into_iter().map(|field| self.reach(depth, field)).collect())

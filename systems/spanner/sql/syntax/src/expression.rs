@@ -383,7 +383,8 @@ impl Parser<'_> {
         let mut parts = vec![if is_function { self.label()? } else { self.identifier()? }];
         while parts.len() < 3 && self.eat(".") {
             if self.eat("*") {
-                return Ok(Expr::Star(parts.pop(), start..self.last_bytes().end));
+                let qualifier = parts.join(&crate::ast::SCHEMA_SEPARATOR.to_string());
+                return Ok(Expr::Star(Some(qualifier), start..self.last_bytes().end));
             }
             parts.push(self.label()?);
         }

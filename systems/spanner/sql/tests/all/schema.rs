@@ -384,6 +384,17 @@ fn the_schema_of_a_system_column_chooses_its_table() {
 }
 
 #[test]
+fn the_schema_of_a_star_chooses_its_table() {
+    let (_, mut a, _) = two_nodes();
+    run(&mut a, "create schema s; create table s.t as select 7 k");
+    assert_eq!(run(&mut a, "select (select s.t.* from public.t limit 1) from s.t"), "7");
+    assert_eq!(run(&mut a, "select (select row(s.t.*) from public.t limit 1) from s.t"), "(7)");
+    assert_eq!(run(&mut a, "select s.t.* from t"), "ERROR:  42P01");
+    run(&mut a, "create view w as select s.t.* from s.t");
+    assert_eq!(run(&mut a, "table w"), "7");
+}
+
+#[test]
 fn another_node_finds_a_new_table_in_the_schema_of_its_user() {
     let (map, mut a, _) = two_nodes();
     let mut user = log_in(&other_node(&map, 1), "app", "postgres").unwrap();
