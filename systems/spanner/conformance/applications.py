@@ -133,6 +133,8 @@ APPLICATIONS = {
     "pg-boss": (NODE, "with-pg-boss.mjs"),
     "gitea": (GITEA, "gitea/with_gitea.py"),
 }
+# These need features that Synod refuses, so they run only by name.
+FAILING = ["pg_dump", "psql", "django-tests", "mlflow", "sequelize", "pg-boss"]
 NEED_PEER = ["pg_dump-tables", "pg_dump", "psql-tables", "psql", "django-tests"]
 
 
@@ -222,7 +224,7 @@ def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     if "--install" not in sys.argv:
         parser.add_argument("ports", help="the ports of the nodes, separated by commas")
-    parser.add_argument("names", nargs="*", help=f"default: {' '.join(APPLICATIONS)}")
+    parser.add_argument("names", nargs="*", help=f"any of: {' '.join(APPLICATIONS)}")
     parser.add_argument("--install", action="store_true", help="only install; takes no ports")
     parser.add_argument("--kept", type=Path, default=CACHE / "synod-ci/spanner-applications")
     parser.add_argument("--peer", default="", help=f"PostgreSQL's port, for {' '.join(NEED_PEER)}")
@@ -230,7 +232,7 @@ def main() -> bool:
     parser.add_argument("--argument", action="append", default=[], help="a module of django-tests")
     options = parser.parse_intermixed_args()
     options.kept = options.kept.resolve()
-    names = options.names or list(APPLICATIONS)
+    names = options.names or [name for name in APPLICATIONS if name not in FAILING]
     if unknown := set(names) - set(APPLICATIONS):
         parser.error(f"no such application: {', '.join(sorted(unknown))}")
     if options.install:

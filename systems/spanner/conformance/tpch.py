@@ -1,8 +1,8 @@
 """Runs the 22 queries of TPC-H on Synod and on PostgreSQL, and compares their results.
 
-tpch.py SYNOD_PORT POSTGRES_PORT [SCALE]
+tpch.py SYNOD_PORT POSTGRES_PORT GENERATOR [SCALE]
 
-It needs `tpchgen-cli` from PyPI on the PATH. It also fails if a plan of Synod does far more work
+GENERATOR is `tpchgen-cli` from PyPI. It also fails if a plan of Synod does far more work
 than the data has rows. The tables have only their primary keys.
 """
 
@@ -47,11 +47,11 @@ TABLES = {
 MAX_WORK = 8
 
 
-def load(databases: list[Connection], scale: str) -> dict[str, int]:
+def load(databases: list[Connection], program: str, scale: str) -> dict[str, int]:
     """Creates and fills the tables, and returns their numbers of rows."""
     counts = {}
     with tempfile.TemporaryDirectory() as folder:
-        generator = ["tpchgen-cli", "tbl", "--scale-factor", scale, "--output-dir", folder]
+        generator = [program, "tbl", "--scale-factor", scale, "--output-dir", folder]
         subprocess.run(generator, check=True, capture_output=True)
         for table, columns in TABLES.items():
             rows = pathlib.Path(folder, f"{table}.tbl").read_text().replace("|\n", "\n")
@@ -82,9 +82,9 @@ def timed(db: Connection, query: str) -> tuple[object, float]:
     return response, time.monotonic() - began
 
 
-def main(own_port: str, peer_port: str, scale: str = "0.01") -> bool:
+def main(own_port: str, peer_port: str, generator: str, scale: str = "0.01") -> bool:
     own, peer = connect(own_port), connect(peer_port)
-    counts = load([own, peer], scale)
+    counts = load([own, peer], generator, scale)
     queries = pathlib.Path(__file__).with_name("tpch.sql").read_text().split("\n\n")[1:]
     # Without this index, PostgreSQL scans the largest table for each row in queries 17 and 20.
     peer.execute("CREATE INDEX ON lineitem (l_partkey)")

@@ -21,6 +21,7 @@ const FOLDER: &str = "systems/spanner/conformance";
 const APPLICATIONS: &str = "applications";
 const PSYCOPG: &str = "3.3.11";
 const SQLALCHEMY: &str = "2.1.10";
+const TPCHGEN: &str = "4.0.0";
 
 /// A part of the suite. It gets the ports of Synod and of PostgreSQL, whose databases are empty,
 /// and the pattern that chooses among the files of another project.
@@ -38,6 +39,7 @@ const PARTS: &[Part] = &[
     ("catalog", |ports, _| python("catalog.py", &ports)?.run()),
     ("isolation", |[own, peer], _| python("isolation.py", &[peer, own, own + 10, own + 20])?.run()),
     (APPLICATIONS, applications),
+    ("tpch", |ports, _| tpch(ports)),
     ("regress", |ports, pattern| {
         python("regress.py", &ports)?.arg(regression_scripts()?).arg(pattern).run()
     }),
@@ -102,6 +104,11 @@ fn applications([own, peer]: [u16; 2], names: &str) -> Result<()> {
     };
     runner("--install")?;
     runner(&format!("{own},{},{} --peer {peer}", own + 10, own + 20))
+}
+
+fn tpch(ports: [u16; 2]) -> Result<()> {
+    let generator = install::python("tpchgen-cli", TPCHGEN)?;
+    python("tpch.py", &ports)?.arg(generator).run()
 }
 
 fn jdbc(ports: [u16; 2]) -> Result<()> {
