@@ -66,7 +66,7 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
         steps.run(name, || {
             let peer = Postgres::start(&postgres::program("postgres")?)?;
             let cluster = Cluster::start(program, |node| {
-                if *name == *APPLICATIONS {
+                if *name == APPLICATIONS {
                     node.args(["--default-transaction-isolation", "read committed"]);
                 }
             })?;
