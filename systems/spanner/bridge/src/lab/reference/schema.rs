@@ -71,7 +71,6 @@ impl State {
             Definition::DropKey { shape, cascades } => {
                 let is_it = |it: &Index| it.is_constraint() && it.name == Some((name, shape));
                 if table.indexes.iter().any(is_it) {
-                    require(shape.is_some() || table.view.is_none())?;
                     self.drop_index(name, (name, shape), cascades)?;
                 }
             }
@@ -196,11 +195,11 @@ impl State {
 }
 
 impl Table {
-    /// Makes a change that concerns no other table.
     fn is_in_view(&self, column: Column) -> bool {
         self.view.is_some() && VIEW_COLUMNS.contains(&column)
     }
 
+    /// Makes a change that concerns no other table.
     fn alter(&mut self, definition: Definition) -> Expected<()> {
         match definition {
             Definition::AddColumn { .. } if self.has(Column::W) => {}
