@@ -92,7 +92,13 @@ impl Node {
         } else {
             self.homes_to_store(&operation.request)
         };
-        if self.votes(operation) >= needed || homes.iter().all(has_stored) {
+        if self.votes(operation) >= needed {
+            return true;
+        }
+        if self.homes_to_store(&operation.request) > 0 && self.may_miss_old_quorum(operation) {
+            return false;
+        }
+        if homes.iter().all(has_stored) {
             return true;
         }
         // A predecessor that is given up may still run. With a home that has not heard of that, it
@@ -111,6 +117,16 @@ impl Node {
             && homes.iter().filter(|home| has_stored(home)).count() >= needed
             && preference.iter().filter(|it| self.can_reach(**it)).take(homes.len()).all(has_stored)
             && self.leaving_members().all(|it| has_stored(&it))
+    }
+
+    /// Returns whether two members lack the change of an operation, and may still have an earlier
+    /// view. After several changes of the ring, they can be a quorum without any of today's homes.
+    fn may_miss_old_quorum(&self, operation: &Operation) -> bool {
+        let is_behind = |node: &NodeId| {
+            self.peers.get(node).is_some_and(|peer| peer.view != Some(self.ring.view()))
+        };
+        let lacking = self.store.roster().holders().filter(|node| !operation.has_answer(*node));
+        lacking.filter(is_behind).count() >= 2
     }
 
     /// Iterates over the members that leave and can be reached. They are in no preference list.

@@ -48,6 +48,8 @@ pub(super) struct Peer {
     /// The random number of its start, since its last heartbeat on this connection.
     pub boot: Option<u64>,
     pub is_reachable: bool,
+    /// The view of its last heartbeat.
+    pub view: Option<u64>,
     pub clock: Option<ClockReading>,
     /// Whether it has answered a survey since the last pause or partition.
     pub is_fresh: bool,
@@ -147,6 +149,7 @@ impl Node {
         self.losses.note_boot(from, boot);
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
+        peer.view = Some(view);
         peer.is_outdated = boot & FORMAT_3_BOOT == 0;
         peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
         peer.knows_probes = !peer.lacks_format_4 && boot & PROBES_BOOT != 0;

@@ -370,6 +370,21 @@ fn a_renewal_that_counts_a_new_home_is_also_at_its_leaving_predecessor() {
 }
 
 #[test]
+fn a_renewal_reaches_one_of_two_homes_that_have_not_heard_of_their_removal() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    assert_eq!(cluster.ask(nodes[0], (2, 3), "set k v ex 100"), "OK");
+    cluster.delay = |it| (!matches!(it, Message::Members(_))).then_some(1);
+    cluster.call(nodes[0], Call::Remove(nodes[1]));
+    cluster.call(nodes[0], Call::Remove(nodes[2]));
+    assert_eq!(cluster.ask(nodes[0], USUAL, "persist k"), "1");
+    // They are a quorum in their view, and would delete the key at its old time.
+    let key = dynamo::key::Key::new(0, "k".into());
+    let expiry = |node| cluster.node(node).store().get(&key).0.unwrap().expiry();
+    assert!(expiry(nodes[1]).is_none() || expiry(nodes[2]).is_none());
+}
+
+#[test]
 fn a_leaving_node_that_reaches_nobody_acknowledges_no_write() {
     let mut cluster = Cluster::new(2, Settings::default(), None);
     cluster.split(&[NodeId(1)]);
