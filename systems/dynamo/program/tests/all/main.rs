@@ -3,6 +3,7 @@
 mod both_modes;
 mod connection;
 mod consistent;
+mod consistent_sample;
 mod full_disk;
 mod gauges;
 mod interchange;
@@ -44,7 +45,7 @@ fn run(arguments: &[&str]) -> (i32, String) {
 
 /// A node that `serve` runs.
 struct Single {
-    _process: Running,
+    process: Running,
     port: u16,
 }
 
@@ -61,7 +62,7 @@ impl Single {
         let arguments = Vec::from_iter(own.iter().chain(flags).map(ToString::to_string));
         let mut process = Running::spawn(PROGRAM, &arguments);
         process.wait_for("ready to serve");
-        Single { _process: process, port }
+        Single { process, port }
     }
 
     fn connect(&self) -> Connection {

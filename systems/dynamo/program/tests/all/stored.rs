@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use crate::connection::Connection;
 use crate::{Single, cluster, run};
 
-fn kept(path: &str) -> PathBuf {
+pub fn kept(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
 }
 
-fn copy_of(sample: &str) -> tempfile::TempDir {
+pub fn copy_of(sample: &str) -> tempfile::TempDir {
     let copy = tempfile::tempdir().unwrap();
     for file in fs::read_dir(kept(sample)).unwrap().map(Result::unwrap) {
         fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
