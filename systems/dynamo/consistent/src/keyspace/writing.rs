@@ -3,7 +3,9 @@
 use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::channels::Publication;
-use dynamo_types::commands::{self, Command, DATABASES, Plan, error, integer, is, syntax_error};
+use dynamo_types::commands::{
+    self, Command, DATABASES, Plan, Relocation, Verb, error, integer, is, syntax_error,
+};
 use dynamo_types::eviction::Usage;
 
 use super::keys::{Keyspace, Name};
@@ -38,8 +40,11 @@ fn write_keys(
     command: &'static Command,
     words: &[Bytes],
 ) -> Reply {
-    if let Some(reply) = transfers::execute(keyspace, database, command.name, words) {
-        return reply;
+    if let Some(verb) = Verb::named(command.name) {
+        return match Relocation::parse(verb, database, &words[1..]) {
+            Ok(relocation) => transfers::execute(keyspace, database, relocation),
+            Err(error) => error,
+        };
     }
     if let Some(name) = command.only_key(words) {
         return write_key(keyspace, database, name, words);

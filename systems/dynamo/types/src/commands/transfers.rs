@@ -6,15 +6,13 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::arguments::{arity_error, error, integer, keyword, syntax_error, type_error};
+use super::arguments::{arity_error, error, type_error};
 use super::claims::{token_of, with_barrier};
 use super::command::Access::{Grow, Read};
 use super::command::{Command, Keys};
+use super::relocation::{Relocation, Verb};
 use super::steps::{Call, Steps, Stop};
 use crate::reply::Reply;
-
-/// The number of databases, as in Redis' default configuration.
-pub const DATABASES: u8 = 16;
 
 /// The most copies of one rename. The second is the last, unless it outlasts its hold.
 const MAX_COPIES: usize = 3;
@@ -39,16 +37,17 @@ pub(super) const STRINGS: &[Command] = &[
 ];
 
 pub(super) const KEYS: &[Command] = &[
-    Command::plan("rename", 3, Grow, Keys::Range(1, 2, 1), |steps, keys| {
-        rename(steps, keys, true).map(|_| Reply::ok())
+    Command::plan("rename", 3, Grow, Keys::Range(1, 2, 1), |steps, arguments| {
+        relocate(steps, Verb::Rename, arguments)
     }),
-    Command::plan("renamenx", 3, Grow, Keys::Range(1, 2, 1), |steps, keys| {
-        rename(steps, keys, false).map(Reply::from)
+    Command::plan("renamenx", 3, Grow, Keys::Range(1, 2, 1), |steps, arguments| {
+        relocate(steps, Verb::RenameNx, arguments)
     }),
-    Command::plan("copy", -3, Grow, Keys::Range(1, 2, 1), copy),
-    Command::plan("move", 3, Grow, Keys::Range(1, 1, 1), |steps, it| {
-        let target = Target::new(steps, &it[0], database(&it[1])?, &it[0], false)?;
-        Ok(target.take(steps, &it[0])?.unwrap_or(false).into())
+    Command::plan("copy", -3, Grow, Keys::Range(1, 2, 1), |steps, arguments| {
+        relocate(steps, Verb::Copy, arguments)
+    }),
+    Command::plan("move", 3, Grow, Keys::Range(1, 1, 1), |steps, arguments| {
+        relocate(steps, Verb::Move, arguments)
     }),
 ];
 
@@ -57,12 +56,6 @@ struct Target<'a> {
     database: u8,
     key: &'a Bytes,
     replaces: bool,
-}
-
-/// Parses the number of a database.
-pub fn database(text: &[u8]) -> Result<u8, Reply> {
-    let number = u8::try_from(integer(text)?).ok().filter(|number| *number < DATABASES);
-    number.ok_or_else(|| error("DB index is out of range"))
 }
 
 /// Returns the reply to a read, in which a key of another type counts as missing.
@@ -85,27 +78,19 @@ fn sets(steps: &Steps, pairs: &[Bytes], command: &str) -> Result<Vec<Call>, Repl
     Ok(last.into_iter().map(|(key, value)| steps.call(verb, key, value)).collect())
 }
 
-fn rename(steps: &mut Steps, keys: &[Bytes], replaces: bool) -> Result<bool, Stop> {
-    let is_moved = if keys[0] == keys[1] {
-        (*steps.run("exists", &keys[0], &[])? == true.into()).then_some(false)
+fn relocate(steps: &mut Steps, verb: Verb, arguments: &[Bytes]) -> Result<Reply, Stop> {
+    let relocation = Relocation::parse(verb, steps.database, arguments)?;
+    let Relocation { source, database, target: key, replaces, .. } = relocation;
+    let target = Target { database, key, replaces };
+    let is_written = if relocation.is_to_itself {
+        (*steps.run("exists", source, &[])? == true.into()).then_some(false)
+    } else if verb == Verb::Copy {
+        let state = steps.ask([read(steps, source)])?;
+        target.write(steps, state)?
     } else {
-        Target { database: steps.database, key: &keys[1], replaces }.take(steps, &keys[0])?
+        target.take(steps, source)?
     };
-    Ok(is_moved.ok_or_else(|| error("no such key"))?)
-}
-
-fn copy(steps: &mut Steps, arguments: &[Bytes]) -> Result<Reply, Stop> {
-    let (mut to, mut replaces, mut options) = (steps.database, false, arguments[2..].iter());
-    while let Some(option) = options.next() {
-        match keyword(option, &["replace", "db"]) {
-            "replace" => replaces = true,
-            "db" => to = database(options.next().ok_or_else(syntax_error)?)?,
-            _ => return Err(syntax_error().into()),
-        }
-    }
-    let target = Target::new(steps, &arguments[0], to, &arguments[1], replaces)?;
-    let state = steps.ask([read(steps, &arguments[0])])?;
-    Ok(target.write(steps, state)?.unwrap_or(false).into())
+    Ok(is_written.map_or_else(|| relocation.reply_without_source(), |it| relocation.reply(it)))
 }
 
 /// Returns the call whose replies are the state of a key: its value and its expiry.
@@ -113,20 +98,7 @@ fn read(steps: &Steps, key: &Bytes) -> Call {
     steps.call("dump", key, &[]).and("pexpiretime", &[])
 }
 
-impl<'a> Target<'a> {
-    fn new(
-        steps: &Steps,
-        source: &Bytes,
-        database: u8,
-        key: &'a Bytes,
-        replaces: bool,
-    ) -> Result<Target<'a>, Reply> {
-        if (steps.database, source) == (database, key) {
-            return Err(error("source and destination objects are the same"));
-        }
-        Ok(Target { database, key, replaces })
-    }
-
+impl Target<'_> {
     /// Writes a state. Returns whether the target has taken it, or nothing for a missing key.
     fn write(&self, steps: &mut Steps, state: &[Reply]) -> Result<Option<bool>, Stop> {
         let [Reply::Bulk(payload), Reply::Integer(expiry), ..] = state else { return Ok(None) };
