@@ -4,7 +4,7 @@ use dynamo_scripts::digest;
 use testkit::Cluster;
 
 use crate::connection::Connection;
-use crate::{PROGRAM, cluster};
+use crate::{PROGRAM, Single, cluster};
 
 const INCREMENT: &str = "return redis.call('incr', KEYS[1])";
 
@@ -102,4 +102,26 @@ fn a_script_reads_the_version_and_the_role_from_info() {
             ("eval \"return redis.call('info', 'memory')\" 0", "ERR A script cannot read"),
         ]);
     }
+}
+
+/// A rate limiter with a sliding window names each request by its time.
+#[test]
+fn the_scripts_of_one_pipeline_see_different_times() {
+    const REQUESTS: usize = 50;
+    let cluster = Cluster::prepared(PROGRAM, 1, &["--consistent"], |_| {});
+    let mut client = Connection::new(&cluster, 0);
+    let source = "local now = redis.call('time') return redis.call('sadd', 'w', now[1] .. now[2])";
+    client.send(&vec![format!("eval \"{source}\" 0"); REQUESTS].join("\r\n"));
+    (0..REQUESTS).for_each(|_| assert_eq!(client.receive(), "1"));
+}
+
+#[test]
+fn a_write_that_a_script_keeps_from_replicas_is_stored_with_a_warning() {
+    let data = tempfile::tempdir().unwrap();
+    let mut node = Single::with_usual_timers(data.path(), &["--consistent"]);
+    let source = "redis.set_repl(redis.REPL_NONE) return redis.call('incr', 'n')";
+    node.connect().expect(&[(&format!("eval \"{source}\" 0"), "1")]);
+    node.process.wait_for("redis.set_repl has no effect");
+    drop(node);
+    Single::with_usual_timers(data.path(), &[]).connect().expect(&[("get n", "1")]);
 }

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::sync::Once;
 
 use mlua::{Result, Table, Value};
 
@@ -51,7 +52,7 @@ pub fn define(library: &Library<'_>, is_resp3: &Rc<Cell<bool>>) -> Result<()> {
         call.string(&digest(bytes))
     })?;
     library.define("log", log)?;
-    library.define("set_repl", check_replication)?;
+    library.define("set_repl", set_replication)?;
     library.define("replicate_commands", |_| Ok(true))?;
     // Redis' debugger is never on.
     library.define("breakpoint", |_| Ok(false))?;
@@ -78,15 +79,26 @@ fn error_reply(call: &Call<'_>) -> Result<Table> {
     errors::table(call.lua, &format!("{code} {}", message.trim_matches(['\r', '\n'])))
 }
 
-/// Checks the argument of `set_repl`. Replicas must stay equal, so they get every write anyway.
-fn check_replication(call: &Call<'_>) -> Result<()> {
+/// Implements `set_repl`. Replicas must stay equal, so they get every write, as with `REPL_ALL`.
+/// The other values save traffic in Redis, and change no reply of its primary.
+fn set_replication(call: &Call<'_>) -> Result<()> {
+    static WARNING: Once = Once::new();
     if call.count() != 1 {
         return Err(raise("ERR redis.set_repl() requires two arguments."));
     }
-    if !(0..=REPL_ALL).contains(&call.integer(1).unwrap_or(0)) {
+    let flags = call.integer(1).unwrap_or(0);
+    if !(0..=REPL_ALL).contains(&flags) {
         return Err(raise(
             "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",
         ));
+    }
+    if flags != REPL_ALL {
+        WARNING.call_once(|| {
+            tracing::warn!(
+                event = "ignored",
+                "redis.set_repl has no effect: every write of a script is stored and replicated"
+            );
+        });
     }
     Ok(())
 }

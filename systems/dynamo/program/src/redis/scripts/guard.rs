@@ -11,6 +11,7 @@ use crate::redis::acl::scripts::Permit;
 use crate::redis::caller::{MAX_NAME_BYTES, name_too_long};
 use crate::redis::decoder::Words;
 use crate::redis::monitoring::info;
+use crate::redis::server;
 use crate::redis::table::{Known, look_up};
 
 /// The blocking commands that a script may call. They reply at once.
@@ -70,6 +71,8 @@ impl Host for Guard<'_> {
             Ok(Known::Own("info")) => {
                 Ok(info::for_script(self.target.is_consistent(), &words[1..]))
             }
+            // The log has one millisecond for many scripts, which may name things by their time.
+            Ok(Known::Own("time")) => Ok(server::time()),
             Ok(known) => self.target.execute(known, words),
             Err(error) => Ok(error),
         }

@@ -14,7 +14,6 @@ use super::library::{self, Library};
 use super::syntax::{Command, Run, parse};
 use crate::redis::caller::{Caller, explain_unknown, no_room, unexpected};
 use crate::redis::decoder::Words;
-use crate::redis::server;
 use crate::redis::table::{Known, quote};
 
 /// The limits at the node of a client, whose other connections wait meanwhile. A coordinator sets
@@ -132,7 +131,6 @@ impl Target for Scope<'_, '_, '_> {
             (Known::Own("ping"), [], _) => Ok(Reply::Status("PONG".into())),
             (Known::Own("ping" | "echo"), [text], _) => Ok(Reply::Bulk(text.clone())),
             (Known::Own("ping"), ..) => Ok(arity_error("ping")),
-            (Known::Own("time"), ..) => Ok(server::time()),
             (Known::Keys(command), _, Some((key, host)))
                 if command.only_key(&words) == Some(key) =>
             {
