@@ -108,6 +108,13 @@ async fn run(client: &mut Client<'_>, known: Known, words: Words) -> Next {
             Reply::ok()
         }
         (Known::Own("watch"), Some(_)) => error("WATCH inside MULTI is not allowed"),
+        (Known::Own("watch"), None) => {
+            match Box::pin(client.caller.watch(&words[1..], &mut client.watches)).await {
+                Ok(reply) => reply,
+                // Redis' `WATCH` never fails, so the client may have sent its transaction already.
+                Err(error) => return Next::Close(Some(error)),
+            }
+        }
         (Known::Own("exec"), open) => match open.take() {
             Some(transaction) => Box::pin(finish(client, transaction)).await,
             None => error("EXEC without MULTI"),
@@ -141,8 +148,7 @@ async fn finish(client: &mut Client<'_>, transaction: Transaction) -> Reply {
         if let Err(Refusal::Denied(denial)) = client.admit(words) {
             client.watches.clear();
             client.log_denial(&denial, "multi");
-            let why = denial.error();
-            return Reply::Error(format!("EXECABORT Transaction discarded because of: {why}"));
+            return discarded(&denial.error());
         }
     }
     let began = Instant::now();
@@ -162,8 +168,20 @@ async fn finish(client: &mut Client<'_>, transaction: Transaction) -> Reply {
 }
 
 fn refuse(client: &mut Client<'_>, words: &Words, refusal: Refusal) -> Next {
-    if let Some(transaction) = &mut client.transaction {
+    let error = client.reject(words, refusal);
+    let Some(transaction) = &mut client.transaction else { return Next::Reply(error) };
+    if !is(&words[0], "exec") {
         transaction.has_failed = true;
+        return Next::Reply(error);
     }
-    Next::Reply(client.reject(words, refusal))
+    client.transaction = None;
+    client.watches.clear();
+    Next::Reply(discarded(&error))
+}
+
+/// Returns the reply to an `EXEC` that an error has stopped.
+fn discarded(error: &Reply) -> Reply {
+    let why = error.to_string();
+    let why = why.strip_prefix("ERR ").unwrap_or(&why);
+    Reply::Error(format!("EXECABORT Transaction discarded because of: {why}"))
 }

@@ -1,6 +1,7 @@
 //! The requests of a connection in the consistent mode. Each is one batch of the state machine.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo::connection::blocking;
@@ -21,6 +22,13 @@ const MAX_WATCH_BYTES: usize = 16 << 20;
 
 /// The memory that a watch takes besides the name of its key.
 const WATCH_BYTES: usize = size_of::<Watch>();
+
+/// The time without a leader after which a node refuses requests at once. A request waits as long,
+/// so a failover causes no such error.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(7);
+
+const NO_LEADER: &str = "TRYAGAIN Nothing has changed: this node reaches no leader. Try again, or \
+    use another node.";
 
 /// Returns whether the state machine executes a command.
 pub fn is_replicated(known: Known) -> bool {
@@ -154,6 +162,9 @@ impl Caller<'_> {
         let Cluster::Consistent(node) = &self.front.cluster else {
             unreachable!("Only a consistent cluster gets batches.");
         };
+        if node.status().time_without_leader().is_some_and(|time| time >= LEADER_TIMEOUT) {
+            return Err(Reply::Error(NO_LEADER.into()));
+        }
         node.call(call, bytes).await.map_err(|why| explain_refusal(why, writes))
     }
 

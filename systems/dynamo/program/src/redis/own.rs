@@ -21,7 +21,6 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("ping" | "echo", [text]) => Ok(Reply::Bulk(text.clone())),
         ("ping", _) => Err(arity_error(name)),
         ("time", _) => Ok(server::time()),
-        ("watch", _) => caller.watch(arguments, &mut client.watches).await,
         ("unwatch", _) => {
             client.watches.clear();
             Ok(Reply::ok())

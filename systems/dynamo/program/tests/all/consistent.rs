@@ -128,3 +128,24 @@ fn a_directory_keeps_its_mode_and_a_node_that_joins_takes_that_of_its_cluster() 
     let (code, text) = run(&["serve", "--consistent", "--strict", &listen, "--data", data]);
     assert!(code == 2 && text.contains("--strict concerns only the leaderless mode"), "{text}");
 }
+
+#[test]
+fn a_node_without_a_leader_refuses_writes_and_lets_no_transaction_follow_a_failed_watch() {
+    let mut cluster = cluster(2);
+    let mut client = Connection::new(&cluster, 0);
+    client.expect(&[("set a 1", "OK")]);
+    cluster.kill(1);
+    client.wait_for("set a 2", "TRYAGAIN Nothing has changed");
+    client.send("watch a\r\nmulti");
+    assert!(client.receive().starts_with("TRYAGAIN"));
+    assert_eq!(client.receive(), "closed");
+}
+
+#[test]
+fn an_exec_that_is_refused_ends_its_transaction() {
+    let cluster = cluster(1);
+    let mut client = Connection::new(&cluster, 0);
+    client.expect(&[("watch a", "OK"), ("set a 1", "OK"), ("multi", "OK"), ("del a", "QUEUED")]);
+    client.expect(&[("exec now", "EXECABORT"), ("get a", "1")]);
+    assert_eq!(exec(&mut client), "[PONG]");
+}
