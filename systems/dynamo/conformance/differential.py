@@ -3,8 +3,11 @@
 Usage: differential.py PROGRAM FIRST_PORT REDIS_SERVER COMMANDS SEED [--consistent]
 
 Each command goes to a random node, in RESP2 or RESP3. Some have a wrong, missing or extra word.
+The consistent mode must also publish the same keyspace notifications.
 """
 
+import difflib
+import itertools
 import random
 import re
 import socket
@@ -114,6 +117,8 @@ WORDS = {
     "o": "- - + + 7 9 (9-0 9-2 (9-4",
     "p": "* ? [a-c]* *1 [^s]? \\a *[12]",
 }
+
+SHOWN_LINES = 40
 
 MISTAKES = ["", "x", "1.5", "-1", "0", "nx", "limit", "count"]
 
@@ -241,6 +246,30 @@ def compare(ports: list[int], reference: int, text: str, count: int, rng: random
     return differences
 
 
+def listen(port: int) -> Connection:
+    """Switches notifications on, and returns a subscriber to all channels."""
+    subscriber = Connection(port, 2)
+    subscriber.call([["config", "set", "notify-keyspace-events", "gxKE"], ["psubscribe", "*"]])
+    return subscriber
+
+
+def notifications(port: int, subscriber: Connection) -> list[str]:
+    """Returns the channel and the content of each message that a subscriber has got so far."""
+    Connection(port, 2).call([["publish", "end", ""]])
+    messages = []
+    while (message := subscriber.read()[1])[2][1] != b"end":
+        messages.append(f"{message[2][1]} {message[3][1]}")
+    return messages
+
+
+def compare_notifications(subscribers: dict[int, Connection]) -> int:
+    """Returns 1 if the subscribers at the ports of Synod and Redis have got different messages."""
+    ours, theirs = (notifications(*it) for it in subscribers.items())
+    lines = difflib.unified_diff(ours, theirs, "Synod", "Redis", lineterm="")
+    print(*itertools.islice(lines, SHOWN_LINES), f"{len(ours)} notifications", sep="\n")
+    return int(ours != theirs or not ours)
+
+
 def main() -> None:
     program, port, server, count, seed, *flags = sys.argv[1:]
     templates = TEMPLATES + CONSISTENT_TEMPLATES if flags else TEMPLATES
@@ -248,7 +277,10 @@ def main() -> None:
         cluster(program, int(port), *flags) as ports,
         real_redis(server, int(port) + 30) as reference,
     ):
+        subscribers = {it: listen(it) for it in (ports[-1], reference)} if flags else {}
         differences = compare(ports, reference, templates, int(count), random.Random(seed))
+        if subscribers:
+            differences += compare_notifications(subscribers)
     print(f"{count} commands with the seed {seed}: {differences} differences")
     sys.exit(differences > 0)
 

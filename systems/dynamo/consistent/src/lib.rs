@@ -17,7 +17,7 @@ mod machine;
 mod server;
 
 pub use batch::{Action, Batch, Outcome, Watch, Words};
-pub use keyspace::{Census, has_command, is_read};
+pub use keyspace::{Census, Notifications, has_command, is_read};
 pub use machine::{Answer, Command, Ending, Engine, Host, Part, Query, Stamp, Store};
 pub use server::{Call, Member, Ordered, Response, Server, Settings, Timer, Work};
 

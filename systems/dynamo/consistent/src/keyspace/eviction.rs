@@ -9,6 +9,7 @@ use model::Random;
 use serde::{Deserialize, Serialize};
 
 use super::keys::{Database, Footprint, Keyspace, Name, Slot};
+use super::notifications::KeyEvent;
 
 /// The neighbours that one search adds to a sample. Their hashes make them independent.
 const RUN: usize = 8;
@@ -86,6 +87,7 @@ impl Keyspace {
             let Some(name) = found.map(|(name, _)| name.clone()) else { continue };
             self.delete(place.0, &name);
             self.clock.evicted += 1;
+            self.notify(KeyEvent::Evicted, place.0, &name.bytes);
         }
     }
 

@@ -5,14 +5,15 @@ use alloc::vec::Vec;
 use core::hash::Hasher;
 
 use bytes::Bytes;
-use dynamo_types::commands::DATABASES;
+use dynamo_types::commands::{self, DATABASES};
 use dynamo_types::eviction::Usage;
-use dynamo_types::{Edit, Object, Tree, memory};
+use dynamo_types::{Edit, Object, Reply, Tree, memory};
 use model::Fingerprint;
 use serde::{Deserialize, Serialize};
 
 use super::channels::Channels;
 use super::events::{Event, Events};
+use super::notifications::{KeyEvent, Notifications};
 use super::tombstones::{KEPT_TOMBSTONES, Tombstones};
 use crate::batch::Watch;
 
@@ -92,6 +93,8 @@ pub struct Census {
     pub expired: u64,
     /// The number of keys that were evicted so far.
     pub evicted: u64,
+    /// The events that the cluster publishes.
+    pub notifications: Notifications,
 }
 
 /// What a database counts of a key.
@@ -199,6 +202,22 @@ impl Keyspace {
             mean_expiries,
             expired: self.clock.expired,
             evicted: self.clock.evicted,
+            notifications: self.notifications(),
+        }
+    }
+
+    /// Returns whether an event of a key may reach a subscriber.
+    pub fn is_observed(&self) -> bool {
+        !self.channels.subscriptions.counts().is_empty() && self.notifications().are_on()
+    }
+
+    /// Publishes an event of a key, if the cluster's setting asks for it.
+    pub fn notify(&mut self, event: KeyEvent, database: u8, name: &Bytes) {
+        if database >= DATABASES || self.channels.subscriptions.counts().is_empty() {
+            return;
+        }
+        for message in self.notifications().messages(event, database, name) {
+            self.channels.publish(message, &mut self.events);
         }
     }
 
@@ -269,6 +288,10 @@ impl Keyspace {
     pub fn put(&mut self, database: u8, name: Name, object: Arc<Object>) {
         self.events.push(Event::Changed(name.hash));
         let slot = Slot { object, version: self.clock.writes, usage: Usage::new(self.clock.now) };
+        let keys = &self.database(database).keys;
+        if self.is_observed() && keys.get(&name).is_some_and(|old| !old.is_alive(self.clock.now)) {
+            self.notify(KeyEvent::Expired, database, &name.bytes);
+        }
         self.databases[usize::from(database)].insert(name, slot);
     }
 
@@ -351,6 +374,18 @@ impl Keyspace {
         let slot = slot.expect("Each expiry belongs to a key.");
         self.tombstones.add(database, name.hash, slot.version);
         self.clock.expired += 1;
+        self.notify(KeyEvent::Expired, database, &name.bytes);
+    }
+
+    fn notifications(&self) -> Notifications {
+        let name = Name::new(Notifications::NAME.into());
+        let Some(slot) = self.get(DATABASES, &name) else { return Notifications::default() };
+        let mut object = slot.object.clone();
+        let mut edit = Edit::serial(&mut object, self.clock.writes, 0, self.clock.now);
+        match commands::execute(&["get".into(), name.bytes], &mut edit) {
+            Reply::Bulk(letters) => Notifications::parse(&letters).unwrap_or_default(),
+            _ => Notifications::default(),
+        }
     }
 }
 

@@ -1,10 +1,12 @@
 //! The keys of all databases, and the commands that read and write them.
 
+mod changes;
 mod channels;
 mod events;
 mod eviction;
 mod keys;
 mod listings;
+mod notifications;
 mod reading;
 mod table;
 mod tombstones;
@@ -15,6 +17,7 @@ pub use channels::{Announcement, Channels, Presence};
 pub use events::{ChannelEvent, Event, Serial};
 pub use eviction::{Place, Search, Use, Victim};
 pub use keys::{Census, Clock, DATABASE_COUNT, Keyspace, Name, Slot};
+pub use notifications::Notifications;
 pub use reading::Reader;
 pub use table::{has_command, is_long, is_read};
 pub use writing::write;

@@ -5,6 +5,7 @@ use dynamo_types::Reply;
 use dynamo_types::commands::{Relocation, Verb};
 
 use super::keys::{Keyspace, Name};
+use super::notifications::KeyEvent::Generic;
 
 /// Executes a command whose source is in the database `from`.
 pub fn execute(keyspace: &mut Keyspace, from: u8, relocation: Relocation<'_>) -> Reply {
@@ -20,9 +21,15 @@ pub fn execute(keyspace: &mut Keyspace, from: u8, relocation: Relocation<'_>) ->
         // Both keys share their memory, but not at a replica that loads a checkpoint.
         keyspace.clock.grown += object.bytes() as u64;
         keyspace.put(to, target, object);
+        keyspace.notify(Generic("copy_to"), to, relocation.target);
     } else {
         keyspace.put(to, target, object);
         keyspace.delete(from, &source);
+        let is_move = relocation.verb == Verb::Move;
+        let [left, arrived] =
+            if is_move { ["move_from", "move_to"] } else { ["rename_from", "rename_to"] };
+        keyspace.notify(Generic(left), from, relocation.source);
+        keyspace.notify(Generic(arrived), to, relocation.target);
     }
     relocation.reply(true)
 }

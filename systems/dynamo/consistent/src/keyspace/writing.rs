@@ -8,10 +8,12 @@ use dynamo_types::commands::{
 };
 use dynamo_types::eviction::Usage;
 
+use super::changes::Changes;
 use super::keys::{Keyspace, Name};
 use super::reading::Reader;
 use super::table::{Keyless, Known, look_up};
 use super::transfers;
+use crate::batch::Words;
 
 /// Executes any command at the time of the log. `SELECT` changes the database. `seed` decides only
 /// the random choices of reads.
@@ -46,16 +48,37 @@ fn write_keys(
             Err(error) => error,
         };
     }
-    if let Some(name) = command.only_key(words) {
-        return write_key(keyspace, database, name, words);
+    let mut changes = if keyspace.is_observed() { Some(Changes::default()) } else { None };
+    let reply = match command.only_key(words) {
+        Some(name) => write_key(keyspace, database, name, words, &mut changes),
+        None => Plan::new(command, words, database).serial().run(|call| {
+            let write =
+                |it: &Words| write_key(keyspace, call.database, &call.key, it, &mut changes);
+            call.commands.iter().map(write).collect()
+        }),
+    };
+    if let Some(changes) = changes {
+        changes.notify(keyspace, database, command.name, words);
     }
-    Plan::new(command, words, database).serial().run(|call| {
-        call.commands.iter().map(|it| write_key(keyspace, call.database, &call.key, it)).collect()
-    })
+    reply
 }
 
-fn write_key(keyspace: &mut Keyspace, database: u8, name: &Bytes, words: &[Bytes]) -> Reply {
-    let reply = keyspace.edit(database, Name::new(name.clone()), |it| commands::execute(words, it));
+fn write_key(
+    keyspace: &mut Keyspace,
+    database: u8,
+    name: &Bytes,
+    words: &[Bytes],
+    changes: &mut Option<Changes>,
+) -> Reply {
+    let reply = keyspace.edit(database, Name::new(name.clone()), |edit| {
+        let Some(changes) = changes else { return commands::execute(words, edit) };
+        let has_existed = edit.kind().is_some();
+        let reply = commands::execute(words, edit);
+        if edit.has_changed() {
+            changes.note(Name::new(name.clone()), has_existed);
+        }
+        reply
+    });
     if let Some(usage) = Usage::restored(words, keyspace.clock.now)
         && !reply.is_error()
     {

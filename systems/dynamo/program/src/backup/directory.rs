@@ -12,6 +12,7 @@ use commands::system::OverRaft;
 use dynamo::node::Settings;
 use dynamo::roster::Roster;
 use dynamo::store::Store;
+use dynamo_consistent::Notifications;
 use dynamo_types::commands::{DATABASES, dump, dump_in_pieces};
 use dynamo_types::{Author, Dot, Edit, Object, Stamp};
 use node::{Protocol, log};
@@ -32,7 +33,7 @@ pub fn save(copy: &DataCopy, file: &mut dyn Destination) -> io::Result<Contents>
     let mut has_users = false;
     let mut put = |database: u8, name: &Bytes, object: &Object, pieces: Vec<Bytes>| {
         if database >= DATABASES {
-            has_users |= !pieces.is_empty();
+            has_users |= name != Notifications::NAME && !pieces.is_empty();
             return Ok(());
         }
         let label = Label { database, expiry: object.expiry().unwrap_or(0), name: name.clone() };

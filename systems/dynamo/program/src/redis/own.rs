@@ -6,7 +6,7 @@ use dynamo_types::Reply;
 use dynamo_types::commands::{DATABASES, arity_error, database};
 
 use super::client::Client;
-use super::monitoring::{info, latency};
+use super::monitoring::{config, info, latency};
 use super::table::Known;
 use super::{acl, clients, extensions, keyspace, publishing, scripts, server};
 
@@ -56,7 +56,7 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("publish" | "spublish" | "pubsub", _) => {
             publishing::relay(&caller.front.cluster, name, arguments).await
         }
-        ("config", _) => info::config(caller.front, arguments).await,
+        ("config", _) => config::execute(caller.front, arguments).await,
         ("info", _) => Ok(info::info(caller.front, client.profile.socket, arguments).await),
         ("role", _) => Ok(info::role(caller.front)),
         ("slowlog", _) => caller.front.slow_log.borrow_mut().execute(arguments),

@@ -9,6 +9,7 @@ mod gauges;
 mod interchange;
 mod members;
 mod mutants;
+mod notifications;
 mod parsers;
 mod protocol;
 mod publishing;

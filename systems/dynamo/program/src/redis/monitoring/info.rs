@@ -1,4 +1,4 @@
-//! `INFO`, which describes one node, and the other commands that show or reset its numbers.
+//! `INFO`, which describes one node, and `ROLE`.
 
 use std::env::consts::{ARCH, OS};
 use std::fmt::{Display, Write};
@@ -7,12 +7,10 @@ use std::time::SystemTime;
 use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::channels::Space;
-use dynamo_types::commands::{error, is, keyword};
+use dynamo_types::commands::error;
 use served::Report;
 
 use super::process;
-use super::statistics::Statistics;
-use crate::redis::catalog::misuse;
 use crate::redis::client::REDIS_VERSION;
 use crate::redis::cluster::Census;
 use crate::redis::front::Front;
@@ -96,29 +94,6 @@ pub fn for_script(is_consistent: bool, names: &[Bytes]) -> Reply {
 
 fn join(sections: impl Iterator<Item = String>) -> Reply {
     Reply::Verbatim(*b"txt", Vec::from_iter(sections).join("\r\n").into())
-}
-
-/// Executes `CONFIG`.
-pub async fn config(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply> {
-    const SUBCOMMANDS: [&str; 3] = ["get", "set", "resetstat"];
-    let (pairs, odd) = arguments[1..].as_chunks();
-    match (keyword(&arguments[0], &SUBCOMMANDS), &arguments[1..]) {
-        ("get", patterns @ [_, ..]) => Ok(front.settings.borrow().get(&front.limits, patterns)),
-        ("set", [_, ..]) if odd.is_empty() => front.settings.borrow_mut().set(&front.limits, pairs),
-        ("resetstat", []) => {
-            let expired = front.cluster.census().await.map_or(0, |census| census.expired);
-            let evicted = gauge(front.cluster.report().await.as_ref(), "evicted_keys");
-            let mut statistics = front.statistics.borrow_mut();
-            *statistics = Statistics::default();
-            statistics.earlier_expired = expired;
-            statistics.earlier_evicted = evicted;
-            Ok(Reply::ok())
-        }
-        _ if is(&arguments[0], "rewrite") => {
-            Err(Reply::Error("ERR The server is running without a config file".into()))
-        }
-        _ => Err(misuse("config", &arguments[0], &SUBCOMMANDS)),
-    }
 }
 
 /// Executes `ROLE`. Every node takes writes, and none has a replica in the sense of Redis.
@@ -303,7 +278,7 @@ fn keyspace(Facts { census, .. }: &Facts<'_>, lines: &mut Lines) {
 }
 
 /// Returns a gauge of the process, or 0 if its mode has none with that name.
-fn gauge(report: Option<&Report>, name: &str) -> u64 {
+pub(super) fn gauge(report: Option<&Report>, name: &str) -> u64 {
     let mut gauges = report.into_iter().flat_map(|report| &report.gauges);
     gauges.find(|(own, ..)| *own == name).map_or(0, |(.., value)| *value as u64)
 }

@@ -1,5 +1,6 @@
 //! What operators and their tools see of a node: `INFO`, `CONFIG`, `SLOWLOG` and `LATENCY`.
 
+pub mod config;
 pub mod hazards;
 pub mod info;
 pub mod latency;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use dynamo_consistent::Notifications;
 use dynamo_types::Reply;
 use dynamo_types::commands::{DATABASES, MAX_KEY_BYTES, error, integer, is, keyword, matches};
 
@@ -24,6 +25,8 @@ pub struct Settings {
     pub denial_log_length: usize,
     pub tracks_latency: bool,
     pub percentiles: Vec<f64>,
+    /// A copy of the cluster's setting, if the cluster is consistent.
+    pub notifications: Option<Notifications>,
 }
 
 impl Default for Settings {
@@ -34,6 +37,7 @@ impl Default for Settings {
             denial_log_length: 128,
             tracks_latency: true,
             percentiles: vec![50.0, 99.0, 99.9],
+            notifications: None,
         }
     }
 }
@@ -66,9 +70,10 @@ impl Settings {
                     quote(word)
                 )));
             };
+            let is_case_sensitive = *name == Notifications::NAME && !value.is_empty();
             let result = if seen.contains(&name) {
                 Err("duplicate parameter")
-            } else if value.eq_ignore_ascii_case(current.as_bytes()) {
+            } else if value.eq_ignore_ascii_case(current.as_bytes()) && !is_case_sensitive {
                 Ok(())
             } else {
                 changed.change(name, value)
@@ -100,7 +105,10 @@ impl Settings {
                 self.percentiles =
                     percentiles(value).ok_or("expected up to 32 numbers from 0 to 100")?;
             }
-            "notify-keyspace-events" => return Err("keyspace notifications are not supported"),
+            Notifications::NAME if self.notifications.is_none() => {
+                return Err("keyspace notifications are not supported without --consistent");
+            }
+            Notifications::NAME => self.notifications = Some(Notifications::parse(value)?),
             _ => return Err("can't set immutable config: the flags of a node configure it"),
         }
         Ok(())
@@ -122,7 +130,7 @@ impl Settings {
             ("maxclients", limits.max_clients.to_string()),
             ("maxmemory", limits.max_bytes.to_string()),
             ("maxmemory-policy", limits.policy.to_string()),
-            ("notify-keyspace-events", String::new()),
+            (Notifications::NAME, self.notifications.unwrap_or_default().to_string()),
             ("proto-max-bulk-len", MAX_KEY_BYTES.to_string()),
             ("save", String::new()),
             ("slowlog-log-slower-than", self.slow_micros.to_string()),

@@ -1,0 +1,74 @@
+//! `CONFIG`. Its settings hold at one node, except for the notifications of a consistent cluster.
+
+use bytes::Bytes;
+use dynamo_consistent::{Action, Batch, Call, Notifications, Outcome, Response};
+use dynamo_types::Reply;
+use dynamo_types::commands::{DATABASES, is, keyword};
+
+use super::info::gauge;
+use super::statistics::Statistics;
+use crate::redis::caller::{explain_refusal, unexpected};
+use crate::redis::catalog::misuse;
+use crate::redis::cluster::Cluster;
+use crate::redis::front::Front;
+
+/// Executes `CONFIG`.
+pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply> {
+    const SUBCOMMANDS: [&str; 3] = ["get", "set", "resetstat"];
+    let (pairs, odd) = arguments[1..].as_chunks();
+    match (keyword(&arguments[0], &SUBCOMMANDS), &arguments[1..]) {
+        ("get", patterns @ [_, ..]) => {
+            read_notifications(front).await?;
+            Ok(front.settings.borrow().get(&front.limits, patterns))
+        }
+        ("set", [_, ..]) if odd.is_empty() => set(front, pairs).await,
+        ("resetstat", []) => {
+            let expired = front.cluster.census().await.map_or(0, |census| census.expired);
+            let evicted = gauge(front.cluster.report().await.as_ref(), "evicted_keys");
+            let mut statistics = front.statistics.borrow_mut();
+            *statistics = Statistics::default();
+            statistics.earlier_expired = expired;
+            statistics.earlier_evicted = evicted;
+            Ok(Reply::ok())
+        }
+        _ if is(&arguments[0], "rewrite") => {
+            Err(Reply::Error("ERR The server is running without a config file".into()))
+        }
+        _ => Err(misuse("config", &arguments[0], &SUBCOMMANDS)),
+    }
+}
+
+async fn set(front: &Front, pairs: &[[Bytes; 2]]) -> Result<Reply, Reply> {
+    if pairs.iter().any(|[name, _]| is(name, Notifications::NAME)) {
+        read_notifications(front).await?;
+        let mut changed = front.settings.borrow().clone();
+        changed.set(&front.limits, pairs)?;
+        if let Some(notifications) = changed.notifications {
+            write_notifications(&front.cluster, notifications).await?;
+        }
+    }
+    front.settings.borrow_mut().set(&front.limits, pairs)
+}
+
+/// Copies the setting from this node's replica, which answers also while it is cut off.
+async fn read_notifications(front: &Front) -> Result<(), Reply> {
+    let Cluster::Consistent(node) = &front.cluster else { return Ok(()) };
+    let response = node.call(Call::Census, 0).await.map_err(|why| explain_refusal(why, false))?;
+    let Response::Census(census) = response else { return Err(unexpected()) };
+    front.settings.borrow_mut().notifications = Some(census.notifications);
+    Ok(())
+}
+
+async fn write_notifications(cluster: &Cluster, notifications: Notifications) -> Result<(), Reply> {
+    let Cluster::Consistent(node) = cluster else { return Err(unexpected()) };
+    let words = vec!["set".into(), Notifications::NAME.into(), notifications.to_string().into()];
+    let batch = Batch::new(DATABASES, vec![Action::Command(words)]);
+    let bytes = batch.bytes();
+    match node.call(Call::Execute(batch), bytes).await {
+        Ok(Response::Outcome(Outcome::Done { replies, .. })) => {
+            replies.into_iter().find(Reply::is_error).map_or(Ok(()), Err)
+        }
+        Ok(_) => Err(unexpected()),
+        Err(why) => Err(explain_refusal(why, true)),
+    }
+}
