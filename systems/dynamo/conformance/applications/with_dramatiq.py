@@ -1,19 +1,26 @@
 """Dramatiq: two `dramatiq` processes at other nodes than the producer, with results and limits."""
 
-import time
 from typing import Any
 
 import dramatiq  # type: ignore[import-not-found]
-from checks import NODE, PATIENCE_SECONDS, connect, expect, running, url, wait_for
+from checks import NODE, PATIENCE_SECONDS, expect, running, url, wait_for
 from dramatiq import rate_limits, results
 from dramatiq.brokers.redis import RedisBroker  # type: ignore[import-not-found]
 from dramatiq.rate_limits import backends as limit_backends  # type: ignore[import-not-found]
 from dramatiq.results import backends as result_backends  # type: ignore[import-not-found]
+from jobs import (
+    DELAY_SECONDS,
+    connection,
+    count_slowly,
+    expect_count,
+    expect_delay,
+    fail_twice,
+    now,
+)
 
 PATIENCE = PATIENCE_SECONDS * 1000
 JOBS = 20
 
-connection = connect(NODE)
 broker = RedisBroker(url=url(NODE))
 broker.add_middleware(results.Results(backend=result_backends.RedisBackend(url=url(NODE))))
 dramatiq.set_broker(broker)
@@ -26,27 +33,13 @@ def add(one: int, other: int) -> int:
     return one + other
 
 
-def now() -> float:
-    return time.time()
-
-
-def fail_twice() -> int:
-    attempts = int(connection.incr("attempts"))
-    if attempts <= 2:
-        raise RuntimeError("not yet")
-    return attempts
-
-
 def fail() -> None:
     raise RuntimeError("never")
 
 
 def count_alone() -> None:
-    """Loses counts unless the mutex holds."""
     with mutex.acquire():
-        count = int(connection.get("count") or 0)
-        time.sleep(0.01)
-        connection.set("count", count + 1)
+        count_slowly()
 
 
 def actor(function: Any, retries: int) -> Any:
@@ -63,17 +56,17 @@ def main() -> None:
     with running(1, *worker), running(2, *worker):
         sums = dramatiq.group(ADD.message(number, 1) for number in range(JOBS)).run()
         expect(list(sums.get_results(block=True, timeout=PATIENCE)), list(range(1, JOBS + 1)))
-        began = time.time()
-        delayed = NOW.send_with_options(delay=1000)
+        began = now()
+        delayed = NOW.send_with_options(delay=DELAY_SECONDS * 1000)
         retried = FAIL_TWICE.send()
         FAIL.send()
         chain = (ADD.message(1, 2) | ADD.message(3) | ADD.message(4)).run()
         counts = dramatiq.group(COUNT_ALONE.message() for _ in range(JOBS)).run()
         expect(chain.get_result(block=True, timeout=PATIENCE), 10)
         expect(retried.get_result(block=True, timeout=PATIENCE), 3)
-        expect(delayed.get_result(block=True, timeout=PATIENCE) > began + 0.99, True)
+        expect_delay(began, delayed.get_result(block=True, timeout=PATIENCE))
         counts.wait(timeout=PATIENCE)
-        expect(int(connection.get("count")), JOBS)
+        expect_count(JOBS)
         wait_for("the dead letter", lambda: connection.zcard("dramatiq:default.XQ") == 1)
         broker.join("default", timeout=PATIENCE)
     window = rate_limits.WindowRateLimiter(limits, "window", limit=3, window=60)

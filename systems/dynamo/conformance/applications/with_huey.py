@@ -1,14 +1,21 @@
 """Huey: two `huey_consumer` processes at other nodes than the producer."""
 
-import time
 from typing import Any
 
 import huey  # type: ignore[import-not-found]
-from checks import NODE, PATIENCE_SECONDS, connect, expect, running, url, wait_for
+from checks import NODE, PATIENCE_SECONDS, expect, running, url, wait_for
+from jobs import (
+    DELAY_SECONDS,
+    connection,
+    count_slowly,
+    expect_count,
+    expect_delay,
+    fail_twice,
+    now,
+)
 
 JOBS = 10
 
-connection = connect(NODE)
 queue = huey.PriorityRedisHuey("jobs", url=url(NODE))
 
 
@@ -16,23 +23,9 @@ def record(name: str) -> int:
     return int(connection.rpush("order", name))
 
 
-def now() -> float:
-    return time.time()
-
-
-def fail_twice() -> int:
-    attempts = int(connection.incr("attempts"))
-    if attempts <= 2:
-        raise RuntimeError("not yet")
-    return attempts
-
-
 def count_alone() -> None:
-    """Loses counts unless the lock holds."""
     with queue.lock_task("lock"):
-        count = int(connection.get("count") or 0)
-        time.sleep(0.01)
-        connection.set("count", count + 1)
+        count_slowly()
     connection.incr("finished")
 
 
@@ -54,15 +47,15 @@ def main() -> None:
     with consumer(1):
         expect([result(handle) for handle in handles], [3, 1, 2])
         with consumer(2):
-            began = time.time()
-            delayed = tasks.NOW.schedule(delay=1)
+            began = now()
+            delayed = tasks.NOW.schedule(delay=DELAY_SECONDS)
             tasks.FAIL_TWICE()
             for _ in range(JOBS):
                 tasks.COUNT_ALONE()
-            expect(result(delayed) > began + 0.99, True)
+            expect_delay(began, result(delayed))
             wait_for("the third attempt", lambda: connection.get("attempts") == b"3")
             wait_for("all counts", lambda: int(connection.get("finished") or 0) == JOBS)
-    expect(int(connection.get("count")), JOBS)
+    expect_count(JOBS)
     expect((connection.llen("order"), queue.pending_count(), queue.scheduled_count()), (3, 0, 0))
     print(f"Huey {huey.__version__}: priorities, retries, a delay, a revoked task and a lock")
 

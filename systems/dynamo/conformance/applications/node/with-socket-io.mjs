@@ -64,3 +64,5 @@ await waitFor("one server", async () => (await first.server.sockets.adapter.serv
 await first.server.close();
 for (const connection of first.connections) await connection.quit();
 console.log(`socket.io ${version("socket.io")}: rooms, broadcasts and requests on two servers`);
+// The adapter keeps the timer of an acknowledged broadcast, which would delay the end by 30 s.
+process.exit(0);
