@@ -40,6 +40,10 @@ proc test {name args} {
     if {$name eq "COPY basic usage for stream-cgroups"} {
         r flushdb
     }
+    # This test writes without waiting for its reader to block, which takes a round trip here.
+    if {$name eq "Blocking XREAD: key type changed with SET"} {
+        lset args 0 [string map {"r SET" "wait_for_blocked_client; r SET"} [lindex $args 0]]
+    }
     # The tests of scripts run twice under the same names, first as functions.
     upvar 1 is_eval is_eval
     if {[info exists is_eval] && !$is_eval} {

@@ -23,6 +23,9 @@ const EXPORTER: &str = "prometheus-redis-exporter";
 /// The parts of the suite.
 const PARTS: [&str; 3] = ["differential", "tcl", "applications"];
 
+/// The flags of the two modes.
+const MODES: [&[&str]; 2] = [&[], &["--consistent"]];
+
 /// The applications that CI runs. They use scripts, blocking pops, locks and publishing.
 const QUICK_APPLICATIONS: [&str; 3] = ["bullmq", "django-redis", "socket.io"];
 
@@ -39,7 +42,7 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "differential",
-        about: "3,000 random commands beside a real Redis",
+        about: "3,000 random commands in each mode, beside a real Redis",
         run: |program| differential(program, ["3000", "1"]),
     },
     Check {
@@ -66,7 +69,9 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
         }
         _ => {
             install::debian("tclsh", "tcl")?;
-            script("python3".into(), "suite", program)?.arg(source()?).run()
+            MODES.into_iter().try_for_each(|mode| {
+                script("python3".into(), "suite", program)?.arg(source()?).args(mode).run()
+            })
         }
     })
 }
@@ -87,7 +92,10 @@ fn differential(program: &Path, count_and_seed: [&str; 2]) -> Result<()> {
     let version = command(&server, "--version").read()?;
     let is_same = version.contains(&format!("v={RELEASE}"));
     ensure!(is_same, "this check needs Redis {RELEASE}x, which Debian 12 has, and not {version}");
-    script("python3".into(), "differential", program)?.arg(server).args(count_and_seed).run()
+    MODES.into_iter().try_for_each(|mode| {
+        let mut script = script("python3".into(), "differential", program)?;
+        script.arg(&server).args(count_and_seed).args(mode).run()
+    })
 }
 
 /// Installs the applications with these names, or else all, and returns the command that runs them.
