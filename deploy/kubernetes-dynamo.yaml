@@ -3,6 +3,10 @@
 #   kubectl create secret generic dynamo-password --from-file=password
 #   kubectl apply -f deploy/kubernetes-dynamo.yaml
 # Clients reach it at dynamo:6379. A node that has lost its volume fetches its replicas again.
+# For locks and queues, add two arguments before the first start. The second one lets a node that
+# has lost its volume join again:
+#   --consistent
+#   --rejoin=dynamo-0.dynamo-nodes:6380,dynamo-1.dynamo-nodes:6380,dynamo-2.dynamo-nodes:6380
 apiVersion: v1
 kind: Service
 metadata:
