@@ -2,6 +2,7 @@
 
 mod audience;
 mod cache;
+mod gathering;
 mod interface;
 mod process;
 mod publishing;

@@ -8,6 +8,7 @@ use replica::{Membership, Replicated, ReplicatedCommand};
 
 use super::audience::{Audience, Silences};
 use super::cache::{Evictions, Reads};
+use super::gathering::Gathering;
 use super::waits::Waits;
 use crate::machine::{Command, Engine, Store};
 
@@ -41,6 +42,7 @@ pub struct Server<O: Order<Command = Ordered>> {
     pub(super) last_call: u64,
     /// The calls of clients whose batches are in the queue, by their tickets.
     pub(super) queued: BTreeMap<u64, u64>,
+    pub(super) gathering: Gathering,
     pub(super) waits: Waits,
     pub(super) audience: Audience,
     pub(super) silences: Silences,
@@ -110,6 +112,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             pending: BTreeMap::new(),
             last_call: 0,
             queued: BTreeMap::new(),
+            gathering: Gathering::default(),
             waits: Waits::default(),
             audience: Audience::default(),
             silences: Silences::default(),
