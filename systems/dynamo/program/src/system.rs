@@ -64,6 +64,7 @@ impl System for Dynamo {
             consistency: self.consistency(),
             max_bytes: self.max_data_bytes,
             eviction: self.maxmemory_policy,
+            shares_requests: true,
             engine: Some(redis::LEADERLESS_ENGINE),
             ..Settings::default()
         };
