@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::commands::{self, arity_error, error, fits_arity, is};
+use foldhash::fast::FixedState;
 
 use super::categories::{Categories, Traits};
 use super::table::{Known, OWN, look_up, quote, refused_names};
@@ -56,7 +57,7 @@ pub struct Entry {
 #[derive(Default)]
 struct Catalog {
     entries: Vec<Entry>,
-    commands: HashMap<&'static [u8], usize>,
+    commands: HashMap<&'static [u8], usize, FixedState>,
 }
 
 /// Returns all entries.

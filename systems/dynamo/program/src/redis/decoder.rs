@@ -63,14 +63,7 @@ impl Decoder {
             self.words.reserve_exact(self.missing.min(64));
         }
         while self.missing > 0 {
-            let Some((line, start)) = first_line(input, limit, "bulk count string")? else {
-                return Ok(None);
-            };
-            let Some(length) = line.strip_prefix(b"$") else {
-                return Err(format!("expected '$', got '{}'", input[0].escape_ascii()));
-            };
-            let length = integer(length).ok().and_then(|length| usize::try_from(length).ok());
-            let length = length.ok_or("invalid bulk length")?;
+            let Some((length, start)) = string_header(input, limit)? else { return Ok(None) };
             if length > limit.saturating_sub(self.bytes) {
                 return Err(too_large("bulk length"));
             }
@@ -82,6 +75,26 @@ impl Decoder {
         }
         Ok(Some(std::mem::take(&mut self.words)))
     }
+}
+
+/// Returns the length of the string with which the input begins, and the index of its bytes.
+fn string_header(input: &[u8], limit: usize) -> Result<Option<(usize, usize)>, String> {
+    // Most words are short.
+    match *input {
+        [b'$', ones @ b'0'..=b'9', b'\r', b'\n', ..] => return Ok(Some(((ones - b'0').into(), 4))),
+        [b'$', tens @ b'1'..=b'9', ones @ b'0'..=b'9', b'\r', b'\n', ..] => {
+            return Ok(Some(((10 * (tens - b'0') + (ones - b'0')).into(), 5)));
+        }
+        _ => {}
+    }
+    let Some((line, start)) = first_line(input, limit, "bulk count string")? else {
+        return Ok(None);
+    };
+    let Some(length) = line.strip_prefix(b"$") else {
+        return Err(format!("expected '$', got '{}'", input[0].escape_ascii()));
+    };
+    let length = integer(length).ok().and_then(|length| usize::try_from(length).ok());
+    Ok(Some((length.ok_or("invalid bulk length")?, start)))
 }
 
 /// Returns the first line without its end, and the index after it.

@@ -1,6 +1,5 @@
 //! The requests of a connection in the consistent mode. Each is one batch of the state machine.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -38,11 +37,15 @@ pub fn is_replicated(known: Known) -> bool {
     }
 }
 
+/// Returns whether a command names a key beyond the limit.
+pub fn has_long_name(known: Known, words: &[Bytes]) -> bool {
+    let Known::Keys(command) = known else { return false };
+    command.keys_of(words).any(|name| name.len() > MAX_NAME_BYTES)
+}
+
 /// Returns the action of a command for which [`is_replicated`] is true.
 pub fn action(known: Known, words: Words) -> Result<Action, Reply> {
-    if let Known::Keys(command) = known
-        && command.keys_of(&words).any(|name| name.len() > MAX_NAME_BYTES)
-    {
+    if has_long_name(known, &words) {
         return Err(name_too_long());
     }
     if matches!(known, Known::Own(name) if scripts::is_command(name)) {
@@ -54,23 +57,21 @@ pub fn action(known: Known, words: Words) -> Result<Action, Reply> {
 impl Caller<'_> {
     /// Executes one command.
     pub async fn run_replicated(&self, known: Known, words: Words) -> Reply {
-        let mut actions = match action(known, words) {
-            Ok(action) => VecDeque::from([action]),
-            Err(error) => return error,
-        };
-        self.run_pipeline(&mut actions).await.swap_remove(0)
+        match action(known, words) {
+            Ok(action) => self.run_pipeline(&[action]).await.swap_remove(0),
+            Err(error) => error,
+        }
     }
 
-    /// Executes the first commands of a pipeline, at least one. Removes them, and returns their
-    /// replies.
-    pub async fn run_pipeline(&self, actions: &mut VecDeque<Action>) -> Vec<Reply> {
-        let batch = Batch::new(self.database, actions.iter().cloned().collect());
+    /// Executes the first commands of a pipeline, at least one, and returns their replies.
+    pub async fn run_pipeline(&self, actions: &[Action]) -> Vec<Reply> {
+        let batch = Batch::new(self.database, actions.to_vec());
         let replies = match self.send(batch).await {
             Ok(replies) => replies,
             Err(error) => vec![error; actions.len()],
         };
-        for (action, reply) in actions.drain(..replies.len()).zip(&replies) {
-            self.wake_for(&action, reply);
+        for (action, reply) in actions.iter().zip(&replies) {
+            self.wake_for(action, reply);
         }
         replies
     }

@@ -1,13 +1,12 @@
 //! Consecutive commands of a connection that share one entry of the log, in the consistent mode.
 
-use std::collections::VecDeque;
-
+use bytes::Bytes;
 use dynamo_consistent::Action;
 use dynamo_types::Reply;
 
 use super::client::Client;
 use super::decoder::Words;
-use super::linearizable::{action, is_replicated};
+use super::linearizable::{action, has_long_name, is_replicated};
 use super::table::Known;
 
 /// The size at which it is full: about a thousand short commands, which take a millisecond.
@@ -19,9 +18,7 @@ const LONG: usize = 32;
 /// Commands that have arrived together, none of which blocks.
 #[derive(Default)]
 pub struct Pipeline {
-    actions: VecDeque<Action>,
-    /// The words of each action.
-    commands: VecDeque<Words>,
+    actions: Vec<Action>,
     bytes: usize,
     /// Whether a blocked client must get its turn before the next command.
     is_closed: bool,
@@ -41,11 +38,13 @@ impl Pipeline {
             Some(known) if is_replicated(known) => known,
             _ => return false,
         };
-        let Ok(action) = action(known, words.clone()) else { return false };
+        if has_long_name(known, words) {
+            return false;
+        }
+        let action = action(known, std::mem::take(words)).expect("Its keys are short enough.");
         self.bytes += action.bytes();
         self.is_closed = client.caller.is_awaited(&action);
-        self.actions.push_back(action);
-        self.commands.push_back(std::mem::take(words));
+        self.actions.push(action);
         true
     }
 
@@ -60,12 +59,19 @@ impl Pipeline {
     /// Executes its first commands, which share their time, and returns their replies.
     pub async fn advance(&mut self, client: &Client<'_>) -> Vec<Reply> {
         client.caller.settle().await;
-        let began = client.show_activity(self.commands.back().expect("It is not empty."));
-        let replies = client.caller.run_pipeline(&mut self.actions).await;
+        let began = client.show_activity(words_of(self.actions.last().expect("It is not empty.")));
+        let replies = client.caller.run_pipeline(&self.actions).await;
         let share = began.elapsed() / replies.len() as u32;
-        for (words, reply) in self.commands.drain(..replies.len()).zip(&replies) {
-            client.record(&words, reply, share);
+        for (action, reply) in self.actions.drain(..replies.len()).zip(&replies) {
+            client.record(words_of(&action), reply, share);
         }
         replies
+    }
+}
+
+fn words_of(action: &Action) -> &[Bytes] {
+    match action {
+        Action::Command(words) | Action::Script(words, _) => words,
+        _ => unreachable!("A pipeline has only commands and scripts."),
     }
 }
