@@ -271,6 +271,49 @@ STORIES = [
         c SELECT mode, granted FROM pg_locks WHERE relation = 't'::regclass AND mode ~ '^Share'
         c SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted
         a COMMIT"""),
+    (ALL, """a SELECT pg_advisory_lock(1), pg_advisory_lock_shared(1)
+        b& SELECT pg_advisory_lock_shared(1)
+        a SELECT pg_advisory_unlock(1)
+        b
+        b SELECT pg_advisory_unlock_all(), pg_try_advisory_lock(1)
+        a BEGIN
+        a SELECT pg_advisory_xact_lock(1)
+        b SELECT pg_try_advisory_xact_lock_shared(1)
+        a ROLLBACK
+        b SELECT pg_try_advisory_xact_lock_shared(1)
+        a BEGIN
+        a SELECT pg_advisory_xact_lock(1)
+        b& SELECT pg_advisory_xact_lock_shared(1)
+        a SELECT 1 / 0
+        b
+        a ROLLBACK
+        a SELECT pg_advisory_unlock_all()"""),
+    (ALL, """a BEGIN
+        a DECLARE jobs CURSOR FOR SELECT k FROM t ORDER BY k FOR UPDATE
+        a SAVEPOINT s
+        a FETCH jobs
+        a LOCK seats
+        a ROLLBACK TO s
+        b INSERT INTO seats VALUES (1, 1)
+        b SELECT k FROM t WHERE k = 1 FOR SHARE NOWAIT
+        a ROLLBACK"""),
+    (ALL, """a BEGIN
+        a DECLARE jobs CURSOR FOR SELECT k FROM t ORDER BY v FOR UPDATE
+        a SAVEPOINT s
+        a FETCH jobs
+        a ROLLBACK TO s
+        a FETCH jobs
+        b SELECT k FROM t WHERE k = 1 FOR SHARE NOWAIT
+        b SELECT k FROM t WHERE k = 2 FOR SHARE NOWAIT
+        a COMMIT"""),
+    (ALL, """a INSERT INTO jobs SELECT n, n FROM generate_series(4, 1500) n
+        a BEGIN
+        a SAVEPOINT s
+        a SELECT count(*) FROM (SELECT FROM jobs FOR UPDATE) locked
+        a ROLLBACK TO s
+        b SELECT k FROM jobs WHERE k = 9 FOR UPDATE NOWAIT
+        a UPDATE t SET v = 0 WHERE k = 1
+        a COMMIT"""),
 ]  # fmt: skip
 
 

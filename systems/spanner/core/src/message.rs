@@ -140,7 +140,10 @@ impl Status {
     /// The bit of a node that knows the feed and [`RangeRequest::Unlock`].
     pub const KNOWS_FEED: u64 = 1 << 62;
 
-    pub const FEATURES: u64 = Status::KNOWS_PATIENCE | Status::KNOWS_FEED;
+    /// The bit of a node that knows [`RangeRequest::Downgrade`].
+    pub const KNOWS_DOWNGRADE: u64 = 1 << 61;
+
+    pub const FEATURES: u64 = Status::KNOWS_PATIENCE | Status::KNOWS_FEED | Status::KNOWS_DOWNGRADE;
 
     pub fn bytes(&self) -> u64 {
         (self.mebibytes & !Status::FEATURES) << 20
@@ -179,6 +182,8 @@ pub enum RangeRequest {
     Chase(Vec<Waiter>, RequestId),
     /// Releases the locks that a transaction has taken after the call with this number.
     Unlock(TransactionId, u64),
+    /// Makes the locks of a transaction shared, if it has asked for one after this call.
+    Downgrade(TransactionId, u64),
 }
 
 /// Reads of one range. With a locker and no reads, it asks for the locker's token in the range.
@@ -340,6 +345,7 @@ impl Display for RangeRequest {
             RangeRequest::Release(transaction) => write!(f, "Release {transaction}"),
             RangeRequest::Unlock(owner, call) => write!(f, "Unlock {owner} since #{call}"),
             RangeRequest::Ended(owners) => write!(f, "Ended {} owners", owners.len()),
+            RangeRequest::Downgrade(owner, call) => write!(f, "Downgrade {owner} since #{call}"),
             RangeRequest::Split(key) => write!(f, "Split at {}", Key(key)),
             RangeRequest::Advise(advice) => write!(f, "Advise to {advice}"),
             RangeRequest::Absorb(range, _) => write!(f, "Absorb {range}"),

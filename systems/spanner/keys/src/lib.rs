@@ -98,6 +98,13 @@ pub enum Request {
     Locks(Bytes),
     /// Returns [`Response::RangeStarts`].
     RangeStarts(Span),
+    /// Returns [`Response::IsUpgraded`], for [`Request::Downgrade`] and for the parts of SQL's
+    /// catalog that came with it.
+    HasDowngrade,
+    /// Makes a transaction's exclusive locks shared, and returns [`Response::Done`]. It concerns
+    /// only the leaders at which the transaction has asked for a lock after this mark, and has no
+    /// effect if a node is not upgraded.
+    Downgrade(Transaction, u64),
 }
 
 /// A read-write transaction.

@@ -148,10 +148,14 @@ impl Gateway {
                 return cx.out.indicate(Output::Reply { id, reply });
             }
             Request::Read { view, .. } => (view.locker().map(|(it, _)| it.number), view.session()),
-            Request::Commit { transaction, .. } | Request::Unlock(transaction, _) => {
-                (Some(transaction.number), transaction.session)
-            }
-            Request::Now | Request::Split(_) | Request::IsUpgraded | Request::HasFeed => (None, 0),
+            Request::Commit { transaction, .. }
+            | Request::Unlock(transaction, _)
+            | Request::Downgrade(transaction, _) => (Some(transaction.number), transaction.session),
+            Request::Now
+            | Request::Split(_)
+            | Request::IsUpgraded
+            | Request::HasFeed
+            | Request::HasDowngrade => (None, 0),
         };
         if let Some(number) = transaction {
             self.begin_call(number, session, id, cx);
@@ -349,6 +353,7 @@ impl Gateway {
         }
         let time = cx.time.now_if_agreed(cx.out.now())?;
         let (earliest, now) = (Timestamp(time.earliest), Timestamp(time.latest));
+        let is_downgrade = matches!(operation.request, Request::Downgrade(..));
         task.job = match &mut operation.request {
             Request::Read { view, known, reads } => match Reading::new(*view, *known, now, cx) {
                 Ok(reading) => Job::Read(reading?.of(mem::take(reads))),
@@ -362,13 +367,16 @@ impl Gateway {
                 }
             }
             Request::Split(key) => Job::Split(Bytes::copy_from_slice(key)),
-            Request::Unlock(..) if !cx.all_know(message::Status::KNOWS_FEED)? => {
-                return Some((Ok(Response::Done), Timestamp(0)));
-            }
-            Request::Unlock(transaction, since) => {
+            Request::Unlock(transaction, since) | Request::Downgrade(transaction, since) => {
+                let owner = cx.name(transaction.number);
                 let visited = open.map(|open| open.visited.clone()).unwrap_or_default();
-                Job::Unlock(Unlocking::new(cx.name(transaction.number), *since, visited))
+                let unlocking = Unlocking::new(owner, *since, is_downgrade, visited);
+                if !cx.all_know(unlocking.feature())? {
+                    return Some((Ok(Response::Done), Timestamp(0)));
+                }
+                Job::Unlock(unlocking)
             }
+            Request::HasDowngrade => return cx.tell_upgrade(message::Status::KNOWS_DOWNGRADE),
             Request::IsUpgraded => return cx.tell_upgrade(message::Status::KNOWS_PATIENCE),
             Request::HasFeed => return cx.tell_upgrade(message::Status::KNOWS_FEED),
             Request::Abort(_)

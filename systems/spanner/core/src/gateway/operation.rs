@@ -128,6 +128,7 @@ fn check(request: &Request) -> Result<(), Refusal> {
         Request::RangeStarts(it) => span(it),
         Request::Abort(_) | Request::Withdraw(_) | Request::Now | Request::IsUpgraded => Ok(()),
         Request::HasFeed | Request::Mark | Request::Unlock(..) | Request::Locks(_) => Ok(()),
+        Request::HasDowngrade | Request::Downgrade(..) => Ok(()),
     }
 }
 
@@ -190,6 +191,10 @@ impl Display for Operation {
             Request::Mark => f.write_str("mark"),
             Request::Unlock(transaction, mark) => {
                 write!(f, "unlock {} since {mark}", transaction.number)
+            }
+            Request::HasDowngrade => f.write_str("has downgrade"),
+            Request::Downgrade(transaction, mark) => {
+                write!(f, "downgrade {} since {mark}", transaction.number)
             }
             Request::Locks(_) => f.write_str("locks"),
             Request::RangeStarts(_) => f.write_str("range starts"),

@@ -1,11 +1,12 @@
-//! A call that releases the locks which a transaction has taken since an earlier call.
+//! A call that releases the locks which a transaction has taken since an earlier call, or that
+//! makes its locks shared.
 
 use alloc::vec::Vec;
 
 use spanner_keys::{Response, Span, Timestamp};
 
 use super::{Context, Ending, Gateway, Requests};
-use crate::message::{RangeRequest, TransactionId};
+use crate::message::{RangeRequest, Status, TransactionId};
 use crate::spans::Keys;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -13,6 +14,7 @@ pub(super) struct Unlocking {
     owner: TransactionId,
     /// The number of that earlier call.
     since: u64,
+    is_downgrade: bool,
     /// The spans in which the transaction may have locks.
     visited: Vec<Span>,
     /// The parts of those whose leaders have not been asked.
@@ -20,8 +22,18 @@ pub(super) struct Unlocking {
 }
 
 impl Unlocking {
-    pub fn new(owner: TransactionId, since: u64, visited: Vec<Span>) -> Unlocking {
-        Unlocking { owner, since, todo: visited.clone(), visited }
+    pub fn new(
+        owner: TransactionId,
+        since: u64,
+        is_downgrade: bool,
+        visited: Vec<Span>,
+    ) -> Unlocking {
+        Unlocking { owner, since, is_downgrade, todo: visited.clone(), visited }
+    }
+
+    /// Returns the bit that all nodes need for its requests.
+    pub fn feature(&self) -> u64 {
+        if self.is_downgrade { Status::KNOWS_DOWNGRADE } else { Status::KNOWS_FEED }
     }
 
     /// Lets all leaders be asked again, because a route has changed.
@@ -46,7 +58,11 @@ impl Gateway {
             let [_, rest] = span.without(&route.span);
             unlocking.todo.pop();
             unlocking.todo.extend(rest);
-            let request = RangeRequest::Unlock(unlocking.owner, unlocking.since);
+            let request = if unlocking.is_downgrade {
+                RangeRequest::Downgrade(unlocking.owner, unlocking.since)
+            } else {
+                RangeRequest::Unlock(unlocking.owner, unlocking.since)
+            };
             requests.send(route, request, Vec::new(), cx);
         }
         requests.flights.is_empty().then_some((Ok(Response::Done), Timestamp(0)))

@@ -186,12 +186,21 @@ impl Locks {
         }
         let released = owner.remove_locks(|_, call| call != NO_CALL && calls.contains(&call));
         for ((target, mode), _) in released {
-            match target {
-                Target::Key(key) => self.remove_holders(key, |holder| *holder == (id, mode)),
-                Target::Span(span) => {
-                    self.spans.retain(|it| (&it.0, it.1, it.2) != (&span, id, mode))
-                }
-            }
+            self.remove_lock(id, target, mode);
+        }
+    }
+
+    /// Makes the locks of a transaction shared, if its last call here is one of these. So a late
+    /// request has no effect, also at a leader that has inherited the locks since.
+    pub fn downgrade(&mut self, id: TransactionId, calls: Range<u64>) {
+        let Some(owner) = self.owners.get_mut(&id) else { return };
+        let last_call = owner.last_call;
+        if owner.promise.is_some() || last_call == NO_CALL || !calls.contains(&last_call) {
+            return;
+        }
+        for ((target, mode), call) in owner.remove_locks(|(_, mode), _| *mode == Lock::Exclusive) {
+            self.remove_lock(id, target.clone(), mode);
+            self.grant_to_call(id, target, Lock::Shared, call);
         }
     }
 
@@ -231,6 +240,14 @@ impl Locks {
         for owner in self.owners.values_mut().filter(|owner| owner.shares_token) {
             self.last_token.2 += 1;
             (owner.token, owner.shares_token) = (self.last_token, false);
+        }
+    }
+
+    /// Removes a lock that its owner no longer lists.
+    fn remove_lock(&mut self, id: TransactionId, target: Target, mode: Lock) {
+        match target {
+            Target::Key(key) => self.remove_holders(key, |holder| *holder == (id, mode)),
+            Target::Span(span) => self.spans.retain(|it| (&it.0, it.1, it.2) != (&span, id, mode)),
         }
     }
 

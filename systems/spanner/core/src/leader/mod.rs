@@ -330,9 +330,11 @@ impl Leader {
             RangeRequest::Release(owner) => self.release(owner, cx),
             RangeRequest::Unlock(owner, since) => {
                 self.locks.release_calls(owner, since..parked.call());
-                self.parked.iter_mut().for_each(|other| other.blockage = None);
-                self.is_stirred = true;
-                Progress::Answer(Answer::Done)
+                self.wake_waiters()
+            }
+            RangeRequest::Downgrade(owner, since) => {
+                self.locks.downgrade(owner, since..parked.call());
+                self.wake_waiters()
             }
             RangeRequest::Ended(owners) => {
                 owners.into_iter().for_each(|owner| self.expire(owner, cx));
@@ -361,6 +363,13 @@ impl Leader {
             (Progress::Wait, _) => self.parked.push(parked),
             _ => {}
         }
+    }
+
+    /// Ends a request that has weakened some locks, so that the waiting ones try again.
+    fn wake_waiters(&mut self) -> Progress {
+        self.parked.iter_mut().for_each(|other| other.blockage = None);
+        self.is_stirred = true;
+        Progress::Answer(Answer::Done)
     }
 
     /// Proposes a command, and returns the value of `applied` after it.

@@ -60,6 +60,37 @@ fn a_late_release_spares_a_lock_that_is_needed_again() {
 }
 
 #[test]
+fn a_downgrade_admits_a_reader_and_no_writer() {
+    let mut cluster = two_ranges(None);
+    let [holder, reader] = [patient(&mut cluster), patient(&mut cluster)];
+    let mark = mark(&mut cluster, 2);
+    cluster.get(2, exclusive(holder), "z");
+    let waiter = cluster.submit(1, get(shared(reader), "z"));
+    cluster.run_for(100);
+    assert_eq!(cluster.call(2, Request::Downgrade(holder, mark)), Ok(Response::Done));
+    assert_eq!(value(cluster.finish(waiter)).as_deref(), Some("0"));
+    assert!(cluster.call(1, commit(reader, Vec::new())).is_ok());
+    assert!(!is_free(&mut cluster, "z", Lock::Exclusive));
+}
+
+#[test]
+fn a_late_downgrade_spares_a_lock_that_is_needed_again() {
+    let mut cluster = two_ranges(None);
+    let holder = patient(&mut cluster);
+    let mark = mark(&mut cluster, 2);
+    cluster.get(2, exclusive(holder), "a");
+    cluster.hold("Downgrade");
+    cluster.submit(2, Request::Downgrade(holder, mark));
+    cluster.run_for(50);
+    cluster.get(2, exclusive(holder), "a");
+    let late = cluster.take_held();
+    assert!(!late.is_empty());
+    cluster.deliver(&late);
+    cluster.run_for(50);
+    assert!(!is_free(&mut cluster, "a", Lock::Shared));
+}
+
+#[test]
 fn no_release_is_sent_while_a_node_has_an_earlier_version() {
     let mut cluster = two_ranges(None);
     let holder = patient(&mut cluster);
@@ -70,6 +101,7 @@ fn no_release_is_sent_while_a_node_has_an_earlier_version() {
     cluster.run_for(10);
     assert_eq!(cluster.call(0, Request::HasFeed), Ok(Response::IsUpgraded(false)));
     assert_eq!(cluster.call(0, Request::Unlock(holder, mark)), Ok(Response::Done));
+    assert_eq!(cluster.call(0, Request::Downgrade(holder, mark)), Ok(Response::Done));
     assert!(!is_free(&mut cluster, "z", Lock::Shared));
 }
 

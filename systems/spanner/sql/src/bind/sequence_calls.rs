@@ -35,6 +35,10 @@ impl SequenceCalls {
         }
     }
 
+    pub fn advances(&self) -> bool {
+        !self.advanced.is_empty()
+    }
+
     /// Returns whether a result may depend on the order of the calls.
     pub fn is_ordered(&self) -> bool {
         if self.read.contains(&None) || self.advanced.contains(&None) {

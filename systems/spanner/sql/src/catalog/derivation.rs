@@ -71,9 +71,20 @@ impl Column {
 }
 
 impl Table {
+    /// Returns whether a stored expression has COLLATE.
+    pub fn has_collate(text: &str) -> bool {
+        text.contains(" COLLATE \"") || text.contains(" COLLATE ucs_basic")
+    }
+
+    /// Returns whether a column or an expression has one of [`Collation::ASCII`].
+    pub fn has_ascii_collation(&self) -> bool {
+        self.columns.iter().any(|it| it.collation.is_some() && !it.has_language())
+            || self.clone().texts().iter().any(|it| Table::has_collate(it))
+    }
+
     /// Returns whether its rows or keys depend on a collation. Earlier releases ignore COLLATE.
     pub fn depends_on_collation(&self) -> bool {
-        let has_clause = |text: &String| text.contains(" COLLATE \"");
+        let has_clause = |text: &String| Table::has_collate(text);
         let is_collated = |key: &Key| matches!(key, Key::Expression(text) if has_clause(text));
         let mut keys = self.indexes.iter().flat_map(|it| &it.keys).map(|it| &it.0);
         let mut generated = self.columns.iter().filter(|it| it.is_generated);

@@ -239,8 +239,9 @@ impl Context {
         // An interrupted restore may have left keys here. Reads of the new table also need no call.
         self.transaction.buffer.clear(&oid.to_be_bytes());
         let properties = self.new_properties(place.schema);
-        let table =
+        let mut table =
             Table { oid, name: place.name.clone(), columns, properties, ..Table::default() };
+        self.adapt_collations(&mut table)?;
         self.put(Relation::Table(table.into()));
         Ok(oid)
     }

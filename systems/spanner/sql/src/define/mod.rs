@@ -1,6 +1,7 @@
 //! Changes of the catalog. A transaction changes its own copy, which its commit writes and fences.
 
 mod alter;
+mod collations;
 mod columns;
 mod comments;
 mod composites;
@@ -52,6 +53,7 @@ impl Context {
                 let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
                 self.edit().header.version = version + 1;
                 self.check_session()?;
+                self.choose_collations().await?;
                 let before = self.before_alteration(definition);
                 let catalog = self.catalog();
                 let mark = self.transaction.buffer.mark();
@@ -65,9 +67,7 @@ impl Context {
                 self.inherit_triggers()?;
                 self.check_temporary_references()?;
                 self.check_tables_in_use(&catalog, mark)?;
-                if self.has_new_collation() {
-                    self.transaction.require_feed("a collation in a table").await?;
-                }
+                self.check_new_collations().await?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
             Statement::Split(name, query) => {
@@ -184,16 +184,6 @@ impl Context {
         }
     }
 
-    /// Returns whether the transaction has made a table depend on a collation.
-    fn has_new_collation(&self) -> bool {
-        let base = self.transaction.committed_catalog();
-        self.transaction.snapshot.catalog.relations.values().any(|relation| {
-            let Relation::Table(table) = relation else { return false };
-            !base.table(table.oid).is_ok_and(|old| Arc::ptr_eq(old, table))
-                && table.depends_on_collation()
-        })
-    }
-
     /// Fails if the session's database or role is gone, since new objects would refer to it.
     fn check_session(&self) -> Result<()> {
         let names = self.namespace();
@@ -222,6 +212,7 @@ impl Context {
     fn edit_table(&mut self, oid: u32, change: impl FnOnce(&mut Table)) -> Result<Arc<Table>> {
         let mut table = Table::clone(&*self.table(oid)?);
         change(&mut table);
+        self.adapt_collations(&mut table)?;
         table.revision += 1;
         self.put(Relation::Table(table.into()));
         self.table(oid)

@@ -46,6 +46,13 @@ struct Rest {
     has_failed: bool,
 }
 
+impl Outcome {
+    /// Returns whether its query may have locked rows that it has not returned yet.
+    pub fn has_locked_ahead(&self) -> bool {
+        self.rest.as_ref().is_some_and(|it| it.rows.has_locked_ahead())
+    }
+}
+
 /// A statement with the values that it reads.
 pub struct Nested<'a> {
     pub statement: &'a Statement,
@@ -111,7 +118,7 @@ impl Context {
         let later = later_rows(nested.statement, &plan, nested.wanted);
         let result = match later {
             Some(_) => {
-                let suspended = Box::pin(self.suspend(&plan.relations, plan.takes_locks)).await;
+                let suspended = Box::pin(self.suspend(&plan.relations)).await;
                 suspended.map(|()| (0, Vec::new()))
             }
             None => self.nested_rows(nested.statement, &plan, nested.wanted).await,
@@ -309,7 +316,7 @@ fn later_rows<'a>(
     plan: &'a NestedPlan,
     wanted: Wanted,
 ) -> Option<&'a Arc<Plan>> {
-    let has_effects = plan.takes_locks || plan.is_row_by_row;
+    let has_effects = plan.takes_locks || plan.is_row_by_row || plan.advances_sequence;
     match (statement, &plan.work, wanted) {
         (Statement::Query(_), Work::Query(query), Wanted::Fetched) if has_effects => Some(query),
         _ => None,

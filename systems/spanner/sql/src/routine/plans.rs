@@ -40,6 +40,7 @@ pub struct NestedPlan {
     pub has_collated_record: bool,
     pub takes_locks: bool,
     pub is_row_by_row: bool,
+    pub advances_sequence: bool,
     pub calls_routines: bool,
     pub calls_volatile_routine: bool,
 }
@@ -104,6 +105,7 @@ impl Context {
             variables: has_query.then_some(variables),
             depth: binder.plan_depth(),
             is_row_by_row: binder.is_row_by_row(),
+            advances_sequence: binder.sequence_calls.advances(),
             slots: binder.slots,
             reads_catalog: binder.reads_catalog,
             has_system_table: binder.has_system_table,

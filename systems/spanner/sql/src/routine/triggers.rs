@@ -17,6 +17,9 @@ use crate::bind::{Rules, Typed};
 use crate::catalog::{Object, Relation, RowType, Table, Trigger};
 use crate::run::{Context, RowChange};
 
+/// The start of the names of PostgreSQL's triggers for foreign keys. All fire in the order of names.
+const KEY_TRIGGERS: &str = "RI_ConstraintTrigger_";
+
 /// The operation of a statement on a table.
 #[derive(Clone, Copy)]
 pub struct Event<'a> {
@@ -158,11 +161,27 @@ impl Context {
         Ok(())
     }
 
+    /// Fires the first waiting triggers, as far as they precede the work of foreign keys.
+    pub async fn fire_early_triggers(&mut self) -> Result<()> {
+        let mut queue = std::mem::take(&mut self.frame.triggers);
+        let is_early = |it: &&Firing| it.trigger.is_for_rows && *it.trigger.name < *KEY_TRIGGERS;
+        let count = queue.waiting.iter().take_while(is_early).count();
+        let early = queue.waiting.drain(..count).collect();
+        let result = self.fire_all(early, &queue.transitions).await;
+        self.frame.triggers = queue;
+        result
+    }
+
     /// Fires the triggers that have waited for the end of the statement, or defers them.
     pub async fn fire_after_triggers(&mut self) -> Result<()> {
-        let TriggerQueue { waiting, closing, transitions, .. } =
+        let TriggerQueue { mut waiting, closing, transitions, .. } =
             std::mem::take(&mut self.frame.triggers);
-        for firing in waiting.into_iter().chain(closing) {
+        waiting.extend(closing);
+        self.fire_all(waiting, &transitions).await
+    }
+
+    async fn fire_all(&mut self, firings: Vec<Firing>, transitions: &[Transition]) -> Result<()> {
+        for firing in firings {
             if self.is_deferred(&firing.trigger) {
                 self.defer(firing)?;
                 continue;

@@ -5,7 +5,7 @@
 //! each lock, and then confirms. A new holder passes that witness, so no write of the old one
 //! follows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use spanner_keys::{Lock, Timestamp};
 use spanner_values::{Error, Result, Value, code, error, fail};
@@ -23,18 +23,20 @@ pub const CONFIRMED_AT_ONCE: usize = 16;
 pub struct Advisory {
     held: BTreeMap<Vec<u8>, Held>,
     /// The locks of the transaction, in the order in which it has taken them.
-    of_transaction: Vec<Vec<u8>>,
+    of_transaction: Vec<(Vec<u8>, Lock)>,
+    /// The locks that only shared holds are left of, and that may still be exclusive in the map.
+    downgrades: BTreeSet<Vec<u8>>,
     /// Whether the session has lost a lock of its own, so that it must end.
     is_lost: bool,
 }
 
 struct Held {
     holder: Transaction,
-    /// The strongest mode so far. It stays until the last unlock.
+    /// The strongest mode among its holds.
     mode: Lock,
     /// How often the session holds it, shared and exclusively.
     session_counts: [usize; 2],
-    transaction_count: usize,
+    transaction_counts: [usize; 2],
     confirmed_at: Timestamp,
 }
 
@@ -56,11 +58,12 @@ impl Advisory {
     /// Gives up the transaction's locks since a mark. Returns the holders, whose end frees them.
     pub fn roll_back(&mut self, mark: usize) -> Vec<Transaction> {
         let mut holders = Vec::new();
-        for name in self.of_transaction.split_off(mark) {
+        for (name, mode) in self.of_transaction.split_off(mark) {
             if let Some(held) = self.held.get_mut(&name) {
-                held.transaction_count = held.transaction_count.saturating_sub(1);
+                let count = &mut held.transaction_counts[place(mode)];
+                *count = count.saturating_sub(1);
             }
-            holders.extend(self.remove_if_unused(&name));
+            holders.extend(self.weaken(&name));
         }
         holders
     }
@@ -68,14 +71,37 @@ impl Advisory {
     /// Gives up the locks of the session, as [`Self::roll_back`] does those of the transaction.
     pub fn unlock_all(&mut self) -> Vec<Transaction> {
         self.held.values_mut().for_each(|held| held.session_counts = [0; 2]);
-        let unused = self.held.extract_if(.., |_, held| held.transaction_count == 0);
-        unused.map(|(_, held)| held.holder).collect()
+        let names = Vec::from_iter(self.held.keys().cloned());
+        names.iter().filter_map(|name| self.weaken(name)).collect()
     }
 
-    fn remove_if_unused(&mut self, name: &[u8]) -> Option<Transaction> {
-        let held = self.held.get(name)?;
-        let is_used = held.transaction_count > 0 || held.session_counts != [0; 2];
-        if is_used { None } else { self.held.remove(name).map(|held| held.holder) }
+    /// Lets other sessions share the locks whose exclusive holds have ended. Its caller may drop it.
+    pub async fn downgrade(&mut self) {
+        while let Some(name) = self.downgrades.first() {
+            if let Some(held) = self.held.get(name)
+                && !Box::pin(held.holder.downgrade_name(LockSpace::Advisory.key(name))).await
+            {
+                return;
+            }
+            self.downgrades.pop_first();
+        }
+    }
+
+    /// Fits a lock to the holds that are left. Returns its holder if there is none.
+    fn weaken(&mut self, name: &[u8]) -> Option<Transaction> {
+        let held = self.held.get_mut(name)?;
+        let has =
+            |mode| held.session_counts[place(mode)] + held.transaction_counts[place(mode)] > 0;
+        if has(Lock::Exclusive) {
+            return None;
+        } else if !has(Lock::Shared) {
+            self.downgrades.remove(name);
+            return self.held.remove(name).map(|held| held.holder);
+        }
+        if std::mem::replace(&mut held.mode, Lock::Shared) == Lock::Exclusive {
+            self.downgrades.insert(name.to_vec());
+        }
+        None
     }
 }
 
@@ -119,6 +145,7 @@ impl Context {
         let mode = if function.ends_with("_shared") { Lock::Shared } else { Lock::Exclusive };
         if function.ends_with("_all") {
             release(self.advisory.unlock_all()).await;
+            self.advisory.downgrade().await;
             return Ok("".into());
         } else if function.contains("unlock") {
             return Ok(self.unlock_advisory(&name, mode).await.into());
@@ -129,10 +156,10 @@ impl Context {
         }
         let held = self.advisory.held.get_mut(&name).expect("It has the lock.");
         if function.contains("_xact_") {
-            held.transaction_count += 1;
-            self.advisory.of_transaction.push(name);
+            held.transaction_counts[place(mode)] += 1;
+            self.advisory.of_transaction.push((name, mode));
         } else {
-            held.session_counts[usize::from(mode == Lock::Exclusive)] += 1;
+            held.session_counts[place(mode)] += 1;
         }
         Ok(if waits { "".into() } else { true.into() })
     }
@@ -156,22 +183,29 @@ impl Context {
         }
         passer.lock_name(LockSpace::Witness.key(name), mode, true).await?;
         let confirmed_at = self.transaction.database.map.now();
-        let held =
-            Held { holder: new, mode, session_counts: [0; 2], transaction_count: 0, confirmed_at };
+        let held = Held {
+            holder: new,
+            mode,
+            session_counts: [0; 2],
+            transaction_counts: [0; 2],
+            confirmed_at,
+        };
         self.advisory.held.entry(name.to_vec()).or_insert(held).mode = mode;
+        self.advisory.downgrades.remove(name);
         Ok(true)
     }
 
     async fn unlock_advisory(&mut self, name: &[u8], mode: Lock) -> bool {
         let held = self.advisory.held.get_mut(name);
-        let count = held.map(|it| &mut it.session_counts[usize::from(mode == Lock::Exclusive)]);
+        let count = held.map(|it| &mut it.session_counts[place(mode)]);
         let Some(count) = count.filter(|count| **count > 0) else {
             let kind = if mode == Lock::Shared { "ShareLock" } else { "ExclusiveLock" };
             self.notify("WARNING", code::WARNING, format!("you don't own a lock of type {kind}"));
             return false;
         };
         *count -= 1;
-        release(Vec::from_iter(self.advisory.remove_if_unused(name))).await;
+        release(Vec::from_iter(self.advisory.weaken(name))).await;
+        self.advisory.downgrade().await;
         true
     }
 
@@ -190,6 +224,11 @@ pub async fn release(holders: Vec<Transaction>) {
         // A holder that fails has aborted, which frees its lock too.
         _ = holder.commit().await;
     }
+}
+
+/// Returns the place of a mode in the counts of holds.
+fn place(mode: Lock) -> usize {
+    usize::from(mode == Lock::Exclusive)
 }
 
 fn lost_lock() -> Error {

@@ -51,6 +51,7 @@ impl Context {
         }
         self.restore_settings(&checkpoint.settings);
         release(self.advisory.roll_back(checkpoint.advisory_mark)).await;
+        self.advisory.downgrade().await;
         self.transaction.pending.roll_back(checkpoint.pending);
         self.deferred.timings = checkpoint.timings.clone();
         self.routines.deferred.roll_back(checkpoint.triggers);

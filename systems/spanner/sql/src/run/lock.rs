@@ -13,7 +13,7 @@ use spanner_values::{Error, Result, Row, Value, fail};
 use super::{Context, Operator};
 use crate::Task;
 use crate::catalog::Relation;
-use crate::plan::{Conditions, LockedTable, Locking, RowLock};
+use crate::plan::{Conditions, LockedTable, Locking, Plan, RowLock};
 use crate::store::{
     Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
 };
@@ -22,6 +22,22 @@ use crate::store::{
 const FIRST_PEEK: usize = 16;
 
 impl Operator {
+    /// Returns whether it may have locked rows that it has not returned yet. The locks of a scan
+    /// do not count, because [`Self::lock`] takes them again after a release.
+    pub fn has_locked_ahead(&self) -> bool {
+        if !self.has_started || self.is_exhausted() || !has_lock(&self.plan) {
+            return false;
+        }
+        !self.output.is_empty()
+            || match &*self.plan {
+                Plan::Project(..) | Plan::Limit(..) => self.inputs[0].has_locked_ahead(),
+                Plan::Lock(input, locking) => {
+                    has_lock(input) || locking.tables.iter().any(|it| it.is_nullable)
+                }
+                _ => true,
+            }
+    }
+
     /// Locks no more rows than its reader wants.
     pub(super) async fn lock(
         &mut self,
@@ -29,7 +45,10 @@ impl Operator {
         context: &mut Context,
         want: usize,
     ) -> Result<()> {
-        let is_due = |it: &&LockedTable| !context.locks_in_scan(it.lock);
+        // A rollback may have released what the scans of a cursor have locked ahead.
+        let is_stale = context.frame.suspension.is_some() && context.transaction.has_released_locks;
+        let is_due =
+            |it: &&LockedTable| !context.locks_in_scan(it.lock) || is_stale && !it.is_nullable;
         let tables = Vec::from_iter(locking.tables.iter().filter(is_due));
         if tables.iter().any(|it| it.is_nullable) {
             return Err(Error::unsupported("a row lock on the nullable side of an outer join"));
@@ -286,6 +305,11 @@ impl Context {
             }
         })
     }
+}
+
+fn has_lock(plan: &Plan) -> bool {
+    // A query of WITH is not searched, since its readers could make that take exponential time.
+    matches!(plan, Plan::Lock(..) | Plan::Shared(..)) || plan.inputs().iter().any(|it| has_lock(it))
 }
 
 /// Returns the keys of one table's parts of wide rows.

@@ -90,6 +90,8 @@ pub struct Context {
     pub may_restart: bool,
     /// Whether the statement has failed only in order to do so.
     pub must_restart: bool,
+    /// Whether the running definition leaves out the collations that a node might misread.
+    pub ignores_collations: bool,
     pub deferred: Deferred,
     pub advisory: Advisory,
     pub channels: channels::Channels,
@@ -185,6 +187,7 @@ impl Context {
             is_single: false,
             may_restart: false,
             must_restart: false,
+            ignores_collations: false,
             deferred: Deferred::default(),
             advisory: Advisory::default(),
             sequences: Sequences::default(),

@@ -20,7 +20,6 @@ pub struct Suspension {
 /// The needs of a suspended query that other statements must respect.
 struct Claim {
     relations: Vec<Relation>,
-    takes_locks: bool,
 }
 
 /// The suspended queries of a session.
@@ -28,11 +27,6 @@ struct Claim {
 pub struct Suspensions(Vec<Weak<Claim>>);
 
 impl Suspensions {
-    /// Returns whether one of them may have locked rows that it has not returned yet.
-    pub fn take_locks(&self) -> bool {
-        self.claims().any(|it| it.takes_locks)
-    }
-
     fn claims(&self) -> impl Iterator<Item = Arc<Claim>> {
         self.0.iter().filter_map(Weak::upgrade)
     }
@@ -40,7 +34,7 @@ impl Suspensions {
 
 impl Context {
     /// Lets the query of the current frame go on after later statements.
-    pub async fn suspend(&mut self, relations: &[Relation], takes_locks: bool) -> Result<()> {
+    pub async fn suspend(&mut self, relations: &[Relation]) -> Result<()> {
         self.transaction.fix_statement_time().await?;
         if self.frame.suspension.is_some() {
             return Ok(());
@@ -56,7 +50,7 @@ impl Context {
                 view
             }
         };
-        let claim = Arc::new(Claim { relations: relations.to_vec(), takes_locks });
+        let claim = Arc::new(Claim { relations: relations.to_vec() });
         let all = &mut self.routines.suspensions.0;
         all.retain(|it| it.strong_count() > 0);
         all.push(Arc::downgrade(&claim));

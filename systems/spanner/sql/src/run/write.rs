@@ -33,6 +33,9 @@ impl Context {
 
     /// Checks the constraints of a statement's applied changes, and fires the triggers AFTER it.
     pub async fn end_change(&mut self, writers: &[&Writer]) -> Result<()> {
+        if writers.iter().any(|it| it.has_routines) {
+            Box::pin(self.fire_early_triggers()).await?;
+        }
         let mut has_routines = false;
         for writer in writers {
             has_routines |= self.enforce(writer).await? || writer.has_routines;

@@ -1,5 +1,7 @@
 //! Transaction blocks, savepoints, settings, and prepared statements and cursors in SQL.
 
+use std::collections::BTreeMap;
+
 use spanner_keys::{Refusal, Timestamp};
 use spanner_syntax::ast::{self, Control, Statement};
 use spanner_values::stored::decode_row;
@@ -29,7 +31,8 @@ pub struct Savepoint {
     name: String,
     checkpoint: Checkpoint,
     pub is_read_only: bool,
-    portals: Vec<String>,
+    /// The open portals, each with its progress.
+    portals: BTreeMap<String, usize>,
 }
 
 impl Session {
@@ -305,7 +308,11 @@ impl Session {
                 name: name.clone(),
                 checkpoint: context.checkpoint(),
                 is_read_only: context.is_read_only,
-                portals: self.portals.keys().cloned().collect(),
+                portals: self
+                    .portals
+                    .iter()
+                    .map(|(name, it)| (name.clone(), it.progress()))
+                    .collect(),
             });
             return Ok("SAVEPOINT");
         }
@@ -323,7 +330,7 @@ impl Session {
         self.savepoints.truncate(index + 1);
         let Savepoint { checkpoint, portals, .. } = &self.savepoints[index];
         context.roll_back_to(checkpoint).await;
-        self.portals.retain(|name, _| portals.contains(name));
+        self.portals.retain(|name, _| portals.contains_key(name));
         if !self.has_locking_cursor() {
             self.context.transaction.release_locks(self.savepoints[index].checkpoint.locks).await;
         }
@@ -346,10 +353,15 @@ impl Session {
         self.context.transaction.releases_locks() && !self.has_locking_cursor()
     }
 
-    /// Returns whether a cursor may have locked rows that it has not returned yet.
+    /// Returns whether a cursor that outlives a rollback to the last savepoint may have locked rows
+    /// since then, which it has not returned yet.
     fn has_locking_cursor(&self) -> bool {
-        let takes_locks = |it: &Portal| it.described().is_some_and(|plan| plan.takes_locks);
-        self.portals.values().any(|it| takes_locks(it) && it.has_rows_left())
+        let mut kept = self.savepoints.last().into_iter().flat_map(|it| &it.portals);
+        kept.any(|(name, progress)| {
+            self.portals
+                .get(name)
+                .is_some_and(|it| it.progress() != *progress && it.has_locked_ahead())
+        })
     }
 
     fn adjust(&mut self, control: &Control) -> Result<&'static str> {

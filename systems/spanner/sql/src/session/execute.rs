@@ -102,6 +102,9 @@ impl Session {
         if is_last && matches!(result, Ok(Some(_))) {
             self.end_implicit().await?;
         }
+        if !self.context.advisory.is_empty() {
+            Box::pin(self.context.advisory.downgrade()).await;
+        }
         result
     }
 
@@ -119,9 +122,6 @@ impl Session {
         self.context.transaction.check_alive()?;
         if !self.portals.is_empty() && !is_single && self.may_write(statement, portal) {
             self.start_portals(output.client).await?;
-            if matches!(statement, Statement::Define(..)) {
-                Box::pin(self.complete_portals()).await?;
-            }
         }
         let transaction = &mut self.context.transaction;
         if transaction.time_to_unlock() == Some(Duration::ZERO) {
@@ -439,8 +439,9 @@ impl Session {
                 // The change may wait for another, which the system tables must then know of.
                 Box::pin(self.context.transaction.reserve_catalog()).await?;
                 Box::pin(self.renew_listing()).await?;
-                (Box::pin(self.context.utility(statement)).await?, false)
+                (Box::pin(self.define(statement)).await?, false)
             }
+            (_, Statement::Define(..)) => (Box::pin(self.define(statement)).await?, false),
             _ => (Box::pin(self.context.utility(statement)).await?, false),
         };
         Ok(Running { rows, frame: None, time: None, types, copy, tag, passed: 0, is_done: false })
@@ -496,7 +497,7 @@ impl Session {
             if let Some(plan) = compiled
                 && !running.rows.is_complete()
             {
-                Box::pin(context.suspend(&plan.relations, plan.takes_locks)).await?;
+                Box::pin(context.suspend(&plan.relations)).await?;
             }
             context.transaction.has_cursor = true;
             running.time = context.transaction.statement_time;

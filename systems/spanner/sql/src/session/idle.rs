@@ -72,6 +72,8 @@ impl Session {
             if let Err(reason) = context.advisory.check() {
                 return reason;
             }
+            // An error cannot wait for the downgrades that it causes.
+            context.advisory.downgrade().await;
             self.database.map.sleep(CONFIRMATION_PERIOD).await;
             // The next statement reports the loss of a transaction's lock.
             _ = context.confirm_advisory_locks(CONFIRMED_AT_ONCE).await;

@@ -1,7 +1,7 @@
 //! Prepares the other portals of a session for a statement that may write.
 
 use spanner_syntax::ast::Statement;
-use spanner_values::Result;
+use spanner_values::{Result, code};
 
 use super::Session;
 use super::output::Output;
@@ -42,10 +42,30 @@ impl Session {
         })
     }
 
+    /// Runs a definition. If a portal stands in its way, it completes the portals and runs again.
+    pub(super) async fn define(&mut self, statement: &Statement) -> Result<String> {
+        let context = &mut self.context;
+        if !self.portals.values().any(|it| it.running.is_some()) {
+            return context.utility(statement).await;
+        }
+        context.transaction.buffer.keep_undo();
+        let checkpoint = context.checkpoint();
+        let notices = context.notices.len();
+        match context.utility(statement).await {
+            Err(error) if error.code == code::OBJECT_IN_USE => {}
+            outcome => return outcome,
+        }
+        context.roll_back_to(&checkpoint).await;
+        context.notices.truncate(notices);
+        self.complete_portals().await?;
+        self.context.transaction.statement_time = None;
+        self.context.utility(statement).await
+    }
+
     /// Computes the remaining rows of the portals without a volatile routine, so that a definition
     /// may change their tables, as in earlier releases. A portal that fails has lost rows, so it is
     /// closed: ROLLBACK TO would let the client read on.
-    pub(super) async fn complete_portals(&mut self) -> Result<()> {
+    async fn complete_portals(&mut self) -> Result<()> {
         for (name, portal) in &mut self.portals {
             let may_write = portal.described().is_some_and(|it| it.calls_volatile_routine);
             let Some(running) = &mut portal.running else { continue };

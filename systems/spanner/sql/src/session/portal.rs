@@ -103,9 +103,20 @@ impl Portal {
         Ok(count)
     }
 
-    /// Returns whether it has started, and may return further rows.
-    pub fn has_rows_left(&self) -> bool {
-        self.stored.is_some() || self.running.as_ref().is_some_and(|it| !it.is_done)
+    /// Returns the number of rows that its query has computed, at least.
+    pub fn progress(&self) -> usize {
+        match (&self.stored, &self.running) {
+            (None, None) => 0,
+            (None, Some(running)) if !running.rows.is_complete() => running.passed,
+            _ => usize::MAX,
+        }
+    }
+
+    /// Returns whether it may have locked rows that it has not returned yet.
+    pub fn has_locked_ahead(&self) -> bool {
+        let is_ahead = |it: &Running| !it.is_done && it.rows.has_locked_ahead();
+        self.described().is_some_and(|plan| plan.takes_locks)
+            && (self.stored.is_some() || self.running.as_deref().is_some_and(is_ahead))
     }
 
     pub fn prepared(&self) -> &Prepared {

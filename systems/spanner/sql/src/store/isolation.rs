@@ -114,6 +114,12 @@ impl Transaction {
         self.all_nodes_know(Request::HasFeed, &self.signal.has_feed).await
     }
 
+    /// Returns whether all nodes run a version that can downgrade locks. Those also obey the
+    /// collations of ASCII in tables, and know the check options of views.
+    pub async fn has_downgrade(&self) -> Result<bool> {
+        self.all_nodes_know(Request::HasDowngrade, &self.signal.has_downgrade).await
+    }
+
     /// Takes the transaction out of wound-wait, unless it has locks already.
     pub fn become_patient(&mut self) {
         if !self.has_locks {

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use spanner_keys::{Lock, Page, Read, Refusal, Request, Scan, Span, Timestamp, View, successor};
+use spanner_keys::{
+    Lock, Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, View, successor,
+};
 use spanner_values::{Expr, Result, Type};
 
 use super::cursor::{Cursor, PAGE_ROWS, prefix_span};
@@ -157,6 +159,21 @@ impl Transaction {
             rest = page.rest;
         }
         Ok(true)
+    }
+
+    /// Makes the transaction's one lock shared. Returns false if that must be tried again. Its
+    /// caller may drop it.
+    pub async fn downgrade_name(&self, key: Bytes) -> bool {
+        let map = &self.database.map;
+        let downgrade = async {
+            let Ok(Response::Mark(mark)) = map.call(Request::Mark).await else { return false };
+            // A leader that has inherited the lock obeys only after a call of its owner.
+            let view = View::Tried(self.id, Lock::Shared);
+            let reads = vec![Read::Get(key)];
+            map.call(Request::Read { view, known: Timestamp(u64::MAX), reads }).await.is_ok()
+                && map.call(Request::Downgrade(self.id, mark)).await.is_ok()
+        };
+        within(&**map, CONFIRMATION_PATIENCE, Box::pin(downgrade)).await == Some(true)
     }
 
     /// Returns whether the transaction surely has all its locks. Its caller may drop it.

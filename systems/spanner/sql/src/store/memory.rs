@@ -56,7 +56,9 @@ impl Map for MemoryMap {
                 Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done))
             }
             Request::Now => Ok(Response::Now(now, now)),
-            Request::IsUpgraded | Request::HasFeed => Ok(Response::IsUpgraded(true)),
+            Request::IsUpgraded | Request::HasFeed | Request::HasDowngrade => {
+                Ok(Response::IsUpgraded(true))
+            }
             Request::Mark => Ok(Response::Mark(now.0)),
             Request::Locks(_) => Ok(Response::Locks(Box::default())),
             Request::RangeStarts(span) => {
@@ -68,7 +70,7 @@ impl Map for MemoryMap {
                 reads.retain(|(_, time)| time.0 < mark);
                 Ok(Response::Done)
             }
-            Request::Split(_) | Request::Withdraw(_) => Ok(Response::Done),
+            Request::Split(_) | Request::Withdraw(_) | Request::Downgrade(..) => Ok(Response::Done),
         }))
     }
 

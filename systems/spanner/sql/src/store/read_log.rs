@@ -45,6 +45,22 @@ impl ReadLog {
         }
     }
 
+    /// Adds the reads of another log.
+    pub fn append(&mut self, other: ReadLog) {
+        self.add(&other.reads, &other.pages, usize::MAX);
+        other.spans.into_values().for_each(|span| self.cover(span));
+    }
+
+    /// Replaces the reads and their results by spans.
+    pub fn compact(&mut self) {
+        for (read, page) in
+            std::mem::take(&mut self.reads).iter().zip(std::mem::take(&mut self.pages))
+        {
+            self.cover(passed_keys(read, &page));
+        }
+        self.bytes = 0;
+    }
+
     /// Returns whether it has only a few reads of single keys, which these reads repeat.
     pub fn is_among(&self, reads: &[Read]) -> bool {
         self.spans.is_empty()

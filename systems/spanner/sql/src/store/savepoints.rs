@@ -10,7 +10,7 @@
 use std::task::{Context, Waker};
 use std::time::Duration;
 
-use spanner_keys::{Page, Read, Request, Response};
+use spanner_keys::{Page, Read, Request, Response, Timestamp};
 use spanner_values::Result;
 
 use super::read_log::ReadLog;
@@ -19,6 +19,9 @@ use super::transaction::{Mode, Transaction};
 
 /// The time for which a rollback waits for the release. The map goes on after that.
 const RELEASE_PATIENCE: Duration = Duration::from_secs(1);
+
+/// The most marks that keep spans of reads, at about 1 KiB each. The locks of earlier ones stay.
+const MAX_COMPACTED_MARKS: usize = 10_000;
 
 /// The marks of the map that a transaction may return to.
 #[derive(Default)]
@@ -30,6 +33,8 @@ pub struct LockMarks {
     is_due: bool,
     /// The number of the marks that come before a lasting lock.
     floor: usize,
+    /// The number of the marks whose reads are only spans.
+    compacted: usize,
     /// The number of lasting locks at that time.
     lasting: usize,
     /// The bytes of the reads of all marks.
@@ -49,6 +54,28 @@ impl LockMarks {
     pub(super) fn forget_reads(&mut self) {
         self.marks.iter_mut().for_each(|it| it.reads = ReadLog::default());
         self.bytes = 0;
+        self.compacted = 0;
+    }
+
+    /// Forgets the results of the earliest reads, until at most this many bytes are left.
+    fn compact(&mut self, limit: usize) {
+        while self.bytes > limit {
+            let place = self.compacted.clamp(self.floor, self.marks.len() - 1);
+            let log = &mut self.marks[place].reads;
+            self.bytes -= log.bytes;
+            log.compact();
+            self.compacted = place + 1;
+        }
+        while self.compacted.saturating_sub(self.floor) > MAX_COMPACTED_MARKS {
+            self.raise_floor();
+        }
+    }
+
+    /// Makes all locks so far stay until the transaction ends.
+    fn keep_all(&mut self) {
+        while self.floor < self.marks.len() {
+            self.raise_floor();
+        }
     }
 
     /// Makes the locks of the earliest mark stay until the transaction ends.
@@ -82,6 +109,7 @@ impl Transaction {
 
     /// Releases the locks since a mark, and waits until others can take them.
     pub async fn release_locks(&mut self, mark: LockMark) {
+        let time = self.time_of_spans(mark).await;
         let request = self.unlock_request(mark);
         let own = &mut self.lock_marks;
         own.is_due = true;
@@ -89,11 +117,14 @@ impl Transaction {
             own.bytes -= reads.bytes;
             if !reads.is_empty() {
                 let log = self.log.get_or_insert_default();
-                log.add(&reads.reads, &reads.pages, usize::MAX);
-                // Only the spans of a log need its time.
-                log.unlocked_at.get_or_insert_default();
+                // Only the spans of a log need its time. That of earlier ones serves the later too.
+                if log.spans.is_empty() {
+                    log.unlocked_at = Some(time);
+                }
+                log.append(reads);
             }
         }
+        own.compacted = own.compacted.min(own.marks.len());
         if let Some(request) = request {
             let map = &self.database.map;
             // After a failure the locks stay until the transaction ends. A cancel ends only the
@@ -146,9 +177,25 @@ impl Transaction {
             log.add(std::slice::from_ref(read), std::slice::from_ref(page), usize::MAX);
         }
         own.bytes += log.bytes;
-        while own.bytes > self.database.sizes.logged_bytes {
-            own.raise_floor();
+        // The last mark has got results again.
+        own.compacted = own.compacted.min(own.marks.len() - 1);
+        own.compact(self.database.sizes.logged_bytes);
+    }
+
+    /// Returns a time at which the spans since a mark had the rows that the transaction has read
+    /// there. If it finds none, their locks stay.
+    async fn time_of_spans(&mut self, mark: LockMark) -> Timestamp {
+        self.note_lasting_locks();
+        let mut released = self.lock_marks.marks.iter().skip(mark.0);
+        if released.all(|it| it.reads.spans.is_empty()) {
+            return Timestamp::default();
         }
+        if let Ok(Ok(time)) = self.race(Box::pin(self.find_snapshot())).await {
+            self.signal.hold(time);
+            return time;
+        }
+        self.lock_marks.keep_all();
+        Timestamp::default()
     }
 
     async fn add_mark(&mut self) -> Result<()> {
@@ -167,6 +214,7 @@ impl Transaction {
             return None;
         }
         let since = self.lock_marks.marks.get(mark.0.max(self.lock_marks.floor))?;
+        self.has_released_locks = true;
         Some(Request::Unlock(self.id, since.number))
     }
 
@@ -174,9 +222,7 @@ impl Transaction {
         let lasting = self.guarded.len() + usize::from(self.base.is_some());
         let own = &mut self.lock_marks;
         if std::mem::replace(&mut own.lasting, lasting) != lasting {
-            while own.floor < own.marks.len() {
-                own.raise_floor();
-            }
+            own.keep_all();
         }
     }
 }

@@ -28,6 +28,8 @@ pub struct Signal {
     pub(super) is_upgraded: AtomicBool,
     /// Whether it has learned that they know the feed.
     pub(super) has_feed: AtomicBool,
+    /// Whether it has learned that they know the downgrade of locks.
+    pub(super) has_downgrade: AtomicBool,
 }
 
 impl Signal {

@@ -102,6 +102,8 @@ pub struct Transaction {
     pub is_replay: bool,
     pub(super) lock_marks: LockMarks,
     pub has_locks: bool,
+    /// Whether a rollback has released some of its locks.
+    pub has_released_locks: bool,
     /// Whether it has lost its locks, so that it cannot go on.
     pub is_lost: bool,
     /// The number of reads that have checked the fences, or have found a key that it has written.
@@ -138,6 +140,7 @@ impl Transaction {
             is_replay: false,
             lock_marks: LockMarks::default(),
             has_locks: false,
+            has_released_locks: false,
             is_lost: false,
             reads: 0,
         }

@@ -19,6 +19,7 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../rejections.txt"),
     include_str!("../sessions.txt"),
     include_str!("../system.txt"),
+    include_str!("../timing.txt"),
     include_str!("../values/ascii_collations.txt"),
     include_str!("../values/bits.txt"),
     include_str!("../values/citext.txt"),
@@ -121,12 +122,32 @@ fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
         ("create table t (a text collate \"default\", n name)", "CREATE TABLE"),
         ("create index on t (a collate \"C\")", "CREATE INDEX"),
         ("create view v as select a collate \"C\", n::text from t", "CREATE VIEW"),
-        ("create index on t (lower(a collate \"C\"))", "ERROR:  55000"),
-        ("alter table t add b text collate \"C\"", "ERROR:  55000"),
+        ("create index on t (lower(a collate \"C\"))", "WARNING:  01000\nCREATE INDEX"),
+        (
+            "create index on t (lower(n), upper(a collate ucs_basic))",
+            "WARNING:  01000\nCREATE INDEX",
+        ),
+        ("alter table t add b text collate \"C\"", "WARNING:  01000\nALTER TABLE"),
+        ("create domain d as text collate \"POSIX\"", "WARNING:  01000\nCREATE DOMAIN"),
+        ("create table u as select n::text from t", "WARNING:  01000\nSELECT 0"),
+        ("insert into t values ('', '', 'É') returning lower(b)", "é\nINSERT 0 1"),
+        ("select count(*) from pg_indexes where indexdef ~ 'COLLATE'", "0"),
+        ("alter table t add c text collate \"en_US\"", "ERROR:  55000"),
         ("create type pair as (a int)", "ERROR:  55000"),
     ] {
         assert_eq!(run(&mut session, text), answer, "{text}");
     }
+}
+
+#[test]
+fn a_cluster_that_has_collations_keeps_obeying_them_during_an_upgrade() {
+    let map = Arc::<TestMap>::default();
+    run(&mut node(&map), "create table t (a text collate \"C\")");
+    map.lacks_downgrade.store(true, SeqCst);
+    let mut session = node(&map);
+    assert_eq!(run(&mut session, "alter table t add b text collate \"C\""), "ALTER TABLE");
+    run(&mut session, "insert into t values ('É', 'É')");
+    assert_eq!(run(&mut session, "select lower(a), lower(b) from t"), "É|É");
 }
 
 /// Returns a chain of queries in WITH, each of which joins the one before it with some tables.

@@ -23,6 +23,8 @@ pub struct TestMap {
     pub is_down: AtomicBool,
     /// Whether one node runs the last release without the feed and without routines.
     pub lacks_feed: AtomicBool,
+    /// Whether one node runs a release that cannot downgrade locks, but has the feed.
+    pub lacks_downgrade: AtomicBool,
     /// The number of commits that succeed before `refusal` applies.
     pub spared: AtomicUsize,
     /// The answer to the next commit.
@@ -41,7 +43,14 @@ impl Map for TestMap {
         if self.is_down.load(SeqCst) {
             return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
         }
-        if matches!(request, Request::HasFeed) && self.lacks_feed.load(SeqCst) {
+        let is_lacking = match request {
+            Request::HasFeed => self.lacks_feed.load(SeqCst),
+            Request::HasDowngrade => {
+                self.lacks_feed.load(SeqCst) || self.lacks_downgrade.load(SeqCst)
+            }
+            _ => false,
+        };
+        if is_lacking {
             return Box::pin(async { Ok(Response::IsUpgraded(false)) });
         }
         if let Request::Commit { transaction, .. } = &request {

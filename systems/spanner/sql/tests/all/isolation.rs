@@ -129,6 +129,18 @@ fn a_serializable_transaction_checks_the_reads_whose_locks_a_rollback_has_releas
 }
 
 #[test]
+fn a_rollback_releases_more_reads_than_it_can_keep_the_results_of() {
+    for (change, answer) in [("v = v + 1 where k = 1", "ERROR:  40001"), ("v = v", "COMMIT")] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut a, "insert into t select k, k from generate_series(1000, 1400) k");
+        run(&mut b, "begin; insert into log values (1); savepoint s");
+        run(&mut b, "select from t for update; rollback to s");
+        run(&mut a, &format!("update t set {change}"));
+        assert_eq!(run(&mut b, "commit"), answer, "{change}");
+    }
+}
+
+#[test]
 fn a_released_aggregate_does_not_depend_on_the_ends_of_its_pages() {
     let (_, mut a, mut b) = two_nodes();
     run(&mut a, "delete from t where k = 1; insert into t select 2 * k + 300, v from t");

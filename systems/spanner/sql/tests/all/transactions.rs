@@ -155,8 +155,8 @@ fn a_transaction_that_has_lost_its_locks_does_not_deny_a_new_table() {
 fn a_cursor_skips_no_rows_after_a_definition_has_failed_to_complete_it() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (k int primary key)");
-    run(&mut session, "begin");
-    run(&mut session, "declare c cursor for select generate_series(1, 100000)");
+    run(&mut session, "begin; insert into t values (0)");
+    run(&mut session, "declare c cursor for select generate_series(1, 100000) from t");
     assert_eq!(run(&mut session, "fetch 1 from c"), "1");
     run(&mut session, "savepoint s");
     assert_eq!(run(&mut session, "insert into t values (1)"), "INSERT 0 1");
