@@ -5,6 +5,7 @@ use spanner_values::{
     AggregateKind, Body, Comparison, Error, Expr, Function, Origin, Result, Type, fail, overloads,
 };
 
+use super::declared::declared_result;
 use super::expression::record;
 use super::types::choose;
 use super::{Binder, Field, Typed};
@@ -67,7 +68,7 @@ impl Binder<'_> {
         };
         let index = sets.iter().position(|it| *it == typed.expr).unwrap_or(sets.len());
         sets.extend((index == sets.len()).then_some(typed.expr));
-        Ok(Typed::new(Expr::Column(FIRST_SET + index), typed.ty))
+        Ok(Typed::new(Expr::Column(FIRST_SET + index), typed.ty).declared_as(typed.declared))
     }
 
     /// Binds a call that is neither an aggregate nor a window function.
@@ -89,12 +90,13 @@ impl Binder<'_> {
         }
         match (name, &mut arguments[..]) {
             ("coalesce", [_, ..]) => {
-                let (choices, ty, modifier) = self.unify(arguments, "COALESCE")?;
-                return Ok(Typed { expr: without_sets(Expr::Coalesce(choices))?, ty, modifier });
+                let (choices, common) = self.unify(arguments, "COALESCE")?;
+                return Ok(Typed { expr: without_sets(Expr::Coalesce(choices))?, ..common });
             }
             ("nullif", [left, right]) => {
                 let ty = super::types::comparison_type(left.ty, "=", right.ty)?;
-                let stays = left.ty.is_integer() && ty.is_integer()
+                let stays = left.declared.is_some() && ty.is_record()
+                    || left.ty.is_integer() && ty.is_integer()
                     || left.ty == Type::Float4
                     || left.ty.category().0 == 'D';
                 if !stays {
@@ -104,10 +106,11 @@ impl Binder<'_> {
                 let test = self.compare(Comparison::Equal, copy, right.clone())?;
                 let parts =
                     vec![test, Expr::Constant(Default::default(), left.ty), left.expr.clone()];
-                return Ok(Typed::new(Expr::Case(parts), left.ty));
+                let declared = if left.ty.is_record() { left.declared } else { None };
+                return Ok(Typed::new(Expr::Case(parts), left.ty).declared_as(declared));
             }
             ("pg_typeof", [only]) => {
-                return Ok(Typed::constant(self.declared_type(only)?, Type::Regtype));
+                return Ok(Typed::constant(only.type_oid(), Type::Regtype));
             }
             ("concat" | "concat_ws" | "format" | "quote_literal" | "quote_nullable", all) => {
                 for argument in all {
@@ -164,10 +167,11 @@ impl Binder<'_> {
         if let Body::Window = function.body {
             fail!(WRONG_OBJECT, "window function {name} requires an OVER clause");
         }
+        let declared = declared_result(function, &arguments);
         let arguments = self.inputs(function, arguments, types)?;
         self.sequence_calls.note(name, &arguments);
         let call = self.collated_call(function, arguments)?;
-        Ok(Typed::new(self.fold(call, result), result))
+        Ok(Typed::new(self.fold(call, result), result).declared_as(declared))
     }
 
     /// Converts the arguments of a call to the form in which its function takes them.
@@ -231,16 +235,18 @@ impl Binder<'_> {
         })
     }
 
-    /// Chooses the overload for a call over several rows, and converts its arguments.
+    /// Chooses the overload for a call over several rows, and converts its arguments. The last
+    /// two results are the type of the call, and its declared type.
     pub(super) fn overload(
         &mut self,
         call: &ast::Call,
-    ) -> Result<(&'static Function, Vec<Expr>, Type)> {
+    ) -> Result<(&'static Function, Vec<Expr>, Type, Option<u32>)> {
         let is_star = matches!(call.arguments[..], [ast::Expr::Star(None, _)]);
         let arguments = if is_star { Vec::new() } else { self.exprs(&call.arguments)? };
         let (function, types, result) =
             choose(&call.name.name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
-        Ok((function, self.inputs(function, arguments, types)?, result))
+        let declared = declared_result(function, &arguments);
+        Ok((function, self.inputs(function, arguments, types)?, result, declared))
     }
 
     /// Returns the number of references to enclosing queries.
@@ -251,7 +257,7 @@ impl Binder<'_> {
     fn aggregate(&mut self, call: &ast::Call, kind: AggregateKind) -> Result<Typed> {
         let clause = self.level().clause.replace("an aggregate function");
         let (sets, references) = (self.level().sets.take(), self.outer_references());
-        let (function, mut inputs, result) = self.overload(call)?;
+        let (function, mut inputs, result, declared) = self.overload(call)?;
         let count = inputs.len();
         if call.is_within_group {
             self.check_order(result)?;
@@ -285,7 +291,7 @@ impl Binder<'_> {
             .position(|it| may_share && *it == aggregate)
             .unwrap_or(level.aggregates.len());
         level.aggregates.extend((index == level.aggregates.len()).then_some(aggregate));
-        Ok(Typed::new(Expr::Column(level.used.len() + index), result))
+        Ok(Typed::new(Expr::Column(level.used.len() + index), result).declared_as(declared))
     }
 }
 

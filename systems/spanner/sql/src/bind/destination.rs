@@ -63,7 +63,10 @@ impl Binder<'_> {
         alias: &Alias,
     ) -> Result<Range<usize>> {
         match &to.view {
-            Some((_, fields)) => self.add_fields(alias, fields.clone(), to.table.columns.len() + 1),
+            Some((view, fields)) => {
+                self.declare_rows(alias, view.oid);
+                self.add_fields(alias, fields.clone(), to.table.columns.len() + 1)
+            }
             None => self.add_table(&to.table, alias),
         }
     }

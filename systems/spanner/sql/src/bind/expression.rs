@@ -8,6 +8,7 @@ use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error, fail};
 
 pub(super) use self::records::{fields_of, record};
 use super::call::without_sets;
+use super::declared::declared_array;
 use super::query::Bound;
 use super::types::{common_type, comparison, comparison_type};
 use super::{Binder, Field, Typed};
@@ -100,9 +101,11 @@ impl Binder<'_> {
                 fail!(INDETERMINATE_TYPE, "cannot determine type of empty array")
             }
             Syntax::Array(elements) => {
-                let (elements, ty, _) =
+                let (elements, element) =
                     self.exprs(elements).and_then(|all| self.unify(all, "ARRAY"))?;
-                Typed::new(self.fold(Expr::Array(ty, elements), array_of(ty)?), array_of(ty)?)
+                let ty = array_of(element.ty)?;
+                let array = Typed::new(self.fold(Expr::Array(element.ty, elements), ty), ty);
+                array.declared_as(declared_array(element.declared))
             }
             Syntax::Subscript(pair) => self.subscript(&pair[0], &pair[1])?,
             Syntax::Field(inner, name) => self.field(inner, name)?,
@@ -114,10 +117,12 @@ impl Binder<'_> {
 
     fn parameter(&mut self, index: usize) -> Typed {
         self.parameters.resize(self.parameters.len().max(index + 1), Type::Unknown);
+        let mut typed = Typed::new(Expr::Parameter(index), self.parameters[index]);
         if let Some(declared) = self.variables.as_ref().and_then(|it| it.types.get(index)) {
             self.derivation = declared.collation;
+            typed.declared = declared.oid();
         }
-        Typed::new(Expr::Parameter(index), self.parameters[index])
+        typed
     }
 
     /// Binds a cast to a built-in type. That of `ARRAY[...]` applies to each element.
@@ -447,8 +452,12 @@ impl Binder<'_> {
             fail!(SYNTAX, "subquery must return only one column")
         };
         self.derivation = collation.implicit();
-        let ty = if kind == SubqueryKind::Array { array_of(value.ty)? } else { value.ty };
-        Ok(Typed { expr, ty, modifier: value.modifier })
+        let mut typed = Typed { expr, ..*value };
+        if kind == SubqueryKind::Array {
+            typed.ty = array_of(value.ty)?;
+            typed.declared = declared_array(value.declared);
+        }
+        Ok(typed)
     }
 
     /// Plans a subquery. `choose_types` may name types to which its columns convert.
@@ -503,10 +512,10 @@ impl Binder<'_> {
             });
             results.push(self.expr(result)?);
         }
-        let (mut results, ty, modifier) = self.unify(results, "CASE")?;
+        let (mut results, common) = self.unify(results, "CASE")?;
         let otherwise = results.remove(0);
         let parts = tests.into_iter().zip(results).flat_map(<[Expr; 2]>::from).chain([otherwise]);
-        Ok(Typed { expr: without_sets(Expr::Case(parts.collect()))?, ty, modifier })
+        Ok(Typed { expr: without_sets(Expr::Case(parts.collect()))?, ..common })
     }
 }
 

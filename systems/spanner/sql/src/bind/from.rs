@@ -6,12 +6,12 @@ use std::sync::Arc;
 use spanner_syntax::ast::{self, Alias, JoinCondition, JoinKind};
 use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
-use super::expression::fields_of;
+use super::declared::declared_in;
 use super::variables::record_field;
 use super::{Binder, Field, Typed};
 use crate::catalog::{
     Column, Declared, Derivation, INFORMATION_SCHEMA, Relation, RowType, Sequence, Table, View,
-    is_polymorphic, privilege,
+    is_polymorphic, privilege, row_type_oid,
 };
 use crate::plan::{Plan, RowLock, Source, Tree};
 use crate::system;
@@ -32,6 +32,14 @@ impl Binder<'_> {
             // In the check of a domain, VALUE has the collation of the base type.
             fields.iter_mut().for_each(|it| it.collation = Derivation::declared(it.value.ty, None));
         }
+        if table.materialized.is_some()
+            && let Some(relation) = self.catalog.relations.get(&table.oid)
+        {
+            for (field, column) in fields.iter_mut().zip(self.declared_columns(relation).iter()) {
+                field.value.declared = column.domain;
+            }
+        }
+        self.declare_rows(alias, table.oid);
         let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
         if let Some(key) = table.primary_key().and_then(|it| it.columns()) {
             self.level()
@@ -39,6 +47,11 @@ impl Binder<'_> {
                 .push((key.iter().map(|it| columns.start + it).collect(), columns.clone()));
         }
         Ok(columns)
+    }
+
+    /// Notes that the rows under an alias have the type of a relation.
+    pub(super) fn declare_rows(&mut self, alias: &Alias, relation: u32) {
+        self.level().declared_rows.push((alias.name.clone(), row_type_oid(relation)));
     }
 
     pub(super) fn stored_table(
@@ -158,6 +171,8 @@ impl Binder<'_> {
             self.level().scalars.push(alias.name.clone());
         } else if typed.ty.is_named_record() && !has_ordinality {
             self.level().row_types.push((alias.name.clone(), typed.ty));
+        } else if let (Some(oid), false) = (typed.declared, has_ordinality) {
+            self.level().declared_rows.push((alias.name.clone(), oid));
         }
         let mut plan = Plan::Expand {
             input: Plan::Values(vec![Vec::new()]).into(),
@@ -236,7 +251,7 @@ impl Binder<'_> {
             (Expr::Call(function, _), ..) => function.column.as_deref(),
             _ => None,
         };
-        let Some(mut fields) = fields_of(&value) else {
+        let Some(mut fields) = self.declared_fields(typed, Expr::Column(0)) else {
             return Ok(vec![Field::new(own_name.unwrap_or(&alias.name), value)]);
         };
         if let Expr::Routine(call, _) = &typed.expr
@@ -349,11 +364,10 @@ impl Binder<'_> {
         self.settled_query(&query).map(drop)
     }
 
-    /// Returns the collation of each column of a view. Only its query tells them.
-    pub fn view_collations(&mut self, view: &View) -> Result<Vec<Derivation>> {
+    /// Returns the columns of a view's query. Only those tell collations and declared types.
+    pub fn view_fields(&mut self, view: &View) -> Result<Vec<Field>> {
         let query = query_of(view)?;
-        let bound = self.in_view(view, |it| it.settled_query(&query))?;
-        Ok(bound.fields.iter().map(|it| it.collation).collect())
+        Ok(self.in_view(view, |it| it.settled_query(&query))?.fields)
     }
 
     /// Binds a view's query, which sees no name of the statement.
@@ -366,8 +380,12 @@ impl Binder<'_> {
         }
         let mut fields = stored_fields(view.oid, &view.columns);
         if fields.len() == bound.fields.len() {
-            fields.iter_mut().zip(&bound.fields).for_each(|(it, own)| it.collation = own.collation);
+            for (field, own) in fields.iter_mut().zip(&bound.fields) {
+                field.collation = own.collation;
+                field.value.declared = declared_in(field.value.ty, &own.value);
+            }
         }
+        self.declare_rows(alias, view.oid);
         let types = bound.fields.iter().map(|it| it.value.ty);
         let source = if types.eq(view.columns.iter().map(Column::ty)) {
             Source::Query(bound.query.into())
@@ -494,7 +512,7 @@ impl Binder<'_> {
             };
             let (a, b) = (take(&mut left, "left")?, take(&mut right, "right")?);
             terms.push(self.compare(Comparison::Equal, a.value.clone(), b.value.clone())?);
-            let (mut both, ty, modifier) = self.unify(vec![a.value, b.value], "JOIN/USING")?;
+            let (mut both, common) = self.unify(vec![a.value, b.value], "JOIN/USING")?;
             let collation = match kind {
                 JoinKind::Full => a.collation.max(b.collation),
                 JoinKind::Right => b.collation,
@@ -505,9 +523,7 @@ impl Binder<'_> {
             } else {
                 both.remove(usize::from(kind == JoinKind::Right))
             };
-            self.level()
-                .fields
-                .push(Field::new(name, Typed { expr, ty, modifier }).derived(collation));
+            self.level().fields.push(Field::new(name, Typed { expr, ..common }).derived(collation));
         }
         self.level().fields.extend(left.into_iter().chain(right));
         Ok(terms)
@@ -544,7 +560,12 @@ pub(super) fn query_of(view: &View) -> Result<Box<ast::Query>> {
 pub(super) fn stored_fields(oid: u32, columns: &[Column]) -> Vec<Field> {
     let field = |(index, column): (usize, &Column)| Field {
         name: column.name.clone(),
-        value: Typed { expr: Expr::Column(index), ty: column.ty(), modifier: column.modifier },
+        value: Typed {
+            expr: Expr::Column(index),
+            ty: column.ty(),
+            modifier: column.modifier,
+            declared: column.domain,
+        },
         origin: (oid, index as i16 + 1),
         collation: column.derivation(),
     };

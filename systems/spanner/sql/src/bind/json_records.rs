@@ -101,7 +101,7 @@ impl Binder<'_> {
             let key = Typed::constant(&column.name, Type::Text);
             let member = self.apply("json/column", vec![object, key, Typed::new(default, ty)])?;
             let expr = self.assign(Typed::new(member.expr, ty), &column)?;
-            let mut value = Typed { expr, ty, modifier: column.modifier };
+            let mut value = Typed { modifier: column.modifier, ..Typed::new(expr, ty) };
             if let Some(domain) = column.domain.and_then(|it| self.catalog.object(it)) {
                 value = self.checked_by_domain(value, domain)?;
             }

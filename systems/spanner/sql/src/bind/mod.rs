@@ -10,6 +10,7 @@ mod collations;
 mod common_changes;
 mod composites;
 mod conditions;
+mod declared;
 mod derivation;
 mod destination;
 mod domains;
@@ -72,6 +73,8 @@ pub struct Typed {
     pub expr: Expr,
     pub ty: Type,
     pub modifier: i32,
+    /// The OID of its domain or its row type, or of an array of those.
+    pub declared: Option<u32>,
 }
 
 /// A column of a result, or one that a name can refer to.
@@ -93,6 +96,8 @@ struct Level {
     scalars: Vec<String>,
     /// The aliases of the functions whose rows have a composite type of a user, with that type.
     row_types: Vec<(String, Type)>,
+    /// The aliases whose rows have the type of a relation, with the OID of that type.
+    declared_rows: Vec<(String, u32)>,
     /// The aliases of the views whose columns have aliases too.
     renamed_views: Vec<String>,
     /// The aliases of the tables, each with its `tableoid`.
@@ -177,10 +182,8 @@ pub struct Binder<'a> {
     derivation: Derivation,
     /// Whether a record of the statement has a field whose collation is not the default.
     pub has_collated_record: bool,
-    /// The collations of the fields of the last `ROW(...)` or whole row.
-    record_collations: Vec<Derivation>,
-    /// The base types of the domains of the statement's casts, variables and routines.
-    domain_bases: Vec<Type>,
+    /// The collations and the declared types of the fields of the last `ROW(...)` or whole row.
+    last_record: Vec<(Derivation, Option<u32>)>,
     /// Whether the stored expression of a table is being bound.
     is_in_table_text: bool,
     /// Whether any expression of a table's definition is being bound.
@@ -232,9 +235,9 @@ impl<'a> Binder<'a> {
             is_verbatim: false,
             keeps_collate: false,
             derivation: Derivation::None,
-            record_collations: Vec::new(),
+            last_record: Vec::new(),
             has_collated_record: false,
-            domain_bases: Vec::new(),
+
             is_in_table_text: false,
             is_over_table: false,
             sequence_calls: Default::default(),
@@ -510,7 +513,7 @@ impl<'a> Binder<'a> {
 
 impl Typed {
     pub fn new(expr: Expr, ty: Type) -> Typed {
-        Typed { expr, ty, modifier: -1 }
+        Typed { expr, ty, modifier: -1, declared: None }
     }
 
     pub fn constant(value: impl Into<Value>, ty: Type) -> Typed {

@@ -6,6 +6,7 @@ use spanner_syntax::MAX_DEPTH;
 use spanner_syntax::ast::{self, Body, SetOperator};
 use spanner_values::{Error, Expr, Result, Type, fail};
 
+use super::declared::common_declared;
 use super::from::{numbered, rename};
 use super::types::common_type;
 use super::{Binder, CommonTable, Field, Typed};
@@ -232,7 +233,9 @@ impl Binder<'_> {
             let ty = common_type([a.value.ty, b.ty].into_iter(), &name)?;
             let modifier =
                 if (a.value.ty, a.value.modifier) == (b.ty, b.modifier) { b.modifier } else { -1 };
-            let field = Field::new(&a.name, Typed { expr: Expr::Column(0), ty, modifier });
+            let declared = common_declared([&a.value, b]);
+            let field =
+                Field::new(&a.name, Typed { expr: Expr::Column(0), ty, modifier, declared });
             fields.push(field.derived(a.collation.max(*collation)));
         }
         let types: Vec<_> = fields.iter().map(|it| it.value.ty).collect();
@@ -247,9 +250,9 @@ impl Binder<'_> {
         for index in 0..rows[0].len() {
             let bind = |it: &mut Self| rows.iter().map(|row| it.expr(&row[index])).collect();
             let (column, collation) = self.apart(bind)?;
-            let (exprs, ty, modifier) = self.unify(column, "VALUES")?;
+            let (exprs, value) = self.unify(column, "VALUES")?;
             planned.iter_mut().zip(exprs).for_each(|(row, expr)| row.push(expr));
-            let value = Typed { expr: Expr::Column(0), ty, modifier };
+
             fields.push(Field::new(&format!("column{}", index + 1), value).derived(collation));
         }
         Ok((Plan::Values(planned), fields))

@@ -8,6 +8,7 @@ use spanner_values::{
     fail, overloads, quote_name,
 };
 
+use super::declared::declared_array;
 use super::expression::fields_of;
 use super::types::choose;
 use super::{Binder, Field, Typed};
@@ -120,6 +121,13 @@ impl Binder<'_> {
             }
         }
         keep_best(&mut candidates, &given);
+        // Overloads that are still alike differ in their domains or their row types.
+        let matches = |it: &Candidate| {
+            let pairs = it.declared().into_iter().zip(&given);
+            pairs.filter(|(oid, it)| self.catalog.listed_type(*oid) == it.value.type_oid()).count()
+        };
+        let most = candidates.iter().map(matches).max();
+        candidates.retain(|it| Some(matches(it)) == most);
         let types = Vec::from_iter(given.iter().map(|it| it.value.ty));
         let name = &call.name.name;
         let may_be_built_in = call.name.schema.is_none()
@@ -224,6 +232,7 @@ impl Binder<'_> {
         if !self.names.scope.is_stored && !self.is_verbatim && self.literals.is_none() {
             self.names.check_object(object, privilege::EXECUTE)?;
         }
+        let polymorphic = chosen.declared_result(&given);
         let (arguments, mut exprs) = self.converted_arguments(chosen, given)?;
         let volatility = routine.declared_volatility();
         self.note_routine(volatility);
@@ -252,11 +261,12 @@ impl Binder<'_> {
         }
         let result = self.catalog.result_of(routine, element)?;
         self.has_collated_record |= result.has_collated_field();
-        self.note_domains(&result);
+
         if result.domain.is_some() {
             self.derive(result.ty, result.collation);
         }
-        Ok(Typed::new(Expr::Routine(Arc::new(call), exprs), result.ty))
+        let typed = Typed::new(Expr::Routine(Arc::new(call), exprs), result.ty);
+        Ok(typed.declared_as(polymorphic.or(result.oid())))
     }
 
     /// Converts the arguments of a call, and gathers those of a variadic parameter in an array.
@@ -314,6 +324,22 @@ impl Candidate<'_> {
             }
         };
         self.places.iter().map(of_place).collect()
+    }
+
+    /// Returns the declared type that a polymorphic result takes from the arguments.
+    fn declared_result(&self, given: &[Written]) -> Option<u32> {
+        let mut all = self.declared().into_iter().zip(given);
+        let (oid, first) = all.find(|it| is_polymorphic(it.0) && it.1.value.ty != Type::Unknown)?;
+        let element = if oid == Type::Any.oid() {
+            first.value.declared
+        } else {
+            first.value.declared_element()
+        };
+        match self.routine.result {
+            result if result == Type::Any.oid() => element,
+            result if is_polymorphic(result) => declared_array(element),
+            _ => None,
+        }
     }
 
     /// Counts the arguments that pass a test with the types of their parameters. A polymorphic

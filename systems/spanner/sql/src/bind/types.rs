@@ -5,6 +5,7 @@ use spanner_values::{
     Volatility, error, fail,
 };
 
+use super::declared::common_declared;
 use super::literals::{depends_on_session, parse_frozen};
 use super::{Binder, Typed};
 use crate::catalog::Column;
@@ -116,7 +117,7 @@ impl Binder<'_> {
         } else {
             self.fold(Expr::Fit(ty, modifier, true, expr.into()), ty)
         };
-        Ok(Typed { expr, ty, modifier })
+        Ok(Typed { expr, ty, modifier, declared: None })
     }
 
     /// Gives a literal of unknown type the type text.
@@ -157,19 +158,17 @@ impl Binder<'_> {
         expr
     }
 
-    /// Converts the branches of a construct to their common type.
-    pub(super) fn unify(
-        &mut self,
-        all: Vec<Typed>,
-        construct: &str,
-    ) -> Result<(Vec<Expr>, Type, i32)> {
+    /// Converts the branches of a construct to their common type. The second result has that type,
+    /// and reads the column 0.
+    pub(super) fn unify(&mut self, all: Vec<Typed>, construct: &str) -> Result<(Vec<Expr>, Typed)> {
+        let declared = common_declared(&all);
         let ty = common_type(all.iter().map(|it| it.ty), construct)?;
         let modifier = all
             .first()
             .map(|it| it.modifier)
             .filter(|first| all.iter().all(|it| it.ty == ty && it.modifier == *first));
         let exprs = all.into_iter().map(|typed| self.convert(typed, ty)).collect::<Result<_>>()?;
-        Ok((exprs, ty, modifier.unwrap_or(-1)))
+        Ok((exprs, Typed { expr: Expr::Column(0), ty, modifier: modifier.unwrap_or(-1), declared }))
     }
 
     /// Converts an operand of a comparison. A column stays bare if it can, so its index applies.

@@ -67,16 +67,16 @@ impl Binder<'_> {
         self.note_name(name, relation.oid(), false);
         self.note_use(relation);
         self.has_user_types = true;
-        let declared = Declared::of_columns(relation.columns())?;
+        let declared = Declared::of_rows(relation.oid(), relation.columns())?;
         self.has_collated_record |= declared.has_collated_field();
-        let Declared { ty, row, .. } = declared;
+        let Declared { ty, row, row_type, .. } = declared;
         let row = row.expect("A row has fields.");
         let values = match inner {
             ast::Expr::Row(items) => self.row_items(items)?,
             _ => {
                 let typed = self.operand(inner)?;
                 if typed.ty == ty || typed.ty == Type::Unknown {
-                    return Ok(Typed::new(self.convert(typed, ty)?, ty));
+                    return Ok(Typed::new(self.convert(typed, ty)?, ty).declared_as(row_type));
                 } else if !matches!(typed.expr, Expr::Record(..)) {
                     return Err(Error::unsupported("this cast to the type of a table"));
                 }
@@ -92,7 +92,7 @@ impl Binder<'_> {
         let cast =
             |(value, to): (Typed, &Declared)| Ok(self.cast(value, (to.ty, to.modifier))?.expr);
         let fields = values.into_iter().zip(&row.fields).map(cast).collect::<Result<_>>()?;
-        Ok(Typed::new(Expr::Record(row.shape.clone(), fields), ty))
+        Ok(Typed::new(Expr::Record(row.shape.clone(), fields), ty).declared_as(row_type))
     }
 
     /// Returns whether a name means a function of an installed extension. Fails if it cannot mean

@@ -80,7 +80,8 @@ impl Variables {
         if ty == Type::Unknown {
             return Some(Err(spanner_values::Error::unsupported("a cursor as a value")));
         }
-        let value = Typed { expr: Expr::Parameter(binding.slot), ty, modifier };
+        let declared = self.types[binding.slot].oid();
+        let value = Typed { expr: Expr::Parameter(binding.slot), ty, modifier, declared };
         Some(Ok(Field::new(name, value).derived(collation)))
     }
 
@@ -104,7 +105,7 @@ impl Binder<'_> {
     pub fn set_variables(&mut self, variables: Variables) {
         self.parameters = variables.types[..variables.parameters].iter().map(|it| it.ty).collect();
         self.widths.clone_from(&variables.widths);
-        variables.types.iter().for_each(|it| self.note_domains(it));
+
         self.variables = Some(variables);
     }
 
@@ -162,7 +163,8 @@ pub(super) fn record_field(record: Expr, row: &RowType, place: usize) -> Field {
     let arguments = vec![record, Expr::Constant(place.into(), Type::Int4)];
     let expr = Expr::Call(&overloads("record/field")[0], arguments);
     let Declared { ty, modifier, collation, .. } = row.fields[place];
-    Field::new(&row.shape.columns[place].0, Typed { expr, ty, modifier }).derived(collation)
+    let value = Typed { expr, ty, modifier, declared: row.fields[place].oid() };
+    Field::new(&row.shape.columns[place].0, value).derived(collation)
 }
 
 fn field(slot: usize, row: &RowType, place: usize) -> Field {

@@ -21,7 +21,7 @@ impl Binder<'_> {
         let Some(sets) = self.level().sets.take() else {
             fail!(WINDOWING, "window functions are not allowed here");
         };
-        let (function, mut inputs, result) = self.overload(call)?;
+        let (function, mut inputs, result, declared) = self.overload(call)?;
         if !matches!(function.body, Body::Window | Body::Aggregate(_)) {
             fail!(
                 WRONG_OBJECT,
@@ -53,7 +53,7 @@ impl Binder<'_> {
         }
         level.sets = Some(sets);
         level.operators += 1;
-        Ok(Typed::new(Expr::Column(FIRST_WINDOW + index), result))
+        Ok(Typed::new(Expr::Column(FIRST_WINDOW + index), result).declared_as(declared))
     }
 
     /// Notes the definitions of a WINDOW clause. Each call binds its own copy.

@@ -21,7 +21,8 @@ impl Composite {
     pub fn ty(&self, oid: u32) -> Result<Type> {
         let live = self.attributes.iter().filter(|it| !it.is_dropped);
         let columns = Vec::from_iter(live.clone().map(|it| (it.name.clone(), it.ty())));
-        let identity = Identity { oid, modifiers: live.map(|it| it.modifier).collect() };
+        let modifiers = live.map(|it| it.modifier).collect();
+        let identity = Identity { oid, modifiers, field_oids: Vec::new() };
         Columns::intern_as(&columns, Some(identity)).map(Type::Composite)
     }
 }

@@ -9,6 +9,7 @@ use super::derivation::Derivation;
 use super::namespace::Namespace;
 use super::relation::{Column, Relation, type_with_oid};
 use super::routine::{Routine, TRIGGER_TYPE};
+use super::row_types::row_type_oid;
 use super::stored::Catalog;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -17,6 +18,8 @@ pub struct Declared {
     pub ty: Type,
     pub modifier: i32,
     pub domain: Option<u32>,
+    /// For the row of a relation, or an array of those, the OID of its type.
+    pub row_type: Option<u32>,
     pub collation: Derivation,
     /// The fields of a record, if they are known.
     pub row: Option<Arc<RowType>>,
@@ -40,7 +43,8 @@ impl Declared {
             }
             _ => None,
         };
-        Declared { ty, modifier: -1, domain: None, collation: Derivation::declared(ty, None), row }
+        let collation = Derivation::declared(ty, None);
+        Declared { ty, modifier: -1, domain: None, row_type: None, collation, row }
     }
 
     pub fn of_column(column: &Column) -> Declared {
@@ -48,13 +52,19 @@ impl Declared {
         Declared { modifier, domain, collation: column.derivation(), ..Declared::of(column.ty()) }
     }
 
+    /// Returns the OID of the type, if that says more than `ty`.
+    pub fn oid(&self) -> Option<u32> {
+        self.domain.or(self.row_type)
+    }
+
     /// Returns the type of the rows of a relation with these columns.
-    pub fn of_columns(columns: &[Column]) -> Result<Declared> {
+    pub fn of_rows(relation: u32, columns: &[Column]) -> Result<Declared> {
         if columns.iter().any(Column::has_language) {
             return Err(Error::unsupported("a record with the collation of a language"));
         }
         let live = columns.iter().filter(|it| !it.is_dropped);
-        Declared::composite(live.map(|it| (it.name.clone(), Declared::of_column(it))))
+        let row = Declared::composite(live.map(|it| (it.name.clone(), Declared::of_column(it))))?;
+        Ok(Declared { row_type: Some(row_type_oid(relation)), ..row })
     }
 
     /// Returns whether it is a record with a field whose collation is not the default.
@@ -99,7 +109,7 @@ impl Catalog {
     /// Returns the type with an OID, in a call where `anyelement` stands for `element`.
     pub fn declared(&self, oid: u32, element: Option<Type>) -> Result<Declared> {
         if let Some(relation) = self.relations.get(&oid) {
-            return Declared::of_columns(relation.columns());
+            return Declared::of_rows(oid, relation.columns());
         } else if let Some(domain) = self.object(oid).and_then(|it| it.domain()) {
             return Ok(Declared { domain: Some(oid), ..Declared::of_column(&domain.base) });
         }

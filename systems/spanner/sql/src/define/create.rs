@@ -5,7 +5,7 @@ use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
 use crate::bind::{Binder, Field};
-use crate::catalog::{Catalog, Column, Derivation, Relation, Table};
+use crate::catalog::{Column, Derivation, Relation, Table};
 use crate::run::{Context, RowChange};
 
 /// PostgreSQL's limit, which also counts dropped columns.
@@ -84,7 +84,9 @@ impl Context {
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
             set_collations(&mut columns, bound.fields.iter().map(|it| it.collation))?;
             binder.check_result_collations(&bound.fields)?;
-            domains = Vec::from_iter(bound.fields.iter().map(|it| domain_of(binder.catalog, it)));
+            domains = Vec::from_iter(
+                bound.fields.iter().map(|it| binder.catalog.domain_oid(it.value.declared)),
+            );
             binder.plan(bound.query)
         };
         let mut changes = Vec::new();
@@ -286,11 +288,4 @@ pub(super) fn set_collations(
         *column = std::mem::take(column).with_collation(collation.ascii_name())?;
     }
     Ok(())
-}
-
-/// Returns the domain of the stored column that a field repeats.
-fn domain_of(catalog: &Catalog, field: &Field) -> Option<u32> {
-    let (oid, number) = field.origin;
-    let place = usize::try_from(number - 1).ok()?;
-    catalog.table(oid).ok()?.columns.get(place)?.domain
 }

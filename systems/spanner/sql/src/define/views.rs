@@ -132,7 +132,7 @@ impl Context {
         self.bind(|binder| {
             binder.role = SUPERUSER;
             binder.checks_views = false;
-            binder.view_collations(view)
+            Ok(binder.view_fields(view)?.iter().map(|it| it.collation).collect())
         })
     }
 

@@ -167,11 +167,11 @@ impl Context {
     pub(super) fn row_type(&mut self, table: &Table) -> Result<Declared> {
         let current = self.transaction.snapshot.catalog.table(table.oid);
         if !current.is_ok_and(|it| std::ptr::eq(&**it, table)) {
-            return Declared::of_columns(&table.columns);
+            return Declared::of_rows(table.oid, &table.columns);
         } else if let Some(found) = self.cache().rows.get(&table.oid) {
             return Ok(found.clone());
         }
-        let declared = Declared::of_columns(&table.columns)?;
+        let declared = Declared::of_rows(table.oid, &table.columns)?;
         self.cache().rows.insert(table.oid, declared.clone());
         Ok(declared)
     }

@@ -89,8 +89,11 @@ impl Context {
             variables.used.extend(0..variables.types.len());
         }
         let column = |it: Field| {
-            let Typed { ty, modifier, .. } = it.value;
-            (it.name, Declared { modifier, collation: it.collation.implicit(), ..Declared::of(ty) })
+            let Typed { ty, modifier, declared, .. } = it.value;
+            let domain = names.catalog.domain_oid(declared);
+            let row_type = if ty.scalar().is_record() { declared } else { None };
+            let collation = it.collation.implicit();
+            (it.name, Declared { modifier, domain, row_type, collation, ..Declared::of(ty) })
         };
         let context = (environment.zone.name.clone(), environment.transaction_start);
         Ok(Arc::new(NestedPlan {

@@ -6,7 +6,8 @@ use std::collections::HashSet;
 
 use spanner_values::{Accumulator, Expr, Result, Row, Value, error};
 
-use super::sort::compare;
+use super::record_keys::RecordKeys;
+use super::sort::{check_sorted, compare};
 use super::summary::Summaries;
 use super::{Context, Operator, bare_values};
 use crate::plan::{Aggregate, Grouping};
@@ -37,6 +38,7 @@ struct Groups {
     /// The states of all aggregates, one group after the other.
     states: Vec<AggregateState>,
     by_key: KeyMap<usize>,
+    record_keys: RecordKeys,
     /// Whether its set has no key, and so exactly one group.
     is_total: bool,
     /// The group of the current row.
@@ -194,6 +196,7 @@ impl Groups {
         let bytes = row.iter().chain(key).chain(key).map(Value::size).sum::<usize>();
         context.frame.budget.take(GROUP_BYTES + bytes + AGGREGATE_BYTES * count)?;
         self.current = self.all.len();
+        self.record_keys.add(key)?;
         self.by_key.insert(key.into(), self.current);
         self.states.resize_with(self.states.len() + count, AggregateState::default);
         let mut first_row = Vec::with_capacity(row.len() + count + key.len());
@@ -226,8 +229,13 @@ impl AggregateState {
             let by_value = || if aggregate.is_distinct { a.cmp(b) } else { Ordering::Equal };
             compare(&aggregate.order, a, b).then_with(by_value)
         });
+        check_sorted(&aggregate.order, self.inputs.iter())?;
+        let mut record_keys = RecordKeys::default();
         let mut seen = HashSet::new();
         for arguments in self.inputs.iter().map(|row| &row[..aggregate.count]) {
+            if aggregate.is_distinct {
+                record_keys.add(arguments)?;
+            }
             if !aggregate.is_distinct || seen.insert(arguments) {
                 self.accumulator.add(aggregate.kind, aggregate.result, arguments)?;
             }

@@ -1,7 +1,8 @@
 //! The rows of one side of a join, by their keys.
 
-use spanner_values::Value;
+use spanner_values::{Result, Value};
 
+use super::record_keys::RecordKeys;
 use crate::plan::HashSide;
 use crate::store::KeyMap;
 
@@ -17,6 +18,7 @@ pub struct HashTable {
     next: Vec<Option<usize>>,
     /// The first and the last row of each key. A key with NULL equals none, so it is missing.
     chains: KeyMap<(usize, usize)>,
+    record_keys: RecordKeys,
     /// Whether its readers need only the first row of each key.
     pub is_set: bool,
     pub bytes: usize,
@@ -33,6 +35,7 @@ impl HashTable {
                 None => {
                     self.bytes += KEY_BYTES + key.iter().map(Value::size).sum::<usize>();
                     self.chains.insert(key.into(), (index, index));
+                    self.record_keys.insert(key);
                 }
             }
         }
@@ -49,8 +52,11 @@ impl HashTable {
     }
 
     /// Returns the first row with a key.
-    pub fn first(&self, key: &[Value]) -> Option<usize> {
-        self.chains.get(key).map(|(first, _)| *first)
+    pub fn first(&self, key: &[Value]) -> Result<Option<usize>> {
+        match self.chains.get(key) {
+            Some((first, _)) => Ok(Some(*first)),
+            None => self.record_keys.check(key).map(|()| None),
+        }
     }
 
     /// Returns the next row with the same key.

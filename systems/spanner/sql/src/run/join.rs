@@ -250,10 +250,13 @@ impl JoinState {
             return Ok(());
         };
         for row in rows {
-            let chain = side.as_ref().zip(self.table.as_ref()).and_then(|(side, table)| {
-                Some(Matches::Chain(table.first(&context.try_key(&side.values, &row)?)))
-            });
-            self.pending.push_back((row, chain.unwrap_or(Matches::Rows(Vec::new()))));
+            let mut matches = Matches::Rows(Vec::new());
+            if let (Some(side), Some(table)) = (side, &self.table)
+                && let Some(key) = context.try_key(&side.values, &row)
+            {
+                matches = Matches::Chain(table.first(&key)?);
+            }
+            self.pending.push_back((row, matches));
         }
         let work = context.frame.kept.work;
         self.look_up(join, context, want).await?;
@@ -314,8 +317,8 @@ impl JoinState {
         match (&join.method, &self.table) {
             (Method::Hash { side, .. }, Some(table)) => {
                 Ok(Matches::Chain(match bare_values(&side.values, left) {
-                    Some(key) => table.first(key),
-                    None => table.first(&context.evaluate(&side.values, left).await?),
+                    Some(key) => table.first(key)?,
+                    None => table.first(&context.evaluate(&side.values, left).await?)?,
                 }))
             }
             (Method::Lateral(captures), _) => {

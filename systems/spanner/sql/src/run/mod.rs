@@ -22,6 +22,7 @@ mod merge;
 mod names;
 mod operator;
 mod partitions;
+mod record_keys;
 mod rows;
 mod scan;
 mod semi_join;
@@ -350,7 +351,7 @@ impl Context {
         let Expr::Compare(how, pair) = term else { return None };
         let left = self.plain_value(&pair[0], row)?;
         let right = self.plain_value(&pair[1], row)?;
-        if let Value::Record(_) = left { None } else { Some(is_true_of(*how, left, right)) }
+        if left.has_records() { None } else { Some(is_true_of(*how, left, right)) }
     }
 
     /// Returns the value of an expression that computes nothing.

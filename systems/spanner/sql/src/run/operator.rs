@@ -8,6 +8,7 @@ use spanner_values::{Body, Expr, Result, Row, Series, Value, fail};
 
 use super::Context;
 use super::join::JoinState;
+use super::record_keys::RecordKeys;
 use super::scan::ScanState;
 use super::semi_join::Chain;
 use crate::Task;
@@ -31,6 +32,7 @@ pub struct Operator {
     pub(super) count: usize,
     pub(super) skipped: usize,
     seen: HashMap<Row, usize>,
+    record_keys: RecordKeys,
     /// The rows of the current round of a recursion, the row that is being expanded, or the last
     /// row within a limit with ties.
     pub(super) held: Vec<Row>,
@@ -52,6 +54,7 @@ impl Operator {
             count: 0,
             skipped: 0,
             seen: HashMap::new(),
+            record_keys: RecordKeys::default(),
             held: Vec::new(),
             series: Vec::new(),
         }
@@ -272,6 +275,7 @@ impl Operator {
             return Ok(false);
         }
         context.frame.budget.take_row(&row)?;
+        self.record_keys.add(&row)?;
         Ok(self.seen.insert(row, 1).is_none())
     }
 
@@ -306,10 +310,12 @@ impl Operator {
             return Ok(());
         } else if !self.has_started {
             for row in self.inputs[1].collect(context, usize::MAX).await? {
+                self.record_keys.add(&row)?;
                 *self.seen.entry(row).or_default() += 1;
             }
         }
         for row in self.pull(context, PAGE_ROWS).await? {
+            self.record_keys.check(&row)?;
             let count = self.seen.get_mut(&row).filter(|count| **count > 0);
             let is_matched = count.map(|count| *count -= usize::from(is_all)).is_some();
             self.output.extend((is_matched == (operator == SetOperator::Intersect)).then_some(row));

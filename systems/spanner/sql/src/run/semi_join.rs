@@ -120,7 +120,8 @@ impl Context {
     /// Returns the rows of a probe for the current slots, if its hash table is complete.
     async fn find_chain(&mut self, side: &HashSide) -> Result<Option<Chain>> {
         let Some(table) = self.optional_table(side).await? else { return Ok(None) };
-        Ok(self.try_key(&side.values, &[]).map(|key| Chain { next: table.first(&key), table }))
+        let Some(key) = self.try_key(&side.values, &[]) else { return Ok(None) };
+        Ok(Some(Chain { next: table.first(&key)?, table }))
     }
 
     /// Returns for each list of arguments whether the plan of a semi-join has a row.

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use spanner_values::{Comparison, Expr, Result, Row, Type, Volatility};
+use spanner_values::{Comparison, Expr, Result, Row, Type, Value, Volatility};
 
 use super::operator::limit_and_offset;
 use super::{Context, Operator};
@@ -36,6 +36,7 @@ impl Operator {
             rows.extend(batch);
             if rows.len() / 2 > kept {
                 rows.sort_by(|a, b| compare(keys, a, b));
+                check_sorted(keys, rows.iter())?;
                 rows.truncate(kept);
                 worst = rows.last().cloned();
                 if let Some(worst) = &worst {
@@ -49,6 +50,7 @@ impl Operator {
             context.tick(run.len()).await?;
         }
         rows.sort_by(|a, b| compare(keys, a, b));
+        check_sorted(keys, rows.iter())?;
         rows.truncate(kept);
         self.output = rows.into();
         Ok(())
@@ -111,6 +113,19 @@ impl Operator {
         }
         projection.inputs[0].scan.narrow(scan, &term, context);
     }
+}
+
+/// Fails if the keys of sorted rows have records that cannot be compared.
+pub(super) fn check_sorted<'a>(
+    keys: &[SortKey],
+    rows: impl Iterator<Item = &'a Row> + Clone,
+) -> Result<()> {
+    if !rows.clone().any(|row| keys.iter().any(|key| row[key.column].has_records())) {
+        return Ok(());
+    }
+    rows.clone().zip(rows.skip(1)).try_for_each(|(a, b)| {
+        Value::check_alike(keys.iter().map(|key| (&a[key.column], &b[key.column])))
+    })
 }
 
 pub(super) fn compare(keys: &[SortKey], a: &Row, b: &Row) -> Ordering {

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use spanner_values::{Comparison, Result, Row, Value, fail};
 
+use super::record_keys::RecordKeys;
 use super::{Context, Operator};
 use crate::plan::{Subquery, SubqueryKind};
 
@@ -24,6 +25,7 @@ pub struct Results {
 pub struct RowSet {
     complete: HashSet<Row>,
     with_null: Vec<Row>,
+    record_keys: RecordKeys,
 }
 
 impl Context {
@@ -66,12 +68,15 @@ impl Context {
                 self.frame.known[number] = Some(result(subquery.kind, rows, wanted)?);
                 return Ok(None);
             }
+            let mut record_keys = RecordKeys::default();
+            rows.iter().for_each(|row| record_keys.insert(row));
             let (with_null, complete): (Vec<_>, Vec<_>) =
                 rows.into_iter().partition(|it| has_null(it));
-            let set = RowSet { complete: complete.into_iter().collect(), with_null };
+            let set = RowSet { complete: complete.into_iter().collect(), with_null, record_keys };
             self.frame.kept.row_sets.insert(number, set);
         }
-        let RowSet { complete, with_null } = &self.frame.kept.row_sets[&number];
+        let RowSet { complete, with_null, record_keys } = &self.frame.kept.row_sets[&number];
+        record_keys.check(wanted)?;
         let (value, work) = if has_null(wanted) {
             (has_row(with_null.iter().chain(complete), wanted), with_null.len() + complete.len())
         } else if complete.contains(wanted) {
@@ -119,7 +124,12 @@ fn result(kind: SubqueryKind, rows: Vec<Row>, wanted: &[Value]) -> Result<Value>
         SubqueryKind::Scalar => column.next().into(),
         SubqueryKind::Array => Vec::from_iter(column).into(),
         SubqueryKind::Set => Vec::from_iter(BTreeSet::from_iter(column)).into(),
-        SubqueryKind::HasRow => has_row(&rows, wanted),
+        SubqueryKind::HasRow => {
+            if wanted.iter().any(Value::has_records) {
+                rows.iter().try_for_each(|row| Value::check_alike(row.iter().zip(wanted)))?;
+            }
+            has_row(&rows, wanted)
+        }
     })
 }
 

@@ -6,7 +6,7 @@ use spanner_syntax::ast::{FrameBound, FrameExclusion};
 use spanner_values::{Accumulator, AggregateKind, Body, Error, Result, Row, Type, Value};
 
 use super::frames::{Partition, check_offsets};
-use super::sort::compare;
+use super::sort::{check_sorted, compare};
 use super::{Context, Operator};
 use crate::plan::Window;
 
@@ -31,6 +31,7 @@ impl Operator {
         }
         pairs.sort_by(|a, b| compare(&window.keys, &a.0, &b.0));
         let (inputs, mut rows): (Vec<Row>, Vec<Row>) = pairs.into_iter().unzip();
+        check_sorted(&window.keys, inputs.iter())?;
         let keys = &window.keys[..window.partition_keys];
         let environment = context.environment.clone();
         let mut values = Vec::new();

@@ -240,7 +240,10 @@ impl Session {
         let mut binder = Binder::new(&names, &environment);
         binder.basis = PlanBasis::new(&self.database.statistics);
         binder.parameters = prepared.declared.clone();
-        let (work, fields) = self.bind_statement(&mut binder, prepared)?;
+        let (work, mut fields) = self.bind_statement(&mut binder, prepared)?;
+        for field in fields.iter_mut().flatten() {
+            field.value.ty = binder.client_type(&field.value);
+        }
         binder.check_reads()?;
         let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
         let is_row_by_row = binder.is_row_by_row();

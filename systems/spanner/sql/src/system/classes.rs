@@ -8,7 +8,7 @@ use spanner_values::{Expr, Type};
 use super::Names;
 use super::layout::TABLES;
 use crate::bind::{Binder, neutral_environment};
-use crate::catalog::{Column, Index, Key, Properties, Relation, Table};
+use crate::catalog::{Column, Index, Key, Properties, Relation, Table, row_type_oid};
 
 /// The first OID of the things that the catalog gives none: defaults, and labels of enums. They are
 /// numbered in order, so a change of the schema can renumber them.
@@ -48,7 +48,11 @@ pub fn of_users(names: &Names) -> impl Iterator<Item = Class<'_>> {
         properties: relation.properties(),
         relation: Some(relation),
         index: None,
-        type_oid: 0,
+        type_oid: if let Relation::Sequence(_) = relation {
+            0
+        } else {
+            row_type_oid(relation.oid())
+        },
         own_columns: relation.columns(),
     });
     let indexes = names.indexes().map(|(table, index)| Class {
@@ -113,6 +117,10 @@ impl Class<'_> {
                 [("last_value", Type::Int8), ("log_cnt", Type::Int8), ("is_called", Type::Bool)];
             let column = |(name, ty)| Column { is_not_null: true, ..Column::new(name, ty, -1) };
             return fields.into_iter().map(column).collect();
+        } else if let (Some(relation), "v" | "m") = (self.relation, self.kind) {
+            let names = names.stored();
+            let environment = neutral_environment(names.clone());
+            return Binder::new(&names, &environment).declared_columns(relation);
         }
         self.own_columns.into()
     }

@@ -13,6 +13,7 @@ use super::{Names, classes, triggers};
 use crate::bind::{Binder, StoredText, neutral_environment};
 use crate::catalog::{
     CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, Table, View,
+    row_type_oid,
 };
 use crate::routine::analyze_body;
 
@@ -93,6 +94,11 @@ impl Dependencies<'_> {
         self.add(own, (class::SCHEMA, relation.properties().schema, 0), NORMAL);
         for (place, it) in relation.columns().iter().enumerate().filter(|it| !it.1.is_dropped) {
             self.add_type(column(relation.oid(), place), it);
+        }
+        if !matches!(relation, Relation::Sequence(_)) {
+            let rows = (class::TYPE, row_type_oid(relation.oid()), 0);
+            self.add(rows, own, INTERNAL);
+            self.add((class::TYPE, rows.1 + 1, 0), rows, INTERNAL);
         }
         match relation {
             Relation::Table(table) => {

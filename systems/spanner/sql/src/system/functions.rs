@@ -64,6 +64,9 @@ pub fn call(
             found.map(|it| names.is_routine_visible(it)).into()
         }
         ("pg_type_is_visible", _) if oid < FIRST_OID => Type::from_oid(oid).map(|_| true).into(),
+        ("pg_type_is_visible", _) if let Some(relation) = names.catalog.relation_of_type(oid) => {
+            names.is_visible(relation.oid()).into()
+        }
         // An array has the OID after that of its elements, which is even.
         ("pg_type_is_visible", _) => names.is_visible(oid & !1).into(),
         ("obj_description" | "shobj_description", [_, rest @ ..]) => {

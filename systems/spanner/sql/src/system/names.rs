@@ -8,7 +8,7 @@ use spanner_values::{
 
 use super::layout::{self, SystemTable};
 use super::types::{PROCEDURES, procedure};
-use crate::catalog::{Class, Namespace, PG_CATALOG, TRIGGER_TYPE};
+use crate::catalog::{Class, Namespace, PG_CATALOG, TRIGGER_TYPE, row_type_oid};
 
 /// The only built-in function with a known signature. Rails finds the types of arrays by it.
 const ARRAY_INPUT: &str = "array_in(cstring,oid,integer)";
@@ -61,8 +61,10 @@ impl Names for Namespace {
             }
             (Type::Regtype, _) if oid == TRIGGER_TYPE => Some("trigger".into()),
             (Type::Regtype, Some(Class::Type(_))) => self.name_of(oid),
+            (Type::Regtype, _) if let Some(name) = self.row_type_name(oid) => Some(name),
             (Type::Regtype, _)
-                if self.catalog.object(oid - 1).is_some_and(|it| it.has_arrays()) =>
+                if let Some(element) = self.catalog.object(oid - 1)
+                    && matches!(element.class(), Class::Type(_)) =>
             {
                 Some(self.name_of(oid - 1)? + "[]")
             }
@@ -148,12 +150,16 @@ impl Namespace {
             Ok(found) if !user_type.is_array => Ok(found.oid),
             Ok(found) if found.has_arrays() => Ok(found.oid + 1),
             Ok(_) => Err(Error::unsupported("an array of a domain")),
+            Err(_) if let Ok(relation) = self.find_row_type(&name) => {
+                Ok(row_type_oid(relation.oid()) + u32::from(user_type.is_array))
+            }
             Err(error) => {
                 // In `pg_type`, an array has the name of its elements after an underscore.
                 let Some(element) = name.name.strip_prefix('_') else { return Err(error) };
                 name.name = element.into();
                 let found = self.find_type(&name).ok().filter(|it| it.has_arrays());
-                found.map(|it| it.oid + 1).ok_or(error)
+                let of_rows = || self.find_row_type(&name).ok().map(|it| row_type_oid(it.oid()));
+                found.map(|it| it.oid).or_else(of_rows).map(|oid| oid + 1).ok_or(error)
             }
         }
     }

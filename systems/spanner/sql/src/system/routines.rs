@@ -122,9 +122,11 @@ fn routine_row(names: &Names, object: &Object, routine: &Routine) -> Row {
         routine.parallel.to_string(),
         routine.inputs().count(),
         defaults.len(),
-        listed_type(names, routine.result),
-        Vec::from_iter(routine.inputs().map(|it| listed_type(names, it.1.type_oid))),
-        list(has_modes, &|it| listed_type(names, it.type_oid)),
+        names.catalog.listed_type(routine.result),
+        Vec::from_iter(
+            routine.inputs().map(|it| Value::from(names.catalog.listed_type(it.1.type_oid)))
+        ),
+        list(has_modes, &|it| names.catalog.listed_type(it.type_oid).into()),
         list(has_modes, &|it| mode_code(it.direction).into()),
         list(all.iter().any(|it| !it.name.is_empty()), &|it| (&it.name).into()),
         (!defaults.is_empty()).then(|| defaults.join(", ")),
@@ -133,11 +135,6 @@ fn routine_row(names: &Names, object: &Object, routine: &Routine) -> Row {
         (!routine.settings.is_empty()).then(|| Vec::<Value>::from_iter(settings)),
         acl(names, &object.properties),
     ]
-}
-
-/// Returns the OID of a type in `pg_type`. The row of a table is only a `record` there.
-fn listed_type(names: &Names, oid: u32) -> Value {
-    if names.catalog.relations.contains_key(&oid) { Type::Record.oid() } else { oid }.into()
 }
 
 fn mode_code(direction: Direction) -> &'static str {

@@ -264,6 +264,7 @@ fn type_facts(column: &Column) -> Row {
     };
     let name = match ty {
         Type::Enum(_) | Type::Citext => "USER-DEFINED".into(),
+        Type::Record if column.domain.is_some() => "USER-DEFINED".into(),
         _ if ty.element().is_some() => "ARRAY".into(),
         _ => ty.to_string(),
     };
@@ -273,18 +274,21 @@ fn type_facts(column: &Column) -> Row {
 /// Returns the whole names of a column's domain and of its type.
 fn type_names(names: &Names, column: &Column) -> Row {
     let own = |oid: u32, prefix: &str| {
-        let object = names.catalog.object(oid)?;
-        Some(path(names, &object.properties, &[prefix, &object.name].concat()))
+        let oid = names.catalog.relation_of_type(oid).map_or(oid, |it| it.oid());
+        let (_, name) = names.catalog.place_of(oid)?;
+        Some(path(names, names.catalog.properties(oid)?, &[prefix, name].concat()))
     };
     let ty = match column.ty() {
         Type::Enum(oid) => own(oid, ""),
+        Type::Record if let Some(oid) = column.domain => own(oid, ""),
+        Type::Array(Type::Record) if let Some(oid) = column.domain => own(oid - 1, "_"),
         Type::Array(Type::Enum(oid)) => own(*oid, "_"),
         ty if ty.scalar() == Type::Citext => names
             .extension(crate::catalog::CITEXT)
             .map(|it| path(names, &it.properties, &ty.name())),
         ty => Some(row![database(names), "pg_catalog", ty.name()]),
     };
-    let domain = column.domain.and_then(|oid| own(oid, ""));
+    let domain = names.catalog.domain_oid(column.domain).and_then(|oid| own(oid, ""));
     [domain, ty].into_iter().flat_map(|it| it.unwrap_or_else(|| vec![Value::Null; 3])).collect()
 }
 

@@ -9,7 +9,8 @@ use super::classes::FIRST_DERIVED_OID;
 use super::definitions::expression;
 use super::privileges::acl;
 use crate::catalog::{
-    CITEXT, Column, Kind, Method, PG_CATALOG, Properties, SUPERUSER, TRIGGER_TYPE, Table,
+    CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE, Table,
+    row_type_oid,
 };
 
 /// The access method of tables.
@@ -129,6 +130,9 @@ pub fn rows(names: &Names) -> Vec<Row> {
             _ => {}
         }
     }
+    for relation in names.relations().filter(|it| !matches!(it, Relation::Sequence(_))) {
+        rows.extend(row_types(relation));
+    }
     rows
 }
 
@@ -227,6 +231,26 @@ fn class_input(ty: Type) -> Type {
         _ if ty.is_oid() => Type::Oid,
         _ => ty,
     }
+}
+
+/// Describes the type of a relation's rows, and that of their arrays.
+fn row_types(relation: &Relation) -> [Row; 2] {
+    let (name, class) = relation.identity();
+    let Properties { schema, owner, .. } = *relation.properties();
+    let oid = row_type_oid(class);
+    let describe = |oid: u32, name: &str, own: Row| {
+        let none = || Value::Null;
+        let rest = row!["d", "x", false, 0, -1, 0, none(), none(), none()];
+        [row![oid, name, schema, owner, -1, false], own, rest].concat()
+    };
+    [
+        describe(oid, name, row!["c", "C", false, class, 0, oid + 1, procedure("record_in")]),
+        describe(
+            oid + 1,
+            &format!("_{name}"),
+            row!["b", "A", false, 0, oid, 0, procedure("array_in")],
+        ),
+    ]
 }
 
 /// Describes a type, or the domain over it that has an OID and a definition.

@@ -24,12 +24,14 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../values/bits.txt"),
     include_str!("../values/citext.txt"),
     include_str!("../values/collations.txt"),
+    include_str!("../values/declared.txt"),
     include_str!("../values/domains.txt"),
     include_str!("../values/everyday.txt"),
     include_str!("../values/json_paths.txt"),
     include_str!("../values/json_records.txt"),
     include_str!("../values/libraries.txt"),
     include_str!("../values/ranges.txt"),
+    include_str!("../values/records.txt"),
 ];
 
 fn statements() -> impl Iterator<Item = &'static str> {
@@ -87,7 +89,6 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "declare c cursor with hold for select 1; fetch c; fetch first from c",
         "select lower((coalesce(row('É' collate \"C\"))).f1)",
         "do $$ declare r record := row('É' collate \"C\"); begin perform lower(r.f1); end $$",
-        "create domain d as int; select pg_typeof(x) from (select 1::d) s (x)",
         "create type pair as (a int); create table u (p pair)",
         "create type pair as (a int); create table u (like pair)",
         "create type pair as (a int); create type pairs as (p pair[])",

@@ -129,8 +129,12 @@ impl Type {
             }
             Value::Record(record) => {
                 out.extend((record.fields().len() as u32).to_be_bytes());
-                for (_, field, ty) in record.columns() {
-                    out.extend(ty.oid().to_be_bytes());
+                let declared = match self {
+                    Type::Composite(Columns(_, Some(identity))) => &identity.field_oids[..],
+                    _ => &[],
+                };
+                for (place, (_, field, ty)) in record.columns().enumerate() {
+                    out.extend(declared.get(place).copied().unwrap_or(ty.oid()).to_be_bytes());
                     ty.write_field(field, true, environment, out);
                 }
             }

@@ -22,6 +22,8 @@ pub struct Identity {
     pub oid: u32,
     /// The modifier of each column.
     pub modifiers: Vec<i32>,
+    /// The OIDs of the fields' types in the binary format. It is empty if their values tell them.
+    pub field_oids: Vec<u32>,
 }
 
 /// The names and types of a record's fields.
@@ -169,10 +171,10 @@ impl Record {
         self.size
     }
 
-    /// Compares field by field, with NULL last. Records of other types are never equal.
+    /// Compares field by field, with NULL last. Fields of other types are never equal.
     pub(crate) fn compare(&self, other: &Record) -> Ordering {
-        let by_types = self.types().map(Type::oid).cmp(other.types().map(Type::oid));
-        by_types.then_with(|| self.fields.cmp(&other.fields))
+        let own = self.types().map(Type::oid).zip(&self.fields);
+        own.cmp(other.types().map(Type::oid).zip(&other.fields))
     }
 
     /// Returns the text format.
@@ -188,15 +190,81 @@ impl Record {
     }
 }
 
+impl Value {
+    /// Returns whether it is a record, or an array with one.
+    #[inline]
+    pub fn has_records(&self) -> bool {
+        match self {
+            Value::Array(all) => {
+                matches!(all.iter().find(|it| !it.is_null()), Some(Value::Record(_)))
+            }
+            _ => matches!(self, Value::Record(_)),
+        }
+    }
+
+    /// Fails if the comparison of two rows reaches fields of records whose types differ. Among
+    /// sorted rows, it does so for some neighbours if it does for any pair.
+    pub fn check_alike<'a>(pairs: impl IntoIterator<Item = (&'a Value, &'a Value)>) -> Result<()> {
+        for (left, right) in pairs {
+            check_pair(left, right)?;
+            if left != right {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Fails if two values are records that SQL's operators cannot compare.
 pub(crate) fn check_comparable(left: &Value, right: &Value) -> Result<()> {
+    check_pair(left, right)?;
     let (Value::Record(left), Value::Record(right)) = (left, right) else { return Ok(()) };
-    if !left.types().map(Type::oid).eq(right.types().map(Type::oid)) {
-        fail!(TYPE_MISMATCH, "cannot compare records whose columns differ in number or type");
-    } else if let Some(ty) = left.types().find(|ty| !ty.is_comparable()) {
+    if let Some(ty) = left.types().find(|ty| !ty.is_comparable()) {
         fail!(UNDEFINED_FUNCTION, "could not identify a comparison function for type {ty}");
     }
-    left.fields.iter().zip(&right.fields).try_for_each(|(a, b)| check_comparable(a, b))
+    let mut pairs = left.fields.iter().zip(&right.fields);
+    pairs.try_for_each(|(a, b)| if a == b { check_comparable(a, b) } else { Ok(()) })
+}
+
+/// Fails if some records among values, or among their elements, cannot be compared.
+pub(crate) fn check_records(values: &[Value]) -> Result<()> {
+    let mut records = Vec::new();
+    for value in values.iter().filter(|it| it.has_records()) {
+        match value {
+            Value::Array(elements) => records.extend(elements.iter()),
+            _ => records.push(value),
+        }
+    }
+    records.sort();
+    records.windows(2).try_for_each(|pair| check_pair(pair[0], pair[1]))
+}
+
+fn check_pair(left: &Value, right: &Value) -> Result<()> {
+    match (left, right) {
+        (Value::Array(a), Value::Array(b)) if left.has_records() => {
+            Value::check_alike(a.iter().zip(b.iter()))
+        }
+        (Value::Record(a), Value::Record(b)) => {
+            for ((_, left, own), (_, right, other)) in a.columns().zip(b.columns()) {
+                if own.oid() != other.oid() {
+                    fail!(
+                        TYPE_MISMATCH,
+                        "cannot compare dissimilar column types {own} and {other}"
+                    );
+                } else if left != right {
+                    return check_pair(left, right);
+                }
+            }
+            if a.fields.len() != b.fields.len() {
+                fail!(
+                    TYPE_MISMATCH,
+                    "cannot compare record types with different numbers of columns"
+                );
+            }
+            Ok(())
+        }
+        _ => Ok(()),
+    }
 }
 
 fn depth(value: &Value) -> u32 {

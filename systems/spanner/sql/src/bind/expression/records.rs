@@ -5,6 +5,7 @@ use std::sync::Arc;
 use spanner_syntax::ast::Expr as Syntax;
 use spanner_values::{Error, Expr, Origin, Result, Shape, Type, code, fail, overloads};
 
+use crate::bind::variables::record_field;
 use crate::bind::{Binder, Field, Level, Typed};
 use crate::catalog::{Derivation, is_polymorphic};
 
@@ -58,7 +59,8 @@ impl Binder<'_> {
             _ if has_key => Origin::JoinedByKey,
             _ => Origin::Joined,
         };
-        self.note_record(fields.iter().map(|it| it.collation).collect());
+        let declared = level.declared_rows.iter().find(|it| it.0 == table).map(|it| it.1);
+        self.note_record(fields.iter().map(|it| (it.collation, it.value.declared)).collect());
         let mut fields = Vec::from_iter(fields.into_iter().map(|it| self.reach(depth, it)));
         if self.levels[depth].renamed_views.iter().any(|it| it == table) {
             // The type of its rows has the view's own names.
@@ -75,7 +77,8 @@ impl Binder<'_> {
             let values = fields.into_iter().map(|it| it.value.expr).collect();
             return Ok(Typed::new(Expr::Record(shape, values), ty));
         }
-        Ok(record(origin, fields.into_iter().map(|it| (it.name, it.value)).collect()))
+        let row = record(origin, fields.into_iter().map(|it| (it.name, it.value)).collect());
+        Ok(row.declared_as(declared))
     }
 
     /// Binds `ROW(...)`.
@@ -120,13 +123,13 @@ impl Binder<'_> {
                 values.push(value);
             }
         }
-        self.note_record(collations);
+        self.note_record(collations.into_iter().zip(values.iter().map(|it| it.declared)).collect());
         Ok(values)
     }
 
-    fn note_record(&mut self, collations: Vec<Derivation>) {
-        self.has_collated_record |= collations.iter().any(|it| !it.is_default());
-        self.record_collations = collations;
+    fn note_record(&mut self, fields: Vec<(Derivation, Option<u32>)>) {
+        self.has_collated_record |= fields.iter().any(|it| !it.0.is_default());
+        self.last_record = fields;
     }
 
     /// Binds `(record).*`. As in PostgreSQL, each field computes the record again.
@@ -157,6 +160,21 @@ impl Binder<'_> {
         }
     }
 
+    /// Returns the fields of a record with their declared types. They read it from `source`.
+    pub fn declared_fields(&mut self, record: &Typed, source: Expr) -> Option<Vec<Field>> {
+        let row = self.declared_row(record);
+        let value = Typed { expr: source, ..*record };
+        let Some(mut fields) = fields_of(&value) else {
+            let row = row?;
+            let field = |place| record_field(value.expr.clone(), &row, place);
+            return Some((0..row.fields.len()).map(field).collect());
+        };
+        for (field, own) in fields.iter_mut().zip(row.iter().flat_map(|it| &it.fields)) {
+            field.value.declared = own.oid();
+        }
+        Some(fields)
+    }
+
     fn record_fields(&mut self, record: &Syntax) -> Result<Vec<Field>> {
         if let Syntax::Column(None, name, position) = record
             && self.levels.iter().any(|it| it.renamed_views.contains(name))
@@ -166,15 +184,17 @@ impl Binder<'_> {
             return Ok(fields.into_iter().map(|it| self.reach(depth, it)).collect());
         }
         let is_bare = matches!(record, Syntax::Row(_) | Syntax::Column(..) | Syntax::Star(..));
-        self.record_collations.clear();
+        self.last_record.clear();
         let record = self.expr(record)?;
         let refusal = || Error::unsupported(format!("a field of this value of type {}", record.ty));
-        let mut fields = fields_of(&record).ok_or_else(refusal)?;
+        let mut fields = self.declared_fields(&record, record.expr.clone()).ok_or_else(refusal)?;
         self.trace_fields(&record, &mut fields);
         let mut variables = self.variables.iter().flat_map(|it| &it.types);
-        if is_bare && self.record_collations.len() == fields.len() {
-            let pairs = fields.into_iter().zip(&self.record_collations);
-            fields = pairs.map(|(field, collation)| field.derived(*collation)).collect();
+        if is_bare && self.last_record.len() == fields.len() {
+            for (field, (collation, declared)) in fields.iter_mut().zip(&self.last_record) {
+                field.value.declared = *declared;
+                *field = field.clone().derived(*collation);
+            }
         } else if self.has_collated_record || variables.any(|it| it.has_collated_field()) {
             fields = Vec::from_iter(fields.into_iter().map(|it| it.derived(Derivation::Unknown)));
         }
@@ -278,7 +298,10 @@ pub fn fields_of(record: &Typed) -> Option<Vec<Field>> {
             let field = |(index, (name, ty)): (usize, &(&str, Type))| {
                 let arguments = vec![record.expr.clone(), Expr::Constant(index.into(), Type::Int4)];
                 let call = Expr::Call(&overloads("record/field")[0], arguments);
-                Field::new(name, Typed { expr: call, ty: *ty, modifier: columns.modifier(index) })
+                Field::new(
+                    name,
+                    Typed { modifier: columns.modifier(index), ..Typed::new(call, *ty) },
+                )
             };
             Some(columns.0.iter().enumerate().map(field).collect())
         }

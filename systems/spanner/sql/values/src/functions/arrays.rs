@@ -1,15 +1,18 @@
 //! Functions of arrays, and functions that return rows.
 
 use super::{Body, Registry, Series, check_size};
+use crate::record::check_records;
 use crate::{Columns, Error, Record, Result, Type, Value, Zone, code, fail};
 
 static ELEMENT_AND_PLACE: Columns = Columns::new(&[("x", Type::Int2), ("n", Type::Int4)]);
 
 pub(super) fn add(all: &mut Registry) {
     all.add("greatest", "any: any variadic nullable", |a, _| {
+        check_records(a)?;
         Ok(a.iter().rev().filter(|it| !it.is_null()).max().cloned().unwrap_or_default())
     });
     all.add("least", "any: any variadic nullable", |a, _| {
+        check_records(a)?;
         Ok(a.iter().min().cloned().unwrap_or_default())
     });
     all.add("array_element", "_anyelement int4: any", |a, _| Ok(element(a, 1)));
@@ -42,16 +45,18 @@ pub(super) fn add(all: &mut Registry) {
         Ok([&a[..1], a[1].elements()].concat().into())
     });
     all.add("array_remove", "_anyelement any: _anyelement nullable", |a, _| {
+        check_records(a)?;
         let kept = a[0].elements().iter().filter(|it| **it != a[1]).cloned();
         Ok((!a[0].is_null()).then(|| Vec::from_iter(kept)).into())
     });
     all.add("array_position", "_anyelement any: int4 nullable", |a, _| {
+        check_records(a)?;
         Ok(a[0].elements().iter().position(|it| *it == a[1]).map(|index| index + 1).into())
     });
     const PAIR: &str = "_anyelement _anyelement: bool";
-    all.add("@>", PAIR, |a, _| Ok(found(&a[1], &a[0]).all(|is_found| is_found).into()));
-    all.add("<@", PAIR, |a, _| Ok(found(&a[0], &a[1]).all(|is_found| is_found).into()));
-    all.add("&&", PAIR, |a, _| Ok(found(&a[0], &a[1]).any(|is_found| is_found).into()));
+    all.add("@>", PAIR, |a, _| Ok(found(&a[1], &a[0])?.all(|is_found| is_found).into()));
+    all.add("<@", PAIR, |a, _| Ok(found(&a[0], &a[1])?.all(|is_found| is_found).into()));
+    all.add("&&", PAIR, |a, _| Ok(found(&a[0], &a[1])?.any(|is_found| is_found).into()));
     add_texts(all);
     add_sets(all);
     add_shapes(all);
@@ -131,16 +136,19 @@ fn add_shapes(all: &mut Registry) {
 
 fn add_searches(all: &mut Registry) {
     all.add("array_position", "_anyelement any int4: int4 nullable", |a, _| {
+        check_records(a)?;
         if a[2].is_null() && !a[0].elements().is_empty() {
             fail!(NULL_NOT_ALLOWED, "initial position must not be null");
         }
         Ok(positions(a).find(|it| *it >= a[2].int()).into())
     });
     all.add("array_positions", "_anyelement any: _int4 nullable", |a, _| {
+        check_records(a)?;
         let found: Vec<Value> = positions(a).map(Value::Int).collect();
         Ok(if a[0].is_null() { Value::Null } else { found.into() })
     });
     all.add("array_replace", "_anyelement any any: _anyelement nullable", |a, _| {
+        check_records(a)?;
         check_size(positions(a).count().saturating_mul(a[2].size()))?;
         let replaced = a[0].elements().iter().map(|it| if *it == a[1] { &a[2] } else { it });
         Ok(if a[0].is_null() { Value::Null } else { replaced.cloned().collect::<Vec<_>>().into() })
@@ -214,9 +222,10 @@ fn length(arguments: &[Value]) -> Option<i64> {
 }
 
 /// Returns, for each element of one array, whether the other has it.
-fn found<'a>(wanted: &'a Value, among: &'a Value) -> impl Iterator<Item = bool> {
+fn found<'a>(wanted: &'a Value, among: &'a Value) -> Result<impl Iterator<Item = bool>> {
+    check_records(&[wanted.clone(), among.clone()])?;
     let among: std::collections::BTreeSet<_> = among.elements().iter().collect();
-    wanted.elements().iter().map(move |it| !it.is_null() && among.contains(it))
+    Ok(wanted.elements().iter().map(move |it| !it.is_null() && among.contains(it)))
 }
 
 fn times(arguments: &[Value], zone: Option<Zone>) -> Result<Series> {
