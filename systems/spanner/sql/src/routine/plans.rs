@@ -40,6 +40,7 @@ pub struct NestedPlan {
     pub has_collated_record: bool,
     pub takes_locks: bool,
     pub is_row_by_row: bool,
+    pub advances_sequence: bool,
     pub calls_routines: bool,
     pub calls_volatile_routine: bool,
 }
@@ -88,8 +89,11 @@ impl Context {
             variables.used.extend(0..variables.types.len());
         }
         let column = |it: Field| {
-            let Typed { ty, modifier, .. } = it.value;
-            (it.name, Declared { modifier, collation: it.collation.implicit(), ..Declared::of(ty) })
+            let Typed { ty, modifier, declared, .. } = it.value;
+            let domain = names.catalog.domain_oid(declared);
+            let row_type = if ty.scalar().is_record() { declared } else { None };
+            let collation = it.collation.implicit();
+            (it.name, Declared { modifier, domain, row_type, collation, ..Declared::of(ty) })
         };
         let context = (environment.zone.name.clone(), environment.transaction_start);
         Ok(Arc::new(NestedPlan {
@@ -104,6 +108,7 @@ impl Context {
             variables: has_query.then_some(variables),
             depth: binder.plan_depth(),
             is_row_by_row: binder.is_row_by_row(),
+            advances_sequence: binder.sequence_calls.advances(),
             slots: binder.slots,
             reads_catalog: binder.reads_catalog,
             has_system_table: binder.has_system_table,

@@ -22,6 +22,7 @@ mod merge;
 mod names;
 mod operator;
 mod partitions;
+mod record_keys;
 mod rows;
 mod scan;
 mod semi_join;
@@ -90,6 +91,8 @@ pub struct Context {
     pub may_restart: bool,
     /// Whether the statement has failed only in order to do so.
     pub must_restart: bool,
+    /// Whether the running definition leaves out the collations that a node might misread.
+    pub ignores_collations: bool,
     pub deferred: Deferred,
     pub advisory: Advisory,
     pub channels: channels::Channels,
@@ -185,6 +188,7 @@ impl Context {
             is_single: false,
             may_restart: false,
             must_restart: false,
+            ignores_collations: false,
             deferred: Deferred::default(),
             advisory: Advisory::default(),
             sequences: Sequences::default(),
@@ -347,7 +351,7 @@ impl Context {
         let Expr::Compare(how, pair) = term else { return None };
         let left = self.plain_value(&pair[0], row)?;
         let right = self.plain_value(&pair[1], row)?;
-        if let Value::Record(_) = left { None } else { Some(is_true_of(*how, left, right)) }
+        if left.has_records() { None } else { Some(is_true_of(*how, left, right)) }
     }
 
     /// Returns the value of an expression that computes nothing.
