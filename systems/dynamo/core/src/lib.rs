@@ -19,5 +19,6 @@ pub use node::Node;
 
 /// The version of what logs and checkpoints store: the records, and the places of keys and nodes.
 /// Version 2 adds markers, version 3 flags and records, and versions 4 to 6 what merges a counter
-/// with its reset. Each reads the earlier ones unchanged.
-pub const FORMAT: u64 = 6;
+/// with its reset. Version 7 adds staged merges, and shorthand in changes. Each reads the earlier
+/// ones unchanged.
+pub const FORMAT: u64 = 7;

@@ -121,7 +121,7 @@ named! {
         Unknown,
         /// The node has as much data as it may hold.
         Full,
-        /// The key would become larger than [`commands::MAX_KEY_BYTES`].
+        /// A string, or what the write adds, would exceed [`commands::MAX_KEY_BYTES`].
         TooLarge,
         /// Only reads and a plain `SET` can be linearizable.
         NotLinearizable,

@@ -42,7 +42,8 @@ pub(crate) struct Settlement {
 pub(crate) fn unsettled(object: &Object) -> BTreeSet<Field> {
     let mut fields = tallied(object);
     if object.needs_cleanup() {
-        let versions = object.iter().filter(|(field, version)| {
+        let countable = object.iter().take_while(|(field, _)| field.kind.can_count());
+        let versions = countable.filter(|(field, version)| {
             let counter = Counter { object, field };
             counter.is_orphan(version) || migration::may_be_outdated(counter, version)
         });

@@ -1,12 +1,14 @@
 //! What the value of a key consists of. Logs store these types, so new variants go at the end.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use model::named;
 use serde::{Deserialize, Serialize};
 
-use crate::causality::Dot;
+use crate::causality::{Actor, Dot};
+use crate::splice::Splice;
 
 named! {
     /// What a field belongs to. If concurrent writes give a key several types, the first one shows.
@@ -72,6 +74,8 @@ pub enum Content {
     /// All that one actor has added to the version with this dot. It shows only with that version,
     /// so a deleted value never returns through a concurrent increment.
     Increments(Dot, i64),
+    /// A value that is given by its difference from another one. No object has it.
+    Splice(Box<Splice>),
 }
 
 /// A version with its field.
@@ -117,6 +121,24 @@ impl Version {
 }
 
 impl Change {
+    /// Returns the removal that stands for all versions, except those of the kind `Void`. It comes
+    /// first. No write has its dot.
+    pub fn clearing() -> (Field, Dot) {
+        (Field::first(Kind::String), Dot { actor: Actor(u64::MAX), count: 0 })
+    }
+
+    /// Returns whether it has a [clearing](Change::clearing).
+    pub fn clears(&self) -> bool {
+        self.removed.first().is_some_and(|(_, dot)| *dot == Change::clearing().1)
+    }
+
+    /// Returns whether it has a clearing or a [`Splice`], which earlier programs would misread.
+    pub fn has_shorthand(&self) -> bool {
+        // Only a string is spliced, and its field precedes all others.
+        let first = self.added.first().map(|entry| &entry.version.content);
+        self.clears() || matches!(first, Some(Content::Splice(_)))
+    }
+
     /// Returns whether it changes nothing.
     pub fn is_empty(&self) -> bool {
         self.removed.is_empty() && self.added.is_empty()

@@ -4,6 +4,7 @@
 //! later dots of its actor follow it. The dot of the fence shows that for the actor that has stored
 //! it. Any other actor leaves a *receipt* with its next write during an outage.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::causality::Dot;
@@ -14,6 +15,11 @@ use crate::object::{Object, latest};
 /// Returns whether a version is of an abandoned write whose fence the write with a dot has seen.
 pub(crate) fn is_fenced_before(object: &Object, version: &Version, later: Dot) -> bool {
     has_seen(object, version.stamp.request(), later)
+}
+
+/// Returns the tags of all writes that have a fence.
+pub(crate) fn fenced_tags(object: &Object) -> BTreeSet<u64> {
+    object.fences().map(|(tag, _)| tag).collect()
 }
 
 /// Returns whether the write with a dot is known to have seen the fence with a tag.
@@ -77,10 +83,12 @@ fn replacements<'a>(object: &'a Object, field: &'a Field) -> impl Iterator<Item 
 /// they would hide because their clock was ahead.
 pub(crate) fn superseded(object: &Object) -> Vec<(Field, Dot)> {
     let mut found = Vec::new();
-    if object.fences().next().is_none() {
+    let fenced = fenced_tags(object);
+    if fenced.is_empty() {
         return found;
     }
-    for (field, version) in object.iter().filter(|(it, _)| Kind::TYPES.contains(&it.kind)) {
+    let abandoned = object.iter().filter(|(_, it)| fenced.contains(&it.stamp.request()));
+    for (field, version) in abandoned.filter(|(it, _)| Kind::TYPES.contains(&it.kind)) {
         let is_popped = field.kind == Kind::List && {
             let pops = object.versions(&markers::pop(&field.name));
             pops.iter().any(|pop| is_fenced_before(object, version, pop.dot))

@@ -9,14 +9,45 @@
 //! the marker's write has not seen was not acknowledged before. A write that begins after the
 //! marker was acknowledged sees it, and so has a later stamp whatever the clocks say.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::causality::Dot;
 use crate::entry::{Content, Field, Kind, Stamp, Version};
-use crate::fences::is_fenced_before;
+use crate::fences::{fenced_tags, is_fenced_before};
 use crate::flags::Flag;
 use crate::markers::{self, Outage, Subject};
 use crate::object::Object;
+
+/// Returns the versions that later writes would have removed, had they seen them. It reads a whole
+/// collection only for the marker of a deletion or of `LREM`.
+pub(crate) fn removed(object: &Object) -> Vec<(Field, Dot)> {
+    let markers = object.with_prefix(markers::outage(Outage::Removal, &[]));
+    let subjects = markers.filter_map(|(marker, _)| markers::detail(marker).try_into().ok());
+    let subjects: BTreeSet<Subject> = subjects.collect();
+    let mut suspects = Vec::new();
+    for kind in [Kind::Hash, Kind::Set, Kind::SortedSet] {
+        for subject in subjects.iter().filter(|_| object.ranks(kind) > 0) {
+            suspects.extend(object.with_prefix(Field { kind, name: subject.to_vec().into() }));
+        }
+    }
+    if !subjects.is_empty() {
+        let kinds = [Kind::String, Kind::List, Kind::Expiry].into_iter();
+        let others = kinds.flat_map(|kind| object.with_prefix(Field::first(kind)));
+        suspects.extend(others.filter(|(field, version)| {
+            markers::subject_of_version(field, version).is_some_and(|it| subjects.contains(&it))
+        }));
+    }
+    let deletions = object.versions(&markers::deletion()).iter();
+    if let Some(time) = deletions.map(|marker| marker.stamp.time).max() {
+        let fenced = fenced_tags(object);
+        let may_precede = |it: Stamp| it.time < time || fenced.contains(&it.request());
+        suspects.extend(object.iter().filter(|(_, version)| may_precede(version.stamp)));
+    }
+    suspects.retain(|(field, version)| is_removed(object, field, version));
+    let found = suspects.into_iter().map(|(field, version)| (field.clone(), version.dot));
+    BTreeSet::from_iter(found).into_iter().collect()
+}
 
 /// Returns whether a later write would have removed a version, had it seen it.
 pub(crate) fn is_removed(object: &Object, field: &Field, version: &Version) -> bool {
@@ -33,7 +64,9 @@ pub(crate) fn of_other_types(object: &Object) -> Vec<(Field, Dot)> {
     let types = object.versions(&markers::outage(Outage::Type, &[]));
     let expiry = Field::first(Kind::Expiry);
     let mut found = Vec::new();
-    for (field, version) in object.iter().filter(|(it, _)| Kind::TYPES.contains(&it.kind)) {
+    let is_other = |kind: &Kind| types.iter().any(|it| it.bytes() != [*kind as u8]);
+    let others = Kind::TYPES.into_iter().filter(is_other);
+    for (field, version) in others.flat_map(|kind| object.with_prefix(Field::first(kind))) {
         if types.iter().any(|it| it.bytes() != [field.kind as u8] && applies(object, it, version)) {
             found.push((field.clone(), version.dot));
             if object.versions(&expiry).iter().any(|it| it.dot == version.dot) {

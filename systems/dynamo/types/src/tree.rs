@@ -3,9 +3,11 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
 use core::ops::Range;
+use core::{iter, ptr};
 
 /// The most entries of a leaf, and children of a branch. Ten million entries have five levels, and
 /// the first write after a clone copies one node of each.
@@ -39,6 +41,12 @@ struct Entries<'a, K, V> {
     /// The rest of the leaves at both ends, if they were looked up.
     front: &'a [(K, V)],
     back: &'a [(K, V)],
+}
+
+/// What a comparison has yet to visit of one tree.
+enum Unvisited<'a, K, V> {
+    Node(&'a Node<K, V>),
+    Entry(&'a (K, V)),
 }
 
 impl<K, V> Tree<K, V> {
@@ -125,6 +133,38 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
                 }
             }
         }
+    }
+
+    /// Iterates over the keys outside the nodes that two trees share, with their values in both.
+    pub(crate) fn unshared<'a>(
+        &'a self,
+        other: &'a Tree<K, V>,
+    ) -> impl Iterator<Item = (&'a K, Option<&'a V>, Option<&'a V>)> {
+        use Unvisited::{Entry, Node};
+        let mut left = Vec::from([Node(&self.0)]);
+        let mut right = Vec::from([Node(&other.0)]);
+        iter::from_fn(move || {
+            let order = loop {
+                match (left.last(), right.last()) {
+                    (Some(Node(one)), Some(Node(other))) if ptr::eq(*one, *other) => {
+                        left.pop();
+                        right.pop();
+                    }
+                    (Some(Node(one)), Some(Node(other))) if one.len() < other.len() => {
+                        open_last(&mut right);
+                    }
+                    (Some(Node(_)), _) => open_last(&mut left),
+                    (_, Some(Node(_))) => open_last(&mut right),
+                    (Some(Entry(one)), Some(Entry(other))) => break one.0.cmp(&other.0),
+                    (Some(Entry(_)), None) => break Ordering::Less,
+                    (None, _) => break Ordering::Greater,
+                }
+            };
+            let one = if order.is_le() { pop_entry(&mut left) } else { None };
+            let other = if order.is_ge() { pop_entry(&mut right) } else { None };
+            let (key, _) = one.or(other)?;
+            Some((key, one.map(|(_, value)| value), other.map(|(_, value)| value)))
+        })
     }
 
     /// Sets the value of a key, and returns the earlier one.
@@ -256,6 +296,26 @@ impl<K: Clone, V> Child<K, V> {
     fn recount(&mut self) {
         self.last = self.node.last_key().expect("Only the root can be empty.").clone();
         self.len = self.node.len();
+    }
+}
+
+/// Replaces the node on top of a stack by what it has, with the lowest key on top.
+fn open_last<K, V>(stack: &mut Vec<Unvisited<'_, K, V>>) {
+    match stack.pop() {
+        Some(Unvisited::Node(Node::Leaf(entries))) => {
+            stack.extend(entries.iter().rev().map(Unvisited::Entry));
+        }
+        Some(Unvisited::Node(Node::Branch(children))) => {
+            stack.extend(children.iter().rev().map(|child| Unvisited::Node(&*child.node)));
+        }
+        _ => unreachable!("Only a node is opened."),
+    }
+}
+
+fn pop_entry<'a, K, V>(stack: &mut Vec<Unvisited<'a, K, V>>) -> Option<&'a (K, V)> {
+    match stack.pop()? {
+        Unvisited::Entry(entry) => Some(entry),
+        Unvisited::Node(_) => unreachable!("All nodes on top are opened."),
     }
 }
 

@@ -67,7 +67,11 @@ pub fn explain(failure: Failure) -> Reply {
             "OOM A node holds as much as --max-data-bytes allows. Delete keys, or add a node."
         }
         Failure::TooLarge => {
-            return too_large(format!("A key holds at most {} MiB.", MAX_KEY_BYTES >> 20));
+            let limit = MAX_KEY_BYTES >> 20;
+            return too_large(format!(
+                "A string with its siblings holds at most {limit} MiB. So does one write, with a \
+                 marker for each removal while a node is down."
+            ));
         }
         Failure::NotLinearizable => {
             "NOTLINEARIZABLE Only reads and SET without options can be linearizable. Send \

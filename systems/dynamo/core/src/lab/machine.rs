@@ -15,7 +15,7 @@ use super::invariants::check_placement;
 use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
 use crate::key::Layout;
-use crate::node::{Call, Message, Mutant, Reply, Timer};
+use crate::node::{Call, Message, Mutant, Reply, Timer, Transfer};
 use crate::request::Request;
 use crate::roster::Stage;
 use crate::store::{Record, Store};
@@ -274,6 +274,15 @@ impl Protocol for Machine {
             name: "a replica is handed over",
             seen: |event, _| match event {
                 Event::Message(_, Message::Survey { receipts, .. }) => !receipts.is_empty(),
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a key travels in parts",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Transfer(it)) => {
+                    matches!(**it, Transfer::Part(_)) && !it.has_news()
+                }
                 _ => false,
             },
         },

@@ -61,6 +61,8 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("renews-at-stand-ins", 0),
     ("no-fences", 500),
     ("no-subtotals", 500),
+    ("commits-early", 50),
+    ("ignores-own-changes", 500),
 ];
 
 /// Returns the exhibits of Dynamo.
@@ -156,6 +158,8 @@ parameters! {
         racks: usize = 0 => [2, 3],
         /// The size at which a page of anti-entropy is full. It is low, so that pulls take several.
         page_bytes: usize = 300 => [1, 100_000],
+        /// The size above which a key travels in parts. It is low, so that a few versions exceed it.
+        part_bytes: usize = 250 => [10, 100_000],
         /// Whether clients also set keys that expire, and list keys. The clocks then begin close to
         /// each other, and the nodes report them. The mutants that need such keys imply it.
         expiry: bool = false => [true],
@@ -209,6 +213,7 @@ impl Exhibit for Machine {
             layout: Layout::SMALL,
             jitter,
             page_bytes,
+            part_bytes: lab.own.part_bytes,
             batch,
             max_bytes,
             shares_requests,
@@ -231,6 +236,9 @@ impl Exhibit for Machine {
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         if lab.own.batch == 0 {
             return Err("batch takes a number above 0".into());
+        }
+        if lab.own.part_bytes == 0 {
+            return Err("part_bytes takes a number above 0".into());
         }
         (lab.own.page_bytes > 0).then_some(()).ok_or("page_bytes takes a number above 0".into())
     }

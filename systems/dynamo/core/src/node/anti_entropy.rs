@@ -18,11 +18,11 @@ use model::{NodeId, Out};
 use served::Output;
 
 use super::message::{Message, Offer, Page};
-use super::unsendable::{is_unsendable, warning};
+use super::transfers::Outline;
 use super::{Mutant, Node};
 use crate::key::{Key, Partition};
 use crate::request::Consistency;
-use crate::store::{Record, Replica, Snapshot, State, Update};
+use crate::store::{Record, Replica, Snapshot};
 
 /// The ticks after which a question without an answer is repeated. The next pauses are longer,
 /// because a large page may still be in flight.
@@ -296,7 +296,11 @@ impl Node {
     }
 
     /// Returns the snapshot from which a node pulls a partition.
-    fn snapshot_for(&mut self, node: NodeId, partition: Partition) -> Option<Arc<Snapshot>> {
+    pub(super) fn snapshot_for(
+        &mut self,
+        node: NodeId,
+        partition: Partition,
+    ) -> Option<Arc<Snapshot>> {
         let replica = self.store.replicas().get(&partition)?;
         let Some(Exchange { snapshot, .. }) = self.exchanges.get_mut(&node) else {
             return Some(replica.snapshot().into());
@@ -305,58 +309,12 @@ impl Node {
         Some(snapshot.get_or_insert_with(|| (partition, replica.snapshot().into())).1.clone())
     }
 
-    /// Returns the keys from a place on, in the leaves whose digests differ from the given ones.
-    /// A page ends before a key that cannot be sent, and no page begins with one.
-    pub(super) fn page(
-        &mut self,
-        to: NodeId,
-        from: u64,
-        digests: &[u64],
-        out: &mut Out<Self>,
-    ) -> Option<Page> {
-        let layout = self.settings.layout;
-        let snapshot = self.snapshot_for(to, layout.partition(from))?;
-        let (actor, seen) = (snapshot.header.actor, snapshot.header.seen.clone());
-        let mut page =
-            Page { actor, seen, ranges: Vec::new(), states: Vec::new(), next: Some(from) };
-        let mut bytes = 0;
-        while let Some(first) = page.next.filter(|_| bytes < self.settings.page_bytes) {
-            let (leaf, mut last) = (layout.leaf(first), layout.leaf_end(first));
-            if digests.get(leaf) != snapshot.digests.get(leaf) {
-                for slot in snapshot.leaves[leaf].iter().skip_while(|it| it.key.place() < first) {
-                    if slot.key.place() > last {
-                        break;
-                    }
-                    if is_unsendable(&slot.object) {
-                        let place = slot.key.place();
-                        if self.unsendable.insert(slot.key.clone(), self.ticks).is_none() {
-                            out.indicate(warning(&slot.key));
-                        }
-                        if place > first {
-                            page.ranges.push((first, place - 1));
-                        }
-                        page.next = Some(place);
-                        return (place > from).then_some(page);
-                    }
-                    bytes += slot.key.name.len() + slot.object.bytes() + size_of::<State>();
-                    if bytes >= self.settings.page_bytes {
-                        last = slot.key.place();
-                    }
-                    let (key, context) = (slot.key.clone(), slot.extra.clone());
-                    page.states.push(State { key, entries: slot.object.entries(), context });
-                }
-                page.ranges.push((first, last));
-            }
-            page.next = (last < layout.partition_end(from)).then(|| last + 1);
-        }
-        Some(page)
-    }
-
     pub(super) fn take_page(
         &mut self,
         from: NodeId,
         pull: u64,
         page: Option<Page>,
+        outlines: Vec<Outline>,
         out: &mut Out<Self>,
     ) {
         let Some(exchange) = self.exchanges.get_mut(&from) else { return };
@@ -378,9 +336,9 @@ impl Node {
             exchange.end_offer();
             return self.fetch(from, out);
         };
-        let Page { seen, ranges, states, next, .. } = page;
+        let Page { ref seen, ref ranges, next, .. } = page;
         let pulled = exchange.pulled.get_or_insert_with(|| seen.clone()).clone();
-        if pulled != seen && !self.peers.get(&from).is_some_and(|peer| peer.lacks_format_4) {
+        if pulled != *seen && !self.peers.get(&from).is_some_and(|peer| peer.lacks_format_4) {
             // The other has lost its snapshot. With an earlier program, a pull might never end.
             exchange.forget_pull();
             return self.fetch(from, out);
@@ -391,67 +349,45 @@ impl Node {
         let mut known = late.filter(|(_, dot)| pulled.contains(*dot)).map(|(place, _)| place);
         let missed = known.find(|place| !is_covered(place));
         let has_gap = exchange.after_gap.is_some();
-        let stopped = self.merge_page(from, &seen, &ranges, states, out);
-        match [next, missed, stopped].into_iter().flatten().min() {
+        let stop = self.merge_page(from, page, outlines, out);
+        match [next, missed, stop.map(|it| it.place)].into_iter().flatten().min() {
             Some(place) => _ = self.exchanges.entry(from).and_modify(|it| it.place = Some(place)),
             None if has_gap => _ = self.exchanges.entry(from).and_modify(Exchange::fall_behind),
             None => self.adopt(from, &pulled, out),
         }
-        self.fetch(from, out);
+        // Otherwise the end of the transfer, or the next tick, asks for that place again.
+        if !stop.is_some_and(|it| it.is_waiting) {
+            self.fetch(from, out);
+        }
     }
 
-    /// Notes the versions that the source of a pull may have removed.
-    pub(super) fn note_late_versions(&mut self, update: &Update, source: Option<NodeId>) {
-        let (place, partition) = (update.key.place(), self.partition(update.key.place()));
+    /// Continues the pulls that wait for the transfer of a key at a place.
+    pub(super) fn resume_pulls(&mut self, place: u64, out: &mut Out<Self>) {
+        let is_waiting = |it: &Exchange| it.question.is_none() && it.place == Some(place);
+        let waiting = self.exchanges.iter().filter(|(_, exchange)| is_waiting(exchange));
+        for node in Vec::from_iter(waiting.map(|(node, _)| *node)) {
+            self.fetch(node, out);
+        }
+    }
+
+    /// Notes new versions of a key, which the source of a pull may have removed.
+    pub(super) fn note_late_versions(
+        &mut self,
+        key: &Key,
+        dots: impl Iterator<Item = Dot> + Clone,
+        source: Option<NodeId>,
+    ) {
+        let (place, partition) = (key.place(), self.partition(key.place()));
         for (node, exchange) in &mut self.exchanges {
             if let Some(offer) = exchange.offers.last().filter(|_| exchange.place.is_some())
                 && offer.partition == partition
                 && source != Some(*node)
             {
-                let dots = update.change.added.iter().map(|entry| entry.version.dot);
-                let known =
-                    dots.filter(|dot| exchange.pulled.as_ref().is_none_or(|it| it.contains(*dot)));
-                exchange.late.extend(known.map(|dot| (place, dot)));
+                let is_known =
+                    |dot: &Dot| exchange.pulled.as_ref().is_none_or(|it| it.contains(*dot));
+                exchange.late.extend(dots.clone().filter(is_known).map(|dot| (place, dot)));
             }
         }
-    }
-
-    /// Merges the keys of a page, and removes those that it lacks. Returns the place at which it
-    /// has stopped, if the step had no room for all.
-    fn merge_page(
-        &mut self,
-        from: NodeId,
-        seen: &VersionVector,
-        ranges: &[(u64, u64)],
-        mut states: Vec<State>,
-        out: &mut Out<Self>,
-    ) -> Option<u64> {
-        let mut absent = Vec::new();
-        for (first, last) in ranges {
-            let own = self.store.replica(*first).into_iter().flat_map(|it| it.slots(*first));
-            let own = own.map(|slot| &slot.key).take_while(|key| key.place() <= *last);
-            absent.extend(
-                own.filter(|key| states.binary_search_by(|it| it.key.cmp(key)).is_err()).cloned(),
-            );
-        }
-        let empty = |key| State { key, entries: Vec::new(), context: VersionVector::default() };
-        states.extend(absent.into_iter().filter(|_| !self.is(Mutant::KeepsDeleted)).map(empty));
-        states.sort_by(|one, other| one.key.cmp(&other.key));
-        for mut state in states {
-            if self.is_step_full() {
-                return Some(state.key.place());
-            }
-            let is_settled = state.context.is_empty();
-            state.context.join(seen);
-            // An equal key needs no record, because the end of the pull gives it that context.
-            let update =
-                self.store.merger(state).filter(|it| !(is_settled && it.change.is_empty()));
-            if let Some(update) = update {
-                self.repairs.by_anti_entropy += u64::from(!update.change.is_empty());
-                self.absorb(update.into(), Some(from), out);
-            }
-        }
-        None
     }
 
     /// Sends the survey or the pull of an exchange. A repeated one keeps its number.

@@ -63,6 +63,10 @@ named! {
         NoFences,
         /// An abandoned increment shares a sum with later ones, and so outlasts a reset.
         NoSubtotals,
+        /// A replica takes the first part of a large key for all of it.
+        CommitsEarly,
+        /// The end of a transfer undoes the writes that its key has got meanwhile.
+        IgnoresOwnChanges,
     }
 }
 
@@ -92,6 +96,9 @@ impl Node {
             if !node.attempts.is_empty() || !node.fences.are_stored() || !node.operations.is_empty()
             {
                 return Err(format!("{me} still has a request."));
+            }
+            if let Some(key) = node.store.staged_keys().next() {
+                return Err(format!("{me} still transfers {key}."));
             }
             if !node.unfinished.is_empty() || !node.repeatable.is_empty() {
                 return Err(format!("{me} still keeps the place of a write."));

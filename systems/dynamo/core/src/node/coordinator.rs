@@ -403,17 +403,20 @@ impl Node {
 
     /// Sends the question of an operation's phase. A check follows the earlier changes, so that the
     /// replica does not seem stale.
-    fn ask(&mut self, id: u64, operation: &Operation, node: NodeId, out: &mut Out<Self>) {
+    pub(super) fn ask(
+        &mut self,
+        id: u64,
+        operation: &Operation,
+        node: NodeId,
+        out: &mut Out<Self>,
+    ) {
         if operation.request.action.is_listing() {
             return self.probe(id, operation.request.place(), node, out);
         }
         let message = match &operation.phase {
-            Phase::Writing { before, after, update, .. } => Message::Update {
-                operation: id,
-                before: *before,
-                after: *after,
-                update: update.clone(),
-            },
+            Phase::Writing { before, after, update, .. } => {
+                self.update_for(node, id, (*before, *after), update)
+            }
             _ => {
                 let key = operation.request.key.clone();
                 let (object, context) = self.store.get(&key);

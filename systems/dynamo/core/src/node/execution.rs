@@ -19,6 +19,10 @@ use crate::store::{Record, Replica, Update};
 /// The most bytes of the replies to one request. A message has at most 64 MiB.
 const MAX_ANSWER_BYTES: usize = 48 << 20;
 
+/// The most that one write adds to an oversized key, with its markers. Its removals take at most
+/// one bit for each version, so its record fits into the 64 MiB of a frame.
+const MAX_ADDED_BYTES: usize = MAX_KEY_BYTES + (4 << 20);
+
 /// The most fields of a hash that each request may sweep.
 const SMALL_HASH: usize = 16;
 
@@ -56,6 +60,7 @@ impl Node {
         let mut object = object.clone();
         let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
         let mut edit = Edit::new(&mut object, author);
+        edit.enable_large_keys(self.settings.part_bytes);
         if needs_sweep {
             edit.apply_outage_markers();
         }
@@ -77,7 +82,10 @@ impl Node {
         let author = Author { dot: Dot::default(), stamp, now };
         let mut object = stored.map(|it| self.visible(&request.key, it, now)).unwrap_or_default();
         // The markers have changed nothing, so the next reads can skip them.
-        if is_slow_to_sweep(&object) && stored.is_some_and(|it| Arc::ptr_eq(it, &object)) {
+        let is_large = self.is_large(&object) && object.has_markers_to_apply();
+        if (is_large || is_slow_to_sweep(&object))
+            && stored.is_some_and(|it| Arc::ptr_eq(it, &object))
+        {
             self.swept.insert(request.key.clone());
         }
         let mut runner = self.runner();
@@ -149,8 +157,13 @@ impl Node {
         let keeps_order = self.asks_for_majorities(request.consistency);
         let mut runner = self.writing_runner(operation, outage);
         let oversized = self.store.oversized(key);
+        let large_bytes = self.allows_large_keys().then_some(self.settings.part_bytes);
+        let may_overflow = large_bytes.is_some() && oversized.is_some();
         let (result, update) = self.store.write_stamped(key, stamp, now, |edit| {
             let before = edit.object().digest();
+            if let Some(bytes) = large_bytes {
+                edit.enable_large_keys(bytes);
+            }
             let answer = check_growth(action, edit, is_full).and_then(|()| {
                 if edit.object().is_void(tag) {
                     return Err(Failure::Unknown);
@@ -169,7 +182,8 @@ impl Node {
                 }
                 clean_up(edit, origin.is_none(), outage.is_possible, &stable);
                 earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
-                let answer = run(action, edit, knowledge, &mut runner)?;
+                let mut run = |edit: &mut Edit<'_>| run(action, edit, knowledge, &mut runner);
+                let answer = if may_overflow { run_within_frame(edit, run)? } else { run(edit)? };
                 if outage.is_possible && edit.object().has_outage_markers() {
                     // Its own markers remove nothing more, so reads need not apply them.
                     self.swept.insert(key.clone());
@@ -182,10 +196,7 @@ impl Node {
         self.script_time = runner.spent;
         operation.reset_at = has_reset.then(|| out.now());
         operation.may_be_undone = has_reset && !outage.expects_rival();
-        let is_reflected = update.dot.is_none_or(|dot| update.context.contains(dot));
-        assert!(is_reflected, "The context of a write includes it, or a merge would drop it.");
-        let update = Arc::new(update);
-        self.save_write(&update, oversized.as_deref(), out);
+        let update = self.save_write(update, oversized.as_deref(), out);
         let mut answer = answer?;
         if let Answer::Replies(_, context) | Answer::Siblings(_, context) = &mut answer {
             context.clone_from(&update.context);
@@ -207,13 +218,22 @@ impl Node {
     }
 
     /// Saves a write of this node, given the versions before it if the key was oversized.
-    fn save_write(&mut self, update: &Arc<Update>, before: Option<&Object>, out: &mut Out<Self>) {
+    fn save_write(
+        &mut self,
+        update: Update,
+        before: Option<&Object>,
+        out: &mut Out<Self>,
+    ) -> Arc<Update> {
+        let is_reflected = update.dot.is_none_or(|dot| update.context.contains(dot));
+        assert!(is_reflected, "The context of a write includes it, or a merge would drop it.");
+        let update = Arc::new(update);
         if update.dot.is_some() {
             self.has_been_active = true;
             self.saved_bytes += update.bytes();
-            self.note_late_versions(update, None);
+            self.note_late_versions(&update.key, update.added_dots(), None);
             out.save(Record::of(update.clone(), before));
         }
+        update
     }
 
     /// Deletes the expired keys that this node coordinates. Reads have ignored them already. It
@@ -267,6 +287,17 @@ fn is_slow_to_sweep(object: &Object) -> bool {
     object.length(Kind::Hash) > SMALL_HASH
         && object.has_markers_to_apply()
         && !object.needs_cleanup()
+}
+
+/// Runs a write, and undoes it if it adds too much, as the markers of very many removals do.
+fn run_within_frame<'a>(
+    edit: &mut Edit<'a>,
+    run: impl FnOnce(&mut Edit<'a>) -> Outcome,
+) -> Outcome {
+    edit.attempt(|edit| {
+        let answer = run(edit)?;
+        if edit.added_bytes() > MAX_ADDED_BYTES { Err(Failure::TooLarge) } else { Ok(answer) }
+    })
 }
 
 /// Removes what a key no longer needs. Only a write in the background reads the whole key.

@@ -18,7 +18,7 @@ use served::{Exit, Output, Peers};
 
 use super::clock::ClockReading;
 use super::message::{Message, Timer};
-use super::{Node, Settings, micros};
+use super::{Node, Settings, micros, transfers};
 use crate::key::Partition;
 use crate::ring::Ring;
 use crate::roster::{Description, MAX_MEMBERS, Member, Roster, Stage};
@@ -59,6 +59,8 @@ pub(super) struct Peer {
     pub knows_probes: bool,
     /// Whether it came from a program that announces [`RIVALS_BOOT`].
     pub knows_rivals: bool,
+    /// Whether it came from a program that announces transfers, if there was one.
+    pub knows_parts: Option<bool>,
     /// The partitions of which it has reported a whole copy during this outage.
     pub copies: Vec<Partition>,
     /// The tick at which it has first said that this node is removed.
@@ -151,6 +153,7 @@ impl Node {
         peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
         peer.knows_probes = !peer.lacks_format_4 && boot & PROBES_BOOT != 0;
         peer.knows_rivals = peer.knows_probes && boot & RIVALS_BOOT != 0;
+        peer.knows_parts = Some(peer.knows_rivals && transfers::is_announced(boot));
         if has_returned {
             peer.copies.clear();
         }

@@ -12,6 +12,7 @@ use protocols_detector::{accrual, swim};
 use serde::{Deserialize, Serialize};
 
 use super::interface::Reply;
+use super::transfers::Transfer;
 use crate::channels;
 use crate::key::{Key, Partition};
 use crate::request::Request;
@@ -80,6 +81,8 @@ pub enum Message {
     AfterRival(Box<Message>),
     /// A message about subscriptions, or a published one.
     Channels(Box<channels::Message>),
+    /// A message about a large key.
+    Transfer(Box<Transfer>),
 }
 
 /// One attempt to have a request executed.
@@ -185,6 +188,7 @@ impl Display for Message {
             Message::BesideRival(answer) => write!(f, "{answer} beside a rival"),
             Message::AfterRival(answer) => write!(f, "{answer} after a rival"),
             Message::Channels(message) => write!(f, "{message}"),
+            Message::Transfer(message) => write!(f, "{message}"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

@@ -8,7 +8,8 @@
 //! executes the request, and has the change stored on W |
 //! | coordinator of a listing | `listings.rs` | lists a replica that has all that R nodes have |
 //! | replica | `replicas.rs` | answers the coordinator, and takes its repairs |
-//! | home | `anti_entropy.rs` | fetches what other nodes have of its partitions |
+//! | home | `anti_entropy.rs`, `pages.rs` | fetches what other nodes have of its partitions |
+//! | holder of a large key | `transfers/` | sends and merges it in parts |
 //! | member | `members.rs`, `removal.rs` | gossips the roster, and detects failures |
 //!
 //! While all nodes agree on who can be reached, a key has one coordinator, so it behaves as in
@@ -45,6 +46,7 @@ mod message;
 mod operation;
 mod origin;
 mod outage;
+mod pages;
 mod process;
 mod publishing;
 mod queue;
@@ -53,6 +55,7 @@ mod replicas;
 mod rivals;
 mod scripts;
 mod serving;
+mod transfers;
 mod unfinished;
 mod unsendable;
 mod usage;
@@ -79,6 +82,7 @@ pub use interface::{Call, Census, Holding, Overview, Repairs, Reply};
 pub use message::{Forward, Message, Offer, Page, Timer};
 pub use protocols_detector::Status;
 pub use scripts::{Ending, Engine, Host};
+pub use transfers::{Outline, Transfer};
 
 /// The settings of a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -104,6 +108,8 @@ pub struct Settings {
     /// The size at which a page of anti-entropy is full. A step that has saved as much leaves
     /// further writes to the next one, because its records must fit into one frame of the log.
     pub page_bytes: usize,
+    /// The size above which a key is large. It then travels in parts of up to twice this size.
+    pub part_bytes: usize,
     /// The most fences of one request, and the most keys that a tick cleans up. A fence has about
     /// 8 KiB at most, so 1,024 fit into a message.
     pub batch: usize,
@@ -127,6 +133,7 @@ impl Default for Settings {
             max_bytes: 8 << 30,
             eviction: Policy::NoEviction,
             page_bytes: 256 << 10,
+            part_bytes: 1 << 20,
             batch: 1_024,
             engine: None,
             shares_requests: false,
@@ -199,7 +206,8 @@ pub struct Node {
     /// The keys that have got no versions from others since their *sweep*, which applies their
     /// markers.
     swept: BTreeSet<Key>,
-    /// The keys that are too large for a message, each with the tick of its last pull.
+    transfers: transfers::Transfers,
+    /// The keys that are too large for an earlier program, each with the tick of its last pull.
     unsendable: BTreeMap<Key, u64>,
     /// The repairs that may be in flight.
     sent_repairs: BTreeMap<(NodeId, Key), replicas::SentRepair>,
@@ -255,6 +263,7 @@ impl Node {
             repeatable: BTreeMap::new(),
             waiting: BTreeSet::new(),
             swept: BTreeSet::new(),
+            transfers: transfers::Transfers::default(),
             unsendable: BTreeMap::new(),
             sent_repairs: BTreeMap::new(),
             hint_bytes: 0,

@@ -1,6 +1,5 @@
 //! The handlers of a node. They pass each event to its role.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -13,7 +12,7 @@ use super::interface::{Call, Reply};
 use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT, RIVALS_BOOT};
 use super::message::{Message, Timer};
 use super::publishing::CHANNELS_BOOT;
-use super::{Node, random};
+use super::{Node, random, transfers};
 use crate::channels::Relay;
 use crate::store::Record;
 
@@ -36,9 +35,10 @@ impl Process for Node {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
-        self.boot |= CHANNELS_BOOT;
+        self.boot = transfers::announce(self.boot | CHANNELS_BOOT);
         self.relay = Relay::new(self.me, self.boot);
-        self.save(Record::Format6, out);
+        self.save(Record::Format7, out);
+        self.abort_transfers(out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
     }
@@ -131,10 +131,12 @@ impl Process for Node {
                 self.take_offers(from, round, view, offers, out)
             }
             Message::Pull { pull, from: place, digests } => {
-                let page = self.page(from, place, &digests, out).map(Box::new);
-                out.send_durable(from, Message::Page { pull, page });
+                self.send_page(from, pull, place, &digests, out);
             }
-            Message::Page { pull, page } => self.take_page(from, pull, page.map(|it| *it), out),
+            Message::Page { pull, page } => {
+                self.take_page(from, pull, page.map(|it| *it), Vec::new(), out);
+            }
+            Message::Transfer(message) => self.take_transfer(from, *message, out),
         }
         self.evict(out);
     }
@@ -154,6 +156,7 @@ impl Process for Node {
                 self.tick_faults(out);
                 self.tick_rivals();
                 self.tick_replicas();
+                self.tick_transfers(out);
                 self.tick_unsendable();
                 self.script_time = Duration::ZERO;
                 self.tick_attempts(out);

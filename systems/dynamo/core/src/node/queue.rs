@@ -18,7 +18,6 @@ use super::message::Message;
 use super::operation::{Operation, Phase, Step, Turn};
 use crate::key::Key;
 use crate::request::Failure;
-use crate::store::Update;
 
 /// The ticks after which a client may have given up on a write, and have gone on at another node.
 pub(super) const SLOW_TICKS: u64 = 3;
@@ -70,11 +69,11 @@ impl Node {
     }
 
     /// Notes a change from another node. The delayed writes of its key must no longer run.
-    pub(super) fn note_rival(&mut self, update: &Update) {
-        if self.queue.is_empty() || update.change.is_empty() {
+    pub(super) fn note_rival(&mut self, key: &Key) {
+        if self.queue.is_empty() {
             return;
         }
-        let delayed = self.queued(&update.key).filter(|(_, it)| it.turn == Turn::Delayed);
+        let delayed = self.queued(key).filter(|(_, it)| it.turn == Turn::Delayed);
         // Two coordinators can share a busy key, whose recent writes must not all fail.
         let old = delayed.filter(|(_, it)| self.ticks - it.began >= SLOW_TICKS);
         for id in Vec::from_iter(old.map(|(id, _)| id)) {

@@ -1,23 +1,29 @@
 //! What a replica does for a coordinator, and the repair of single keys.
 //!
 //! A change is small, but fits only the versions that its coordinator had. A replica with others
-//! gets the whole key. Either way it then has the join of its own state and the coordinator's.
+//! gets the whole key, or [transfers](super::transfers) a large one. Either way it then has the
+//! join of its own state and the coordinator's.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use dynamo_types::{Change, VersionVector};
+use dynamo_types::{Change, Dot, VersionVector};
 use model::{NodeId, Out};
 
 use super::message::Message;
+use super::transfers::{Outline, Transfer};
+use super::unsendable::is_unsendable;
 use super::{Mutant, Node};
 use crate::key::{Key, Partition};
-use crate::store::{Replica, State, Update};
+use crate::store::{Replica, State, Update, change_bytes};
 
 /// The ticks for which a node does not send the same repair again: a small one, and a large one
 /// whose arrival is not confirmed.
 const REPAIR_TICKS: (u64, u64) = (3, 20);
+
+/// The size of the largest change in a message, in parts. A message has room for 64.
+const MAX_CHANGE_PARTS: usize = 48;
 
 /// Hints may take one part in this many of the data that a node may hold.
 const HINT_SHARE: u64 = 4;
@@ -60,6 +66,29 @@ impl Node {
         }
         let answer = Message::Checked { operation, view, news: Some((own, news)), is_stale };
         self.send_after_repair(from, &key, self.warn_of_rival(from, &key, answer), out);
+    }
+
+    /// Returns the message that asks a node to store a change. If that node cannot take the change,
+    /// the message has an empty one, which fits only the result. The node then gets a repair.
+    pub(super) fn update_for(
+        &self,
+        to: NodeId,
+        operation: u64,
+        (before, after): (u64, Option<u64>),
+        update: &Arc<Update>,
+    ) -> Message {
+        if change_bytes(&update.change) <= MAX_CHANGE_PARTS * self.settings.part_bytes
+            && (!update.change.has_shorthand() || self.knows_parts(to))
+        {
+            return Message::Update { operation, before, after, update: update.clone() };
+        }
+        let key = update.key.clone();
+        let (before, context) = match after {
+            Some(digest) => (digest, update.context.clone()),
+            None => (self.digest(&key), self.store.get(&key).1),
+        };
+        let update = Update { key, dot: None, change: Change::default(), context };
+        Message::Update { operation, before, after, update: update.into() }
     }
 
     /// Stores the change of a coordinator, if it fits.
@@ -112,7 +141,9 @@ impl Node {
             let State { key, entries: added, context } = state;
             let change = Change { removed: Vec::new(), added };
             self.absorb(Update { key, dot: None, change, context }.into(), None, out);
-        } else if let Some(update) = self.store.merger(state) {
+        } else if self.needs_transfer(from, &state) {
+            self.begin_transfer(from, state.key, false, out);
+        } else if let Some(update) = self.merger(state) {
             self.repairs.by_requests += u64::from(!update.change.is_empty());
             self.absorb(update.into(), None, out);
         }
@@ -135,8 +166,17 @@ impl Node {
         if recent.is_some_and(|it| it.held.is_some() || it.context.covers(needed)) {
             return;
         }
-        let is_large =
-            self.store.get(key).0.is_some_and(|it| it.bytes() > self.settings.page_bytes);
+        let (object, context) = self.store.get(key);
+        if let Some(object) = object.filter(|it| self.is_large(it))
+            && self.knows_parts(to)
+        {
+            let outline = Outline { key: key.clone(), digest: object.digest(), context };
+            return out.send_durable(to, Transfer::Outline(outline).into());
+        }
+        if object.is_some_and(|it| is_unsendable(it)) {
+            return;
+        }
+        let is_large = object.is_some_and(|it| it.bytes() > self.settings.page_bytes);
         let (state, ticks) =
             (self.store.state(key), if is_large { REPAIR_TICKS.1 } else { REPAIR_TICKS.0 });
         let (context, until, held) =
@@ -194,15 +234,29 @@ impl Node {
         self.open_replica(self.partition(update.key.place()), out);
         self.saved_bytes += update.bytes();
         self.save(self.store.record_of(update.clone()), out);
-        self.swept.remove(&update.key);
-        self.note_rival(&update);
-        if !update.change.added.is_empty() {
-            self.note_foreign_use(&update.key, out);
-        }
-        self.note_late_versions(&update, source);
         if source.is_some() {
             self.note_fetched(&update.key);
         }
-        self.wake(&update.key, out);
+        self.note_merge(&update.key, !update.change.is_empty(), update.added_dots(), source, out);
+    }
+
+    /// Notes that a key has merged the writes of others, which have added versions with some dots.
+    pub(super) fn note_merge(
+        &mut self,
+        key: &Key,
+        has_changed: bool,
+        dots: impl Iterator<Item = Dot> + Clone,
+        source: Option<NodeId>,
+        out: &mut Out<Self>,
+    ) {
+        self.swept.remove(key);
+        if has_changed {
+            self.note_rival(key);
+        }
+        if dots.clone().next().is_some() {
+            self.note_foreign_use(key, out);
+        }
+        self.note_late_versions(key, dots, source);
+        self.wake(key, out);
     }
 }

@@ -1,5 +1,5 @@
-//! Keys that concurrent writes have grown beyond a message. They stay where they are until a client
-//! shrinks them, and anti-entropy goes on with the other keys.
+//! Keys that exceed a message, while a member runs a program without transfers. That member lacks
+//! them until it is upgraded or they shrink, and anti-entropy goes on with the other keys.
 
 use alloc::format;
 
@@ -38,8 +38,8 @@ pub(super) fn is_unsendable(object: &Object) -> bool {
 /// Returns the warning about a key that does not fit into a message.
 pub(super) fn warning(key: &Key) -> Output<Reply> {
     let text = format!(
-        "the key {} of database {} exceeds {} MiB, so it cannot be replicated: \
-         shrink or delete it after DYNAMO.CONSISTENCY R 1 W 1",
+        "the key {} of database {} exceeds {} MiB, which a member of an earlier release cannot take: \
+         upgrade that, or shrink or delete the key after DYNAMO.CONSISTENCY R 1 W 1",
         key.name.escape_ascii(),
         key.database,
         MAX_SENT_BYTES >> 20

@@ -8,23 +8,30 @@
 mod oversized;
 mod population;
 mod replica;
+mod staging;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use dynamo_types::commands::MAX_KEY_BYTES;
 use dynamo_types::eviction::Usage;
-use dynamo_types::{Author, Change, Content, Dot, Edit, Entry, Object, Stamp, VersionVector};
+use dynamo_types::{Author, Change, Dot, Edit, Entry, Object, Stamp, VersionVector};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::key::{Key, Layout, Partition};
 use crate::roster::Roster;
+pub(crate) use oversized::change_bytes;
 pub(crate) use population::Population;
 pub(crate) use replica::Snapshot;
 pub use replica::{Header, Replica, Slot};
+pub use staging::Staging;
+
+/// The size from which a write of a key may not fit into a frame. Up to it, the removals and their
+/// markers take at most 20 MiB, beside the 32 MiB that commands may add.
+const OVERSIZED_BYTES: usize = 16 << 20;
 
 /// A record of the log. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -52,6 +59,10 @@ pub enum Record {
     Format5,
     /// Makes a program of format 5 refuse the log, whose subtotals it would ignore.
     Format6,
+    /// Makes a program of format 6 refuse the log, whose clearings it would ignore.
+    Format7,
+    /// Takes a step in the merge of a large key.
+    Staging(Key, Box<Staging>),
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -86,6 +97,8 @@ pub struct Store {
     met: BTreeSet<NodeId>,
     lead: u64,
     replicas: BTreeMap<Partition, Replica>,
+    /// The clones of the keys that have a merge in progress.
+    staged: BTreeMap<Key, Arc<Object>>,
     bytes: usize,
     /// The latest time of a stamp that this node has made or heard of.
     clock: u64,
@@ -100,6 +113,7 @@ impl Store {
             met: BTreeSet::new(),
             lead: 0,
             replicas: BTreeMap::new(),
+            staged: BTreeMap::new(),
             bytes: 0,
             clock: 0,
         }
@@ -210,28 +224,26 @@ impl Store {
 
     /// Returns the record of an update from another node, before it is applied.
     pub(crate) fn record_of(&self, update: Arc<Update>) -> Record {
-        if !oversized::is_long(&update.change.removed) {
+        if !oversized::is_long(&update.change) {
             return Record::Update(update);
         }
-        let object = self.replica(update.key.place()).and_then(|it| it.slot(&update.key));
-        let is_oversized = |object: &&Object| {
-            object.bytes() > MAX_KEY_BYTES || oversized::bytes(&update.change.added) > MAX_KEY_BYTES
-        };
-        let before = object.map(|slot| &*slot.object).filter(is_oversized);
-        Record::of(update, before)
+        let slot = self.replica(update.key.place()).and_then(|it| it.slot(&update.key));
+        Record::of(update, slot.map(|slot| &*slot.object))
     }
 
-    /// Returns the versions of a key if concurrent writes have grown it beyond its limit.
+    /// Returns the versions of a key if a write of it may not fit into a frame.
     pub(crate) fn oversized(&self, key: &Key) -> Option<Arc<Object>> {
         let slot = self.replica(key.place())?.slot(key)?;
-        (slot.object.bytes() > MAX_KEY_BYTES).then(|| slot.object.clone())
+        (slot.object.bytes() > OVERSIZED_BYTES).then(|| slot.object.clone())
     }
 
     /// Applies a record.
     pub fn apply(&mut self, record: &Record) {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
-            Record::Format3 | Record::Format4 | Record::Format5 | Record::Format6 => return,
+            Record::Format3 | Record::Format4 | Record::Format5 => return,
+            Record::Format6 | Record::Format7 => return,
+            Record::Staging(key, step) => return self.stage(key, step),
             Record::Lead(micros) => {
                 self.lead = *micros;
                 return;
@@ -241,11 +253,14 @@ impl Store {
                 return;
             }
             Record::Replica(partition, _) | Record::Drop(partition) => *partition,
-            Record::Update(update) => self.layout.partition(update.key.place()),
+            Record::Update(update) => {
+                self.observe_change(&update.change);
+                self.layout.partition(update.key.place())
+            }
             Record::Removal(update, bits) => {
                 let removed = self.get(&update.key).0.map(|it| oversized::versions_of(it, bits));
                 let mut update = Update::clone(update);
-                update.change.removed = removed.unwrap_or_default();
+                update.change.removed.extend(removed.unwrap_or_default());
                 return self.apply(&Record::Update(update.into()));
             }
         };
@@ -258,17 +273,23 @@ impl Store {
             }
             (Record::Update(update), Some(replica)) => {
                 let Update { key, dot, change, context } = &**update;
-                let times = change.added.iter().map(|entry| entry.version.stamp.time);
-                self.clock = times.fold(self.clock, u64::max);
                 dot.inspect(|dot| replica.advance(*dot));
                 replica.update(key, |object, extra| {
                     (!change.is_empty()).then(|| Arc::make_mut(object).apply(change));
                     extra.join(context);
                 });
             }
-            _ => _ = self.replicas.remove(&partition),
+            _ => {
+                self.replicas.remove(&partition);
+                self.staged.retain(|key, _| self.layout.partition(key.place()) != partition);
+            }
         }
         self.bytes += bytes(self);
+    }
+
+    fn observe_change(&mut self, change: &Change) {
+        let times = change.added.iter().map(|entry| entry.version.stamp.time);
+        self.clock = times.fold(self.clock, u64::max);
     }
 
     /// Changes the usage of a key, if it is there. That needs no record.
@@ -298,7 +319,7 @@ impl Store {
                 let slots = leaves.into_iter().flat_map(Arc::unwrap_or_clone);
                 let keys = slots.flat_map(move |mut slot| {
                     slot.extra.strip(&seen);
-                    let parts = (!slot.is_empty()).then(|| oversized::parts(&slot.object));
+                    let parts = (!slot.is_empty()).then(|| oversized::parts(slot.object.clone()));
                     parts.into_iter().flatten().map(move |added| {
                         let (key, context) = (slot.key.clone(), slot.extra.clone());
                         let change = Change { removed: Vec::new(), added };
@@ -308,10 +329,11 @@ impl Store {
                 [Record::Replica(partition, header)].into_iter().chain(keys)
             });
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format6, Record::Members(self.roster.clone())]
+        [Record::Format7, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
+            .chain(self.staging_records())
             .chain(replicas)
     }
 }
@@ -320,22 +342,27 @@ impl Record {
     /// Returns the record of an update, given the versions before it if the key may be oversized.
     pub(crate) fn of(update: Arc<Update>, before: Option<&Object>) -> Record {
         let Update { key, dot, change: Change { removed, added }, context } = &*update;
-        let Some(bits) = before.and_then(|object| oversized::bits_of(object, removed)) else {
+        let Some(before) = before.filter(|_| oversized::is_long(&update.change)) else {
             return Record::Update(update);
         };
-        let change = Change { removed: Vec::new(), added: added.clone() };
+        let bits = oversized::bits_of(before, removed);
+        let clearing = update.change.clears().then(Change::clearing);
+        let change = Change { removed: Vec::from_iter(clearing), added: added.clone() };
         let rest = Update { key: key.clone(), dot: *dot, change, context: context.clone() };
         Record::Removal(rest.into(), bits)
     }
 }
 
 impl Update {
+    /// Iterates over the dots of the versions that it adds.
+    pub(crate) fn added_dots(&self) -> impl Iterator<Item = Dot> + Clone {
+        self.change.added.iter().map(|entry| entry.version.dot)
+    }
+
     /// Returns about as many bytes as it takes in a record.
     pub fn bytes(&self) -> usize {
-        let value = |it: &Entry| {
-            if let Content::Value(value) = &it.version.content { value.len() } else { 0 }
-        };
-        let added = self.change.added.iter().map(|it| it.field.name.len() + value(it));
+        let size = |entry: &Entry| entry.field.name.len() + oversized::value_bytes(entry);
+        let added = self.change.added.iter().map(size);
         let all = added.chain(self.change.removed.iter().map(|(field, _)| field.name.len()));
         all.chain([self.key.name.len()]).map(|bytes| bytes + size_of::<Dot>()).sum()
     }
@@ -357,6 +384,8 @@ impl Display for Record {
             Record::Format4 => f.write_str("format 4"),
             Record::Format5 => f.write_str("format 5"),
             Record::Format6 => f.write_str("format 6"),
+            Record::Format7 => f.write_str("format 7"),
+            Record::Staging(key, step) => write!(f, "stage {key} {step}"),
             Record::Met(node) => write!(f, "met {node}"),
             Record::Lead(micros) => write!(f, "lead {} ms", micros / 1_000),
             Record::Drop(partition) => write!(f, "drop p{partition}"),

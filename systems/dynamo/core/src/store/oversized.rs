@@ -1,54 +1,79 @@
-//! Keeps the records of a key within the 64 MiB of a frame, although concurrent writes can grow the
-//! key without limit.
+//! Keeps the records of a key within the 64 MiB of a frame, however large the key is.
 //!
 //! A checkpoint is atomic, so it writes a key in parts. An update must be one record, so it names
-//! many removed versions by their positions. Recovery finds the same versions at those positions.
+//! very many removed versions by their positions. Recovery finds the same versions there.
 
-use alloc::collections::BTreeSet;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::{iter, mem, slice};
 
-use dynamo_types::{Content, Dot, Entry, Field, Object};
+use dynamo_types::{Change, Content, Dot, Entry, Field, Object};
 
-/// The size at which a part is full, and from which removed versions become bits. With one more
+/// The size at which a part is full, and from which removed versions may become bits. With one more
 /// version of at most 30 MiB and the name of its key, a part fills half a frame.
 const PART_BYTES: usize = 1 << 20;
 
+/// The size up to which a change fits into a frame as it is.
+const MAX_CHANGE_BYTES: usize = 48 << 20;
+
 /// Returns the versions of a key in one part or more.
-pub(super) fn parts(object: &Object) -> impl Iterator<Item = Vec<Entry>> + Send + use<> {
-    let (mut rest, mut is_first) = (object.entries().into_iter(), true);
+pub(super) fn parts(object: Arc<Object>) -> impl Iterator<Item = Vec<Entry>> + Send + use<> {
+    let mut after = None;
+    let mut has_ended = false;
     iter::from_fn(move || {
+        if has_ended {
+            return None;
+        }
+        let mut part = Vec::new();
         let mut size = 0;
-        let has_room = |entry: &&Entry| {
-            let before = size;
-            size += bytes(slice::from_ref(entry));
-            before < PART_BYTES
-        };
-        let count = rest.as_slice().iter().take_while(has_room).count();
-        (mem::take(&mut is_first) || count > 0).then(|| rest.by_ref().take(count).collect())
+        has_ended = true;
+        for (field, version) in object.iter_after(after.as_ref()) {
+            if size >= PART_BYTES {
+                has_ended = false;
+                break;
+            }
+            let entry = Entry { field: field.clone(), version: version.clone() };
+            size += added_bytes(slice::from_ref(&entry));
+            part.push(entry);
+        }
+        if !has_ended {
+            after = part.last().map(|entry| (entry.field.clone(), entry.version.dot));
+        }
+        Some(part)
     })
 }
 
-/// Returns at least as many bytes as versions take in a record.
-pub(super) fn bytes(entries: &[Entry]) -> usize {
-    let value = |it: &Content| if let Content::Value(value) = it { value.len() } else { 0 };
-    let sizes = entries.iter().map(|it| it.field.name.len() + value(&it.version.content));
-    sizes.sum::<usize>() + mem::size_of_val(entries)
+/// Returns at least as many bytes as a change takes in a record or a message.
+pub(crate) fn change_bytes(change: &Change) -> usize {
+    added_bytes(&change.added) + removed_bytes(&change.removed)
 }
 
-/// Returns whether removed versions take much room in a record.
-pub(super) fn is_long(removed: &[(Field, Dot)]) -> bool {
-    let names: usize = removed.iter().map(|(field, _)| field.name.len()).sum();
-    names + mem::size_of_val(removed) > PART_BYTES
+/// Returns at least as many bytes as the value of a version takes.
+pub(super) fn value_bytes(entry: &Entry) -> usize {
+    match &entry.version.content {
+        Content::Value(value) => value.len(),
+        Content::Splice(splice) => splice.bytes(),
+        Content::Counter(_) | Content::Increments(..) => 0,
+    }
 }
 
-/// Returns a bit for each version of a key, which is set if it is removed, unless only few are.
-pub(super) fn bits_of(object: &Object, removed: &[(Field, Dot)]) -> Option<Vec<u8>> {
-    let removed = is_long(removed).then_some(removed)?;
-    let removed = BTreeSet::from_iter(removed.iter().map(|(field, dot)| (field, *dot)));
-    let flags = Vec::from_iter(object.iter().map(|(field, it)| removed.contains(&(field, it.dot))));
+/// Returns whether a change may not fit into a frame because of its removed versions.
+pub(super) fn is_long(change: &Change) -> bool {
+    removed_bytes(&change.removed) > PART_BYTES && change_bytes(change) > MAX_CHANGE_BYTES
+}
+
+/// Returns a bit for each version of a key, which is set if it is removed.
+pub(super) fn bits_of(object: &Object, removed: &[(Field, Dot)]) -> Vec<u8> {
+    let mut sorted = Vec::from_iter(removed.iter().map(|(field, dot)| (field, *dot)));
+    sorted.sort_unstable();
+    let mut rest = sorted.into_iter().peekable();
+    let mut flags = Vec::new();
+    for (field, version) in object.iter() {
+        while rest.next_if(|it| *it < (field, version.dot)).is_some() {}
+        flags.push(rest.peek() == Some(&(field, version.dot)));
+    }
     let byte = |flags: &[bool]| flags.iter().rfold(0, |byte, flag| byte << 1 | u8::from(*flag));
-    Some(flags.chunks(8).map(byte).collect())
+    flags.chunks(8).map(byte).collect()
 }
 
 /// Returns the versions of a key whose bits are set.
@@ -56,4 +81,13 @@ pub(super) fn versions_of(object: &Object, bits: &[u8]) -> Vec<(Field, Dot)> {
     let flags = bits.iter().flat_map(|byte| (0..8).map(move |bit| byte >> bit & 1 == 1));
     let removed = object.iter().zip(flags).filter(|(_, is_removed)| *is_removed);
     removed.map(|((field, version), _)| (field.clone(), version.dot)).collect()
+}
+
+fn added_bytes(entries: &[Entry]) -> usize {
+    let sizes = entries.iter().map(|entry| entry.field.name.len() + value_bytes(entry));
+    sizes.sum::<usize>() + mem::size_of_val(entries)
+}
+
+fn removed_bytes(removed: &[(Field, Dot)]) -> usize {
+    removed.iter().map(|(field, _)| field.name.len()).sum::<usize>() + mem::size_of_val(removed)
 }

@@ -42,6 +42,8 @@ pub struct Cluster {
     pub ahead: Option<NodeId>,
     /// The node whose heartbeats are those of a program with format 1.
     pub outdated: Option<NodeId>,
+    /// The nodes whose heartbeats are those of a program without transfers.
+    pub without_transfers: Vec<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
     pub sent: Vec<Message>,
@@ -87,6 +89,7 @@ impl Cluster {
             lost_direction: None,
             ahead: None,
             outdated: None,
+            without_transfers: Vec::new(),
             delay: |_| Some(1),
             sent: Vec::new(),
             warnings: Vec::new(),
@@ -174,6 +177,13 @@ impl Cluster {
         self.step(node, Node::start);
     }
 
+    /// Replaces the log of a node by a checkpoint.
+    pub fn checkpoint(&mut self, node: NodeId) {
+        self.frames.retain(|(owner, _)| *owner != node);
+        let records = self.nodes[node.index()].store().records();
+        self.frames.extend(records.map(|record| (node, vec![record])));
+    }
+
     /// Cuts these nodes off from the others, and waits until all have noticed that.
     pub fn split(&mut self, side: &[NodeId]) {
         self.side = side.into();
@@ -259,6 +269,11 @@ impl Cluster {
                     && let Message::Heartbeat { boot, .. } = &mut message
                 {
                     *boot = 1;
+                }
+                if self.without_transfers.contains(&from)
+                    && let Message::Heartbeat { boot, .. } = &mut message
+                {
+                    *boot ^= 1 << 58;
                 }
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])

@@ -7,6 +7,7 @@ mod costs;
 mod counters;
 mod eviction;
 mod fences;
+mod large;
 mod limits;
 mod listings;
 mod members;

@@ -1,4 +1,5 @@
-//! A set that concurrent writes have grown beyond a frame of the log, at the real limits.
+//! A set that concurrent writes have grown beyond a frame of the log, at the real limits. Each
+//! node takes the others for programs without transfers.
 
 use std::sync::LazyLock;
 
@@ -36,6 +37,8 @@ fn fits(value: &impl Serialize) -> bool {
 /// merged all three parts since.
 fn with_oversized_set() -> (Cluster, NodeId) {
     let mut cluster = Cluster::new(3, Settings::default(), None);
+    cluster.without_transfers = NodeId::first(3).collect();
+    cluster.run(200);
     cluster.delay = |_| None;
     cluster.run(CALM);
     for node in NodeId::first(3) {

@@ -26,7 +26,7 @@ pub async fn select(link: &mut Link, database: u8) -> io::Result<()> {
     receive(link).await.map(drop)
 }
 
-/// Returns whether the cluster is consistent. Only then does it have streams, and keys in pieces.
+/// Returns whether the cluster is consistent. Only then does it have streams.
 pub async fn is_consistent(link: &mut Link) -> io::Result<bool> {
     Ok(ask_if_known(link, &[b"DYNAMO.DUMP", b"synod-probe"]).await?.is_some())
 }

@@ -12,7 +12,7 @@ use commands::system::OverRaft;
 use dynamo::node::Settings;
 use dynamo::roster::Roster;
 use dynamo::store::Store;
-use dynamo_types::commands::{DATABASES, dump, dump_in_pieces};
+use dynamo_types::commands::{DATABASES, MAX_KEY_BYTES, dump, dump_in_pieces};
 use dynamo_types::{Author, Dot, Edit, Object, Stamp};
 use node::{Protocol, log};
 use protocols_order::raft;
@@ -49,7 +49,12 @@ pub fn save(copy: &DataCopy, file: &mut dyn Destination) -> io::Result<Contents>
         for slot in store.replicas().values().flat_map(|replica| replica.slots(0)) {
             let mut object = slot.object.clone();
             settle(&mut object, now);
-            put(slot.key.database, &slot.key.name, &object, Vec::from_iter(dump(&object, now)))?;
+            let pieces = if object.bytes() > MAX_KEY_BYTES {
+                dump_in_pieces(&object, now)
+            } else {
+                Vec::from_iter(dump(&object, now))
+            };
+            put(slot.key.database, &slot.key.name, &object, pieces)?;
         }
         contents.warnings.extend(missing_partitions(&store));
     }

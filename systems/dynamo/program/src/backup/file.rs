@@ -6,6 +6,7 @@
 //! | 255 | a further piece of the last key | 3 |
 //! | 254 | a user, as `ACL LIST` shows it | 3 |
 
+use std::cell::Cell;
 use std::io;
 
 use archive::Format;
@@ -15,8 +16,8 @@ use commands::backup::{Input, Output};
 /// Concurrent writes can make a key several times as large as the 32 MiB that a command may.
 pub const FORMAT: Format = Format::new("dynamo", 3, 1 << 30);
 
-/// The format of a leaderless cluster without users. An earlier release can restore it, which is
-/// the way back after an upgrade.
+/// The format of a leaderless cluster without users and without large keys. An earlier release can
+/// restore it, which is the way back after an upgrade.
 pub const PLAIN_FORMAT: Format = Format::new(FORMAT.system, 2, FORMAT.max_record_bytes);
 
 const PIECE: u8 = 255;
@@ -51,6 +52,8 @@ pub trait Destination {
 pub struct Archive<'a> {
     pub output: &'a mut Output,
     pub format: Format,
+    /// It is set at a record that the format lacks.
+    pub needs_later_format: &'a Cell<bool>,
 }
 
 impl Destination for Archive<'_> {
@@ -70,7 +73,8 @@ impl Destination for Archive<'_> {
 impl Archive<'_> {
     fn append(&mut self, code: u8, bytes: &[u8]) -> io::Result<()> {
         if self.format.version < FORMAT.version {
-            return Err(io::Error::other("the cluster has changed since the start. Try again"));
+            self.needs_later_format.set(true);
+            return Err(io::Error::other(format!("it needs format {}", FORMAT.version)));
         }
         self.output.append(&[&[code], bytes].concat())
     }

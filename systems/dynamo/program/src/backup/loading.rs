@@ -6,7 +6,7 @@ use std::io;
 use bytes::Bytes;
 use commands::backup::Summary;
 use commands::program::runtime;
-use dynamo_types::commands::{MAX_KEY_BYTES, describe_piece, join_pieces};
+use dynamo_types::commands::{MAX_KEY_BYTES, describe_piece, join_pieces, measure_piece};
 use dynamo_types::{Kind, Text};
 use futures_util::future::try_join_all;
 use node::Address;
@@ -42,6 +42,8 @@ pub struct Loader {
     /// Keys of one database, each with its only or its first piece.
     batch: Vec<(Label, Bytes)>,
     batch_bytes: usize,
+    /// What the pieces of the last key take of a key, except for the first one.
+    gathered_bytes: usize,
     /// The database that all links have selected.
     database: u8,
     users: Vec<Bytes>,
@@ -50,7 +52,8 @@ pub struct Loader {
 
 /// A key that has more than one piece, or may have.
 enum Open {
-    /// Nothing of it is sent. Only without a leader does it gather several pieces.
+    /// Nothing of it is sent. Without a leader, it gathers the pieces that one command may have,
+    /// because an earlier release takes no further ones.
     Unsent(Label, Vec<Bytes>),
     /// The cluster has this many of its items.
     Begun(Bytes, usize),
@@ -68,6 +71,7 @@ impl Loader {
             open: None,
             batch: Vec::new(),
             batch_bytes: 0,
+            gathered_bytes: 0,
             database: 0,
             users: Vec::new(),
             skipped: BTreeMap::new(),
@@ -78,6 +82,7 @@ impl Loader {
         match record {
             Record::Key(label, piece) => {
                 self.close()?;
+                self.gathered_bytes = 0;
                 self.open = Some(Open::Unsent(label, vec![piece]));
             }
             Record::Piece(piece) => {
@@ -122,25 +127,34 @@ impl Loader {
         match open {
             Open::Skipped => Ok(open),
             Open::Begun(name, count) => self.send_piece(name, count, &piece),
-            Open::Unsent(label, first) if self.is_consistent => {
-                let (name, (_, count)) = (label.name.clone(), describe(&first[0])?);
-                self.flush()?;
-                let refused = self.count_too_large();
-                self.add_to_batch(label, first[0].clone())?;
-                self.flush()?;
-                if self.count_too_large() > refused {
-                    return Ok(Open::Skipped);
-                }
-                self.send_piece(name, count, &piece)
-            }
             Open::Unsent(label, mut pieces) => {
+                self.gathered_bytes += measure(&piece)?;
                 pieces.push(piece);
-                if pieces.iter().map(Bytes::len).sum::<usize>() > MAX_KEY_BYTES {
-                    return Ok(self.note(&label.name, Obstacle::Size));
+                if self.is_consistent || measure(&pieces[0])? + self.gathered_bytes > MAX_KEY_BYTES
+                {
+                    return self.send_pieces(label, &pieces);
                 }
                 Ok(Open::Unsent(label, pieces))
             }
         }
+    }
+
+    /// Replaces a key by its first piece, and adds the others.
+    fn send_pieces(&mut self, label: Label, pieces: &[Bytes]) -> io::Result<Open> {
+        let name = label.name.clone();
+        let (kind, count) = describe(&pieces[0])?;
+        if !self.is_consistent && kind == Kind::Stream {
+            return Ok(self.note(&name, Obstacle::Stream));
+        }
+        self.flush()?;
+        let refused = self.count_too_large();
+        self.add_to_batch(label, pieces[0].clone())?;
+        self.flush()?;
+        if self.count_too_large() > refused {
+            return Ok(Open::Skipped);
+        }
+        let mut rest = pieces[1..].iter().cloned();
+        rest.try_fold(Open::Begun(name, count), |open, piece| self.extend(open, piece))
     }
 
     /// Adds a piece to a key that has `count` items. A key that cannot take it is deleted.
@@ -148,7 +162,12 @@ impl Loader {
         let link = &mut self.links[0];
         if piece.len() <= MAX_KEY_BYTES {
             link.send(&[b"DYNAMO.EXTEND", &name, count.to_string().as_bytes(), piece]);
-            if self.runtime.block_on(has_fitted(link))? {
+            let has_fitted = match self.runtime.block_on(has_fitted(link)) {
+                // A leaderless node of an earlier release has no large keys.
+                Err(why) if why.to_string().starts_with("ERR DYNAMO.EXTEND is not") => false,
+                other => other?,
+            };
+            if has_fitted {
                 return Ok(Open::Begun(name, count + describe(piece)?.1));
             }
         }
@@ -247,4 +266,8 @@ async fn has_fitted(link: &mut Link) -> io::Result<bool> {
 
 fn describe(piece: &Bytes) -> io::Result<(Kind, usize)> {
     describe_piece(piece).map_err(|_| archive::damaged())
+}
+
+fn measure(piece: &Bytes) -> io::Result<usize> {
+    measure_piece(piece).map_err(|_| archive::damaged())
 }

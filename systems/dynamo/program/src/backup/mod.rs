@@ -10,6 +10,7 @@ mod login;
 mod rdb;
 mod saving;
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io;
 
@@ -84,20 +85,30 @@ enum FileKind {
 
 impl Backup {
     pub fn run(self) -> Result<(), Failure> {
-        let file = &self.flags.file;
         if self.format == FileKind::Rdb {
             return self.flags.run(FORMAT.system, || self.save_rdb());
         }
-        let format = self.choose_format();
+        // Only the backup itself finds a large key.
+        let needs_later_format = Cell::new(false);
+        match self.save(self.choose_format(), &needs_later_format) {
+            Err(_) if needs_later_format.get() => self.save(FORMAT, &needs_later_format),
+            result => result,
+        }
+    }
+
+    fn save(&self, format: Format, needs_later_format: &Cell<bool>) -> Result<(), Failure> {
+        let file = &self.flags.file;
         if let Some(data) = &self.directory.data {
             return self.flags.save(&format, |output| {
                 let copy = DataCopy::of_log(data, Dynamo::NUMBER, file)?;
-                let contents = directory::save(&copy, &mut Archive { output, format })?;
+                let archive = &mut Archive { output, format, needs_later_format };
+                let contents = directory::save(&copy, archive)?;
                 Ok(contents.describe().saved_in(file))
             });
         }
         self.flags.save_from(&self.cluster.endpoints, &format, |endpoint, output| {
-            Ok(self.fetch(endpoint, &mut Archive { output, format })?.describe().saved_in(file))
+            let archive = &mut Archive { output, format, needs_later_format };
+            Ok(self.fetch(endpoint, archive)?.describe().saved_in(file))
         })
     }
 

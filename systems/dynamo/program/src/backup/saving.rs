@@ -6,7 +6,7 @@ use std::io;
 use archive::Format;
 use bytes::Bytes;
 use dynamo_types::Reply;
-use dynamo_types::commands::DATABASES;
+use dynamo_types::commands::{DATABASES, MAX_KEY_BYTES, measure_piece};
 use futures_util::future::try_join_all;
 use node::Address;
 
@@ -73,7 +73,36 @@ async fn fetch(link: &mut Link, dump: &str, name: &[u8]) -> io::Result<(u64, Vec
     let reply = receive(link).await?;
     let Reply::Array(parts) = &reply else { return Err(unexpected(&reply)) };
     let [Reply::Integer(time), value] = &parts[..] else { return Err(unexpected(&reply)) };
-    Ok(((*time).max(0) as u64, strings(value)?))
+    let is_large = match value {
+        Reply::Error(why) => why.starts_with("TOOLARGE"),
+        Reply::Bulk(whole) => is_too_large_to_restore(whole),
+        _ => false,
+    };
+    let pieces = if is_large { fetch_pieces(link, name).await? } else { None };
+    Ok(((*time).max(0) as u64, pieces.map_or_else(|| strings(value), Ok)?))
+}
+
+/// Returns whether one `RESTORE` cannot take a payload. An item takes at most 20 times as much of a
+/// key as of a payload.
+fn is_too_large_to_restore(payload: &Bytes) -> bool {
+    payload.len() > MAX_KEY_BYTES / 20
+        && measure_piece(payload).is_ok_and(|bytes| bytes > MAX_KEY_BYTES)
+}
+
+/// Returns the pieces of a large key of a leaderless cluster, unless its release lacks the command.
+/// As with a scan, they have all elements that the key had all the time.
+async fn fetch_pieces(link: &mut Link, name: &[u8]) -> io::Result<Option<Vec<Bytes>>> {
+    let mut pieces = Vec::new();
+    let mut cursor = Some(Bytes::new());
+    while let Some(from) = cursor {
+        let Some(reply) = ask_if_known(link, &[b"DYNAMO.PIECE", name, &from]).await? else {
+            return Ok(None);
+        };
+        let mut words = strings(&reply)?.into_iter();
+        pieces.extend(words.next());
+        cursor = words.next();
+    }
+    Ok(Some(pieces))
 }
 
 /// Returns the lines of the users. `default` is left out, because a restore must not change the

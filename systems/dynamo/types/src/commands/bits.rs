@@ -59,7 +59,7 @@ fn set_bit(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     if arguments[1] != "0" && arguments[1] != "1" {
         return Err(error("bit is not an integer or out of range"));
     }
-    modify(edit, at / 8 + 1, |value| {
+    modify(edit, at / 8 + 1, Some(at / 8..at / 8 + 1), |value| {
         let old = bit(value, at);
         put(value, at, arguments[1] == "1");
         old.into()
@@ -152,7 +152,9 @@ fn access_fields(edit: &mut Edit, mut arguments: &[Bytes], may_write: bool) -> O
     if !may_write {
         return Err(error("BITFIELD_RO only supports the GET subcommand"));
     }
-    modify(edit, end.div_ceil(8), |value| {
+    let writes = operations.iter().filter(|it| it.name != "get");
+    let ranges = writes.map(|it| it.bits.start / 8..it.bits.end.div_ceil(8));
+    modify(edit, end.div_ceil(8), ranges, |value| {
         Reply::Array(operations.iter().map(|it| it.apply(value)).collect())
     })
 }

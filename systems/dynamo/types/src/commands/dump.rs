@@ -63,12 +63,31 @@ pub fn dump_in_pieces(object: &Object, now: u64) -> Vec<Bytes> {
     pieces
 }
 
+/// Returns the piece that begins at a field, and the name at which the next one begins.
+pub(super) fn piece_from(object: &Object, first: &Field) -> (Option<Bytes>, Option<Bytes>) {
+    let mut cutter = Cutter::default();
+    for (name, value) in object.fields(first.kind, object.rank(first)..usize::MAX) {
+        if let Some(piece) = cutter.push(first.kind, item(object, first.kind, name, value)) {
+            return (Some(piece), Some(name.clone()));
+        }
+    }
+    (cutter.finish(), None)
+}
+
 /// Returns the type of a payload and the number of its items.
 ///
 /// # Errors
 /// Fails if it is damaged.
 pub fn describe_piece(piece: &Bytes) -> Result<(Kind, usize), Reply> {
     Value::decode(piece).map(|value| (value.kind, value.items.len()))
+}
+
+/// Returns what the items of a payload take of a key, as [`Object::bytes`] counts.
+///
+/// # Errors
+/// Fails if it is damaged.
+pub fn measure_piece(piece: &Bytes) -> Result<usize, Reply> {
+    Value::decode(piece).map(|value| value.bytes())
 }
 
 /// Returns one payload with the items of all pieces.
@@ -93,12 +112,16 @@ pub(super) fn items(object: &Object, kind: Kind) -> impl Iterator<Item = Item> {
     let stream = (kind == Kind::Stream).then(|| parts(Stream(object)));
     let parts = stream.into_iter().flatten().map(|part| (part.encode(), Bytes::new()));
     let end = if kind == Kind::Stream { 0 } else { usize::MAX };
-    let others = object.fields(kind, 0..end).map(move |(name, value)| match kind {
+    let others = object.fields(kind, 0..end).map(move |(name, it)| item(object, kind, name, it));
+    others.chain(parts)
+}
+
+fn item(object: &Object, kind: Kind, name: &Bytes, value: Bytes) -> Item {
+    match kind {
         Kind::String => (hyperloglog::merged(object, value), Bytes::new()),
         Kind::List => (value, Bytes::new()),
         _ => fields::item((name, value)),
-    });
-    others.chain(parts)
+    }
 }
 
 pub(super) fn malformed() -> Reply {

@@ -112,6 +112,7 @@ pub(super) fn is_conditional(name: &str, words: &[Bytes]) -> bool {
 /// Returns whether a read returns elements that it does not name.
 pub(super) fn lists_elements(name: &str) -> bool {
     matches!(name, "dump" | "lrange" | "smembers" | "hgetall" | "hkeys" | "hvals")
+        || name == "dynamo.piece"
         || matches!(name, sources::DUMP_SMALL | sources::DUMP_MEMBERS)
         || name == geo::SEARCH
         || name.starts_with("zrange")

@@ -14,8 +14,8 @@ use crate::markers::hash;
 use crate::object::VERSION_BYTES;
 use crate::reply::Reply;
 
-/// The most that one key holds, as [`crate::Object::bytes`] counts. A repair sends a whole key in
-/// one message.
+/// The most that a string holds, and that one write adds without a leader, as
+/// [`crate::Object::bytes`] counts. It limits a collection too, if a repair must send that whole.
 pub const MAX_KEY_BYTES: usize = 30 << 20;
 
 /// The most that a collection holds if no message has to carry it whole: ten million elements of
@@ -25,7 +25,7 @@ pub(crate) const MAX_COLLECTION_BYTES: usize = 16 << 30;
 /// The most that an element adds to its own bytes: a version, and a position or a hash and a score.
 pub(super) const ELEMENT_BYTES: usize = VERSION_BYTES + 16;
 
-/// The room for outage markers beyond [`MAX_KEY_BYTES`], so that a full key can be trimmed.
+/// The room for outage markers beyond the limit of a key, so that a full key can be trimmed.
 const MARKER_RESERVE_BYTES: usize = 2 << 20;
 
 /// A scan returns a collection of this size at once, as Redis does with its compact encodings.
@@ -58,36 +58,59 @@ pub(super) fn check_limit(bytes: usize, limit: usize) -> Result<(), Reply> {
     if bytes <= limit {
         return Ok(());
     }
-    let advice = match limit {
-        MAX_KEY_BYTES => ", or use --consistent, whose collections may be far larger",
-        _ => "",
+    let (what, advice) = match limit {
+        MAX_KEY_BYTES => ("One write stores", "Add the elements of a collection in several writes"),
+        _ => ("A key holds", "Spread the data over several keys"),
     };
-    Err(Reply::Error(format!(
-        "TOOLARGE A key holds at most {} MiB, with up to {ELEMENT_BYTES} bytes for each element \
-         besides its own. Spread the data over several keys{advice}.",
+    Err(too_large(what, limit, advice))
+}
+
+fn too_large(what: &str, limit: usize, advice: &str) -> Reply {
+    Reply::Error(format!(
+        "TOOLARGE {what} at most {} MiB, with up to {ELEMENT_BYTES} bytes for each element besides \
+         its own. {advice}.",
         limit >> 20
-    )))
+    ))
 }
 
 /// Fails unless the key has room for these arguments, of which `width` make one element.
 pub(super) fn check_room(edit: &Edit, arguments: &[Bytes], width: usize) -> Result<(), Reply> {
     let bytes: usize = arguments.iter().map(Bytes::len).sum();
-    let size = edit.object().bytes() + bytes + arguments.len() / width * ELEMENT_BYTES;
-    check_limit(size, edit.max_bytes())
-        .map_err(|error| if edit.object().has_outage_markers() { full_of_markers() } else { error })
+    check_growth(edit, bytes + arguments.len() / width * ELEMENT_BYTES)
+}
+
+/// Fails unless the key and the write have room for so many more bytes.
+pub(super) fn check_growth(edit: &Edit, bytes: usize) -> Result<(), Reply> {
+    check_limit(edit.stored_bytes() + bytes, edit.max_bytes())?;
+    let limit = edit.max_collection_bytes();
+    if edit.object().bytes() + bytes <= limit {
+        Ok(())
+    } else if edit.object().has_outage_markers() {
+        Err(full_of_markers(limit))
+    } else if limit == MAX_KEY_BYTES {
+        Err(too_large("Beside a node of an earlier release, a key holds", limit, "Upgrade it"))
+    } else {
+        check_limit(usize::MAX, limit)
+    }
 }
 
 /// Fails unless the key has room for outage markers of this size, if the write leaves any.
 pub(super) fn check_marker_room(edit: &Edit, bytes: usize) -> Result<(), Reply> {
-    let fits = bytes == 0 || edit.object().bytes() + bytes <= MAX_KEY_BYTES + MARKER_RESERVE_BYTES;
-    if fits || !edit.leaves_outage_markers() { Ok(()) } else { Err(full_of_markers()) }
+    if bytes == 0 || !edit.leaves_outage_markers() {
+        return Ok(());
+    }
+    let limit = edit.max_collection_bytes();
+    if edit.object().bytes() + bytes > limit + MARKER_RESERVE_BYTES {
+        return Err(full_of_markers(limit));
+    }
+    check_size((edit.stored_bytes() + bytes).saturating_sub(MARKER_RESERVE_BYTES))
 }
 
-fn full_of_markers() -> Reply {
+fn full_of_markers(limit: usize) -> Reply {
     Reply::Error(format!(
         "TOOLARGE A key holds at most {} MiB, with a marker for each removal while a node is \
          down. Start or remove that node, or spread the data over several keys.",
-        MAX_KEY_BYTES >> 20
+        limit >> 20
     ))
 }
 

@@ -43,7 +43,7 @@ pub use arguments::{
 pub use claims::{has_unclaimed, is_barrier, must_wait, passes_hold, skips_queue};
 pub use command::{Access, Command, Keys};
 pub use cost::Cost;
-pub use dump::{describe_piece, dump, dump_in_pieces, join_pieces};
+pub use dump::{describe_piece, dump, dump_in_pieces, join_pieces, measure_piece};
 pub use evidence::{Evidence, evidence, overwrites, renews};
 pub(crate) use fence::incremented_field;
 pub use fence::{

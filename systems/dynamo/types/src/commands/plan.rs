@@ -48,9 +48,9 @@ pub enum Step {
 
 /// Executes a command whose keys are all the key of the edit. `arguments[0]` is its name.
 ///
-/// A command that would block replies at once. A command that would make the key larger than
-/// [`MAX_KEY_BYTES`] fails. The object keeps values by reference, so each
-/// argument must have an allocation of its own, and must not be a slice of a larger buffer.
+/// A command that would block replies at once. A command that would exceed a limit such as
+/// [`MAX_KEY_BYTES`] fails. The object keeps values by reference, so each argument must have an
+/// allocation of its own, and must not be a slice of a larger buffer.
 pub fn execute(arguments: &[Bytes], edit: &mut Edit) -> Reply {
     let Some(command) = command_of(arguments) else { return unknown_command() };
     if !fits_arity(command.arity, arguments.len()) {

@@ -3,23 +3,26 @@
 //! `RESTORE` takes Redis' payloads and [our own](super::dump). `DUMP` returns Redis' only with a
 //! leader. Without one, nodes and backups of earlier releases depend on getting our own.
 
+use alloc::vec::Vec;
+
 use bytes::Bytes;
 
 use super::arguments::{Outcome, error, integer, keyword, syntax_error, type_error};
 use super::command::Access::{Grow, Read};
 use super::command::{Command, needs_leader};
-use super::dump::{HEADER, Value, dump, dump_in_pieces, malformed};
-use super::fields::{MAX_KEY_BYTES, check_limit};
+use super::dump::{HEADER, Value, dump, dump_in_pieces, malformed, piece_from};
+use super::fields::{MAX_KEY_BYTES, check_growth, check_limit};
 use super::keys::{self, Clock};
 use super::rdb;
 use super::steps::OWN_DUMP;
 use super::streams::NO_STREAMS;
 use crate::edit::Edit;
-use crate::entry::Kind;
+use crate::entry::{Field, Kind};
 use crate::reply::Reply;
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::key("dump", 2, Read, |edit, _| {
+        check_dump(edit)?;
         let payload = if edit.is_serial() { rdb::payload::encode } else { dump };
         Ok(payload(edit.object(), edit.author().now).into())
     }),
@@ -28,13 +31,18 @@ pub(super) const COMMANDS: &[Command] = &[
         Ok(Reply::bulks(dump_in_pieces(edit.object(), edit.author().now)))
     })
     .serial(NO_PIECES),
-    Command::key("dynamo.extend", 4, Grow, extend).serial(NO_PIECES),
+    Command::key("dynamo.piece", 3, Read, piece),
+    Command::key("dynamo.extend", 4, Grow, extend),
 ];
 
 pub(super) const INTERNAL: &[Command] =
     &[Command::key(OWN_DUMP, 2, Read, |edit, _| Ok(dump(edit.object(), edit.author().now).into()))];
 
-const NO_PIECES: &str = "without a leader, DUMP and RESTORE move every key whole";
+const NO_PIECES: &str = "without a leader, DYNAMO.PIECE returns a large key piece by piece";
+
+/// The size of a key from which `DUMP` does not try without a leader. The shortest elements
+/// then fill 6 MiB of a payload, which is far more than `RESTORE` takes of them.
+const MAX_DUMPED_BYTES: usize = 4 * MAX_KEY_BYTES;
 
 /// The most to which a payload of Redis may expand, in bytes. It is compressed, and every replica
 /// holds all its items at once. Six million short elements fit.
@@ -92,6 +100,31 @@ fn parse_options(options: &[Bytes]) -> Result<(bool, Clock), Reply> {
     Ok((replaces, clock))
 }
 
+/// Fails if a whole key is too large for the messages between leaderless nodes.
+fn check_dump(edit: &Edit) -> Result<(), Reply> {
+    if edit.is_serial() || edit.kind().is_none() || edit.object().bytes() <= MAX_DUMPED_BYTES {
+        return Ok(());
+    }
+    let why = "TOOLARGE Without a leader, this command cannot read so large a key at once. Read it \
+        in ranges or with a scan, or use --consistent.";
+    Err(Reply::Error(why.into()))
+}
+
+/// Replies with the piece at a cursor, and with the next cursor unless it is the last. The first
+/// cursor is empty. The reply is empty if the key has ended, and fails if it has changed its type.
+fn piece(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
+    let Some(kind) = edit.kind() else { return Ok(Reply::Array(Vec::new())) };
+    let name = match arguments[0].first() {
+        _ if kind == Kind::Stream => return Err(type_error()),
+        None => Bytes::new(),
+        Some(code) if *code == kind as u8 => arguments[0].slice(1..),
+        Some(_) => return Err(type_error()),
+    };
+    let (piece, next) = piece_from(edit.object(), &Field { kind, name });
+    let cursor = next.map(|name| Bytes::from([&[kind as u8], &name[..]].concat()));
+    Ok(Reply::bulks(piece.into_iter().chain(cursor)))
+}
+
 /// Adds a piece to a collection, given the number of items in the earlier pieces. Replies with 0 if
 /// the key has ended since its first piece.
 fn extend(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
@@ -107,7 +140,7 @@ fn extend(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
         }
         Some(_) => {}
     }
-    check_limit(edit.object().bytes() + value.bytes(), edit.max_bytes())?;
+    check_growth(edit, value.bytes())?;
     value.add_to(edit);
     Ok(true.into())
 }

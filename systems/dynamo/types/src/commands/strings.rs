@@ -1,6 +1,8 @@
 //! Strings and counters.
 
-use bytes::{Bytes, BytesMut};
+use core::ops::Range;
+
+use bytes::Bytes;
 
 use super::arguments::{Outcome, error, integer, keyword, syntax_error};
 use super::command::Access::{Grow, Read, Write};
@@ -57,10 +59,6 @@ pub(super) const COMMANDS: &[Command] = &[
     Command::key("substr", 4, Read, get_range),
 ];
 
-/// A string that grows in place reserves one further byte for so many. Appending then copies each
-/// byte about nine times in all.
-const SPARE_SHARE: usize = 8;
-
 /// The options of `SET` and `GETEX`.
 #[derive(Default)]
 struct Options<'a> {
@@ -76,29 +74,18 @@ pub(super) fn get(edit: &Edit) -> Result<Option<Bytes>, Reply> {
     fields::value(edit, &Field::first(Kind::String))
 }
 
-/// Lets a function change the string, after zeros are added up to a length. A serial edit does that
-/// in place, in a time that does not depend on the old length.
+/// Lets a function change some ranges of the string, after zeros are added up to a length.
 pub(super) fn modify<T>(
     edit: &mut Edit,
     length: usize,
+    ranges: impl IntoIterator<Item = Range<usize>>,
     change: impl FnOnce(&mut [u8]) -> T,
 ) -> Result<T, Reply> {
     fields::length(edit, Kind::String)?;
     if length > MAX_KEY_BYTES - 2 * ELEMENT_BYTES {
         return Err(error("string exceeds maximum allowed size (proto-max-bulk-len)"));
     }
-    let field = Field::first(Kind::String);
-    let mut value = edit.take_value(&field);
-    if length > value.capacity() {
-        let spare = if edit.is_serial() { value.len() / SPARE_SHARE } else { 0 };
-        let mut larger = BytesMut::with_capacity(length + spare);
-        larger.extend_from_slice(&value);
-        value = larger;
-    }
-    value.resize(length.max(value.len()), 0);
-    let result = change(&mut value);
-    edit.set(field, value.freeze());
-    Ok(result)
+    Ok(edit.modify_string(length, ranges, change))
 }
 
 fn set(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
@@ -153,7 +140,8 @@ fn set_range(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
 }
 
 fn overwrite(edit: &mut Edit, offset: usize, part: &[u8]) -> Outcome {
-    modify(edit, offset.saturating_add(part.len()), |value| {
+    let end = offset.saturating_add(part.len());
+    modify(edit, end, Some(offset..end), |value| {
         value[offset..][..part.len()].copy_from_slice(part);
         value.len().into()
     })
@@ -168,7 +156,7 @@ fn get_range(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
 
 /// Returns the indexes between two inclusive ones. Unlike in a list, an end before the start of the
 /// string means its first byte.
-pub(super) fn span(start: i64, end: i64, length: usize) -> core::ops::Range<usize> {
+pub(super) fn span(start: i64, end: i64, length: usize) -> Range<usize> {
     super::arguments::ranks(start, end.max(-(length as i64)), length)
 }
 

@@ -13,6 +13,7 @@ impl Edit<'_> {
         let marking = self.marking.clone();
         let counting = self.counting.clone();
         let has_cleared = self.has_cleared;
+        let sizes = self.sizes.clone();
         let result = run(self);
         if result.is_err() {
             *self.object = object;
@@ -21,6 +22,7 @@ impl Edit<'_> {
             self.marking = marking;
             self.counting = counting;
             self.has_cleared = has_cleared;
+            self.sizes = sizes;
         }
         result
     }

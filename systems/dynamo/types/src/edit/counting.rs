@@ -20,6 +20,14 @@ use crate::object::{losers, number};
 use crate::subtotals::{self, Horizon, Renewal};
 use crate::tally::{Reset, Tally, Witness};
 
+/// About the size of a new tally, besides the name of its counter.
+const TALLY_BYTES: usize = 256;
+
+/// The size of the tallies from which the deletion of a large hash begins no more, because its
+/// record is limited: about 60,000. Without one, a concurrent increment brings back the earlier
+/// increments of its coordinator.
+const MAX_BEGUN_BYTES: usize = 16 << 20;
+
 /// What one write does to counters.
 #[derive(Clone, Default)]
 pub(super) struct Counting<'a> {
@@ -107,8 +115,21 @@ impl<'a> Edit<'a> {
     /// Makes the versions of all counters agree with their tallies.
     pub(super) fn settle_counters(&mut self) {
         for field in counters::unsettled(self.object) {
+            if self.is_record_full() {
+                break;
+            }
             self.settle_counter(&field);
         }
+    }
+
+    /// Returns whether it is saved, and must leave the rest of a cleanup to a later write.
+    pub(super) fn is_record_full(&self) -> bool {
+        self.counting.context.is_some() && self.stored_bytes() > MAX_KEY_BYTES
+    }
+
+    /// Returns about the size of the tallies that its end stores.
+    pub(super) fn pending_tally_bytes(&self) -> usize {
+        self.counting.tallies.keys().map(|field| TALLY_BYTES + field.name.len()).sum()
     }
 
     /// Lets the tally of a field take the versions that a marker is about to remove. A witness may
@@ -160,13 +181,41 @@ impl<'a> Edit<'a> {
     }
 
     /// Notes that a command writes or removes a field, which may be a counter elsewhere.
-    pub(super) fn note_overwrite(&mut self, field: &Field, value: Option<&[u8]>) {
-        if field.kind.can_count() {
-            self.counting.has_overwritten |= value.is_none_or(|value| number(value).is_some());
-            if self.object.has_void_markers() && !self.object.has(field) {
-                self.note_reset(field);
+    pub(super) fn note_new_value(&mut self, field: &Field, value: Option<&[u8]>) {
+        self.counting.has_overwritten |=
+            field.kind.can_count() && value.is_none_or(|value| number(value).is_some());
+    }
+
+    /// Notes that a command is about to empty a field. An earlier reset may have done so too.
+    pub(super) fn note_removal(&mut self, field: &Field) {
+        if field.kind.can_count() && self.object.has_void_markers() && !self.object.has(field) {
+            self.note_reset(field);
+        }
+    }
+
+    /// Notes that a command is about to remove all fields. Of the plain numbers, the first one
+    /// stands for all: the write then marks one reset of the whole key.
+    pub(super) fn note_all_resets(&mut self) {
+        let mut fields = counters::tallied(self.object);
+        fields.extend(self.counting.tallies.keys().cloned());
+        fields.retain(|field| self.object.has(field));
+        if self.flagged.is_some() || self.counting.deadline.is_some() {
+            let countable = || self.object.iter().take_while(|(field, _)| field.kind.can_count());
+            let mut numbers = countable().filter(|(field, version)| {
+                (version.bytes().is_empty() || number(version.bytes()).is_some())
+                    && self.object.is_counter(field)
+            });
+            fields.extend(numbers.next().map(|(field, _)| field.clone()));
+            let mut bytes = 0;
+            for (field, _) in countable().filter(|(_, version)| self.must_tally(version)) {
+                fields.insert(field.clone());
+                bytes += TALLY_BYTES + field.name.len();
+                if bytes > MAX_BEGUN_BYTES {
+                    break;
+                }
             }
         }
+        fields.iter().for_each(|field| self.note_reset(field));
     }
 
     /// Notes that a command deletes the key. An earlier reset may have emptied a counter, and a
@@ -271,7 +320,7 @@ impl<'a> Edit<'a> {
     }
 
     fn has_room_for_tally(&self) -> bool {
-        self.object.bytes() < MAX_KEY_BYTES
+        self.object.bytes() < self.max_collection_bytes()
     }
 
     fn may_reset_unseen_counter(&self) -> bool {

@@ -54,7 +54,7 @@ impl Edit<'_> {
     /// the whole key.
     pub fn apply_outage_markers(&mut self) {
         if self.object.has_outage_markers() {
-            let removed = self.find(|field, it| outage::is_removed(self.object, field, it));
+            let removed = outage::removed(self.object);
             for (field, _) in &removed {
                 self.keep_in_tally(field);
             }
@@ -69,7 +69,10 @@ impl Edit<'_> {
 
     /// Removes the outage markers. Their tallies must be [stable](Edit::are_tallies_stable).
     pub fn remove_outage_markers(&mut self) {
-        self.remove_where(|field, _| markers::is_of_outage(field));
+        if !self.is_record_full() {
+            let all = self.object.with_prefix(markers::deletion());
+            self.remove_each(all.map(|(field, it)| (field.clone(), it.dot)).collect());
+        }
     }
 
     pub(crate) fn leaves_outage_markers(&self) -> bool {

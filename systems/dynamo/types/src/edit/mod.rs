@@ -2,6 +2,7 @@
 
 mod attempt;
 mod counting;
+mod large;
 mod marking;
 mod serial;
 
@@ -18,7 +19,7 @@ use crate::counters::Counter;
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 use crate::flags::Flag;
 use crate::markers::{self, Outage, Subject};
-use crate::object::{Object, latest};
+use crate::object::{Object, VERSION_BYTES, latest};
 
 /// The fences that a key keeps after an outage: more than the 800 clients of a node can abandon.
 const MAX_FENCES: usize = 1_024;
@@ -46,6 +47,7 @@ pub struct Edit<'a> {
     marking: marking::Marking,
     counting: counting::Counting<'a>,
     has_cleared: bool,
+    sizes: large::Sizes,
     serial: Option<serial::Serial>,
     /// Whether the current command would write something else if its field had a value.
     pub(crate) is_conditional: bool,
@@ -64,6 +66,7 @@ impl<'a> Edit<'a> {
             marking: marking::Marking::default(),
             counting: counting::Counting::default(),
             has_cleared: false,
+            sizes: large::Sizes::default(),
             serial: None,
             is_conditional: false,
         }
@@ -90,10 +93,18 @@ impl<'a> Edit<'a> {
         while let Some(expiry) = self.object.expiry().filter(|time| *time < self.author.now) {
             let version = latest(self.object.versions(&Field::first(Kind::Expiry)));
             let set_at = version.expect("An expiry has a version.").stamp.time;
-            let is_newer = |stamp: Stamp| {
-                stamp.has(Flag::Unexpired) && stamp.time > set_at && stamp.time / 1_000 > expiry
-            };
+            let is_later = |time: u64| time > set_at && time / 1_000 > expiry;
+            let is_newer = |stamp: Stamp| stamp.has(Flag::Unexpired) && is_later(stamp.time);
             self.counting.has_expired = true;
+            if self.is_large()
+                && !(is_later(self.object.latest_unexpired_time())
+                    && self
+                        .object
+                        .iter()
+                        .any(|(at, it)| at.kind != Kind::Void && is_newer(it.stamp)))
+            {
+                return self.remove_all_at_once();
+            }
             self.remove_where(|field, it| field.kind != Kind::Void && !is_newer(it.stamp));
         }
     }
@@ -162,9 +173,9 @@ impl<'a> Edit<'a> {
         if self.is_serial() {
             return self.set_serially(field, value);
         }
-        let is_if_absent = self.is_conditional
-            && latest(self.object.versions(&field)).is_none_or(|it| it.stamp.has(Flag::IfAbsent));
-        self.note_overwrite(&field, Some(&value));
+        let is_if_absent = self.sets_if_absent(&field);
+        self.note_new_value(&field, Some(&value));
+        self.note_removal(&field);
         self.remove_and_void(&field);
         self.insert_flagged(field, Content::Value(value), is_if_absent);
     }
@@ -193,7 +204,8 @@ impl<'a> Edit<'a> {
         } else if field.kind == Kind::List {
             self.mark_pop(field);
         }
-        self.note_overwrite(field, None);
+        self.note_new_value(field, None);
+        self.note_removal(field);
         self.remove_and_void(field)
     }
 
@@ -202,6 +214,12 @@ impl<'a> Edit<'a> {
         let subject = markers::subject_of_word(element);
         self.void_subject(subject);
         self.mark(Outage::Removal, &subject, &[]);
+    }
+
+    /// Returns whether the current command takes a field for absent.
+    fn sets_if_absent(&self, field: &Field) -> bool {
+        self.is_conditional
+            && latest(self.object.versions(field)).is_none_or(|it| it.stamp.has(Flag::IfAbsent))
     }
 
     fn remove_and_void(&mut self, field: &Field) -> bool {
@@ -336,6 +354,7 @@ impl<'a> Edit<'a> {
     /// Ends the write, and returns what it has changed.
     pub fn finish(mut self) -> Change {
         self.finish_counting();
+        self.finish_splice();
         let added = self.added.into_iter().map(|(field, version)| Entry { field, version });
         Change { removed: self.removed, added: added.collect() }
     }
@@ -358,6 +377,9 @@ impl<'a> Edit<'a> {
     }
 
     fn remove_all(&mut self) {
+        if self.is_large() {
+            return self.remove_all_at_once();
+        }
         self.remove_where(|field, _| field.kind != Kind::Void);
     }
 
@@ -377,6 +399,10 @@ impl<'a> Edit<'a> {
 
     fn insert_stamped(&mut self, field: Field, content: Content, stamp: Stamp) {
         let version = Version { dot: self.author.dot, stamp, content };
+        self.sizes.added += VERSION_BYTES + field.name.len() + version.bytes().len();
+        if field.kind == Kind::String {
+            self.sizes.spliced = None;
+        }
         self.added.insert(field.clone(), version.clone());
         Arc::make_mut(self.object).insert(Entry { field, version });
     }
@@ -401,7 +427,9 @@ impl<'a> Edit<'a> {
             return;
         }
         if dot == self.author.dot {
-            self.added.remove(field);
+            if let Some(version) = self.added.remove(field) {
+                self.sizes.added -= VERSION_BYTES + field.name.len() + version.bytes().len();
+            }
         } else {
             self.removed.push((field.clone(), dot));
         }

@@ -4,7 +4,7 @@
 use alloc::string::ToString;
 use alloc::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 
 use super::{Author, Edit};
 use crate::causality::Dot;
@@ -39,19 +39,9 @@ impl<'a> Edit<'a> {
         self.serial.is_some()
     }
 
-    /// Returns the most that a collection may hold, as [`Object::bytes`] counts.
+    /// Returns the most that one command may add or move, as [`Object::bytes`] counts.
     pub(crate) fn max_bytes(&self) -> usize {
         if self.is_serial() { MAX_COLLECTION_BYTES } else { MAX_KEY_BYTES }
-    }
-
-    /// Returns the bytes of a field, which the caller must set again. A serial edit takes them out
-    /// of the object, and so copies them only if something else shares them.
-    pub(crate) fn take_value(&mut self, field: &Field) -> BytesMut {
-        let value = self.object.value(field).unwrap_or_default();
-        if self.is_serial() {
-            self.remove_serially(field);
-        }
-        value.into()
     }
 
     pub(super) fn set_serially(&mut self, field: Field, value: Bytes) {

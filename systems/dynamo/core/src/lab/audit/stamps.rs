@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_types::Change;
 use model::{Moment, NodeId};
 
 use super::Step;
 use crate::Node;
 use crate::node::Message;
-use crate::store::{Record, Update};
+use crate::store::{Record, Staging};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Stamps {
@@ -19,9 +20,15 @@ pub struct Stamps {
 
 impl Stamps {
     pub fn note_record(&mut self, record: &Record) {
-        if let Record::Update(update) = record {
-            self.latest = self.latest.max(time_of(update).unwrap_or(0));
-        }
+        let change = match record {
+            Record::Update(update) => &update.change,
+            Record::Staging(_, step) => match &**step {
+                Staging::Change(change) => change,
+                _ => return,
+            },
+            _ => return,
+        };
+        self.latest = self.latest.max(time_of(change).unwrap_or(0));
     }
 
     pub fn receive(&mut self, node: &Node, from: NodeId, message: &Message, now: Moment) {
@@ -36,7 +43,7 @@ impl Stamps {
     pub(super) fn check(&mut self, step: &Step<'_>) -> Result<(), String> {
         for record in step.records() {
             if let Some(update) = step.own_write(record)
-                && let Some(time) = time_of(update)
+                && let Some(time) = time_of(&update.change)
             {
                 let least = self.latest_unreachable_clock(step).max(self.latest + 1);
                 if time < least {
@@ -56,6 +63,6 @@ impl Stamps {
     }
 }
 
-fn time_of(update: &Update) -> Option<u64> {
-    update.change.added.iter().map(|entry| entry.version.stamp.time).max()
+fn time_of(change: &Change) -> Option<u64> {
+    change.added.iter().map(|entry| entry.version.stamp.time).max()
 }

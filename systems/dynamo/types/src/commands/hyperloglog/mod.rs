@@ -42,6 +42,9 @@ pub(super) const INTERNAL: &[Command] = &[
     }),
 ];
 
+/// The most single bytes that a write names. With their offsets, they take half a dense sketch.
+const MAX_SPLICED_BYTES: usize = 1_500;
+
 /// The steps of `PFCOUNT` and `PFMERGE`.
 pub(super) const READ: &str = "sketch read";
 pub(super) const MERGE: &str = "sketch merge";
@@ -73,9 +76,23 @@ fn add(edit: &mut Edit, elements: &[Bytes]) -> Outcome {
         has_changed |= sketch.raise(index, rank);
     }
     if has_changed {
-        edit.set(Field::first(Kind::String), sketch.encode());
+        store(edit, sketch.encode())?;
     }
     Ok(has_changed.into())
+}
+
+/// Writes a sketch. One that keeps its length, as a dense one does, costs only its new registers.
+fn store(edit: &mut Edit, new: Bytes) -> Result<(), Reply> {
+    let old = strings::get(edit)?.unwrap_or_default();
+    if !edit.is_serial() && old.len() == new.len() {
+        let changed = Vec::from_iter((0..new.len()).filter(|at| old[*at] != new[*at]));
+        if changed.len() <= MAX_SPLICED_BYTES {
+            let ranges = changed.into_iter().map(|at| at..at + 1);
+            return strings::modify(edit, new.len(), ranges, |value| value.copy_from_slice(&new));
+        }
+    }
+    edit.set(Field::first(Kind::String), new);
+    Ok(())
 }
 
 fn union(steps: &mut Steps, keys: &[Bytes]) -> Result<Sketch, Stop> {

@@ -1,5 +1,8 @@
 //! The value of one key at one replica.
 
+mod parts;
+mod shorthand;
+
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;
@@ -17,6 +20,7 @@ use crate::ledger::{best_resolution, missed_amount};
 use crate::tree::Tree;
 use crate::versions::Versions;
 use crate::{markers, memory};
+pub use parts::{Part, Position, Section};
 
 /// The most bytes that a version takes in a message or a record, besides its name and its value.
 pub(crate) const VERSION_BYTES: usize = 64;
@@ -41,6 +45,7 @@ pub struct Object {
     digest: u64,
     bytes: usize,
     memory: usize,
+    latest_time: shorthand::LatestTime,
 }
 
 /// What one version adds to the sums of its object.
@@ -302,6 +307,7 @@ impl Object {
     /// Applies a change, and drops the versions that are void.
     pub fn apply(&mut self, change: &Change) {
         match (&change.removed[..], &change.added[..]) {
+            _ if change.has_shorthand() => self.apply_shorthand(change),
             ([(field, dot)], [entry]) if *field == entry.field => self.replace(*dot, entry),
             (removed, added) => {
                 removed.iter().for_each(|(field, dot)| _ = self.remove(field, *dot));
@@ -347,6 +353,7 @@ impl Object {
 
     pub(crate) fn insert(&mut self, Entry { field, version }: Entry) {
         let added = measure(&field, &version);
+        self.latest_time.include(field.kind, version.stamp);
         let is_new = self.change(&field, |versions| {
             let place = versions.binary_search_by_key(&version.dot, |it| it.dot).err();
             place.map(|at| versions.insert(at, version)).is_some()
@@ -369,6 +376,7 @@ impl Object {
     /// Replaces a version. If it is the only one, as usual, the field keeps its memory.
     pub(crate) fn replace(&mut self, dot: Dot, entry: &Entry) {
         let Entry { field, version } = entry;
+        self.latest_time.include(field.kind, version.stamp);
         let old = self.change(field, |versions| match &mut versions[..] {
             [only] if only.dot == dot => Some(core::mem::replace(only, version.clone())),
             _ => None,

@@ -1,0 +1,144 @@
+//! The pages of anti-entropy: how a node makes one of a snapshot, and merges one.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use dynamo_types::VersionVector;
+use model::{NodeId, Out};
+
+use super::message::{Message, Page};
+use super::transfers::{Outline, Transfer};
+use super::unsendable::{is_unsendable, warning};
+use super::{Mutant, Node};
+use crate::key::Key;
+use crate::store::State;
+
+/// The place at which the merge of a page has stopped.
+#[derive(Clone, Copy)]
+pub(super) struct Stop {
+    pub place: u64,
+    /// Whether it waits for the transfer of a key. Otherwise the step had no room for all keys.
+    pub is_waiting: bool,
+}
+
+impl Node {
+    /// Answers a pull.
+    pub(super) fn send_page(
+        &mut self,
+        to: NodeId,
+        pull: u64,
+        from: u64,
+        digests: &[u64],
+        out: &mut Out<Self>,
+    ) {
+        let message = match self.page(to, from, digests, out) {
+            Some((page, outlines)) if !outlines.is_empty() => {
+                Transfer::Page { pull, page, outlines }.into()
+            }
+            other => Message::Page { pull, page: other.map(|(page, _)| Box::new(page)) },
+        };
+        out.send_durable(to, message);
+    }
+
+    /// Merges the keys of a page, and removes those that it lacks. Returns where it has stopped.
+    pub(super) fn merge_page(
+        &mut self,
+        from: NodeId,
+        Page { seen, ranges, mut states, .. }: Page,
+        outlines: Vec<Outline>,
+        out: &mut Out<Self>,
+    ) -> Option<Stop> {
+        let is_absent = |key: &&Key| {
+            states.binary_search_by(|it| it.key.cmp(key)).is_err()
+                && outlines.iter().all(|it| it.key != **key)
+        };
+        let mut absent = Vec::new();
+        for (first, last) in ranges {
+            let own = self.store.replica(first).into_iter().flat_map(|it| it.slots(first));
+            let own = own.map(|slot| &slot.key).take_while(|key| key.place() <= last);
+            absent.extend(own.filter(is_absent).cloned());
+        }
+        let empty = |key| State { key, entries: Vec::new(), context: VersionVector::default() };
+        states.extend(absent.into_iter().filter(|_| !self.is(Mutant::KeepsDeleted)).map(empty));
+        states.sort_by(|one, other| one.key.cmp(&other.key));
+        for mut state in states {
+            let place = state.key.place();
+            if self.is_step_full() {
+                return Some(Stop { place, is_waiting: false });
+            }
+            let is_settled = state.context.is_empty();
+            state.context.join(&seen);
+            if self.needs_transfer(from, &state) {
+                self.begin_transfer(from, state.key, true, out);
+                return Some(Stop { place, is_waiting: true });
+            }
+            // An equal key needs no record, because the end of the pull gives it that context.
+            let update = self.merger(state).filter(|it| !(is_settled && it.change.is_empty()));
+            if let Some(update) = update {
+                self.repairs.by_anti_entropy += u64::from(!update.change.is_empty());
+                self.absorb(update.into(), Some(from), out);
+            }
+        }
+        for mut outline in outlines {
+            let place = outline.key.place();
+            outline.context.join(&seen);
+            if !self.take_outline(from, outline, Some(from), out) {
+                return Some(Stop { place, is_waiting: true });
+            }
+        }
+        None
+    }
+
+    /// Returns the keys from a place on, in the leaves whose digests differ from the given ones.
+    /// A large key ends a page. For an earlier program, a page ends before a key that cannot be
+    /// sent, and no page begins with one.
+    fn page(
+        &mut self,
+        to: NodeId,
+        from: u64,
+        digests: &[u64],
+        out: &mut Out<Self>,
+    ) -> Option<(Page, Vec<Outline>)> {
+        let layout = self.settings.layout;
+        let snapshot = self.snapshot_for(to, layout.partition(from))?;
+        let (actor, seen) = (snapshot.header.actor, snapshot.header.seen.clone());
+        let mut page =
+            Page { actor, seen, ranges: Vec::new(), states: Vec::new(), next: Some(from) };
+        let mut outlines = Vec::new();
+        let mut bytes = 0;
+        while let Some(first) = page.next.filter(|_| bytes < self.settings.page_bytes) {
+            let (leaf, mut last) = (layout.leaf(first), layout.leaf_end(first));
+            if digests.get(leaf) != snapshot.digests.get(leaf) {
+                for slot in snapshot.leaves[leaf].iter().skip_while(|it| it.key.place() < first) {
+                    let place = slot.key.place();
+                    if place > last {
+                        break;
+                    }
+                    let (key, context) = (slot.key.clone(), slot.extra.clone());
+                    if self.is_large(&slot.object) && self.knows_parts(to) {
+                        outlines.push(Outline { key, digest: slot.object.digest(), context });
+                        bytes += self.settings.page_bytes;
+                    } else if is_unsendable(&slot.object) {
+                        if self.unsendable.insert(key, self.ticks).is_none() {
+                            out.indicate(warning(&slot.key));
+                        }
+                        if place > first {
+                            page.ranges.push((first, place - 1));
+                        }
+                        page.next = Some(place);
+                        return (place > from).then_some((page, Vec::new()));
+                    } else {
+                        bytes += slot.key.name.len() + slot.object.bytes() + size_of::<State>();
+                        page.states.push(State { key, entries: slot.object.entries(), context });
+                    }
+                    if bytes >= self.settings.page_bytes {
+                        last = place;
+                    }
+                }
+                page.ranges.push((first, last));
+            }
+            page.next = (last < layout.partition_end(from)).then(|| last + 1);
+        }
+        Some((page, outlines))
+    }
+}
