@@ -40,7 +40,7 @@ mod versions;
 pub use causality::{Actor, Dot, VersionVector};
 pub use edit::{Author, Edit};
 pub use entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
-pub use object::{Object, Part, Position, Section};
+pub use object::{Object, Part, Position, Remains, Section};
 pub use reply::{Reply, Text};
 pub use splice::Splice;
 pub use tree::Tree;

@@ -27,8 +27,9 @@ pub(crate) fn removed(object: &Object) -> Vec<(Field, Dot)> {
     let subjects: BTreeSet<Subject> = subjects.collect();
     let mut suspects = Vec::new();
     for kind in [Kind::Hash, Kind::Set, Kind::SortedSet] {
-        for subject in subjects.iter().filter(|_| object.ranks(kind) > 0) {
-            suspects.extend(object.with_prefix(Field { kind, name: subject.to_vec().into() }));
+        if object.ranks(kind) > 0 {
+            let prefixes = subjects.iter().map(|it| Field { kind, name: it.to_vec().into() });
+            suspects.extend(prefixes.flat_map(|prefix| object.with_prefix(prefix)));
         }
     }
     if !subjects.is_empty() {

@@ -167,6 +167,19 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
         })
     }
 
+    /// Cuts it into trees of at most so many entries, or of one leaf. They share its nodes.
+    pub(crate) fn cut(self, max_len: usize, pieces: &mut Vec<Tree<K, V>>) {
+        let len = self.len();
+        match self.0 {
+            Node::Branch(children) if len > max_len => {
+                for child in children {
+                    Tree(Arc::unwrap_or_clone(child.node)).cut(max_len, pieces);
+                }
+            }
+            node => pieces.push(Tree(node)),
+        }
+    }
+
     /// Sets the value of a key, and returns the earlier one.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let (old, upper) = self.0.insert(key, value);

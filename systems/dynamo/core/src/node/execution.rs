@@ -226,6 +226,11 @@ impl Node {
     ) -> Arc<Update> {
         let is_reflected = update.dot.is_none_or(|dot| update.context.contains(dot));
         assert!(is_reflected, "The context of a write includes it, or a merge would drop it.");
+        if update.change.clears()
+            && let Some(object) = before
+        {
+            self.remains.keep(object);
+        }
         let update = Arc::new(update);
         if update.dot.is_some() {
             self.has_been_active = true;

@@ -50,6 +50,7 @@ mod pages;
 mod process;
 mod publishing;
 mod queue;
+mod remains;
 mod removal;
 mod replicas;
 mod rivals;
@@ -66,7 +67,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use dynamo_types::eviction::Policy;
-use dynamo_types::{Actor, VersionVector};
+use dynamo_types::{Actor, Remains, VersionVector};
 use model::{Moment, NodeId, Out};
 use protocols_detector::accrual::AccrualDetector;
 use protocols_detector::swim::membership::Membership;
@@ -207,6 +208,7 @@ pub struct Node {
     /// markers.
     swept: BTreeSet<Key>,
     transfers: transfers::Transfers,
+    remains: Remains,
     /// The keys that are too large for an earlier program, each with the tick of its last pull.
     unsendable: BTreeMap<Key, u64>,
     /// The repairs that may be in flight.
@@ -264,6 +266,7 @@ impl Node {
             waiting: BTreeSet::new(),
             swept: BTreeSet::new(),
             transfers: transfers::Transfers::default(),
+            remains: Remains::default(),
             unsendable: BTreeMap::new(),
             sent_repairs: BTreeMap::new(),
             hint_bytes: 0,
@@ -315,6 +318,7 @@ impl Node {
 
     fn save(&mut self, record: Record, out: &mut Out<Self>) {
         self.has_been_active = true;
+        self.keep_remains(&record);
         self.store.apply(&record);
         out.save(record);
     }

@@ -33,6 +33,10 @@ impl Node {
     ) {
         let message = match self.page(to, from, digests, out) {
             Some((page, outlines)) if !outlines.is_empty() => {
+                if !self.knows_parts(to) {
+                    // The pull is repeated, and a heartbeat has shown the program by then.
+                    return;
+                }
                 Transfer::Page { pull, page, outlines }.into()
             }
             other => Message::Page { pull, page: other.map(|(page, _)| Box::new(page)) },
@@ -115,7 +119,7 @@ impl Node {
                         break;
                     }
                     let (key, context) = (slot.key.clone(), slot.extra.clone());
-                    if self.is_large(&slot.object) && self.knows_parts(to) {
+                    if self.is_large(&slot.object) && !self.lacks_parts(to) {
                         outlines.push(Outline { key, digest: slot.object.digest(), context });
                         bytes += self.settings.page_bytes;
                     } else if is_unsendable(&slot.object) {

@@ -158,6 +158,7 @@ impl Process for Node {
                 self.tick_replicas();
                 self.tick_transfers(out);
                 self.tick_unsendable();
+                self.tick_remains();
                 self.script_time = Duration::ZERO;
                 self.tick_attempts(out);
                 self.tick_operations(out);

@@ -168,10 +168,14 @@ impl Node {
         }
         let (object, context) = self.store.get(key);
         if let Some(object) = object.filter(|it| self.is_large(it))
-            && self.knows_parts(to)
+            && !self.lacks_parts(to)
         {
-            let outline = Outline { key: key.clone(), digest: object.digest(), context };
-            return out.send_durable(to, Transfer::Outline(outline).into());
+            // Before its first heartbeat, nothing says whether the node can read an outline.
+            if self.knows_parts(to) {
+                let outline = Outline { key: key.clone(), digest: object.digest(), context };
+                out.send_durable(to, Transfer::Outline(outline).into());
+            }
+            return;
         }
         if object.is_some_and(|it| is_unsendable(it)) {
             return;

@@ -9,7 +9,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use dynamo_types::{Change, VersionVector};
+use dynamo_types::{Change, Object, VersionVector};
 use serde::{Deserialize, Serialize};
 
 use super::{Record, Store, oversized};
@@ -30,9 +30,9 @@ pub enum Staging {
 }
 
 impl Store {
-    /// Returns whether a key has a merge in progress.
-    pub(crate) fn is_staged(&self, key: &Key) -> bool {
-        self.staged.contains_key(key)
+    /// Returns the clone of a key, if that has a merge in progress.
+    pub(crate) fn staged(&self, key: &Key) -> Option<&Object> {
+        self.staged.get(key).map(|clone| &**clone)
     }
 
     /// Iterates over the keys that have a merge in progress.

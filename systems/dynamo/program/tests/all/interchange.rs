@@ -99,6 +99,22 @@ fn a_key_in_pieces_and_a_user_reach_both_modes() {
 }
 
 #[test]
+fn a_leaderless_list_beyond_one_message_is_saved_and_restored() {
+    let top = tempfile::tempdir().unwrap();
+    let (backup, node) = (top.path().join("backup"), Single::start(&top.path().join("data"), &[]));
+    let mut client = node.connect();
+    for number in 0..4 {
+        let reply = client.ask(&format!("rpush list {number} {}", "x".repeat(8 << 20)));
+        assert_eq!(reply, (2 * number + 2).to_string());
+    }
+    assert_eq!(transfer("backup", &backup, &node, &[]).0, 0);
+    assert!(fs::read(&backup).unwrap().starts_with(b"synod archive 1 dynamo 3\n"));
+    client.expect(&[("del list", "1")]);
+    assert_eq!(transfer("restore", &backup, &node, &[]).0, 0);
+    client.expect(&[("llen list", "8"), ("lindex list 0", "0"), ("lindex list 6", "3")]);
+}
+
+#[test]
 fn the_backup_of_format_3_is_verified_without_a_cluster() {
     testkit::check_kept_backups(crate::PROGRAM, &["v3.backup"], ("keys", 10));
 }

@@ -125,6 +125,16 @@ fn the_sample_of_format_6_is_served() {
     client.expect(&[("hmget hash3 a b", "[11 7]"), ("hincrby hash1 a 1", "11")]);
 }
 
+/// The node has merged `set` in parts, and has cleared `gone`. `text` has changed by splices.
+#[test]
+fn the_sample_of_format_7_is_served() {
+    let copy = copy_of("tests/samples/v7");
+    let node = Single::start(copy.path(), &[]);
+    let mut client = node.connect();
+    client.expect(&[("dbsize", "2"), ("exists gone", "0"), ("get text", "sTart-end")]);
+    client.expect(&[("scard set", "10"), ("smismember set a b new", "[0 1 1]")]);
+}
+
 #[test]
 fn the_backup_of_a_directory_has_the_values_of_its_tallies() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,6 +1,7 @@
 //! The value of one key at one replica.
 
 mod parts;
+mod remains;
 mod shorthand;
 
 use alloc::boxed::Box;
@@ -21,6 +22,7 @@ use crate::tree::Tree;
 use crate::versions::Versions;
 use crate::{markers, memory};
 pub use parts::{Part, Position, Section};
+pub use remains::Remains;
 
 /// The most bytes that a version takes in a message or a record, besides its name and its value.
 pub(crate) const VERSION_BYTES: usize = 64;

@@ -4,6 +4,7 @@ mod geo;
 mod hyperloglog;
 mod merges;
 mod migration;
+mod parts;
 mod payloads;
 mod plans;
 mod replica;

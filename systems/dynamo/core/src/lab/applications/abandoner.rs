@@ -225,11 +225,15 @@ impl Trial<'_> {
         if self.unfenced_writes.is_some_and(|count| stamps.len() != count || !stamps.is_sorted()) {
             return Ok(());
         }
+        // A retry of the abandoned write has run, and the repeated deletion has not.
+        let [first, abandoned, later, read] = *self.story;
+        if self.unfenced_writes.is_some() && later == "del K" && !self.ends_with_deletion() {
+            return Ok(());
+        }
         // The sloppy quorum of another coordinator can miss an acknowledged write.
         if self.may_be_missed && self.stamps().windows(2).any(|pair| pair[0].0 != pair[1].0) {
             return Ok(());
         }
-        let [first, abandoned, later, read] = *self.story;
         let link = Link::new(self.port, self.port.choose_server(random).await, Quorum::Strict);
         let reply = link.send(&self.commands(read)[0]).await;
         let mut allowed = Vec::new();
@@ -266,6 +270,11 @@ impl Trial<'_> {
     fn stamps(&self) -> Vec<(NodeId, u64)> {
         let writes = self.port.writes.borrow();
         writes.iter().filter(|it| it.key == self.key).map(|it| (it.node, it.stamp)).collect()
+    }
+
+    fn ends_with_deletion(&self) -> bool {
+        let writes = self.port.writes.borrow();
+        writes.iter().rfind(|it| it.key == self.key).is_some_and(|it| it.verb == "del")
     }
 
     fn commands(&self, line: &str) -> Vec<Words> {

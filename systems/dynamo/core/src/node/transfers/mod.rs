@@ -59,6 +59,11 @@ impl Node {
         self.peers.get(&node).is_some_and(|peer| peer.knows_parts == Some(true))
     }
 
+    /// Returns whether a member is known to run an earlier program.
+    pub(super) fn lacks_parts(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.knows_parts == Some(false))
+    }
+
     /// Returns whether no member is known to run an earlier program.
     pub(super) fn allows_large_keys(&self) -> bool {
         self.peers.values().all(|peer| peer.knows_parts != Some(false))

@@ -128,7 +128,7 @@ impl Node {
         is_pulled: bool,
         out: &mut Out<Self>,
     ) {
-        if self.store.is_staged(&key) {
+        if self.transfers.incoming.contains_key(&key) {
             return;
         }
         let number = self.next_number();
@@ -227,7 +227,7 @@ impl Node {
     ) -> Option<Change> {
         let (object, own) = self.store.get(key);
         let may_revive = incoming.earliest_dots().any(|dot| own.contains(dot));
-        if !self.store.is_staged(key) || own.covers(seen) || may_revive {
+        if self.store.staged(key).is_none() || own.covers(seen) || may_revive {
             return None;
         }
         assert!(own.covers(&incoming.base_context), "Only the end of a replica shrinks a context.");
