@@ -158,7 +158,7 @@ parameters! {
         racks: usize = 0 => [2, 3],
         /// The size at which a page of anti-entropy is full. It is low, so that pulls take several.
         page_bytes: usize = 300 => [1, 100_000],
-        /// The size above which a key travels in parts. It is low, so that a few versions exceed it.
+        /// The size above which a key travels in parts. A few versions exceed it.
         part_bytes: usize = 250 => [10, 100_000],
         /// Whether clients also set keys that expire, and list keys. The clocks then begin close to
         /// each other, and the nodes report them. The mutants that need such keys imply it.

@@ -91,10 +91,7 @@ impl Node {
         let mut runner = self.runner();
         let answer = execute(&request.action, &mut Edit::new(&mut object, author), &mut runner);
         self.script_time = runner.spent;
-        let mut answer = answer?;
-        if let Answer::Replies(_, known) | Answer::Siblings(_, known) = &mut answer {
-            *known = context;
-        }
+        let answer = with_context(answer?, context);
         self.note_use(request, out);
         Ok(answer)
     }
@@ -197,11 +194,7 @@ impl Node {
         operation.reset_at = has_reset.then(|| out.now());
         operation.may_be_undone = has_reset && !outage.expects_rival();
         let update = self.save_write(update, oversized.as_deref(), out);
-        let mut answer = answer?;
-        if let Answer::Replies(_, context) | Answer::Siblings(_, context) = &mut answer {
-            context.clone_from(&update.context);
-        }
-        Ok((answer, before, update))
+        Ok((with_context(answer?, update.context.clone()), before, update))
     }
 
     fn runner(&self) -> Runner {
@@ -292,6 +285,13 @@ fn is_slow_to_sweep(object: &Object) -> bool {
     object.length(Kind::Hash) > SMALL_HASH
         && object.has_markers_to_apply()
         && !object.needs_cleanup()
+}
+
+fn with_context(mut answer: Answer, context: VersionVector) -> Answer {
+    if let Answer::Replies(_, known) | Answer::Siblings(_, known) = &mut answer {
+        *known = context;
+    }
+    answer
 }
 
 /// Runs a write, and undoes it if it adds too much, as the markers of very many removals do.

@@ -79,9 +79,7 @@ impl Process for Node {
             Message::Heartbeat { .. } if !is_member => self.send_roster(from, out),
             _ if !is_member => {}
             Message::Heartbeat { beat, boot, view, clock } => {
-                self.store.observe(clock);
-                let reading = ClockReading { micros: clock, arrival: out.now() };
-                self.peers.entry(from).and_modify(|peer| peer.clock = Some(reading));
+                self.note_clock(from, ClockReading { micros: clock, arrival: out.now() });
                 self.hear(from, beat, (boot, view), out);
             }
             Message::Swim(message) => self.with_swim(out, |it, out| it.message(from, message, out)),
@@ -130,8 +128,8 @@ impl Process for Node {
             Message::Offers { round, view, offers } => {
                 self.take_offers(from, round, view, offers, out)
             }
-            Message::Pull { pull, from: place, digests } => {
-                self.send_page(from, pull, place, &digests, out);
+            Message::Pull { pull, from: at, digests } => {
+                self.send_page(from, pull, at, &digests, out);
             }
             Message::Page { pull, page } => {
                 self.take_page(from, pull, page.map(|it| *it), Vec::new(), out);
@@ -182,6 +180,11 @@ impl Process for Node {
 }
 
 impl Node {
+    fn note_clock(&mut self, from: NodeId, reading: ClockReading) {
+        self.store.observe(reading.micros);
+        self.peers.entry(from).and_modify(|peer| peer.clock = Some(reading));
+    }
+
     fn take_call(&mut self, id: u64, call: Call, out: &mut Out<Self>) {
         let changed = match call {
             Call::Execute(request) => return self.gather(id, request, out),

@@ -102,9 +102,7 @@ impl Node {
         if !self.reaches_write_quorum() {
             Some("this node reaches fewer than W members")
         } else if !self.unsendable.is_empty() {
-            Some(
-                "a key is too large for a member of an earlier release: see the warning `oversized`",
-            )
+            Some("a key is too large for an earlier release: see the warning `oversized`")
         } else if is_filling && !(is_handover && self.has_caught_up) {
             Some("this node still fetches its partitions, for which it must reach every member")
         } else if !self.is_caught_up() {

@@ -38,8 +38,8 @@ pub(super) fn is_unsendable(object: &Object) -> bool {
 /// Returns the warning about a key that does not fit into a message.
 pub(super) fn warning(key: &Key) -> Output<Reply> {
     let text = format!(
-        "the key {} of database {} exceeds {} MiB, which a member of an earlier release cannot take: \
-         upgrade that, or shrink or delete the key after DYNAMO.CONSISTENCY R 1 W 1",
+        "the key {} of database {} exceeds {} MiB, which an earlier release cannot take: \
+         upgrade all members, or shrink or delete the key after DYNAMO.CONSISTENCY R 1 W 1",
         key.name.escape_ascii(),
         key.database,
         MAX_SENT_BYTES >> 20

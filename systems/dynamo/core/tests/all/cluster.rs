@@ -270,11 +270,7 @@ impl Cluster {
                 {
                     *boot = 1;
                 }
-                if self.without_transfers.contains(&from)
-                    && let Message::Heartbeat { boot, .. } = &mut message
-                {
-                    *boot ^= 1 << 58;
-                }
+                self.hide_transfers(from, to, &mut message);
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
                     && self.lost_direction != Some([from, to])
@@ -301,6 +297,19 @@ impl Cluster {
     #[track_caller]
     pub fn assert_is_at_rest(&self) {
         assert_eq!(Node::check_at_rest(&Vec::from_iter(&self.nodes)), Ok(()));
+    }
+
+    /// Changes the numbers of starts, so that some nodes do not announce transfers.
+    fn hide_transfers(&self, from: NodeId, to: NodeId, message: &mut Message) {
+        let flip = |node| u64::from(self.without_transfers.contains(&node)) << 58;
+        match message {
+            Message::Heartbeat { boot, .. } => *boot ^= flip(from),
+            Message::Forward(forward) if from != to => {
+                forward.boots.0 ^= flip(from);
+                forward.boots.1 ^= flip(to);
+            }
+            _ => {}
+        }
     }
 
     fn step(&mut self, node: NodeId, run: impl FnOnce(&mut Node, &mut Out<Node>)) {

@@ -240,3 +240,31 @@ fn beside_an_earlier_release_keys_keep_their_limit_and_changes_their_form() {
     cluster.run(CALM);
     assert_eq!(cluster.ask(homes[0], ALL, &push), "2");
 }
+
+#[test]
+fn one_write_adds_at_most_30_mib() {
+    let mut cluster = Cluster::new(1, Settings::default(), None);
+    let names = ["a", "b", "c"].map(|letter| letter.repeat(12 << 20));
+    let all = names.each_ref().map(|name| format!("rpush list {name}")).join(" & ");
+    assert_eq!(cluster.ask(NodeId(0), ALONE, &all), "1");
+    assert_eq!(cluster.ask(NodeId(0), ALONE, "llen list"), "2");
+}
+
+/// The removal of a counter to which an earlier actor has added stores its name in a tally.
+#[test]
+fn a_write_whose_markers_would_exceed_a_frame_changes_nothing() {
+    let mut cluster = Cluster::new(2, Settings::default(), None);
+    let homes = cluster.preference("k");
+    let names = ["a", "b"].map(|letter| letter.repeat((17 << 20) + 1));
+    cluster.split(&homes[1..]);
+    for name in &names {
+        assert_eq!(cluster.ask(homes[1], ALONE, &format!("hset k {name} 1")), "1");
+        assert_eq!(cluster.ask(homes[1], ALONE, &format!("hincrby k {name} 1")), "2");
+    }
+    // Without the answer of the other member, a restart changes the actor.
+    cluster.restart(homes[1]);
+    cluster.run(CALM);
+    let removal = format!("hdel k {}", names.join(" "));
+    assert_eq!(cluster.ask(homes[1], ALONE, &removal), "Err(TooLarge)");
+    assert_eq!(cluster.ask(homes[1], ALONE, "hlen k"), "2");
+}

@@ -29,6 +29,8 @@ pub const FORMS: &[Form] = &[
     ("copy K L replace", |db, it| copy_if(true, db, it)),
     ("restore K 0 P", |db, it| if db.has(it.key) { None } else { restore(db, it) }),
     ("restore K 0 P replace", restore),
+    // The payload is a string, which is no piece of a collection.
+    ("dynamo.extend K 0 P", |db, it| if db.has(it.key) { None } else { show(0) }),
 ];
 
 fn restore(db: &mut Database, it: &Arguments<'_>) -> Option<String> {

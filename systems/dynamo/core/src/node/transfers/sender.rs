@@ -24,7 +24,7 @@ pub(super) struct Outgoing {
 }
 
 impl Node {
-    /// Answers a question. After the loss of a clone it takes a new one, which the receiver notices.
+    /// Answers a question. If its clone is lost, it takes a new one, and the receiver notices.
     pub(super) fn send_part(&mut self, to: NodeId, fetch: Fetch, out: &mut Out<Self>) {
         let Fetch { number, index, key, seen, section } = fetch;
         let (object, context) = self.store.get(&key);
