@@ -103,15 +103,15 @@ fn a_leaderless_list_beyond_one_message_is_saved_and_restored() {
     let top = tempfile::tempdir().unwrap();
     let (backup, node) = (top.path().join("backup"), Single::start(&top.path().join("data"), &[]));
     let mut client = node.connect();
-    for number in 0..4 {
-        let reply = client.ask(&format!("rpush list {number} {}", "x".repeat(8 << 20)));
+    for number in 0..530 {
+        let reply = client.ask(&format!("rpush list {number} {}", "x".repeat(60_000)));
         assert_eq!(reply, (2 * number + 2).to_string());
     }
     assert_eq!(transfer("backup", &backup, &node, &[]).0, 0);
     assert!(fs::read(&backup).unwrap().starts_with(b"synod archive 1 dynamo 3\n"));
     client.expect(&[("del list", "1")]);
     assert_eq!(transfer("restore", &backup, &node, &[]).0, 0);
-    client.expect(&[("llen list", "8"), ("lindex list 0", "0"), ("lindex list 6", "3")]);
+    client.expect(&[("llen list", "1060"), ("lindex list 0", "0"), ("lindex list -2", "529")]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::arguments::{Outcome, error, integer, keyword, syntax_error, type_error};
 use super::command::Access::{Grow, Read};
 use super::command::{Command, needs_leader};
-use super::dump::{HEADER, Value, dump, dump_in_pieces, malformed, piece_from};
+use super::dump::{HEADER, Value, dump, dump_in_pieces, items, malformed, piece_from};
 use super::fields::{MAX_KEY_BYTES, check_growth, check_limit};
 use super::keys::{self, Clock};
 use super::rdb;
@@ -40,9 +40,10 @@ pub(super) const INTERNAL: &[Command] =
 
 const NO_PIECES: &str = "without a leader, DYNAMO.PIECE returns a large key piece by piece";
 
-/// The size of a key from which `DUMP` does not try without a leader. The shortest elements
-/// then fill 6 MiB of a payload, which is far more than `RESTORE` takes of them.
-const MAX_DUMPED_BYTES: usize = 4 * MAX_KEY_BYTES;
+/// The most bytes and the most items that `DUMP` returns without a leader. No larger reply fits
+/// into a message, and `RESTORE` takes only a quarter of those items.
+const MAX_DUMPED_BYTES: usize = 48 << 20;
+const MAX_DUMPED_ITEMS: usize = 2_000_000;
 
 /// The most to which a payload of Redis may expand, in bytes. It is compressed, and every replica
 /// holds all its items at once. Six million short elements fit.
@@ -102,7 +103,13 @@ fn parse_options(options: &[Bytes]) -> Result<(bool, Clock), Reply> {
 
 /// Fails if a whole key is too large for the messages between leaderless nodes.
 fn check_dump(edit: &Edit) -> Result<(), Reply> {
-    if edit.is_serial() || edit.kind().is_none() || edit.object().bytes() <= MAX_DUMPED_BYTES {
+    let object = edit.object();
+    let Some(kind) = edit.kind() else { return Ok(()) };
+    if edit.is_serial() || object.bytes() <= MAX_DUMPED_BYTES {
+        return Ok(());
+    }
+    let sizes = items(object, kind).map(|(member, value)| member.len() + value.len());
+    if object.length(kind) <= MAX_DUMPED_ITEMS && sizes.sum::<usize>() <= MAX_DUMPED_BYTES {
         return Ok(());
     }
     let why = "TOOLARGE Without a leader, this command cannot read so large a key at once. Read it \
