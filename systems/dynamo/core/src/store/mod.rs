@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use dynamo_types::eviction::Usage;
-use dynamo_types::{Author, Change, Dot, Edit, Entry, Object, Stamp, VersionVector};
+use dynamo_types::{Author, Change, Dot, Edit, Entry, Field, Kind, Object, Stamp, VersionVector};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -234,7 +234,13 @@ impl Store {
     /// Returns the versions of a key if a write of it may not fit into a frame.
     pub(crate) fn oversized(&self, key: &Key) -> Option<Arc<Object>> {
         let slot = self.replica(key.place())?.slot(key)?;
-        (slot.object.bytes() > OVERSIZED_BYTES).then(|| slot.object.clone())
+        if slot.object.bytes() <= OVERSIZED_BYTES {
+            return None;
+        }
+        // The removal of a string is short, and a clone would keep it from changing in place.
+        let string = slot.object.value(&Field::first(Kind::String)).unwrap_or_default();
+        let rest = slot.object.bytes().saturating_sub(string.len());
+        (rest > OVERSIZED_BYTES).then(|| slot.object.clone())
     }
 
     /// Applies a record.

@@ -3,6 +3,7 @@
 use dynamo::key::{Key, Layout};
 use dynamo::node::{Message, Mutant, Settings, Transfer};
 use dynamo::store::{Record, Staging, Store};
+use dynamo_types::{Content, Field, Kind};
 use model::NodeId;
 use postcard::ser_flavors::Size;
 use serde::Serialize;
@@ -50,7 +51,7 @@ fn run_until_parts(cluster: &mut Cluster, count: usize) {
 /// Returns the number of members that a node stores.
 fn stored(store: &Store) -> usize {
     let object = store.get(&Key::new(0, "k".into())).0;
-    object.map_or(0, |it| it.length(dynamo_types::Kind::Set))
+    object.map_or(0, |it| it.length(Kind::Set))
 }
 
 /// Returns the size of the records and of the largest message that a write causes.
@@ -213,7 +214,7 @@ fn concurrent_appends_leave_whole_siblings() {
     assert_eq!(cluster.ask(homes[0], USUAL, "append k -late"), "10");
     cluster.heal();
     let object = cluster.node(homes[1]).store().get(&Key::new(0, "k".into())).0.unwrap().clone();
-    let string = dynamo_types::Field::first(dynamo_types::Kind::String);
+    let string = Field::first(Kind::String);
     assert_eq!(object.siblings(&string), ["start-late", "start-early"]);
 }
 
@@ -267,4 +268,23 @@ fn a_write_whose_markers_would_exceed_a_frame_changes_nothing() {
     let removal = format!("hdel k {}", names.join(" "));
     assert_eq!(cluster.ask(homes[1], ALONE, &removal), "Err(TooLarge)");
     assert_eq!(cluster.ask(homes[1], ALONE, "hlen k"), "2");
+}
+
+#[test]
+fn a_long_string_changes_in_place_at_all_homes() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let homes = cluster.preference("k");
+    let addresses = |cluster: &Cluster| {
+        let states =
+            homes.iter().map(|it| cluster.node(*it).store().state(&Key::new(0, "k".into())));
+        Vec::from_iter(states.map(|state| match &state.entries[0].version.content {
+            Content::Value(value) => value.as_ptr(),
+            other => panic!("{other:?}"),
+        }))
+    };
+    cost(&mut cluster, &format!("setrange k {} x", 17 << 20));
+    cost(&mut cluster, "append k x");
+    let before = addresses(&cluster);
+    cost(&mut cluster, "append k x & setbit k 9 1");
+    assert_eq!(addresses(&cluster), before);
 }
