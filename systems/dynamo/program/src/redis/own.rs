@@ -6,7 +6,7 @@ use dynamo_types::Reply;
 use dynamo_types::commands::{DATABASES, arity_error, database};
 
 use super::client::Client;
-use super::monitoring::{info, latency};
+use super::monitoring::{config, info, latency};
 use super::table::Known;
 use super::{acl, clients, extensions, keyspace, publishing, scripts, server};
 
@@ -21,7 +21,6 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("ping" | "echo", [text]) => Ok(Reply::Bulk(text.clone())),
         ("ping", _) => Err(arity_error(name)),
         ("time", _) => Ok(server::time()),
-        ("watch", _) => caller.watch(arguments, &mut client.watches).await,
         ("unwatch", _) => {
             client.watches.clear();
             Ok(Reply::ok())
@@ -57,7 +56,7 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("publish" | "spublish" | "pubsub", _) => {
             publishing::relay(&caller.front.cluster, name, arguments).await
         }
-        ("config", _) => info::config(caller.front, arguments).await,
+        ("config", _) => config::execute(caller.front, arguments).await,
         ("info", _) => Ok(info::info(caller.front, client.profile.socket, arguments).await),
         ("role", _) => Ok(info::role(caller.front)),
         ("slowlog", _) => caller.front.slow_log.borrow_mut().execute(arguments),
