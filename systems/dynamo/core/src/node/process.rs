@@ -1,6 +1,5 @@
 //! The handlers of a node. They pass each event to its role.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -13,7 +12,7 @@ use super::interface::{Call, Reply};
 use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT, RIVALS_BOOT};
 use super::message::{Message, Timer};
 use super::publishing::CHANNELS_BOOT;
-use super::{Node, random};
+use super::{Node, random, transfers};
 use crate::channels::Relay;
 use crate::store::Record;
 
@@ -36,9 +35,10 @@ impl Process for Node {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
-        self.boot |= CHANNELS_BOOT;
+        self.boot = transfers::announce(self.boot | CHANNELS_BOOT);
         self.relay = Relay::new(self.me, self.boot);
-        self.save(Record::Format6, out);
+        self.save(Record::Format7, out);
+        self.abort_transfers(out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
     }
@@ -79,9 +79,7 @@ impl Process for Node {
             Message::Heartbeat { .. } if !is_member => self.send_roster(from, out),
             _ if !is_member => {}
             Message::Heartbeat { beat, boot, view, clock } => {
-                self.store.observe(clock);
-                let reading = ClockReading { micros: clock, arrival: out.now() };
-                self.peers.entry(from).and_modify(|peer| peer.clock = Some(reading));
+                self.note_clock(from, ClockReading { micros: clock, arrival: out.now() });
                 self.hear(from, beat, (boot, view), out);
             }
             Message::Swim(message) => self.with_swim(out, |it, out| it.message(from, message, out)),
@@ -130,11 +128,13 @@ impl Process for Node {
             Message::Offers { round, view, offers } => {
                 self.take_offers(from, round, view, offers, out)
             }
-            Message::Pull { pull, from: place, digests } => {
-                let page = self.page(from, place, &digests, out).map(Box::new);
-                out.send_durable(from, Message::Page { pull, page });
+            Message::Pull { pull, from: at, digests } => {
+                self.send_page(from, pull, at, &digests, out);
             }
-            Message::Page { pull, page } => self.take_page(from, pull, page.map(|it| *it), out),
+            Message::Page { pull, page } => {
+                self.take_page(from, pull, page.map(|it| *it), Vec::new(), out);
+            }
+            Message::Transfer(message) => self.take_transfer(from, *message, out),
         }
         self.evict(out);
     }
@@ -154,7 +154,9 @@ impl Process for Node {
                 self.tick_faults(out);
                 self.tick_rivals();
                 self.tick_replicas();
+                self.tick_transfers(out);
                 self.tick_unsendable();
+                self.tick_remains();
                 self.script_time = Duration::ZERO;
                 self.tick_attempts(out);
                 self.tick_operations(out);
@@ -178,6 +180,11 @@ impl Process for Node {
 }
 
 impl Node {
+    fn note_clock(&mut self, from: NodeId, reading: ClockReading) {
+        self.store.observe(reading.micros);
+        self.peers.entry(from).and_modify(|peer| peer.clock = Some(reading));
+    }
+
     fn take_call(&mut self, id: u64, call: Call, out: &mut Out<Self>) {
         let changed = match call {
             Call::Execute(request) => return self.gather(id, request, out),

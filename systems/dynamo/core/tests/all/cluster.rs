@@ -42,6 +42,8 @@ pub struct Cluster {
     pub ahead: Option<NodeId>,
     /// The node whose heartbeats are those of a program with format 1.
     pub outdated: Option<NodeId>,
+    /// The nodes whose heartbeats are those of a program without transfers.
+    pub without_transfers: Vec<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
     pub sent: Vec<Message>,
@@ -87,6 +89,7 @@ impl Cluster {
             lost_direction: None,
             ahead: None,
             outdated: None,
+            without_transfers: Vec::new(),
             delay: |_| Some(1),
             sent: Vec::new(),
             warnings: Vec::new(),
@@ -172,6 +175,13 @@ impl Cluster {
         frames.flat_map(|(_, records)| records).for_each(|it| new.recover(it.clone()));
         self.nodes[node.index()] = new;
         self.step(node, Node::start);
+    }
+
+    /// Replaces the log of a node by a checkpoint.
+    pub fn checkpoint(&mut self, node: NodeId) {
+        self.frames.retain(|(owner, _)| *owner != node);
+        let records = self.nodes[node.index()].store().records();
+        self.frames.extend(records.map(|record| (node, vec![record])));
     }
 
     /// Cuts these nodes off from the others, and waits until all have noticed that.
@@ -260,6 +270,7 @@ impl Cluster {
                 {
                     *boot = 1;
                 }
+                self.hide_transfers(from, to, &mut message);
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
                     && self.lost_direction != Some([from, to])
@@ -286,6 +297,19 @@ impl Cluster {
     #[track_caller]
     pub fn assert_is_at_rest(&self) {
         assert_eq!(Node::check_at_rest(&Vec::from_iter(&self.nodes)), Ok(()));
+    }
+
+    /// Changes the numbers of starts, so that some nodes do not announce transfers.
+    fn hide_transfers(&self, from: NodeId, to: NodeId, message: &mut Message) {
+        let flip = |node| u64::from(self.without_transfers.contains(&node)) << 58;
+        match message {
+            Message::Heartbeat { boot, .. } => *boot ^= flip(from),
+            Message::Forward(forward) if from != to => {
+                forward.boots.0 ^= flip(from);
+                forward.boots.1 ^= flip(to);
+            }
+            _ => {}
+        }
     }
 
     fn step(&mut self, node: NodeId, run: impl FnOnce(&mut Node, &mut Out<Node>)) {
