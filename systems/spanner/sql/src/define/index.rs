@@ -315,12 +315,12 @@ impl Context {
         let table = self.table(oid)?;
         let rules = self.rules(&table)?;
         let index = &rules.indexes[position];
-        let rows = if index.has_entries { self.entries_of(oid).await? } else { Vec::new() };
+        let mut rows = if index.has_entries { self.entries_of(oid).await? } else { Vec::new() };
         if Box::pin(self.stage_index(&rules, position, &rows)).await? {
             return Ok(());
         }
         self.transaction.buffer.clear(&index_prefix(oid, index.number));
-        if Box::pin(self.write_sorted_index(&rules, position, &rows)).await? {
+        if Box::pin(self.write_sorted_index(&rules, position, &mut rows)).await? {
             return Ok(());
         }
         for (key, value) in rows {

@@ -1,5 +1,8 @@
 //! The rows of one side of a join, by their keys.
 
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
 use spanner_values::{Result, Value};
 
 use super::record_keys::RecordKeys;
@@ -9,6 +12,9 @@ use crate::store::KeyMap;
 /// The memory of a key besides its values, with the free places of the map.
 const KEY_BYTES: usize = 96;
 
+/// The first and the last row of a key.
+type Ends = (usize, usize);
+
 /// It holds only the columns that the statement reads. The rows of a key keep their order.
 #[derive(Default)]
 pub struct HashTable {
@@ -16,8 +22,10 @@ pub struct HashTable {
     values: Vec<Value>,
     /// For each row, the next one with the same key.
     next: Vec<Option<usize>>,
-    /// The first and the last row of each key. A key with NULL equals none, so it is missing.
-    chains: KeyMap<(usize, usize)>,
+    /// The rows of each key. A key with NULL equals none, so it is missing.
+    chains: KeyMap<Ends>,
+    /// Those of the keys that are one integer. They take less of the processor's cache here.
+    integer_chains: HashMap<i64, Ends, RandomState>,
     record_keys: RecordKeys,
     /// Whether its readers need only the first row of each key.
     pub is_set: bool,
@@ -29,14 +37,14 @@ impl HashTable {
     pub fn insert(&mut self, side: &HashSide, key: &[Value], row: &[Value]) {
         let index = self.next.len();
         if !key.iter().any(Value::is_null) {
-            match self.chains.get_mut(key) {
+            let ends = match key {
+                [Value::Int(number)] => self.integer_chains.get_mut(number),
+                _ => self.chains.get_mut(key),
+            };
+            match ends {
                 Some(_) if self.is_set => return,
                 Some((_, last)) => self.next[std::mem::replace(last, index)] = Some(index),
-                None => {
-                    self.bytes += KEY_BYTES + key.iter().map(Value::size).sum::<usize>();
-                    self.chains.insert(key.into(), (index, index));
-                    self.record_keys.insert(key);
-                }
+                None => self.begin_chain(key, index),
             }
         }
         self.bytes += size_of::<Option<usize>>();
@@ -53,7 +61,11 @@ impl HashTable {
 
     /// Returns the first row with a key.
     pub fn first(&self, key: &[Value]) -> Result<Option<usize>> {
-        match self.chains.get(key) {
+        let ends = match key {
+            [Value::Int(number)] => self.integer_chains.get(number),
+            _ => self.chains.get(key),
+        };
+        match ends {
             Some((first, _)) => Ok(Some(*first)),
             None => self.record_keys.check(key).map(|()| None),
         }
@@ -70,5 +82,14 @@ impl HashTable {
         for (column, value) in side.columns.iter().zip(values) {
             row[*column] = value.clone();
         }
+    }
+
+    fn begin_chain(&mut self, key: &[Value], index: usize) {
+        self.bytes += KEY_BYTES + key.iter().map(Value::size).sum::<usize>();
+        match key {
+            [Value::Int(number)] => self.integer_chains.insert(*number, (index, index)),
+            _ => self.chains.insert(key.into(), (index, index)),
+        };
+        self.record_keys.insert(key);
     }
 }

@@ -39,13 +39,14 @@ impl Place {
 }
 
 impl Context {
-    /// Fills an empty index, and returns whether it has. It leaves one with duplicates or with
-    /// deferred checks to the caller, which goes row by row.
+    /// Fills an empty index, and returns whether it has. It frees the rows first, so that the
+    /// entries reuse their memory. It leaves an index with duplicates or with deferred checks to
+    /// the caller, which goes row by row.
     pub async fn write_sorted_index(
         &mut self,
         rules: &Rules,
         position: usize,
-        rows: &[Entry],
+        rows: &mut Vec<Entry>,
     ) -> Result<bool> {
         if rules.indexes[position].is_deferrable {
             return Ok(false);
@@ -64,6 +65,7 @@ impl Context {
         if places.windows(2).any(|pair| order(&pair[0], &pair[1]).is_eq()) {
             return Ok(false);
         }
+        *rows = Vec::new();
         let mut chunk = BytesMut::new();
         for place in places {
             let entry = place.entry(&bytes);

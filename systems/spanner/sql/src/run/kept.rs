@@ -13,6 +13,7 @@ use spanner_values::{Expr, Result, Value};
 
 use super::common_changes::Computed;
 use super::hash_table::HashTable;
+use super::last_reads::LastReads;
 use super::subquery::{Results, RowSet};
 use super::{Context, Operator, bare_values};
 use crate::plan::{HashSide, Plan, Profile};
@@ -29,6 +30,7 @@ pub struct Kept {
     pub results: HashMap<usize, Results>,
     /// The rows of the subqueries of the kind `HasRow` that run once.
     pub row_sets: HashMap<usize, RowSet>,
+    pub last_reads: LastReads,
     /// The part of the statement's memory that stays until its end.
     pub bytes: usize,
     /// The cost of all its reads so far, in rows of a plain scan.

@@ -17,6 +17,7 @@ mod hash_table;
 mod index_build;
 mod join;
 mod kept;
+mod last_reads;
 mod lock;
 mod merge;
 mod names;

@@ -8,6 +8,7 @@ use spanner_syntax::ast::{LockStrength, LockWait};
 use spanner_values::stored::{ABSENT, decode_over_row, encode_key};
 use spanner_values::{Comparison, Error, Expr, Result, Row, Value, error, like_prefix};
 
+use super::last_reads::Read;
 use super::rows::is_row_key;
 use super::{Context, Operator, null_row};
 use crate::catalog::index_prefix;
@@ -48,6 +49,10 @@ pub struct ScanState {
     /// The whole pages that it has asked for.
     pages: usize,
     ahead: Option<Box<ReadAhead>>,
+    /// Whether it belongs to a probe, whose next run may ask for the same rows.
+    pub(super) is_probe: bool,
+    /// What it has read so far, while it may keep that for the next run.
+    read: Option<Read>,
 }
 
 /// The reads of one index for each row of a batch, which is their owner.
@@ -74,6 +79,18 @@ impl Operator {
             if let Some(term) = state.first_term.take() {
                 state.narrow(scan, &term, context);
             }
+            if state.is_probe && scan.path.is_secondary() && scan.partitions.is_none() {
+                let cursors = Vec::from(std::mem::take(&mut state.cursors));
+                if let Some(last) = context.frame.kept.last_reads.find(&self.plan, &cursors) {
+                    let page = last.to_vec();
+                    context.frame.kept.work += page.len();
+                    self.output = context.passing_rows(scan, page, &mut state.spare).await?.into();
+                    self.is_done = true;
+                    return Ok(());
+                }
+                state.cursors = cursors.clone().into();
+                state.read = Some(Read::begin(cursors));
+            }
         }
         let path = if is_union { &scan.path.arms[state.arms - 1] } else { &scan.path };
         let limit = want.max(state.count).min(PAGE_ROWS);
@@ -94,6 +111,7 @@ impl Operator {
         };
         for mut page in pages {
             state.summaries.extend(page.pop_if(|it| is_summary(it)).map(|it| it.1));
+            state.read = state.read.take().and_then(|read| read.with_page(&page));
             if is_union {
                 page.retain(|(key, _)| state.seen.insert(key.clone()));
                 let bytes = page.iter().map(|(key, _)| SEEN_KEY_BYTES + key.len());
@@ -110,6 +128,13 @@ impl Operator {
         let open = Vec::from_iter(state.cursors.drain(..count).filter(|it| !it.is_done()));
         open.into_iter().rev().for_each(|cursor| state.cursors.push_front(cursor));
         self.is_done = state.cursors.is_empty() && state.arms == scan.path.arms.len();
+        if self.is_done
+            && let Some(read) = state.read.take()
+            && context.try_to_keep(read.bytes)
+        {
+            let replaced = context.frame.kept.last_reads.replace(&self.plan, read);
+            context.release_kept(replaced);
+        }
         Ok(())
     }
 }

@@ -37,6 +37,7 @@ impl Operator {
         let Some(chain) = &mut self.chain else {
             let work = context.frame.kept.work;
             let tested = self.inputs[0].count;
+            self.inputs[0].scan.is_probe = true;
             self.output = self.pull(context, want).await?.into();
             if !matches!(*side.plan, Plan::Scan(_)) {
                 // The input is a filter, which counts the rows that it tests.

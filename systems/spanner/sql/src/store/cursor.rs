@@ -15,7 +15,7 @@ pub type Entry = (Bytes, Bytes);
 pub const PAGE_ROWS: usize = 1024;
 
 /// A read in progress. It stays within one index.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub enum Cursor {
     Key(Bytes),
     Scan(Scan),

@@ -177,6 +177,17 @@ fn subqueries_use_an_index_in_batches_and_stop_early() {
 }
 
 #[test]
+fn consecutive_probes_of_one_index_key_share_a_read() {
+    let mut shop = Shop::open(Limits::default());
+    shop.run("create index on sale (customer)");
+    // Five rows ask for customer 2, whose sales are 1, 501, 1001 and 1501, and four for customer 3.
+    let counts = "select string_agg((select count(*) from sale s \
+        where s.customer = 2 + c.id / 6 and s.id % 2000 > 400 * c.town)::text, '' order by c.id) \
+        from customer c where id < 10";
+    shop.check(counts, "321043210", 14, 40);
+}
+
+#[test]
 fn no_hash_table_replaces_a_narrower_index_or_an_endless_source() {
     let mut shop = Shop::open(Limits::default());
     shop.run("create index on customer (town, code); analyze");
