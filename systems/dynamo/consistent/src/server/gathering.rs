@@ -50,6 +50,11 @@ pub(super) fn may_share(batch: &Batch) -> bool {
 }
 
 impl Gathering {
+    #[cfg(feature = "lab")]
+    pub fn open_calls(&self) -> usize {
+        self.open.as_ref().map_or(0, |group| group.calls.len())
+    }
+
     /// Returns whether a batch must wait until the open group is closed.
     pub fn is_closed_to(&self, batch: &Batch) -> bool {
         self.open.as_ref().is_some_and(|group| {

@@ -139,6 +139,12 @@ impl<O: Order<Command = Ordered>> Server<O> {
         self.member.machine().inner()
     }
 
+    /// Returns the number of writes that wait for the flush.
+    #[cfg(feature = "lab")]
+    pub(crate) fn gathered_calls(&self) -> usize {
+        self.gathering.open_calls()
+    }
+
     pub(super) fn leads(&self) -> bool {
         let replica = self.member.replica();
         replica.leader().1 == Some(replica.id())
