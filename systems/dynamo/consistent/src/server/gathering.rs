@@ -1,7 +1,7 @@
 //! Short writes of different clients that arrive together share one entry of the log.
 //!
-//! They are concurrent, so any order of them is linearizable. A server gathers them until its flush,
-//! so none waits for that. A shared batch has the number of its first call.
+//! They are concurrent, so any order of them is linearizable. A server gathers them until its
+//! flush, so none waits for that. A shared batch has the number of its first call.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -166,7 +166,8 @@ fn writes_that_arrive_together_run_once_each_although_their_replies_exceed_a_bat
         assert!(value.len() > 400_000 && value.ends_with(&format!("{number:x}")), "{number}");
     }
     clients.iter_mut().for_each(|client| client.send("incr count"));
-    let mut counts = Vec::from_iter(clients.iter_mut().map(|it| it.receive().parse().unwrap()));
+    let mut counts =
+        Vec::<usize>::from_iter(clients.iter_mut().map(|it| it.receive().parse().unwrap()));
     counts.sort_unstable();
-    assert_eq!(counts, Vec::<usize>::from_iter(1..=CLIENTS));
+    assert_eq!(counts, Vec::from_iter(1..=CLIENTS));
 }

@@ -62,6 +62,8 @@ pub struct Leader {
     parked: Vec<Parked>,
     /// Whether a parked request may be able to continue.
     is_stirred: bool,
+    /// The transactions that have lost their locks to a wound, until the end of the next `wake`.
+    victims: BTreeSet<TransactionId>,
     /// The commands that the node has not appended to the log yet.
     pub backlog: VecDeque<RangeCommand>,
     /// The numbers of commands that this leader has proposed and applied.
@@ -170,6 +172,7 @@ impl Leader {
             locks,
             parked: Vec::new(),
             is_stirred: false,
+            victims: BTreeSet::new(),
             backlog: VecDeque::new(),
             proposed: 0,
             applied: 0,
@@ -264,6 +267,9 @@ impl Leader {
 
     /// Examines the parked requests again if anything has changed. The oldest transaction comes
     /// first. Age gives no right against a patient one, so with those the earliest request does.
+    ///
+    /// It ends, because each further round follows the end of a request or a new victim. A victim's
+    /// request must rest: it could take its first locks again, and be wounded for ever.
     pub fn wake(&mut self, cx: &mut Context<'_>) {
         while mem::take(&mut self.is_stirred) && !self.parked.is_empty() {
             let mut waiting = mem::take(&mut self.parked);
@@ -274,12 +280,15 @@ impl Leader {
             for parked in waiting {
                 let blocker = parked.blockage.as_ref().and_then(|it| it.holders.last());
                 let is_blocked = blocker.is_some_and(|it| self.locks.owners.contains_key(it));
-                match is_blocked || self.applied < parked.after {
-                    true => self.parked.push(parked),
-                    false => self.examine(parked, cx),
+                let is_victim = parked.contender().is_some_and(|it| self.victims.contains(&it.id));
+                if is_blocked || is_victim || self.applied < parked.after {
+                    self.parked.push(parked);
+                } else {
+                    self.examine(parked, cx);
                 }
             }
         }
+        self.victims.clear();
     }
 
     /// Returns whether it needs every tick.

@@ -71,6 +71,7 @@ impl Leader {
             }
             if wounds && is_open {
                 self.locks.release(id);
+                self.victims.insert(id);
                 self.is_stirred = true;
                 cx.counts.wounds += 1;
             } else if let Some(blockage) = &mut parked.blockage {

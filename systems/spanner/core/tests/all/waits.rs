@@ -1,9 +1,9 @@
 //! Stories of waits that no wound ends, and of the nodes that know nothing about them.
 
 use spanner::{Message, Mutant};
-use spanner_keys::{PATIENT, Refusal, Request, Response, Transaction, View};
+use spanner_keys::{PATIENT, Read, Refusal, Request, Response, Transaction, View};
 
-use crate::cluster::{commit, exclusive, get, put, shared, value};
+use crate::cluster::{bytes, commit, exclusive, forwards, get, put, shared, span, value};
 use crate::commits::{catches, two_ranges};
 
 #[test]
@@ -51,6 +51,31 @@ fn an_older_transaction_does_not_overtake_a_patient_one() {
         assert_eq!(value(cluster.finish(first)).as_deref(), Some("0"));
         assert_eq!(cluster.poll(&mut second), None);
     }
+}
+
+#[test]
+fn a_wound_ends_although_its_victim_and_the_older_one_both_wait_behind_a_patient_transaction() {
+    let read = |transaction, reads| {
+        let Request::Read { view, known, .. } = get(exclusive(transaction), "") else { panic!() };
+        Request::Read { view, known, reads }
+    };
+    let mut cluster = two_ranges(None);
+    let [holder, old, young, last] = [(); 4].map(|()| cluster.begin());
+    let patient = Transaction { number: last.number | PATIENT, ..last };
+    cluster.get(0, exclusive(holder), "c");
+    let first = cluster.submit(1, read(patient, vec![Read::Scan(forwards(span("b", "d")))]));
+    cluster.run_for(100);
+    // The young one gets its first key again whenever its request is examined.
+    let keys = ["a", "b"].map(|key| Read::Get(bytes(key)));
+    let victim = cluster.submit(2, read(young, keys.into()));
+    cluster.run_for(200);
+    let second = cluster.submit(0, read(old, vec![Read::Scan(forwards(span("a", "c")))]));
+    cluster.run_for(1000);
+    assert!(cluster.finish(victim).is_err());
+    assert_eq!(cluster.call(0, Request::Abort(holder.number)), Ok(Response::Done));
+    assert!(cluster.finish(first).is_ok());
+    assert_eq!(cluster.call(1, Request::Abort(patient.number)), Ok(Response::Done));
+    assert!(cluster.finish(second).is_ok());
 }
 
 #[test]
