@@ -126,6 +126,17 @@ impl Binder<'_> {
             ("to_json" | "to_jsonb", [Typed { ty: Type::Unknown, .. }]) => {
                 fail!(TYPE_MISMATCH, "could not determine polymorphic type of an unknown input")
             }
+            // The name of a field can be written as a call, unless a function takes the record.
+            (_, [only]) if only.ty.is_record() && choose(name, &[only.ty]).is_err() => {
+                let fields = self.declared_fields(only, only.expr.clone()).unwrap_or_default();
+                if let Some(field) = fields.into_iter().find(|it| it.name == name)
+                    && self.literals.is_none()
+                    && !self.is_verbatim
+                {
+                    self.derivation = field.collation;
+                    return Ok(field.value);
+                }
+            }
             (_, [only]) if overloads(name).is_empty() && !only.ty.is_record() => {
                 if let Some(ty) = Type::from_name(name) {
                     return self.cast(only.clone(), (ty, -1));

@@ -19,6 +19,8 @@ pub struct Change {
     pub source: Arc<Plan>,
     pub action: Action,
     pub returning: Vec<Expr>,
+    /// The views whose conditions each new row must pass, with those.
+    pub view_checks: Vec<(String, Vec<Expr>)>,
     /// Whether ON CONFLICT or RETURNING of an INSERT calls `currval` or `lastval`.
     pub has_late_currval: bool,
     /// The changes in its WITH.
@@ -118,6 +120,7 @@ impl Binder<'_> {
             rules: rules.into(),
             family,
             source: source.into(),
+            view_checks: if let Action::Delete = action { Vec::new() } else { to.checks() },
             action,
             returning: fields.iter().map(|it| it.value.expr.clone()).collect(),
             has_late_currval,

@@ -11,7 +11,7 @@ use spanner_values::{Error, Expr, Result, code, error, fail};
 
 use super::from::query_of;
 use super::{Binder, Field};
-use crate::catalog::{Relation, Table, View, privilege};
+use crate::catalog::{CheckOption, Relation, Table, View, privilege};
 use crate::plan::{Plan, RowLock, Tree};
 
 pub struct Destination {
@@ -19,8 +19,18 @@ pub struct Destination {
     pub is_only: bool,
     /// The conditions of the views.
     pub terms: Vec<Expr>,
+    /// The same for each view, from the innermost.
+    conditions: Vec<ViewCondition>,
     /// The outermost view, with its fields.
     view: Option<(Arc<View>, Vec<Field>)>,
+}
+
+/// The WHERE of one view.
+struct ViewCondition {
+    view: String,
+    terms: Vec<Expr>,
+    /// Whether a CHECK OPTION applies it to new rows.
+    is_checked: bool,
 }
 
 impl Binder<'_> {
@@ -32,7 +42,13 @@ impl Binder<'_> {
             let table = names.find_table(name)?.clone();
             needed.iter().try_for_each(|it| self.check_right(relation, *it))?;
             table.check_writable()?;
-            return Ok(Destination { table, is_only: name.is_only, terms: Vec::new(), view: None });
+            return Ok(Destination {
+                table,
+                is_only: name.is_only,
+                terms: Vec::new(),
+                conditions: Vec::new(),
+                view: None,
+            });
         };
         needed.iter().try_for_each(|it| self.check_right(relation, *it))?;
         self.note_use(relation);
@@ -106,7 +122,13 @@ impl Binder<'_> {
                 for field in &mut fields {
                     field.value = binder.settle(field.value.clone())?;
                 }
-                inner.terms.extend(binder.filter(select.filter.as_ref(), "WHERE")?);
+                let terms = binder.filter(select.filter.as_ref(), "WHERE")?;
+                inner.terms.extend(terms.iter().cloned());
+                if view.check_option == Some(CheckOption::Cascaded) {
+                    inner.conditions.iter_mut().for_each(|it| it.is_checked = true);
+                }
+                let is_checked = view.check_option.is_some();
+                inner.conditions.push(ViewCondition { view: view.name.clone(), terms, is_checked });
                 Ok((inner, fields))
             })
         });
@@ -128,6 +150,12 @@ impl Binder<'_> {
 impl Destination {
     pub fn name(&self) -> &str {
         self.view.as_ref().map_or(&self.table.name, |(view, _)| &view.name)
+    }
+
+    /// Returns the views whose conditions a new row must pass, with those.
+    pub fn checks(&self) -> Vec<(String, Vec<Expr>)> {
+        let checked = self.conditions.iter().filter(|it| it.is_checked);
+        checked.map(|it| (it.view.clone(), it.terms.clone())).collect()
     }
 
     pub fn is_view(&self) -> bool {

@@ -75,7 +75,10 @@ impl Binder<'_> {
             ast::Expr::Row(items) => self.row_items(items)?,
             _ => {
                 let typed = self.operand(inner)?;
-                if typed.ty == ty || typed.ty == Type::Unknown {
+                if typed.declared == row_type {
+                    // It stays NULL where an outer join has found no row.
+                    return Ok(typed);
+                } else if typed.ty == ty || typed.ty == Type::Unknown {
                     return Ok(Typed::new(self.convert(typed, ty)?, ty).declared_as(row_type));
                 } else if !matches!(typed.expr, Expr::Record(..)) {
                     return Err(Error::unsupported("this cast to the type of a table"));

@@ -240,6 +240,28 @@ pub struct View {
     pub uses: Vec<(u32, usize)>,
     #[serde(skip_serializing_if = "is_default")]
     pub properties: Properties,
+    #[serde(skip_serializing_if = "is_default")]
+    pub check_option: Option<CheckOption>,
+}
+
+/// The conditions that a row must pass when it is written through a view.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum CheckOption {
+    /// Those of the view itself.
+    Local,
+    /// Those of the views below it too.
+    Cascaded,
+}
+
+impl CheckOption {
+    pub const ALL: [CheckOption; 2] = [CheckOption::Local, CheckOption::Cascaded];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            CheckOption::Local => "local",
+            CheckOption::Cascaded => "cascaded",
+        }
+    }
 }
 
 impl Relation {

@@ -145,6 +145,9 @@ impl Context {
             (Relation::Sequence(sequence), Alteration::SetSequence(options)) => {
                 self.alter_sequence(sequence, options).await
             }
+            (Relation::View(view), Alteration::SetParameters(options)) => {
+                self.set_view_options(view.clone(), options).await
+            }
             _ => Err(Error::unsupported("this form of ALTER")),
         }
     }

@@ -139,7 +139,10 @@ impl Context {
                 self.create_index(table, *is_optional, index).await?
             }
             Definition::CreateView { name, replaces, columns, text } => {
-                self.create_view(name, *replaces, columns, text)?
+                self.create_view(name, *replaces, columns, text)?;
+            }
+            Definition::CreateViewWith(view, options) => {
+                self.create_view_with(view, options).await?
             }
             Definition::Alter { kind, name, is_optional, alterations } if is_relation(*kind) => {
                 self.alter_relation(*kind, name, *is_optional, alterations).await?
@@ -423,7 +426,7 @@ fn subjects(definition: &Definition) -> &[Name] {
         Definition::Drop { names, .. } | Definition::Truncate { names, .. } => names,
         Definition::CreateTableFrom(table) => std::slice::from_ref(&table.name),
         Definition::CreateMaterializedView(view) => std::slice::from_ref(&view.name),
-        Definition::Alone(inner) => subjects(inner),
+        Definition::Alone(inner) | Definition::CreateViewWith(inner, _) => subjects(inner),
         Definition::Grant(grant) => &grant.names,
         _ => &[],
     }

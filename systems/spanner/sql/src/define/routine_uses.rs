@@ -68,7 +68,9 @@ impl Context {
             Definition::Routine(it) => matches!(**it, RoutineDefinition::Alter(..)),
             _ => matches!(
                 definition,
-                Definition::Alter { .. } | Definition::CreateView { replaces: true, .. }
+                Definition::Alter { .. }
+                    | Definition::CreateView { replaces: true, .. }
+                    | Definition::CreateViewWith(..)
             ),
         };
         (alters && self.transaction.snapshot.catalog.has_routines())

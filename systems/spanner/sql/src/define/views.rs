@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
-use spanner_syntax::ast::{Name, Statement};
+use spanner_syntax::ast::{Definition, Name, Statement, StorageParameters};
 use spanner_values::{Error, Result, code, fail};
 
 use super::create::columns_of;
 use super::places::Place;
 use crate::bind::{Literals, StoredText};
-use crate::catalog::{Column, Derivation, Namespace, Relation, SUPERUSER, Table, View};
+use crate::catalog::{
+    CheckOption, Column, Derivation, Namespace, Relation, SUPERUSER, Table, View,
+};
 use crate::run::Context;
 
 impl Context {
@@ -18,7 +20,7 @@ impl Context {
         replaces: bool,
         aliases: &[String],
         text: &str,
-    ) -> Result<()> {
+    ) -> Result<Arc<View>> {
         let mut view = self.bind_view(aliases, text)?;
         let place = Place { schema: self.view_schema(name, &view)?, name: name.name.clone() };
         view.name.clone_from(&name.name);
@@ -34,7 +36,56 @@ impl Context {
                 view.properties = self.new_properties(place.schema);
             }
         }
-        self.put(Relation::View(view.into()));
+        let view = Arc::new(view);
+        self.put(Relation::View(view.clone()));
+        Ok(view)
+    }
+
+    pub(super) async fn create_view_with(
+        &mut self,
+        view: &Definition,
+        options: &StorageParameters,
+    ) -> Result<()> {
+        let Definition::CreateView { name, replaces, columns, text } = view else {
+            fail!(INTERNAL, "only a view has these options")
+        };
+        let view = self.create_view(name, *replaces, columns, text)?;
+        self.set_view_options(view, options).await
+    }
+
+    /// Sets the options of a view, and resets those without a value.
+    pub(super) async fn set_view_options(
+        &mut self,
+        mut view: Arc<View>,
+        options: &StorageParameters,
+    ) -> Result<()> {
+        for (name, value) in options {
+            if name != "check_option" {
+                return Err(Error::unsupported(format!("the option {name} of a view")));
+            }
+            let is_meant = |it: &CheckOption| {
+                value.as_ref().is_some_and(|word| word.eq_ignore_ascii_case(it.name()))
+            };
+            let found = CheckOption::ALL.into_iter().find(is_meant);
+            if found.is_none() && value.is_some() {
+                fail!(INVALID_PARAMETER, "check_option must be local or cascaded");
+            }
+            Arc::make_mut(&mut view).check_option = found;
+        }
+        if view.check_option.is_some() {
+            let columns = self.bind(|binder| {
+                binder.role = SUPERUSER;
+                binder.checks_views = false;
+                Ok(binder.updatable_columns(&view))
+            })?;
+            if !columns.is_some_and(|it| it.contains(&true)) {
+                fail!(UNSUPPORTED, "WITH CHECK OPTION needs a view whose rows can be changed");
+            } else if !self.transaction.has_downgrade().await? {
+                fail!(PREREQUISITE, "CHECK OPTION cannot be used until all nodes are upgraded");
+            }
+        }
+        self.fence_under(&view)?;
+        self.put(Relation::View(view));
         Ok(())
     }
 

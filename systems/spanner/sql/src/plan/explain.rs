@@ -170,6 +170,11 @@ impl<'a> Explanation<'a> {
                 }
             }
         }
+        if self.options.is_verbose {
+            let names = scan.table.quoted_columns().into_iter().zip(&scan.used);
+            let read = Vec::from_iter(names.filter(|it| *it.1).map(|it| it.0));
+            node.details.push(("Columns", read.join(", ")));
+        }
         let columns =
             [vec![String::new(); scan.columns.start], scan.table.quoted_columns()].concat();
         let deparser = Deparser { environment: self.environment, columns: &columns };

@@ -71,7 +71,7 @@ impl Context {
                 fail!(UNSUPPORTED, "ON CONFLICT DO UPDATE cannot move a row to another partition");
             };
             claims.taken.extend(self.claims(writer, place, conflict, new)?);
-            self.add_returned((writer, &change.returning), &[], &mut returned).await?;
+            self.add_returned((writer, change), &[], &mut returned).await?;
         }
         Ok(returned)
     }

@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 
 use bytes::Bytes;
-use spanner_values::{Error, Expr, Result, Row, Value};
+use spanner_values::{Error, Expr, Result, Row, Value, fail};
 
 use super::conflict::Claims;
 use super::writer::Writer;
@@ -98,13 +98,20 @@ impl Context {
         self.frame.budget.take_row(&new).map(|()| new)
     }
 
-    /// Computes RETURNING for the last change of a writer. `rest` follows the row and its key.
+    /// Checks the last change of a writer against its views, and computes RETURNING. `rest` follows
+    /// the row and its key.
     pub(super) async fn add_returned(
         &mut self,
-        (writer, exprs): (&Writer, &[Expr]),
+        (writer, change): (&Writer, &Change),
         rest: &[Value],
         returned: &mut Vec<Row>,
     ) -> Result<()> {
+        for (view, terms) in &change.view_checks {
+            if !Box::pin(self.passes(terms, &writer.last_row().1)).await? {
+                fail!(CHECK_OPTION, "new row violates check option for view \"{view}\"");
+            }
+        }
+        let exprs = &change.returning;
         if !exprs.is_empty() {
             let (table, row) = writer.last_row();
             // Of a key, only its start can be read, as `tableoid`.
@@ -128,7 +135,7 @@ impl Context {
             for (left, values) in (1..=batch.len()).rev().zip(batch) {
                 let row = self.new_row(exprs, &values, left).await?;
                 if self.insert_row(writer, row).await? {
-                    self.add_returned((writer, &change.returning), &[], &mut returned).await?;
+                    self.add_returned((writer, change), &[], &mut returned).await?;
                 }
             }
         }
@@ -177,7 +184,7 @@ impl Context {
                     && self.change_row(writer, &change.action, key, &row).await?
                 {
                     let rest = &row[width + 1..];
-                    self.add_returned((writer, &change.returning), rest, &mut returned).await?;
+                    self.add_returned((writer, change), rest, &mut returned).await?;
                 }
                 self.tick(1).await?;
             }

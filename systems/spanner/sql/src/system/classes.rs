@@ -8,7 +8,7 @@ use spanner_values::{Expr, Type};
 use super::Names;
 use super::layout::TABLES;
 use crate::bind::{Binder, neutral_environment};
-use crate::catalog::{Column, Index, Key, Properties, Relation, Table, row_type_oid};
+use crate::catalog::{CheckOption, Column, Index, Key, Properties, Relation, Table, row_type_oid};
 
 /// The first OID of the things that the catalog gives none: defaults, and labels of enums. They are
 /// numbered in order, so a change of the schema can renumber them.
@@ -97,6 +97,10 @@ pub fn of_system<'a>() -> impl Iterator<Item = Class<'a>> {
 impl Class<'_> {
     pub fn table(&self) -> Option<&Table> {
         if let Some(Relation::Table(table)) = self.relation { Some(table) } else { None }
+    }
+
+    pub fn check_option(&self) -> Option<CheckOption> {
+        if let Some(Relation::View(view)) = self.relation { view.check_option } else { None }
     }
 
     /// Returns the OID of the table or the index of which it is a partition.

@@ -167,6 +167,15 @@ fn identify(names: &Names, class: u32, oid: u32, number: i64) -> Result<Value> {
             return Err(Error::unsupported("pg_identify_object of a routine"));
         }
         (class::TYPE, Some(_)) => row!["type", schema, name, whole(oid)],
+        (class::TYPE, None) if let Some(holder) = catalog.relation_of_type(oid) => {
+            let (own, relation) = holder.identity();
+            let schema = quote_name(catalog.object_name(holder.properties().schema));
+            if oid.is_multiple_of(2) {
+                row!["type", schema, quote_name(own), whole(relation)]
+            } else {
+                row!["type", schema, quote_name(&format!("_{own}")), whole(relation) + "[]"]
+            }
+        }
         (_, Some(it)) if class_of(it) == class => {
             row![it.noun(), Value::Null, quote_name(&it.name), quote_name(&it.name)]
         }

@@ -7,7 +7,13 @@ use spanner_values::{Row, Value};
 use super::layout::class;
 use super::privileges::acl;
 use super::{Names, constraints, triggers};
-use crate::catalog::{ALL_DATABASES, Class, EXTENSIONS, Kind, Object, Relation, Role, Setting};
+use crate::catalog::{
+    ALL_DATABASES, Class, EXTENSIONS, Kind, Object, PG_CATALOG, Relation, Role, SUPERUSER, Setting,
+};
+
+/// The extension that every database has, with its version and its description.
+const PLPGSQL: (&str, &str, &str) = ("plpgsql", "1.0", "PL/pgSQL procedural language");
+const PLPGSQL_OID: u32 = 13_559;
 
 pub fn schemas(names: &Names) -> Vec<Row> {
     let schemas = names.objects().filter(|it| matches!(it.kind, Kind::Schema { .. }));
@@ -21,16 +27,21 @@ pub fn databases(names: &Names) -> Vec<Row> {
 pub fn extensions(names: &Names) -> Vec<Row> {
     let rows = names.objects().filter_map(|it| {
         let Kind::Extension { version, .. } = &it.kind else { return None };
-        Some(row![it.oid, &it.name, it.properties.owner, it.properties.schema, version])
+        Some(row![it.oid, &it.name, it.properties.owner, it.properties.schema, true, version])
     });
-    rows.collect()
+    let (name, version, _) = PLPGSQL;
+    [row![PLPGSQL_OID, name, SUPERUSER, PG_CATALOG, false, version]]
+        .into_iter()
+        .chain(rows)
+        .collect()
 }
 
 pub fn available_extensions(names: &Names) -> Vec<Row> {
     let describe = |(name, version, comment)| {
         row![name, version, names.extension(name).map(|_| version), comment]
     };
-    EXTENSIONS.map(describe).into()
+    let (name, version, comment) = PLPGSQL;
+    [row![name, version, version, comment]].into_iter().chain(EXTENSIONS.map(describe)).collect()
 }
 
 pub fn roles(names: &Names) -> Vec<Row> {
@@ -91,7 +102,7 @@ pub fn stored_settings(names: &Names) -> Vec<Row> {
 }
 
 pub fn descriptions(names: &Names) -> Vec<Row> {
-    let mut rows = Vec::new();
+    let mut rows = vec![row![PLPGSQL_OID, class::EXTENSION, 0, PLPGSQL.2]];
     let mut add = |oid: u32, class: u32, number: usize, comment: Option<&String>| {
         rows.extend(comment.map(|text| row![oid, class, number, text]));
     };

@@ -33,7 +33,8 @@ pub fn classes(names: &Names) -> Vec<Row> {
             Some((_, index)) => index.keys.len() + index.included.len(),
             None => class.columns(names).len(),
         };
-        let options = Vec::from_iter(options.iter().map(Value::from));
+        let mut options = Vec::from_iter(options.iter().map(Value::from));
+        options.extend(class.check_option().map(|it| format!("check_option={}", it.name()).into()));
         row![
             class.oid,
             class.name,

@@ -83,7 +83,9 @@ pub fn views(names: &Names) -> Vec<Row> {
         let text =
             if is_owned(names, it.properties) { view_definition(names, it.oid) } else { None };
         let is_updatable = word(updatable_columns(names, &it).contains(&true));
-        [path(names, it.properties, it.name), row![text, is_updatable, is_updatable]].concat()
+        let check = it.check_option().map_or("none", |it| it.name()).to_uppercase();
+        [path(names, it.properties, it.name), row![text, check, is_updatable, is_updatable]]
+            .concat()
     };
     views.map(describe).collect()
 }

@@ -178,11 +178,19 @@ impl Parser<'_> {
     fn create_view(&mut self, replaces: bool, persistence: Persistence) -> Result<Definition> {
         let name = self.new_name(persistence)?;
         let columns = self.columns()?;
+        let mut options = self.after("with", Self::storage_parameters)?.unwrap_or_default();
         self.expect("as")?;
         let start = self.tokens[self.next].1.start;
         self.query()?;
         let text = self.text[start..self.last_bytes().end].into();
-        Ok(Definition::CreateView { name, replaces, columns, text })
+        let check = self.choose(&[
+            ("with check option", "cascaded"),
+            ("with cascaded check option", "cascaded"),
+            ("with local check option", "local"),
+        ]);
+        options.extend(check.map(|it| ("check_option".into(), Some(it.into()))));
+        let view = Definition::CreateView { name, replaces, columns, text };
+        Ok(if options.is_empty() { view } else { Definition::CreateViewWith(view.into(), options) })
     }
 
     fn create_table(&mut self, persistence: Persistence) -> Result<Definition> {

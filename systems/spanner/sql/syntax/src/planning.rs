@@ -48,7 +48,8 @@ impl Parser<'_> {
                         "unrecognized value for EXPLAIN option \"format\": \"{other}\""
                     )
                 }
-                ("costs" | "verbose" | "buffers" | "wal" | "settings", _) => {
+                ("verbose", _) => options.is_verbose = is_on(&name, value)?,
+                ("costs" | "buffers" | "wal" | "settings", _) => {
                     if is_on(&name, value)? {
                         return Err(self.refuse(&format!("the option {name} of EXPLAIN")));
                     }
@@ -64,7 +65,7 @@ impl Parser<'_> {
             return Err(self.refuse("the option summary of EXPLAIN without analyze"));
         }
         let mut statement = self.plannable()?;
-        if options.analyzes || options.is_json || options.markup.is_some() {
+        if options.analyzes || options.is_verbose || options.is_json || options.markup.is_some() {
             statement = Statement::Explained(options, statement.into());
         }
         Ok(Statement::Explain(statement.into()))

@@ -15,6 +15,7 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../edges.txt"),
     include_str!("../documents.txt"),
     include_str!("../functions.txt"),
+    include_str!("../check_options.txt"),
     include_str!("../corners.txt"),
     include_str!("../rejections.txt"),
     include_str!("../sessions.txt"),
@@ -105,6 +106,16 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
 }
 
 #[test]
+fn a_verbose_plan_names_the_columns_that_a_scan_reads() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (a int, b int, c int)");
+    assert_eq!(
+        run(&mut session, "explain verbose select c, a from t"),
+        "Seq Scan on t\n  Columns: a, c"
+    );
+}
+
+#[test]
 fn the_user_learns_that_an_index_has_no_entries() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (a int[], r int4range, n int)");
@@ -135,6 +146,7 @@ fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
         ("select count(*) from pg_indexes where indexdef ~ 'COLLATE'", "0"),
         ("alter table t add c text collate \"en_US\"", "ERROR:  55000"),
         ("create type pair as (a int)", "ERROR:  55000"),
+        ("create view w as table t with check option", "ERROR:  55000"),
     ] {
         assert_eq!(run(&mut session, text), answer, "{text}");
     }

@@ -71,6 +71,8 @@ pub enum Definition {
     /// CREATE TABLE AS with further clauses.
     CreateTableFrom(Box<TableFromQuery>),
     CreateMaterializedView(Box<MaterializedView>),
+    /// [`Self::CreateView`] with options, among which WITH CHECK OPTION is `check_option`.
+    CreateViewWith(Box<Definition>, StorageParameters),
     /// REFRESH MATERIALIZED VIEW.
     Refresh {
         name: Name,

@@ -269,6 +269,7 @@ pub struct ExplainOptions {
     pub has_timing: bool,
     pub has_summary: bool,
     pub is_json: bool,
+    pub is_verbose: bool,
     /// Its format, if that is neither text nor JSON.
     pub markup: Option<Markup>,
 }
