@@ -143,7 +143,7 @@ pub(super) fn declared_array(element: Option<u32>) -> Option<u32> {
     element.map(|oid| oid | 1)
 }
 
-/// Returns the declared type of the result of a built-in function, which only a polymorphic one has.
+/// Returns the declared type of the result of a built-in function, if that is polymorphic.
 pub(super) fn declared_result(function: &Function, arguments: &[Typed]) -> Option<u32> {
     // PostgreSQL has these for each type, and polymorphic only for arrays.
     let is_per_type = matches!(function.name, "min" | "max");

@@ -73,7 +73,7 @@ impl Binder<'_> {
         if !self.subqueries.is_empty() {
             fail!(UNSUPPORTED, "cannot use subquery in CALL argument");
         }
-        let fields = fields_of(&Typed::new(Expr::Column(0), typed.ty));
+        let fields = self.declared_fields(&typed, Expr::Column(0));
         let result = Plan::Values(vec![vec![typed.expr]]);
         let plan = match &fields {
             Some(fields) => result.project(fields.iter().map(|it| it.value.expr.clone()).collect()),

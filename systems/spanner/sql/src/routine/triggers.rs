@@ -17,7 +17,7 @@ use crate::bind::{Rules, Typed};
 use crate::catalog::{Object, Relation, RowType, Table, Trigger};
 use crate::run::{Context, RowChange};
 
-/// The start of the names of PostgreSQL's triggers for foreign keys. All fire in the order of names.
+/// The prefix of PostgreSQL's triggers for foreign keys. Triggers fire in the order of their names.
 const KEY_TRIGGERS: &str = "RI_ConstraintTrigger_";
 
 /// The operation of a statement on a table.

@@ -75,7 +75,7 @@ impl Advisory {
         names.iter().filter_map(|name| self.weaken(name)).collect()
     }
 
-    /// Lets other sessions share the locks whose exclusive holds have ended. Its caller may drop it.
+    /// Lets others share the locks whose exclusive holds have ended. Its caller may drop it.
     pub async fn downgrade(&mut self) {
         while let Some(name) = self.downgrades.first() {
             if let Some(held) = self.held.get(name)
