@@ -93,22 +93,7 @@ impl Binder<'_> {
                 let (choices, common) = self.unify(arguments, "COALESCE")?;
                 return Ok(Typed { expr: without_sets(Expr::Coalesce(choices))?, ..common });
             }
-            ("nullif", [left, right]) => {
-                let ty = super::types::comparison_type(left.ty, "=", right.ty)?;
-                let stays = left.declared.is_some() && ty.is_record()
-                    || left.ty.is_integer() && ty.is_integer()
-                    || left.ty == Type::Float4
-                    || left.ty.category().0 == 'D';
-                if !stays {
-                    *left = self.cast(left.clone(), (ty, -1))?;
-                }
-                let copy = self.repeat(left)?;
-                let test = self.compare(Comparison::Equal, copy, right.clone())?;
-                let parts =
-                    vec![test, Expr::Constant(Default::default(), left.ty), left.expr.clone()];
-                let declared = if left.ty.is_record() { left.declared } else { None };
-                return Ok(Typed::new(Expr::Case(parts), left.ty).declared_as(declared));
-            }
+            ("nullif", [left, right]) => return self.null_if(left.clone(), right.clone()),
             ("pg_typeof", [only]) => {
                 return Ok(Typed::constant(only.type_oid(), Type::Regtype));
             }
@@ -145,6 +130,23 @@ impl Binder<'_> {
             _ => {}
         }
         self.apply(name, arguments)
+    }
+
+    fn null_if(&mut self, mut left: Typed, right: Typed) -> Result<Typed> {
+        let ty = super::types::comparison_type(left.ty, "=", right.ty)?;
+        // A row keeps its type, but a domain does not.
+        let declared = if ty.is_record() { left.declared } else { None };
+        let stays = declared.is_some()
+            || left.ty.is_integer() && ty.is_integer()
+            || left.ty == Type::Float4
+            || left.ty.category().0 == 'D';
+        if !stays {
+            left = self.cast(left, (ty, -1))?;
+        }
+        let copy = self.repeat(&left)?;
+        let test = self.compare(Comparison::Equal, copy, right)?;
+        let parts = vec![test, Expr::Constant(Default::default(), left.ty), left.expr];
+        Ok(Typed::new(Expr::Case(parts), left.ty).declared_as(declared))
     }
 
     /// Binds `unnest` of several arrays in FROM. NULLs fill up the shorter ones.
