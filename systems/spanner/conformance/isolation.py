@@ -314,6 +314,13 @@ STORIES = [
         b SELECT k FROM jobs WHERE k = 9 FOR UPDATE NOWAIT
         a UPDATE t SET v = 0 WHERE k = 1
         a COMMIT"""),
+    (WEAK, """a BEGIN
+        a DO $$ DECLARE r record; BEGIN FOR r IN SELECT FROM t WHERE k = 1 FOR UPDATE LOOP \
+            BEGIN PERFORM FROM t WHERE k = 2 FOR UPDATE; RAISE 'undo'; \
+            EXCEPTION WHEN OTHERS THEN NULL; END; END LOOP; END $$
+        b SELECT k FROM t WHERE k = 1 FOR SHARE NOWAIT
+        b SELECT k FROM t WHERE k = 2 FOR SHARE NOWAIT
+        a COMMIT"""),
 ]  # fmt: skip
 
 
