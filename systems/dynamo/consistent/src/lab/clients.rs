@@ -168,7 +168,6 @@ impl Run {
                 let call = pipeline(MIXTURE, &mut self.vocabulary(count, random));
                 self.call(now, node, count, Task::Consume, call);
             }
-            Step::Begin if random.chance(1, 12) => self.send_burst(now, node, count, random),
             Step::Begin => {
                 let (request, task) = draw(&mut self.vocabulary(count, random));
                 self.perform(now, up, count, Step::Send(request, task));
@@ -182,17 +181,6 @@ impl Run {
                 self.call(now, node, count, Task::Wait(key, position), call);
             }
             Step::Wait { .. } => {}
-        }
-    }
-
-    /// Sends the batches of several clients to one node, where they can share an entry.
-    fn send_burst(&mut self, now: u64, node: NodeId, count: u64, random: &mut Random) {
-        for forms in [WRITES, &["lpop L", "del K"], &["rename S S", "lmove L L left right"]] {
-            let lines = vec![self.vocabulary(count, random).draw(forms)];
-            let database = u8::from(random.chance(1, 8));
-            let request = Request { database, lines, ..Request::default() };
-            let batch = self.history.call(self.last_id + 1, request);
-            self.call(now, node, count, Task::Single, Call::Execute(batch));
         }
     }
 
@@ -365,8 +353,8 @@ fn draw(words: &mut Vocabulary<'_>) -> (Request, Task) {
             (single(format!("watch {name}")), Task::Watch((database, name)))
         }
         9..12 => {
-            let key = (database, words.draw(&["L"]));
-            (pop_request(&key), Task::Pop(key))
+            let name = words.draw(&["L"]);
+            (single(format!("lpop {name}")), Task::Pop((database, name)))
         }
         12..22 => (several(database, &[READS], words), Task::Single),
         22..26 => (single(format!("publish {CHANNEL} {}", words.draw(&["V"]))), Task::Single),
@@ -410,13 +398,8 @@ fn continue_task(
 }
 
 fn pop(key: Key) -> Step {
-    Step::Send(pop_request(&key), Task::Pop(key))
-}
-
-/// Returns an attempt of a blocking pop. As a transaction, it shares no entry, like `BLPOP`.
-fn pop_request((database, name): &Key) -> Request {
-    let lines = vec![format!("lpop {name}")];
-    Request { database: *database, lines, is_transaction: true, watches: Vec::new() }
+    let lines = vec![format!("lpop {}", key.1)];
+    Step::Send(Request { database: key.0, lines, ..Request::default() }, Task::Pop(key))
 }
 
 /// Returns the call with one command of each form, outside the databases of the model.

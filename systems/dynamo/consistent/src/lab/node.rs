@@ -22,9 +22,6 @@ use crate::{
 /// The served process.
 pub(super) type Inner = Server<Raft<Ordered>>;
 
-/// The longest time for which a node puts off its flush.
-const MAX_BUSY_TIME: Duration = Duration::from_millis(10);
-
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
 named! {
@@ -64,8 +61,6 @@ pub struct Node {
     reads: BTreeMap<u64, Batch>,
     /// The result of the last rehearsal, for [`Mutant::StaleRehearsal`].
     last_rehearsal: Option<Command>,
-    /// Whether it puts off its flush, so that further writes can join a gathered one.
-    is_busy: bool,
 }
 
 /// A timer of a simulated node.
@@ -74,8 +69,6 @@ pub enum Timer {
     Server(<Inner as Process>::Timer),
     /// A thread has finished the oldest work.
     Work,
-    /// The node flushes again.
-    Idle,
 }
 
 impl Process for Node {
@@ -112,10 +105,6 @@ impl Process for Node {
             return out.indicate(Output::Reply { id: *id, reply });
         }
         self.with_server(out, |server, out| server.request(input, out));
-        if self.has_threads() && !self.is_busy && self.server.gathered_calls() > 0 {
-            self.is_busy = true;
-            out.set(Timer::Idle, Duration::ZERO..MAX_BUSY_TIME);
-        }
     }
 
     fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
@@ -138,14 +127,10 @@ impl Process for Node {
             Timer::Server(timer) if self.has_threads() && Inner::is_work_timer(&timer) => {}
             Timer::Server(timer) => self.with_server(out, |server, out| server.timer(timer, out)),
             Timer::Work => self.finish_work(out),
-            Timer::Idle => self.is_busy = false,
         }
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
-        if self.is_busy {
-            return;
-        }
         self.now = millis(out);
         if self.mutant == Some(Mutant::StaleRehearsal) {
             self.repeat_rehearsal(out);
@@ -177,7 +162,6 @@ impl Node {
             mutant,
             reads: BTreeMap::new(),
             last_rehearsal: None,
-            is_busy: false,
         }
     }
 
@@ -288,7 +272,6 @@ impl Display for Timer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Timer::Server(timer) => write!(f, "{timer}"),
-            Timer::Idle => f.write_str("idle"),
             Timer::Work => f.write_str("work"),
         }
     }

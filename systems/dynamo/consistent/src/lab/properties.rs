@@ -30,7 +30,6 @@ impl Protocol for Node {
             name: "a node starts with entries in its queue",
             seen: |event, node| *event == Event::Start && node.server.store().needs_rehearsal(),
         },
-        Mark { name: "writes share an entry", seen: |_, node| node.server.gathered_calls() > 1 },
         Mark {
             name: "a key is evicted",
             seen: |_, node| node.server.store().keyspace().clock.evicted > 0,

@@ -2,7 +2,6 @@
 
 mod audience;
 mod cache;
-mod gathering;
 mod interface;
 mod process;
 mod publishing;

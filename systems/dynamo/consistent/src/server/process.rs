@@ -13,10 +13,9 @@ use replica::{Machine, Message, Operation, ReplicatedCommand, ReplicatedQuery, R
 use served::{Input, Output};
 
 use super::audience::Audience;
-use super::gathering::{Share, may_share};
 use super::interface::{Call, ReplicaOperation, Response, Timer};
 use super::state::{Member, Ordered, Purpose, RehearsalPhase, Server};
-use crate::batch::{Batch, Outcome};
+use crate::batch::Batch;
 use crate::keyspace::{Event, Name, is_read};
 use crate::machine::{Answer, Change, Command, Entry, Query, Rehearsal, Stamp};
 
@@ -61,15 +60,9 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
     }
 
     fn request(&mut self, input: Input<Call>, out: &mut Out<Self>) {
-        if !matches!(input, Input::Call { .. }) {
-            self.propose_gathered(out);
-        }
         let input = match input {
             Input::Call { id, call } => return self.take_call(id, call, out),
-            Input::Forget { before } => {
-                report_unknown(self.gathering.forget(before), out);
-                Input::Forget { before: self.forget(before) }
-            }
+            Input::Forget { before } => Input::Forget { before: self.forget(before) },
             Input::Connection(news) => Input::Connection(news),
             Input::Transfer(member) => Input::Transfer(member),
             Input::Stop => Input::Stop,
@@ -112,7 +105,6 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
-        self.propose_gathered(out);
         self.announce(out);
         self.evict(ROUNDS_OF_FLUSH.saturating_sub(self.evictions.rounds_in_flight()), out);
         self.with_member(out, Member::flush);
@@ -149,15 +141,9 @@ impl<O: Order<Command = Ordered>> Server<O> {
                     out,
                 );
             }
-            Call::Execute(batch) if may_share(&batch) => {
-                if self.gathering.is_closed_to(&batch) {
-                    self.propose_gathered(out);
-                }
-                self.gathering.add(id, batch);
-            }
             Call::Execute(batch) => {
-                self.propose_gathered(out);
-                self.propose_batch(id, batch, out);
+                self.evict(batch.bytes().div_ceil(BYTES_PER_ROUND), out);
+                self.propose(Purpose::Batch(id), Change::Batch(batch), out);
             }
             Call::Wait { database, name, since } => self.wait(id, database, name, since, out),
             Call::Subscribe(counts) => self.audience.change(id, counts),
@@ -165,35 +151,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 out.indicate(Output::Reply { id, reply: Response::Census(self.store().census()) });
             }
             Call::Members(operation) => self.call(Purpose::Members(id), *operation, out),
-        }
-    }
-
-    fn propose_gathered(&mut self, out: &mut Out<Self>) {
-        if let Some((id, batch)) = self.gathering.close() {
-            self.propose_batch(id, batch, out);
-        }
-    }
-
-    fn propose_batch(&mut self, id: u64, batch: Batch, out: &mut Out<Self>) {
-        self.evict(batch.bytes().div_ceil(BYTES_PER_ROUND), out);
-        self.propose(Purpose::Batch(id), Change::Batch(batch), out);
-    }
-
-    /// Replies to the calls of a batch.
-    fn finish(
-        &mut self,
-        first: u64,
-        outcome: Outcome,
-        follow_ups: &mut Vec<FollowUp>,
-        out: &mut Out<Self>,
-    ) {
-        for (id, share) in self.gathering.spread(first, outcome) {
-            match share {
-                Share::Outcome(outcome) => {
-                    out.indicate(Output::Reply { id, reply: Response::Outcome(outcome) });
-                }
-                Share::NotRun(batch) => follow_ups.push(FollowUp::Write(id, batch)),
-            }
         }
     }
 
@@ -315,9 +272,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             self.take_output(output, &mut follow_ups, out);
         }
         match events {
-            Some(events) => {
-                events.into_iter().for_each(|event| self.take_event(event, &mut follow_ups, out));
-            }
+            Some(events) => events.into_iter().for_each(|event| self.take_event(event, out)),
             None => self.note_new_state(out),
         }
         for follow_up in follow_ups {
@@ -325,7 +280,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 FollowUp::Log(id, batch) => {
                     self.propose(Purpose::Batch(id), Change::Batch(batch), out);
                 }
-                FollowUp::Write(id, batch) => self.propose_batch(id, batch, out),
                 FollowUp::Sweep => self.sweep(out),
             }
         }
@@ -338,12 +292,14 @@ impl<O: Order<Command = Ordered>> Server<O> {
         out: &mut Out<Self>,
     ) {
         let output = match output {
-            Output::Reply { id, reply } => return self.take_reply(id, reply, follow_ups, out),
+            Output::Reply { id, reply } => {
+                return follow_ups.extend(self.take_reply(id, reply, out));
+            }
             Output::Unknown { id } => {
                 let Some(purpose) = self.pending.remove(&id) else { return };
                 self.end_own_call(purpose);
                 let Some(id) = purpose.call() else { return };
-                return report_unknown(self.gathering.abandon(id), out);
+                Output::Unknown { id }
             }
             Output::Notice(reply) => Output::Notice(Response::Members(Box::new(reply))),
             Output::Leader { term, leader } => Output::Leader { term, leader },
@@ -359,10 +315,9 @@ impl<O: Order<Command = Ordered>> Server<O> {
         &mut self,
         number: u64,
         reply: ReplicatedReply<Answer>,
-        follow_ups: &mut Vec<FollowUp>,
         out: &mut Out<Self>,
-    ) {
-        let Some(purpose) = self.pending.remove(&number) else { return };
+    ) -> Option<FollowUp> {
+        let purpose = self.pending.remove(&number)?;
         if let Purpose::Eviction(round) = purpose
             && let ReplicatedReply::Machine(Answer::Queued(ticket)) = reply
         {
@@ -374,30 +329,32 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 out.indicate(Output::Reply { id, reply: Response::Members(Box::new(reply)) });
             }
             (Purpose::Batch(id), ReplicatedReply::Machine(answer)) => match answer {
-                Answer::Outcome(outcome) => self.finish(id, outcome, follow_ups, out),
+                Answer::Outcome(outcome) => {
+                    out.indicate(Output::Reply { id, reply: Response::Outcome(outcome) });
+                }
                 Answer::Queued(ticket) => _ = self.queued.insert(ticket, id),
-                Answer::InDoubt(batch) => follow_ups.push(FollowUp::Log(id, batch)),
+                Answer::InDoubt(batch) => return Some(FollowUp::Log(id, batch)),
                 Answer::Done => unreachable!("A batch has an outcome."),
             },
             // Keys that expire faster than one sweep a tick deletes them must not pile up.
             (Purpose::Sweep, ReplicatedReply::Machine(Answer::Done)) => {
                 let keyspace = self.store().keyspace();
-                if keyspace.first_expiry().is_some_and(|it| it < keyspace.clock.now) {
-                    follow_ups.push(FollowUp::Sweep);
-                }
+                let is_behind = keyspace.first_expiry().is_some_and(|it| it < keyspace.clock.now);
+                return is_behind.then_some(FollowUp::Sweep);
             }
             _ => {}
         }
+        None
     }
 
-    fn take_event(&mut self, event: Event, follow_ups: &mut Vec<FollowUp>, out: &mut Out<Self>) {
+    fn take_event(&mut self, event: Event, out: &mut Out<Self>) {
         match event {
             Event::Changed(hash) => wake(self.waits.wake(hash), out),
             Event::Channels(event) => self.take_channel_event(event, out),
             Event::Replaced => wake(self.waits.wake_all(), out),
             Event::Finished(ticket, outcome) => {
                 if let Some(id) = self.queued.remove(&ticket) {
-                    self.finish(id, outcome, follow_ups, out);
+                    out.indicate(Output::Reply { id, reply: Response::Outcome(outcome) });
                 }
             }
         }
@@ -407,7 +364,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
     fn note_new_state(&mut self, out: &mut Out<Self>) {
         let still_queued = self.queued.split_off(&self.store().next_ticket());
         for id in core::mem::replace(&mut self.queued, still_queued).into_values() {
-            report_unknown(self.gathering.abandon(id), out);
+            out.indicate(Output::Unknown { id });
         }
         wake(self.waits.wake_all(), out);
         self.note_gap(out);
@@ -418,8 +375,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
 enum FollowUp {
     /// The read of the client's call with this number goes through the log.
     Log(u64, Batch),
-    /// The write of the client's call with this number has not run in the batch that it has shared.
-    Write(u64, Batch),
     Sweep,
 }
 
@@ -433,12 +388,6 @@ fn wake<O: Order<Command = Ordered>>(
 ) {
     for id in calls {
         out.indicate(Output::Reply { id, reply: Response::Woken });
-    }
-}
-
-fn report_unknown<O: Order<Command = Ordered>>(calls: Vec<u64>, out: &mut Out<Server<O>>) {
-    for id in calls {
-        out.indicate(Output::Unknown { id });
     }
 }
 

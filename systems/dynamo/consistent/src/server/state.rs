@@ -8,7 +8,6 @@ use replica::{Membership, Replicated, ReplicatedCommand};
 
 use super::audience::{Audience, Silences};
 use super::cache::{Evictions, Reads};
-use super::gathering::Gathering;
 use super::waits::Waits;
 use crate::machine::{Command, Engine, Store};
 
@@ -42,7 +41,6 @@ pub struct Server<O: Order<Command = Ordered>> {
     pub(super) last_call: u64,
     /// The calls of clients whose batches are in the queue, by their tickets.
     pub(super) queued: BTreeMap<u64, u64>,
-    pub(super) gathering: Gathering,
     pub(super) waits: Waits,
     pub(super) audience: Audience,
     pub(super) silences: Silences,
@@ -112,7 +110,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
             pending: BTreeMap::new(),
             last_call: 0,
             queued: BTreeMap::new(),
-            gathering: Gathering::default(),
             waits: Waits::default(),
             audience: Audience::default(),
             silences: Silences::default(),
@@ -137,12 +134,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
     /// Returns the state that it has applied.
     pub fn store(&self) -> &Store {
         self.member.machine().inner()
-    }
-
-    /// Returns the number of writes that wait for the flush.
-    #[cfg(feature = "lab")]
-    pub(crate) fn gathered_calls(&self) -> usize {
-        self.gathering.open_calls()
     }
 
     pub(super) fn leads(&self) -> bool {

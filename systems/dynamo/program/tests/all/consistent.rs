@@ -149,25 +149,3 @@ fn an_exec_that_is_refused_ends_its_transaction() {
     client.expect(&[("exec now", "EXECABORT"), ("get a", "1")]);
     assert_eq!(exec(&mut client), "[PONG]");
 }
-
-#[test]
-fn writes_that_arrive_together_run_once_each_although_their_replies_exceed_a_batch() {
-    const CLIENTS: usize = 16;
-    let cluster = cluster(1);
-    let mut clients = Vec::from_iter((0..CLIENTS).map(|_| Connection::new(&cluster, 0)));
-    for (number, client) in clients.iter_mut().enumerate() {
-        client.expect(&[(&format!("setrange big{number} 400000 {number:x}"), "400001")]);
-    }
-    for (number, client) in clients.iter_mut().enumerate() {
-        client.send(&format!("getdel big{number}"));
-    }
-    for (number, client) in clients.iter_mut().enumerate() {
-        let value = client.receive();
-        assert!(value.len() > 400_000 && value.ends_with(&format!("{number:x}")), "{number}");
-    }
-    clients.iter_mut().for_each(|client| client.send("incr count"));
-    let mut counts =
-        Vec::<usize>::from_iter(clients.iter_mut().map(|it| it.receive().parse().unwrap()));
-    counts.sort_unstable();
-    assert_eq!(counts, Vec::from_iter(1..=CLIENTS));
-}
