@@ -187,6 +187,10 @@ impl Node {
                 }
                 Ok(answer)
             });
+            if edit.is_record_full() {
+                // The sweep may be unfinished, so reads and the next write must repeat it.
+                self.swept.remove(key);
+            }
             (answer, before, edit.has_reset_counter())
         });
         let (answer, before, has_reset) = result;

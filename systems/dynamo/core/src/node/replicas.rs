@@ -26,7 +26,7 @@ const REPAIR_TICKS: (u64, u64) = (3, 20);
 const MAX_CHANGE_PARTS: usize = 48;
 
 /// Hints may take one part in this many of the data that a node may hold.
-const HINT_SHARE: u64 = 4;
+pub(super) const HINT_SHARE: u64 = 4;
 
 /// A repair that may be in flight.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

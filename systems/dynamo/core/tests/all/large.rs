@@ -288,3 +288,34 @@ fn a_long_string_changes_in_place_at_all_homes() {
     cost(&mut cluster, "append k x & setbit k 9 1");
     assert_eq!(addresses(&cluster), before);
 }
+
+#[test]
+fn a_stand_in_takes_no_key_beyond_its_room_for_hints() {
+    for (max_bytes, is_taken) in [(1 << 30, true), (40_000, false)] {
+        let settings = Settings { part_bytes: PART_BYTES, max_bytes, ..Settings::default() };
+        let mut cluster = Cluster::new(4, settings, None);
+        let nodes = cluster.preference("k");
+        assert_eq!(cluster.ask(nodes[0], ALL, &format!("sadd k {}", members(0..MEMBERS))), "300");
+        cluster.split(&nodes[2..3]);
+        assert_eq!(cluster.ask(nodes[0], USUAL, &format!("srem k {}", members(0..1))), "1");
+        cluster.run(CALM);
+        assert_eq!(cluster.stores(nodes[3], "k"), is_taken);
+    }
+}
+
+#[test]
+fn a_pop_whose_reply_would_be_too_large_removes_nothing() {
+    let mut cluster = Cluster::new(1, Settings::default(), None);
+    let elements = ["a", "b"].map(|letter| letter.repeat(25 << 20));
+    for [add, pop, count] in [
+        ["rpush list", "lpop list 2", "llen list"],
+        ["sadd set", "spop set 2", "scard set"],
+        ["zadd ranks 1", "zpopmin ranks 2", "zcard ranks"],
+    ] {
+        for element in &elements {
+            cluster.ask(NodeId(0), ALONE, &format!("{add} {element}"));
+        }
+        assert!(cluster.ask(NodeId(0), ALONE, pop).contains("TOOLARGE"), "{pop}");
+        assert_eq!(cluster.ask(NodeId(0), ALONE, count), "2");
+    }
+}

@@ -7,12 +7,12 @@ use bytes::Bytes;
 use commands::backup::Summary;
 use commands::program::runtime;
 use dynamo_types::commands::{MAX_KEY_BYTES, describe_piece, join_pieces, measure_piece};
-use dynamo_types::{Kind, Text};
+use dynamo_types::{Kind, Reply, Text};
 use futures_util::future::try_join_all;
 use node::Address;
 use tokio::runtime::Runtime;
 
-use super::cluster::{CONNECTIONS, connect, is_consistent, select};
+use super::cluster::{CONNECTIONS, ask_if_known, connect, is_consistent, select};
 use super::contents::Contents;
 use super::file::{Label, Record};
 use super::login::{Link, Login, receive};
@@ -145,6 +145,14 @@ impl Loader {
         let (kind, count) = describe(&pieces[0])?;
         if !self.is_consistent && kind == Kind::Stream {
             return Ok(self.note(&name, Obstacle::Stream));
+        }
+        if !self.is_consistent {
+            // The first piece would replace a key that the cluster has.
+            let words: [&[u8]; 4] = [b"DYNAMO.EXTEND", b"synod-probe", b"0", b""];
+            let reply = self.runtime.block_on(ask_if_known(&mut self.links[0], &words))?;
+            if reply != Some(Reply::Integer(1)) {
+                return Ok(self.note(&name, Obstacle::Size));
+            }
         }
         self.flush()?;
         let refused = self.count_too_large();

@@ -15,6 +15,9 @@ use super::contents::Contents;
 use super::file::{Destination, FORMAT, Label, PLAIN_FORMAT};
 use super::login::{Link, Login, receive};
 
+/// The attempts to read a large key that ends each time, after which a backup fails.
+const FETCH_ATTEMPTS: usize = 10;
+
 /// Returns the oldest format that holds all that the cluster of an endpoint may have.
 pub async fn choose_format(login: &Login, endpoint: &Address) -> io::Result<Format> {
     let link = &mut connect(login, endpoint, 1).await?[0];
@@ -64,6 +67,17 @@ async fn scan(link: &mut Link, cursor: &[u8]) -> io::Result<(Vec<Bytes>, Option<
 
 /// Returns the expiry of a key and its pieces. It has none if it has ended since the scan.
 async fn fetch(link: &mut Link, dump: &str, name: &[u8]) -> io::Result<(u64, Vec<Bytes>)> {
+    for _ in 1..FETCH_ATTEMPTS {
+        match try_fetch(link, dump, name).await {
+            // The key was deleted or replaced between two pieces.
+            Err(why) if why.to_string().starts_with("WRONGTYPE") => {}
+            result => return result,
+        }
+    }
+    try_fetch(link, dump, name).await
+}
+
+async fn try_fetch(link: &mut Link, dump: &str, name: &[u8]) -> io::Result<(u64, Vec<Bytes>)> {
     let commands: [&[&[u8]]; 4] =
         [&[b"MULTI"], &[b"PEXPIRETIME", name], &[dump.as_bytes(), name], &[b"EXEC"]];
     commands.iter().for_each(|words| link.send(words));

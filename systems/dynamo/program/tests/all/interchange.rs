@@ -110,6 +110,8 @@ fn a_leaderless_list_beyond_one_message_is_saved_and_restored() {
     assert_eq!(transfer("backup", &backup, &node, &[]).0, 0);
     assert!(fs::read(&backup).unwrap().starts_with(b"synod archive 1 dynamo 3\n"));
     client.expect(&[("del list", "1")]);
+    // A backup must not take the end of the key for the end of its elements.
+    client.expect(&[("dynamo.piece list later", "WRONGTYPE")]);
     assert_eq!(transfer("restore", &backup, &node, &[]).0, 0);
     client.expect(&[("llen list", "1060"), ("lindex list 0", "0"), ("lindex list -2", "529")]);
 }

@@ -114,6 +114,18 @@ fn full_of_markers(limit: usize) -> Reply {
     ))
 }
 
+/// Fails if the reply to a pop of these elements may not fit into a message, which would lose them.
+pub(super) fn check_pop<'a>(
+    edit: &Edit,
+    elements: impl ExactSizeIterator<Item = &'a Bytes>,
+) -> Result<(), Reply> {
+    if edit.is_serial() || elements.len() <= 1 {
+        return Ok(());
+    }
+    let bytes: usize = elements.map(|element| VERSION_BYTES + element.len()).sum();
+    if bytes > MAX_KEY_BYTES { Err(reply_too_large()) } else { Ok(()) }
+}
+
 /// Returns the error for a reply that repeats values until it is larger than a key can be.
 pub(super) fn reply_too_large() -> Reply {
     let limit = MAX_KEY_BYTES >> 20;

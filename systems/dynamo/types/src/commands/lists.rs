@@ -80,6 +80,7 @@ fn pop(edit: &mut Edit, arguments: &[Bytes], end: End, command: &str) -> Outcome
     length(edit, List)?;
     let found = unclaimed(edit.object(), end, edit.author().now);
     let (fields, mut values): (Vec<_>, Vec<_>) = found.take(wanted.unwrap_or(1)).unzip();
+    fields::check_pop(edit, values.iter())?;
     let is_empty = values.is_empty() && (wanted != Some(0) || edit.kind().is_none());
     for field in &fields {
         edit.remove(field);

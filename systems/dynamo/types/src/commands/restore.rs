@@ -118,9 +118,12 @@ fn check_dump(edit: &Edit) -> Result<(), Reply> {
 }
 
 /// Replies with the piece at a cursor, and with the next cursor unless it is the last. The first
-/// cursor is empty. The reply is empty if the key has ended, and fails if it has changed its type.
+/// cursor is empty. A later one fails if the key has ended, or has changed its type.
 fn piece(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
-    let Some(kind) = edit.kind() else { return Ok(Reply::Array(Vec::new())) };
+    let Some(kind) = edit.kind() else {
+        let is_first = arguments[0].is_empty();
+        return if is_first { Ok(Reply::Array(Vec::new())) } else { Err(type_error()) };
+    };
     let name = match arguments[0].first() {
         _ if kind == Kind::Stream => return Err(type_error()),
         None => Bytes::new(),
@@ -133,9 +136,12 @@ fn piece(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
 }
 
 /// Adds a piece to a collection, given the number of items in the earlier pieces. Replies with 0 if
-/// the key has ended since its first piece.
+/// the key has ended since its first piece. An empty piece asks whether keys may be large.
 fn extend(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     let earlier = integer(&arguments[0])?;
+    if arguments[1].is_empty() && !edit.is_serial() {
+        return Ok((edit.max_collection_bytes() > MAX_KEY_BYTES).into());
+    }
     let value = Value::decode_within(&arguments[1], edit.max_bytes())?;
     match edit.kind() {
         None => return Ok(false.into()),

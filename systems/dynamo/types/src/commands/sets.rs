@@ -51,6 +51,7 @@ fn pop(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     };
     let found = fields::sample(edit, Set, wanted as i64)?;
     let mut members = Vec::from_iter(found.into_iter().map(|(member, _)| member));
+    fields::check_pop(edit, members.iter())?;
     fields::remove(edit, Set, &members)?;
     Ok(match arguments {
         [] => members.pop().into(),

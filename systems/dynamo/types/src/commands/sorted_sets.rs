@@ -194,6 +194,8 @@ fn pop(edit: &mut Edit, arguments: &[Bytes], is_reversed: bool) -> Outcome {
     };
     let length = length(edit, SortedSet)?;
     let ranks = mirror(0..wanted.min(length), 0..length, is_reversed);
+    let popped = members(edit, ranks.clone(), is_reversed);
+    fields::check_pop(edit, popped.iter().map(|(_, member)| member))?;
     Ok(match show(take(edit, ranks, is_reversed), true) {
         Reply::Pairs(pairs) if arguments.is_empty() => {
             Reply::Array(pairs.into_iter().flat_map(<[Reply; 2]>::from).collect())

@@ -123,7 +123,7 @@ impl<'a> Edit<'a> {
     }
 
     /// Returns whether it is saved, and must leave the rest of a cleanup to a later write.
-    pub(super) fn is_record_full(&self) -> bool {
+    pub fn is_record_full(&self) -> bool {
         self.counting.context.is_some() && self.stored_bytes() > MAX_KEY_BYTES
     }
 

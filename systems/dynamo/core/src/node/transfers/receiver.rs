@@ -21,6 +21,7 @@ use model::{NodeId, Out};
 use super::SILENT_TICKS;
 use super::message::{Delivery, Fetch, Outline, Transfer};
 use crate::key::Key;
+use crate::node::replicas::HINT_SHARE;
 use crate::node::{Mutant, Node, is_retry};
 use crate::store::{Record, Staging, State, Update, change_bytes};
 
@@ -181,6 +182,9 @@ impl Node {
             self.saved_bytes += change_bytes(&change);
             self.stage(&key, Staging::Change(change), out);
         }
+        if self.is_too_large_for_hint(&key) {
+            return self.abort_transfer(&key, &incoming, out);
+        }
         if next.is_none() || self.is(Mutant::CommitsEarly) {
             return self.commit_transfer(&key, &incoming, context, out);
         }
@@ -239,6 +243,13 @@ impl Node {
         change.added.retain(|entry| !seen.contains(entry.version.dot));
         incoming.followed = object;
         Some(change)
+    }
+
+    /// Returns whether this node stands in for a key whose clone exceeds the room for hints.
+    fn is_too_large_for_hint(&self, key: &Key) -> bool {
+        let bytes = self.store.staged(key).map_or(0, Object::bytes);
+        bytes as u64 > self.settings.max_bytes / HINT_SHARE
+            && !self.ring.is_home(self.me, self.partition(key.place()))
     }
 
     fn commit_transfer(
