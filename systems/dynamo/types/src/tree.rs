@@ -43,7 +43,7 @@ struct Entries<'a, K, V> {
     back: &'a [(K, V)],
 }
 
-/// What a comparison has yet to visit of one tree.
+/// The part of one tree that a comparison has yet to visit.
 enum Unvisited<'a, K, V> {
     Node(&'a Node<K, V>),
     Entry(&'a (K, V)),

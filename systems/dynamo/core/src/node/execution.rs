@@ -172,10 +172,8 @@ impl Node {
                     edit.enable_flags(*is_majority);
                 }
                 outage.enable_markers(edit, knows_key);
-                if keeps_order
-                    && action.commands().iter().any(|it| edit.lacks_room_for_subtotal(it))
-                {
-                    return Err(Failure::Unavailable);
+                if keeps_order {
+                    check_room_for_subtotals(action, edit)?;
                 }
                 clean_up(edit, origin.is_none(), outage.is_possible, &stable);
                 earlier.iter().filter(|_| action.writes()).for_each(|tag| edit.void(*tag));
@@ -356,6 +354,14 @@ fn freeze_counter(_: &Action, edit: &mut Edit<'_>, _: Knowledge, _: &mut Runner)
     edit.remove_hidden();
     edit.freeze_counter(&Field::first(Kind::String));
     Ok(Answer::Replies(Vec::new(), VersionVector::default()))
+}
+
+/// Refuses a request with an increment whose subtotal the key cannot take.
+fn check_room_for_subtotals(action: &Action, edit: &Edit<'_>) -> Result<(), Failure> {
+    if action.commands().iter().any(|it| edit.lacks_room_for_subtotal(it)) {
+        return Err(Failure::Unavailable);
+    }
+    Ok(())
 }
 
 /// Refuses a request that adds data beyond a limit. Commands check the size of their key

@@ -63,7 +63,9 @@ impl Node {
             absent.extend(own.filter(is_absent).cloned());
         }
         let empty = |key| State { key, entries: Vec::new(), context: VersionVector::default() };
-        states.extend(absent.into_iter().filter(|_| !self.is(Mutant::KeepsDeleted)).map(empty));
+        if !self.is(Mutant::KeepsDeleted) {
+            states.extend(absent.into_iter().map(empty));
+        }
         states.sort_by(|one, other| one.key.cmp(&other.key));
         for mut state in states {
             let place = state.key.place();
@@ -110,7 +112,8 @@ impl Node {
             Page { actor, seen, ranges: Vec::new(), states: Vec::new(), next: Some(from) };
         let mut outlines = Vec::new();
         let mut bytes = 0;
-        while let Some(first) = page.next.filter(|_| bytes < self.settings.page_bytes) {
+        while bytes < self.settings.page_bytes {
+            let Some(first) = page.next else { break };
             let (leaf, mut last) = (layout.leaf(first), layout.leaf_end(first));
             if digests.get(leaf) != snapshot.digests.get(leaf) {
                 for slot in snapshot.leaves[leaf].iter().skip_while(|it| it.key.place() < first) {

@@ -348,8 +348,9 @@ impl Record {
     /// Returns the record of an update, given the versions before it if the key may be oversized.
     pub(crate) fn of(update: Arc<Update>, before: Option<&Object>) -> Record {
         let Update { key, dot, change: Change { removed, added }, context } = &*update;
-        let Some(before) = before.filter(|_| oversized::is_long(&update.change)) else {
-            return Record::Update(update);
+        let before = match before {
+            Some(before) if oversized::is_long(&update.change) => before,
+            _ => return Record::Update(update),
         };
         let bits = oversized::bits_of(before, removed);
         let clearing = update.change.clears().then(Change::clearing);

@@ -12,7 +12,7 @@ use crate::entry::{Change, Content, Field, Kind};
 use crate::object::latest;
 use crate::splice::{Splice, extended};
 
-/// What a write notes about its size.
+/// The limits and the measured sizes of a write.
 #[derive(Clone, Default)]
 pub(super) struct Sizes {
     /// The size above which a key is large, if all replicas can take such keys.
