@@ -1,5 +1,6 @@
 //! The handlers of a node. They pass each event to its role.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
