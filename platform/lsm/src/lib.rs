@@ -1,0 +1,16 @@
+//! A log-structured merge tree (O'Neil et al. 1996) for deterministic processes.
+//!
+//! - [`table`] has the format of SSTables, and the cache of their blocks.
+//! - [`tree`] keeps versions of keys in a memtable above such files.
+//!
+//! Nothing here waits for a disk while a process handles an event. **A read names the blocks that
+//! it lacks, and runs again when they have arrived.** Whatever touches files is a value that the
+//! process gives to another thread, or to the simulator, together with some [`files::Files`].
+//!
+//! The tree has no log. Its owner logs each write, each seal and the result of each flush, and
+//! replays them without reading a file.
+#![no_std]
+extern crate alloc;
+
+pub mod table;
+pub mod tree;

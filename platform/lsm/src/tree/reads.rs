@@ -1,0 +1,129 @@
+//! The reads of a tree. Each either sees all layers, or fails with [`Missing`].
+
+use core::ops::ControlFlow;
+
+use storage::tree::Position;
+
+use super::bounds::Bounds;
+use super::layers::Tree;
+use super::merged::{Cursor, Merged, Single};
+use super::reader::{Missing, Reader};
+use super::version::{Version, after, before};
+
+impl Tree {
+    /// Returns the latest version of a key up to a revision.
+    ///
+    /// # Errors
+    /// Fails if it lacks a block.
+    #[inline]
+    pub fn get<'a>(
+        &'a self,
+        position: Position<'_>,
+        reader: &mut Reader<'a>,
+    ) -> Result<Option<Version<'a>>, Missing> {
+        if let Some(version) = self.memtables().find_map(|memtable| memtable.get(position)) {
+            return Ok(Some(version));
+        }
+        for file in self.files().iter().rev() {
+            if let Some(version) = file.get(position, reader)? {
+                return Ok(Some(version));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Visits each key from `start` on and before `end`, with its latest version up to a revision.
+    ///
+    /// # Errors
+    /// Fails if it lacks a block. What it has visited until then is right, and has no gap.
+    #[inline]
+    pub fn visit_keys<'a>(
+        &'a self,
+        (start, end): (&[u8], Option<&'a [u8]>),
+        revision: i64,
+        reader: &mut Reader<'a>,
+        visit: impl FnMut(&'a [u8], Option<Version<'a>>) -> ControlFlow<()>,
+    ) -> Result<(), Missing> {
+        if self.is_only_memtable() {
+            let cursor = Single(self.memtable().cursor(before(start)), end);
+            return visit_keys(cursor, revision, visit);
+        }
+        visit_keys(self.merged(before(start), end, reader)?, revision, visit)
+    }
+
+    /// Visits all versions from a position on and before a key.
+    ///
+    /// # Errors
+    /// Fails as [`visit_keys`](Tree::visit_keys) does.
+    pub fn visit_versions<'a>(
+        &'a self,
+        from: Position<'_>,
+        end: Option<&'a [u8]>,
+        reader: &mut Reader<'a>,
+        mut visit: impl FnMut(Version<'a>) -> ControlFlow<()>,
+    ) -> Result<(), Missing> {
+        let mut cursor = self.merged(from, end, reader)?;
+        while let Some(version) = cursor.next()?
+            && visit(version).is_continue()
+        {}
+        Ok(())
+    }
+
+    /// Returns a key from which an interval has at least one key, and about `count` versions at
+    /// most in each layer. Returns `None` if it has no key. A backward scan goes in such steps.
+    ///
+    /// # Errors
+    /// Fails if it lacks a block.
+    pub fn tail_of<'a>(
+        &'a self,
+        keys: &Bounds,
+        count: usize,
+        reader: &mut Reader<'a>,
+    ) -> Result<Option<&'a [u8]>, Missing> {
+        let mut tail = self.memtables().filter_map(|it| it.tail_of(keys, count)).max();
+        for file in self.files() {
+            tail = tail.max(file.tail_of(keys, count, reader)?);
+        }
+        Ok(tail)
+    }
+
+    fn merged<'a, 'r>(
+        &'a self,
+        from: Position<'_>,
+        end: Option<&'a [u8]>,
+        reader: &'r mut Reader<'a>,
+    ) -> Result<Merged<'a, 'r>, Missing> {
+        Merged::open(self.memtables(), self.files().iter().rev(), from, end, reader)
+    }
+}
+
+#[inline]
+fn visit_keys<'a>(
+    mut cursor: impl Cursor<'a>,
+    revision: i64,
+    mut visit: impl FnMut(&'a [u8], Option<Version<'a>>) -> ControlFlow<()>,
+) -> Result<(), Missing> {
+    // Neighbours mostly differ in their last byte, which spares the call of `memcmp`.
+    let has_key = |it: &Version<'_>, key: &[u8]| it.key().last() == key.last() && it.key() == key;
+    let mut next = cursor.next()?;
+    while let Some(latest) = next {
+        let key = latest.key();
+        let mut found = next;
+        if latest.revision() > revision {
+            cursor.seek(Position { name: key, revision })?;
+            next = cursor.next()?;
+            found = next.filter(|version| has_key(version, key));
+        }
+        if visit(key, found).is_break() {
+            break;
+        }
+        if found.is_some() {
+            next = cursor.next()?;
+            if next.is_some_and(|version| has_key(&version, key)) {
+                cursor.seek(after(key))?;
+                next = cursor.next()?;
+            }
+        }
+    }
+    Ok(())
+}
