@@ -12,6 +12,7 @@
 //!   down.
 //! - **States travel in parts,** and large messages share a window for each peer; see
 //!   `transfer.rs`.
+//! - **A machine may keep its state in files;** see `storage.rs`.
 //!
 //! Members are known by their numbers, and inside Raft by their seats; see `group.rs`. The process
 //! that embeds [`Groups`] decides on members, leaders and departures. It has no summary of its
@@ -25,6 +26,7 @@ mod machine;
 mod peers;
 mod records;
 mod stepping;
+mod storage;
 mod takeover;
 mod ticks;
 mod transfer;
@@ -43,6 +45,7 @@ pub use interface::{
     Beat, Entry, Event, Farewell, GroupId, Message, Origin, Record, Settings, StatePart, Ticks,
 };
 pub use machine::{Machine, Parent};
+pub use transfer::PartRequest;
 
 use peers::Peer;
 use stepping::Consensus;
@@ -74,6 +77,12 @@ pub struct Groups<M: Machine> {
     events: VecDeque<Event<M::Command, M::Output>>,
     effects: EffectBuffer<Consensus<M>>,
     size: u64,
+    /// The bytes of all entries that it has applied, and of all states that it has taken.
+    intake: u64,
+    /// Whether it takes no more data.
+    is_congested: bool,
+    /// The groups whose replicas are damaged, and wait for the state of another one.
+    repairs: BTreeSet<GroupId>,
 }
 
 impl<M: Machine> Groups<M> {
@@ -96,6 +105,9 @@ impl<M: Machine> Groups<M> {
             events: VecDeque::new(),
             effects: EffectBuffer::default(),
             size: 0,
+            intake: 0,
+            is_congested: false,
+            repairs: BTreeSet::new(),
         }
     }
 
@@ -227,6 +239,7 @@ impl<M: Machine> Groups<M> {
     ) {
         self.note_contact(from);
         match message {
+            Message::Raft(id, message) if self.holds_back(id, &message) => {}
             Message::Raft(id, message) => self.receive(from, id, message, out),
             Message::Beat(beat) => self.receive_beat(from, beat, out),
             Message::Missing(id) => self.offer_state(id, from, false),

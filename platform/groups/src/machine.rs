@@ -31,7 +31,16 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     /// part if there is one. The first part begins at the empty place.
     fn part(&self, from: &Bytes, limit: usize) -> (Self::Part, Option<Bytes>);
 
-    /// Adds a part to a state that began as the default one, and has all parts before it.
+    /// Does the same for another node. A machine that keeps some of its state in files names them
+    /// in [`part`](Machine::part), but must send their content. It returns `None` for a part that
+    /// needs them, and its process then answers a [`PartRequest`](crate::PartRequest). The first
+    /// part needs none.
+    fn part_for_peer(&self, from: &Bytes, limit: usize) -> Option<(Self::Part, Option<Bytes>)> {
+        Some(self.part(from, limit))
+    }
+
+    /// Adds a part to a state that began as the default one, and has all parts before it. A state
+    /// that lacks its last parts can be divided into parts too.
     fn add_part(&mut self, part: &Self::Part);
 
     /// Returns the approximate size of a command in bytes.
@@ -39,6 +48,12 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
 
     /// Returns the approximate size of the state in bytes, in constant time.
     fn size(&self) -> u64;
+
+    /// Returns whether two states may be the result of the same commands. They can differ in what
+    /// [`Groups::edit`](crate::Groups::edit) has changed.
+    fn agrees_with(&self, other: &Self) -> bool {
+        self == other
+    }
 }
 
 /// A process whose messages and records include those of groups. Every such process has this trait.

@@ -31,7 +31,7 @@ impl<M: Machine> Groups<M> {
                     *incoming = Default::default();
                 }
                 incoming.machine.add_part(&part);
-                incoming.parts.push(part);
+                incoming.parts += 1;
             }
             Record::Install(id, base, origin) => {
                 let machine = self.transfers.incoming.remove(&id).unwrap_or_default().machine;
@@ -39,6 +39,7 @@ impl<M: Machine> Groups<M> {
             }
             Record::Left(id, farewell) => {
                 self.size -= self.groups.remove(&id).map_or(0, |group| group.machine.size());
+                self.repairs.remove(&id);
                 self.left.insert(id, farewell);
             }
         }
@@ -57,9 +58,10 @@ impl<M: Machine> Groups<M> {
             let log = log.into_iter().map(move |record| Record::Raft(id, record));
             of_state(id, machine, base, origin, limit).chain(log)
         });
-        let incoming = Vec::from_iter(self.transfers.incoming.iter().flat_map(|(id, it)| {
-            it.parts.iter().enumerate().map(|(index, part)| Record::Part(*id, index, part.clone()))
-        }));
+        // The log continues with the next part of each.
+        let incoming = self.transfers.incoming.iter().map(|(id, it)| (*id, it.machine.clone()));
+        let incoming = Vec::from_iter(incoming).into_iter();
+        let incoming = incoming.flat_map(move |(id, machine)| parts_of(id, machine, limit));
         left.into_iter().chain(groups).chain(incoming)
     }
 
@@ -77,7 +79,8 @@ impl<M: Machine> Groups<M> {
             return Err(format!("the promises {recovered:?} instead of {actual:?}"));
         }
         let differs = |(id, old): &(&GroupId, &Group<M>)| {
-            self.get(**id).is_some_and(|it| it.applied == old.applied && it.machine != old.machine)
+            let own = self.get(**id).filter(|it| it.applied == old.applied);
+            own.is_some_and(|it| !it.machine.agrees_with(&old.machine))
         };
         disk.groups.iter().find(differs).map_or(Ok(()), |(id, _)| Err(format!("another {id}")))
     }
@@ -85,6 +88,8 @@ impl<M: Machine> Groups<M> {
     /// Sets the state of a group, and creates its replica if there is none.
     pub(crate) fn insert(&mut self, id: GroupId, machine: M, base: Base, origin: Origin) {
         self.size += machine.size();
+        self.intake += machine.size();
+        self.repairs.remove(&id);
         let Some(group) = self.groups.get_mut(&id) else {
             let mut group = Group::new(self.me, &self.settings, machine, base, origin);
             if let Some(Farewell { term, vote, .. }) = self.left.remove(&id) {
@@ -139,12 +144,19 @@ pub(crate) fn of_state<M: Machine>(
     origin: Origin,
     limit: usize,
 ) -> impl Iterator<Item = Record<M::Command, M::Part>> {
+    parts_of(id, machine, limit).chain([Record::Install(id, base, origin)])
+}
+
+fn parts_of<M: Machine>(
+    id: GroupId,
+    machine: M,
+    limit: usize,
+) -> impl Iterator<Item = Record<M::Command, M::Part>> {
     let mut place = Some(Bytes::new());
     let parts = iter::from_fn(move || {
         let (part, next) = machine.part(&place.take()?, limit);
         place = next;
         Some(part)
     });
-    let parts = parts.enumerate().map(move |(index, part)| Record::Part(id, index, part));
-    parts.chain([Record::Install(id, base, origin)])
+    parts.enumerate().map(move |(index, part)| Record::Part(id, index, part))
 }

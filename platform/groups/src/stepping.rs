@@ -173,7 +173,9 @@ impl<M: Machine> Groups<M> {
             Indication::Deliver { slot, command } => {
                 assert!(slot == group.applied + 1, "Raft delivers the slots in order.");
                 self.size -= group.machine.size();
+                let logged = group.log_bytes;
                 let outcome = group.apply(command.as_ref(), &self.context);
+                self.intake += (group.log_bytes - logged) as u64;
                 self.size += group.machine.size();
                 if group.log_bytes > self.settings.kept_bytes {
                     self.untrimmed.insert(id);

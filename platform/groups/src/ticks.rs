@@ -109,8 +109,9 @@ impl<M: Machine> Groups<M> {
         }
     }
 
-    /// Discards the entries that were applied before the last trim.
-    fn trim(&mut self) {
+    /// Discards the entries that were applied before the last trim. That happens by itself every
+    /// [`log_ticks`](crate::Settings::log_ticks).
+    pub fn trim(&mut self) {
         self.untrimmed.retain(|id| {
             let Some(group) = self.groups.get_mut(id) else { return false };
             let needed = self.transfers.oldest_slot(*id).unwrap_or(u64::MAX);

@@ -4,7 +4,7 @@
 //! skipped the split cannot vote in the new group until it has that group's state.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -20,6 +20,9 @@ use crate::machine::{Machine, Parent};
 /// The number of states that a node sends at a time.
 const MAX_OUTGOING: usize = 4;
 
+/// The number of states that a node begins to receive at a time. Each is in memory until it is whole.
+const MAX_INCOMING: usize = 4;
+
 /// The number of election timeouts without progress after which a transfer is given up.
 const MAX_SILENT_TIMEOUTS: Ticks = 4;
 
@@ -30,12 +33,30 @@ pub(crate) struct Transfers<M: Machine> {
     wanted: BTreeMap<(GroupId, NodeId), bool>,
     outgoing: BTreeMap<(GroupId, NodeId), Outgoing<M>>,
     pub incoming: BTreeMap<GroupId, Incoming<M>>,
+    requests: VecDeque<PartRequest<M>>,
+    /// The number of transfers that this node has begun to send.
+    begun: u64,
+}
+
+/// A part of a transfer that the process must make from a machine's files.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub struct PartRequest<M> {
+    /// The state that is being sent.
+    pub machine: M,
+    /// The place at which the part begins.
+    pub place: Bytes,
+    /// The group and the receiver.
+    key: (GroupId, NodeId),
+    /// The number of the transfer.
+    number: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Outgoing<M: Machine> {
+    number: u64,
     machine: M,
-    /// The part in flight, and the place of the next one.
+    /// The part in flight, and the place of the next one unless that was requested.
     part: StatePart<M::Part>,
     next: Option<Bytes>,
     since: Ticks,
@@ -47,13 +68,13 @@ pub(crate) struct Incoming<M: Machine> {
     source: (NodeId, u64),
     heard: Ticks,
     pub machine: M,
-    /// A checkpoint must contain these, because the log continues with the next part.
-    pub parts: Vec<M::Part>,
+    /// The number of its parts so far.
+    pub parts: usize,
 }
 
 impl<M: Machine> Default for Incoming<M> {
     fn default() -> Self {
-        Incoming { source: Default::default(), heard: 0, machine: M::default(), parts: Vec::new() }
+        Incoming { source: Default::default(), heard: 0, machine: M::default(), parts: 0 }
     }
 }
 
@@ -62,6 +83,11 @@ impl<M: Machine> Transfers<M> {
     pub fn oldest_slot(&self, id: GroupId) -> Option<u64> {
         let own = self.outgoing.iter().filter(|((group, _), _)| *group == id);
         own.map(|(_, it)| it.part.base.position.index).min()
+    }
+
+    /// Returns the states that are being sent.
+    pub fn outgoing(&self) -> impl Iterator<Item = &M> {
+        self.outgoing.values().map(|transfer| &transfer.machine)
     }
 }
 
@@ -98,18 +124,56 @@ impl<M: Machine> Groups<M> {
     ) {
         let transfer = self.transfers.outgoing.get_mut(&(id, to));
         let Some(it) = transfer.filter(|it| it.part.base.position.index == slot) else { return };
-        match (parts, &it.next) {
-            (Some(parts), Some(place)) if parts == it.part.index + 1 => {
-                (it.part.part, it.next) = it.machine.part(place, self.settings.part_bytes);
-                (it.part.index, it.part.is_last, it.since) = (parts, it.next.is_none(), self.now);
-                self.send_part((id, to), out);
+        match parts {
+            Some(parts) if parts == it.part.index + 1 => {
+                let Some(place) = it.next.take() else { return };
+                it.since = self.now;
+                if let Some(part) = it.machine.part_for_peer(&place, self.settings.part_bytes) {
+                    return self.send_next_part((id, to), part, out);
+                }
+                let machine = it.machine.clone();
+                let request = PartRequest { machine, place, key: (id, to), number: it.number };
+                self.transfers.requests.push_back(request);
             }
-            (Some(_), _) => {}
-            (None, _) => {
+            Some(_) => {}
+            None => {
                 self.transfers.outgoing.remove(&(id, to));
                 self.begin_transfers(out);
             }
         }
+    }
+
+    /// Returns a part that a transfer waits for. Without an answer, the transfer is given up.
+    pub fn take_part_request(&mut self) -> Option<PartRequest<M>> {
+        self.transfers.requests.pop_front()
+    }
+
+    /// Continues a transfer with a part, and the place of the next one if there is any.
+    pub fn answer_part_request<P: Parent<M>>(
+        &mut self,
+        request: &PartRequest<M>,
+        part: (M::Part, Option<Bytes>),
+        out: &mut Out<P>,
+    ) {
+        let transfer = self.transfers.outgoing.get(&request.key);
+        if transfer.is_some_and(|it| it.number == request.number) {
+            self.send_next_part(request.key, part, out);
+        }
+    }
+
+    fn send_next_part<P: Parent<M>>(
+        &mut self,
+        key: (GroupId, NodeId),
+        (part, next): (M::Part, Option<Bytes>),
+        out: &mut Out<P>,
+    ) {
+        let Some(transfer) = self.transfers.outgoing.get_mut(&key) else { return };
+        transfer.part.part = part;
+        transfer.part.index += 1;
+        transfer.part.is_last = next.is_none();
+        transfer.next = next;
+        transfer.since = self.now;
+        self.send_part(key, out);
     }
 
     pub(crate) fn receive_part<P: Parent<M>>(
@@ -132,6 +196,9 @@ impl<M: Machine> Groups<M> {
     fn needs(&self, part: &StatePart<M::Part>) -> bool {
         let position = part.base.position;
         match self.groups.get(&part.group) {
+            Some(it) if self.repairs.contains(&part.group) => {
+                !it.is_leader && it.applied <= position.index
+            }
             Some(it) => part.is_replacement && !it.is_leader && it.applied < position.index,
             // An older state could lack entries that this node has acknowledged.
             None => {
@@ -149,12 +216,13 @@ impl<M: Machine> Groups<M> {
     ) -> Option<usize> {
         let (id, source, now) = (part.group, (from, part.base.position.index), self.now);
         match self.transfers.incoming.get(&id) {
-            Some(it) if it.source == source && part.index < it.parts.len() => {
-                return Some(it.parts.len());
-            }
-            Some(it) if it.source == source && part.index == it.parts.len() => {}
+            Some(it) if it.source == source && part.index < it.parts => return Some(it.parts),
+            Some(it) if it.source == source && part.index == it.parts => {}
             // Two senders must not take turns in interrupting each other.
             Some(it) if it.source.0 != from && now - it.heard < self.settings.election => {
+                return None;
+            }
+            None if self.is_congested || self.transfers.incoming.len() >= MAX_INCOMING => {
                 return None;
             }
             _ if part.index == 0 => {}
@@ -166,7 +234,7 @@ impl<M: Machine> Groups<M> {
         if !part.is_last {
             let incoming = self.transfers.incoming.get_mut(&id)?;
             (incoming.source, incoming.heard) = (source, now);
-            return Some(incoming.parts.len());
+            return Some(incoming.parts);
         }
         let promised = self.left.get(&id).copied();
         let is_new = !self.groups.contains_key(&id);
@@ -218,7 +286,8 @@ impl<M: Machine> Groups<M> {
             let Some(group) = group.filter(|_| !self.groups.values().any(is_young)) else {
                 continue;
             };
-            let (part, next) = group.machine.part(&Bytes::new(), self.settings.part_bytes);
+            let first = group.machine.part_for_peer(&Bytes::new(), self.settings.part_bytes);
+            let (part, next) = first.expect("The first part needs no file.");
             let part = StatePart {
                 group: id,
                 base: group.base(),
@@ -229,7 +298,10 @@ impl<M: Machine> Groups<M> {
                 is_last: next.is_none(),
                 part,
             };
-            let transfer = Outgoing { machine: group.machine.clone(), part, next, since: self.now };
+            self.transfers.begun += 1;
+            let number = self.transfers.begun;
+            let machine = group.machine.clone();
+            let transfer = Outgoing { number, machine, part, next, since: self.now };
             self.transfers.outgoing.insert((id, to), transfer);
             self.send_part((id, to), out);
         }

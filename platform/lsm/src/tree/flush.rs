@@ -38,7 +38,6 @@ pub struct Flush {
 
 /// The reason why a flush has failed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum FlushError {
     /// One of its inputs is lost.
     Read(Unreadable),

@@ -13,6 +13,9 @@ use files::Files;
 use super::file::{File, FileId};
 use crate::table::{Block, Cache, Damaged};
 
+/// The blocks of one fetch. It bounds their memory, however well they are compressed.
+const MAX_FETCHED_BLOCKS: usize = 32;
+
 /// A file, and the offset of a block in it.
 pub type BlockId = (FileId, u64);
 
@@ -88,7 +91,7 @@ impl<'a> Reader<'a> {
         }
         let limit = first.end + self.read_ahead;
         let mut places = vec![first];
-        for later in number + 1..index.count() {
+        for later in number + 1..index.count().min(number + MAX_FETCHED_BLOCKS) {
             let place = place(index, later);
             let is_needed = index.pair(later - 1).0 < end;
             if !is_needed || place.end > limit || self.cache.contains((file, place.start)) {

@@ -9,6 +9,8 @@
 //! - As the **gateway** of its own clients it routes their calls, drives their commits, and does
 //!   the commit wait (`gateway/`).
 //!
+//! Each replica is an LSM tree. What does not fit into memory is in files (`node/files/`).
+//!
 //! Transactions are externally consistent for three reasons. The order of timestamps agrees with
 //! the order of locks. A commit's timestamp is at least TrueTime's `latest` at the start of the
 //! call. And no client learns of a version, by a commit or by a read, before its timestamp has
@@ -16,6 +18,7 @@
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
+mod blocks;
 mod gateway;
 #[cfg(feature = "lab")]
 pub mod lab;
@@ -28,6 +31,7 @@ mod registry;
 mod routes;
 mod settings;
 mod spans;
+mod work;
 
 pub use gateway::Operation;
 pub use groups::Settings as GroupSettings;
@@ -41,3 +45,4 @@ pub use range::{Range, Rows, Salvage};
 pub use registry::{Registry, RegistryCommand};
 pub use routes::Route;
 pub use settings::{Batches, MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE, Settings, Ticks};
+pub use work::{Directory, Disk, Work};

@@ -6,6 +6,7 @@ use core::fmt::{self, Display};
 
 use bytes::Bytes;
 pub use groups::GroupId as RangeId;
+use lsm::tree::FileId;
 use model::{NodeId, Process};
 use serde::{Deserialize, Serialize};
 use spanner_keys::report::Name;
@@ -101,6 +102,8 @@ pub enum Message {
     Chase(Vec<Waiter>, TransactionId),
     /// Tells a gateway to end the call of a request that waits for a lock, for this reason.
     Interrupt(RequestId, Refusal),
+    /// Tells its own sender that the records are durable after which no replica has these files.
+    Unlinked(Vec<FileId>),
 }
 
 /// A request on the path of a search for a deadlock.
@@ -305,6 +308,7 @@ impl Display for Message {
             Message::Locate => f.write_str("Locate"),
             Message::Status(it) => write!(f, "Status leads {} of {}", it.leaders, it.replicas),
             Message::Started => f.write_str("Started"),
+            Message::Unlinked(files) => write!(f, "Unlinked {} files", files.len()),
             Message::Chase(path, holder) => write!(f, "Chase {holder} after {}", path.len()),
             Message::Interrupt(RequestId(_, call, _), why) => write!(f, "#{call} {why:?}"),
         }

@@ -29,5 +29,7 @@ named! {
         NoWounds,
         /// A read returns a recent commit without confirming the locks of the reads before it.
         TornReads,
+        /// A flush drops removals although an older file may have the removed versions.
+        DropsRemovals,
     }
 }

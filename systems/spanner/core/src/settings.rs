@@ -114,6 +114,10 @@ pub struct Settings {
     pub max_transaction_bytes: u64,
     /// The size of a node's replicas in bytes above which only removals commit.
     pub max_bytes: u64,
+    /// The memory in bytes for the data of a node that has a [`Directory`](crate::Directory).
+    pub memory_bytes: u64,
+    /// The size of a block of its files before compression, in bytes.
+    pub block_bytes: usize,
     /// The sizes of batches and windows.
     pub batches: Batches,
 }
@@ -145,6 +149,9 @@ impl Default for Settings {
             scan_versions: 8192,
             max_transaction_bytes: 512 << 20,
             max_bytes: 4 << 30,
+            memory_bytes: 2 << 30,
+            // A read of one row decompresses a whole block.
+            block_bytes: 8 << 10,
             batches: Batches::SERVED,
         }
     }
@@ -175,8 +182,32 @@ impl Settings {
             lock_bytes: 256,
             lock_prefix: 4,
             scan_versions: 6,
+            memory_bytes: 4_000,
+            block_bytes: 64,
             ..usual
         }
+    }
+
+    /// Returns the size of all memtables above which the largest are flushed. A checkpoint may
+    /// hold as much again.
+    pub(crate) fn memtable_bytes(&self) -> u64 {
+        self.memory_bytes / 16 * 3
+    }
+
+    /// Returns their size above which the node takes no more data.
+    pub(crate) fn congestion_bytes(&self) -> u64 {
+        self.memory_bytes / 4
+    }
+
+    /// Returns the capacity of the block cache.
+    pub(crate) fn cache_bytes(&self) -> u64 {
+        self.memory_bytes / 8 * 3
+    }
+
+    /// Returns the bytes of applied entries after which the logs are trimmed early. They keep up to
+    /// twice that, and an entry takes about twice its bytes.
+    pub(crate) fn log_bytes(&self) -> u64 {
+        self.memory_bytes / 16
     }
 
     /// Returns whether an escalated lock may reach from one key to another.

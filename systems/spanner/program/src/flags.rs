@@ -3,11 +3,17 @@
 use std::time::Duration;
 
 use clap::{ValueEnum, value_parser};
-use spanner::Settings;
+use spanner::{GroupSettings, Settings};
 use spanner_sql::Limits;
 use truetime::{Drift, Source};
 
 use crate::access::Access;
+
+/// The least memory for replicas. Its cache holds the largest row.
+const MIN_MEMORY_BYTES: u64 = 4 << 20;
+
+/// The share of that memory which the log of one idle range may keep.
+const KEPT_LOG_DIVISOR: u64 = 1 << 14;
 
 /// The settings that only Spanner has. All nodes of a cluster should have the same.
 #[derive(clap::Args)]
@@ -42,6 +48,10 @@ pub struct Spanner {
     /// The size of a node's replicas, with old versions, above which only deletions commit
     #[arg(long, value_name = "BYTES", default_value_t = usual().max_bytes)]
     max_data_bytes: u64,
+    /// The memory of a node for its replicas: recent writes, logs, and the cache of its data files
+    #[arg(long, value_name = "BYTES", default_value_t = usual().memory_bytes,
+        value_parser = value_parser!(u64).range(MIN_MEMORY_BYTES..))]
+    data_memory_bytes: u64,
     /// The size of the writes of one transaction
     #[arg(long, value_name = "BYTES", default_value_t = usual().max_transaction_bytes,
         value_parser = value_parser!(u64).range(1024..=2 << 30))]
@@ -82,7 +92,10 @@ impl Spanner {
             ClockSource::Machine => Source::Machine,
         };
         let usual = usual();
+        let kept_bytes = (self.data_memory_bytes / KEPT_LOG_DIVISOR) as usize;
+        let kept_bytes = kept_bytes.min(usual.groups.kept_bytes);
         Settings {
+            groups: GroupSettings { kept_bytes, ..usual.groups },
             clock: truetime::Settings { source, drift: Drift(self.clock_drift), ..usual.clock },
             replication: self.replicas.into(),
             // A lock over a sequence would make `nextval` wait for its own caller.
@@ -95,6 +108,7 @@ impl Spanner {
             merge_bytes: usual.merge_bytes.min(self.range_bytes / 8),
             max_transaction_bytes: self.max_transaction_bytes,
             max_bytes: self.max_data_bytes,
+            memory_bytes: self.data_memory_bytes,
             ..usual
         }
     }

@@ -5,6 +5,7 @@ mod access;
 mod backup;
 mod client;
 mod connection;
+mod disk;
 mod drill;
 mod flags;
 mod front;

@@ -22,7 +22,7 @@ use truetime::Source;
 use crate::flags::{ClockSource, Spanner, ticks};
 use crate::front::{CANCEL, Front};
 use crate::protocol::backend;
-use crate::{backup, client, connection, machine_time, map, page};
+use crate::{backup, client, connection, disk, machine_time, map, page};
 
 /// Ranges, each with a consensus group of its own, and SQL over them on every node.
 pub struct Sharding(Settings, Limits);
@@ -40,6 +40,9 @@ impl System for Spanner {
         "splits",
         "merges",
         "moves",
+        "flushed_bytes",
+        "fetched_blocks",
+        "stalls",
     ];
     const NUMBER: u8 = 8;
     const PORT: u16 = 5432;
@@ -134,7 +137,8 @@ impl Replication for Sharding {
             settings.patience = settings.patience.max(ticks(10 * election));
         }
         let member = OverRaft::<Registry>::member(place, own, config);
-        Node::new::<RowFilters>(member, settings, !place.has_joined, None)
+        let node = Node::new::<RowFilters>(member, settings, !place.has_joined, None);
+        node.with_directory(disk::directory(config))
     }
 
     fn take_over(process: &mut Node, is_repeated: bool) -> Result<TakeoverReport, String> {

@@ -24,6 +24,7 @@ use served::Output;
 use spanner_keys::{Refusal, Request, Response, SessionNumber, Timestamp, TransactionNumber};
 use truetime::{Status, TrueTime};
 
+use crate::blocks::Blocks;
 use crate::message::{self, Answer, Message, RangeId, RangeRequest, RequestId};
 use crate::mutant::Mutant;
 use crate::node::{Counts, Local, Node, Reply, Timer};
@@ -47,6 +48,7 @@ type Outcome = Result<Response, Refusal>;
 pub struct Context<'a> {
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
+    pub blocks: &'a mut Blocks,
     pub time: &'a TrueTime,
     pub statuses: &'a BTreeMap<NodeId, message::Status>,
     /// The size of the replicas on the fullest node.

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 use bytes::Bytes;
+use lsm::tree::{Pins, Reader};
 use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
@@ -101,8 +102,16 @@ impl Reading {
         let place = *self.todo.front().filter(|_| self.is_past && !budget.is_spent())?;
         let range = cx.groups.get(route.range)?.machine();
         let is_safe = range.is_safe(self.at) || cx.is_mutant(Mutant::IgnoresSafeTime);
-        let seen = is_safe
-            .then(|| range.read(&self.reads[place], self.at, cx.local.scanner, budget))??;
+        if !is_safe {
+            return None;
+        }
+        // The leader serves a read that lacks a block, which this replica then has for the next.
+        let no_pins = Pins::new();
+        let mut reader = Reader::new(&cx.blocks.cache, &no_pins);
+        let seen = range.read(&self.reads[place], (self.at, cx.local.scanner), budget, &mut reader);
+        let fetches = reader.into_fetches();
+        cx.blocks.fetch(fetches, None);
+        let seen = seen.ok()??;
         let refusal = range.refusal(&seen.passed, self.known, self.at);
         if let Some((refusal, newest)) = refusal.or(range.feed_refusal(&self.reads[place])) {
             return Some(Err((Err(refusal), newest)));

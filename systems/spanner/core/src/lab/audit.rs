@@ -9,6 +9,7 @@ use bytes::Bytes;
 use model::NodeId;
 use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
 
+use super::disk::Drive;
 use super::script::{Id, encode};
 use super::session::Session;
 use crate::message::{
@@ -71,7 +72,7 @@ impl Audit {
     /// Returns what is wrong with a message that the node has just sent.
     pub(super) fn check_sent(
         &mut self,
-        node: &Node,
+        (node, drive): (&Node, &Drive),
         sessions: &BTreeMap<Id, Session>,
         to: NodeId,
         message: &Message,
@@ -85,7 +86,7 @@ impl Audit {
                 if !node.leaders.contains_key(&range) {
                     return Ok(());
                 }
-                self.check_answer(group.machine(), group.last().0, &request, answer)
+                self.check_answer((group.machine(), drive), group.last().0, &request, answer)
             }
             Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
                 self.commits.insert(piece.owner.id, piece.commit);
@@ -114,7 +115,7 @@ impl Audit {
 
     fn check_answer(
         &mut self,
-        range: &Range,
+        (range, drive): (&Range, &Drive),
         term: u64,
         request: &RangeRequest,
         answer: &Answer,
@@ -127,7 +128,7 @@ impl Audit {
                 Answer::Read(pages, _, claim),
             ) => {
                 if let Some(claim) = claim {
-                    self.note_locks(range, reign, claim.token, reads, pages);
+                    self.note_locks((range, drive), reign, claim.token, reads, pages);
                 }
                 self.note_read(range, reign, reads.at)
             }
@@ -168,7 +169,7 @@ impl Audit {
 
     fn note_locks(
         &mut self,
-        range: &Range,
+        (range, drive): (&Range, &Drive),
         reign: Reign,
         token: Token,
         reads: &Reads,
@@ -184,7 +185,7 @@ impl Audit {
             if self.locked.len() == KEPT_READS {
                 self.locked.pop_front();
             }
-            let written_at = range.written_at(&key);
+            let written_at = drive.written_at(range, &key);
             self.locked.push_back(LockedRead {
                 reign,
                 owner: owner.id,

@@ -47,6 +47,12 @@ impl Server {
         let (caller, call) = match action {
             Action::Join(members) => return self.empty_disk(id, Some(members), out),
             Action::Wipe => return self.empty_disk(id, None, out),
+            Action::Rot(choice) => {
+                if self.deployment.address == NodeId(0) {
+                    self.drive.let_rot(choice.into());
+                }
+                return;
+            }
             Action::Rest => return self.is_resting = true,
             Action::Disturb(disturbance) => return self.disturb(disturbance, out),
             Action::Time(asked, time) => {
@@ -179,16 +185,15 @@ impl Server {
     fn salvage(&self, id: Id, out: &mut Out<Self>) {
         let mut copy = Server::new(self.deployment.clone());
         self.records().into_iter().for_each(|record| copy.recover(record));
-        let Some(mut node) = copy.node else { return };
+        let Some(node) = copy.node else { return };
+        let mut node = node.with_directory(self.drive.snapshot());
         // The claim of an only replica is true only if it really stops.
         if node.groups.from(RangeId(0)).any(|(_, group)| node.groups.is_sole_member(group)) {
             return;
         }
         let Ok((salvage, _)) = node.salvage(|_| Some(Vec::new())) else { return };
-        let rows = salvage.rows(&Span::default()).into_iter().filter_map(|(key, value)| {
-            let at = salvage.ranges.iter().find_map(|(_, range)| range.written_at(&key))?;
-            Some((decode(&key)?, (decode(&value)?, at)))
-        });
+        let rows = salvage.timed_rows(&Span::default()).into_iter();
+        let rows = rows.filter_map(|it| Some((decode(&it.key)?, (decode(&it.value?)?, it.at))));
         out.indicate(Response::Salvaged(
             id,
             Remains { proven: salvage.proven, rows: rows.collect() },

@@ -8,6 +8,7 @@ use replica::{Machine, Membership, Replica, Replicated, Setup, seat};
 use served::Peer;
 use truetime::MachineTime;
 
+use super::disk::Drive;
 use super::interface::Members;
 use super::script::OddKeys;
 use crate::{Mutant, Node, Ordered, Registry, Settings};
@@ -64,7 +65,10 @@ impl Deployment {
             ..raft::Setup::new(me, founders.len())
         });
         let member = Membership::new(setup, Replica::new(me, founders, order));
-        Node::new::<OddKeys>(member, self.settings.clone(), !founders.is_empty(), self.mutant)
+        let is_founder = !founders.is_empty();
+        let node = Node::new::<OddKeys>(member, self.settings.clone(), is_founder, self.mutant);
+        // The server runs the jobs itself, on its own drive.
+        node.with_directory(Drive::default().snapshot())
     }
 }
 

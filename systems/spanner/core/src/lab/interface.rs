@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
+use bytes::Bytes;
 use model::{Moment, NodeId, Process};
 use serde::{Deserialize, Serialize};
 use spanner_keys::Timestamp;
@@ -38,6 +39,8 @@ pub enum Action {
     Inspect(Members),
     /// Asks what the node would keep if all others were lost now. It may have no response.
     Salvage,
+    /// Damages a file of the first server. It has no response.
+    Rot(u16),
     /// Adds a member to the directory.
     Add(NodeId),
     /// Removes a member from the directory.
@@ -109,6 +112,8 @@ pub enum Timer {
     Calm,
     /// The server asks its time service again.
     AskTime,
+    /// The job on files with this number ends.
+    Job(u64),
 }
 
 /// A record of a server.
@@ -119,6 +124,8 @@ pub enum Record {
     Node(<Node as Process>::Record),
     /// The disk was emptied. If there are members, it belongs to the last of them.
     Emptied(Option<Members>),
+    /// A file was written, or removed.
+    File(String, Option<Bytes>),
 }
 
 impl Display for Request {
@@ -133,6 +140,7 @@ impl Display for Request {
             Action::Remove(member) => write!(f, "remove {member}"),
             Action::Join(members) => write!(f, "join {members:?}"),
             Action::Salvage => f.write_str("salvage"),
+            Action::Rot(_) => f.write_str("rot"),
             Action::Wipe => f.write_str("wipe"),
             Action::Disturb(disturbance) => disturbance.fmt(f),
             Action::Time(_, time) => write!(f, "the true time is {time}"),
@@ -173,6 +181,7 @@ impl Display for Timer {
             Timer::Node(_, timer) => timer.fmt(f),
             Timer::Resume(id) => write!(f, "resume #{id}"),
             Timer::Cancel(id) => write!(f, "cancel #{id}"),
+            Timer::Job(number) => write!(f, "end job {number}"),
             Timer::Calm => f.write_str("calm"),
             Timer::AskTime => f.write_str("ask for the time"),
         }
@@ -183,6 +192,8 @@ impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Record::Node(record) => record.fmt(f),
+            Record::File(name, Some(_)) => write!(f, "write {name}"),
+            Record::File(name, None) => write!(f, "remove {name}"),
             Record::Emptied(None) => f.write_str("empty disk"),
             Record::Emptied(Some(members)) => write!(f, "empty disk of member {}", members.end - 1),
         }

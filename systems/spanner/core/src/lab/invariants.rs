@@ -7,6 +7,7 @@ use model::Invariant;
 use spanner_keys::{Lock, Timestamp};
 
 use super::audit::{LockedRead, Reign};
+use super::disk::Drive;
 use super::server::Server;
 use crate::leader::Leader;
 use crate::message::CommitId;
@@ -36,11 +37,13 @@ fn sampled(servers: &[&Server], check: Check) -> Result<(), String> {
 /// Replicas that have applied the same slot have the same state.
 fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
     let mut seen = BTreeMap::new();
-    for node in nodes(servers) {
+    for server in servers {
+        let Some(node) = &server.node else { continue };
         let me = node.member.id();
         for (id, slot, range) in node.replicas() {
-            let (other, first) = *seen.entry((id, slot)).or_insert((me, range));
-            if other != me && first != range {
+            let own = (range, &server.drive);
+            let (other, first) = *seen.entry((id, slot)).or_insert((me, own));
+            if other != me && !are_equal(first, own) {
                 return Err(format!("{other} and {me} differ in {id} after slot {slot}."));
             }
         }
@@ -48,14 +51,25 @@ fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-/// A checkpoint or a transfer loses nothing. Those of a run rarely meet a commit in progress.
+/// Compares the contents of two replicas. Their files and their garbage may differ.
+fn are_equal((one, drive): (&Range, &Drive), (other, its_drive): (&Range, &Drive)) -> bool {
+    let is_copy = one.versions.files().is_empty() && one == other;
+    is_copy || (one.agrees_with(other) && drive.contents(one) == its_drive.contents(other))
+}
+
+/// A transfer loses nothing. Those of a run rarely meet a commit in progress.
 fn parts_rebuild_states(servers: &[&Server]) -> Result<(), String> {
-    for (id, _, _, range) in leaders(servers).filter(|(.., it)| !it.prepared.is_empty()) {
-        let mut copy = Range::default();
-        let limit = servers[0].deployment.settings.groups.part_bytes;
-        range.parts(limit).iter().for_each(|part| copy.add_part(part));
-        if copy != *range {
-            return Err(format!("The parts of {id} make another state."));
+    for server in servers {
+        let Server { drive, deployment, .. } = server;
+        for (id, _, _, range) in
+            leaders(core::slice::from_ref(server)).filter(|(.., it)| !it.prepared.is_empty())
+        {
+            let mut copy = Range::default();
+            let parts = range.read_parts(deployment.settings.groups.part_bytes, &drive.view());
+            parts.map_err(|why| why.to_string())?.iter().for_each(|part| copy.add_part(part));
+            if !are_equal((&copy, drive), (range, drive)) {
+                return Err(format!("The parts of {id} make another state."));
+            }
         }
     }
     Ok(())
@@ -157,7 +171,8 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
 
 /// A leader writes after all reads of its predecessors, and honours the tokens that it accepts.
 fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
-    for (id, reign, leader, range) in leaders(servers) {
+    let led = servers.chunks(1).flat_map(|one| leaders(one).map(|it| (it, &one[0].drive)));
+    for ((id, reign, leader, range), drive) in led {
         for audit in servers.iter().map(|server| &server.audit) {
             for ((earlier, span), at) in &audit.served {
                 if leader.floor < *at && *earlier <= reign && span.overlaps(range.span()) {
@@ -169,7 +184,7 @@ fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
             }
             let mut reads = audit.locked.iter().filter(|read| read.reign <= reign);
             if let Some(LockedRead { owner, key, .. }) =
-                reads.find(|it| is_broken(it, leader, range))
+                reads.find(|it| is_broken(it, leader, range, drive))
             {
                 return Err(format!(
                     "{id} vouches for a lock that {owner} has lost on {}.",
@@ -181,12 +196,13 @@ fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-fn is_broken(read: &LockedRead, leader: &Leader, range: &Range) -> bool {
+fn is_broken(read: &LockedRead, leader: &Leader, range: &Range, drive: &Drive) -> bool {
     let Some(owner) = leader.locks.owners.get(&read.owner) else { return false };
     if owner.token != read.token || !range.span().contains(&read.key) {
         return false;
     }
-    let has_changed = owner.promise.is_none() && range.written_at(&read.key) != read.written_at;
+    let has_changed =
+        owner.promise.is_none() && drive.written_at(range, &read.key) != read.written_at;
     // The next leader would accept the token too.
     let inherited = range.head.inherited.iter().filter(|it| it.token == read.token);
     let mut tables = inherited.map(|it| &it.locks).chain([&owner.locks]);

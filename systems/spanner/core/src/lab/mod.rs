@@ -5,7 +5,7 @@
 //! keys. Some transactions are patient, and some skip or withdraw the reads that meet locks.
 //! Meanwhile ranges split, merge and move, and an operator adds members, removes them and loses
 //! their disks. Besides the simulator's faults, single kinds of messages are lost, delayed and
-//! repeated (`disturbance.rs`).
+//! repeated (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`).
 //!
 //! | what is checked | where |
 //! |---|---|
@@ -25,6 +25,7 @@ mod checks;
 mod clients;
 mod costs;
 mod deployment;
+mod disk;
 mod disturbance;
 mod history;
 mod interface;
@@ -100,6 +101,7 @@ impl Family<Server> for Databases {
             9..13 => Action::Advise(key, Advice::MoveTo(member)),
             13..17 => Action::Advise(key, Advice::LeadAt(member)),
             17..21 => Action::Salvage,
+            21..24 if lab.own.rot => Action::Rot(random.bits() as u16),
             share if share + lab.own.disturbances >= 100 => {
                 Action::Disturb(Disturbance::draw(random))
             }
@@ -139,6 +141,10 @@ parameters! {
         merge_bytes: u64 = 2_000 => [200, 2_000],
         /// The bytes of a transaction's locks above which they become spans.
         lock_bytes: usize = 256 => [16, 100_000],
+        /// The memory of a node for its data, in bytes. The rest is in files.
+        memory_bytes: u64 = 4_000 => [1_000, 1 << 30],
+        /// Whether files of the first server rot. An operator may then lose the last sound copy.
+        rot: bool = false,
         /// The bytes that may be in flight to one peer.
         window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],
         /// The ticks without an answer after which a call fails.
@@ -184,6 +190,7 @@ impl Exhibit for Server {
             ("unknown-as-aborted", 40),
             ("no-wounds", 10),
             ("torn-reads", 100),
+            ("drops-removals", 60),
         ],
         sizes: &[3, 5],
         sound: 7,
@@ -205,6 +212,7 @@ impl Exhibit for Server {
             ("founders", founders.into()),
             ("split_bytes", split_bytes),
             ("window_bytes", lab.own.window_bytes),
+            ("memory_bytes", lab.own.memory_bytes),
             ("patience", lab.own.patience),
             ("batch", lab.own.batch as u64),
         ];
@@ -274,6 +282,7 @@ fn settings(tuning: &Tuning) -> Settings {
         retention,
         merge_bytes,
         lock_bytes,
+        memory_bytes: tuning.memory_bytes,
         patience,
         long_poll: patience.div_ceil(2),
         batches: Batches::at_most(tuning.batch),

@@ -10,6 +10,7 @@ use spanner_keys::Timestamp;
 use super::audit::{Audit, Reign};
 use super::calls::Caller;
 use super::deployment::Deployment;
+use super::disk::Drive;
 use super::disturbance::Disturbed;
 use super::interface::{Members, Message, Record, Request, Response, Timer};
 use super::script::{Id, Outcome, keys_of};
@@ -24,6 +25,7 @@ pub struct Server {
     pub(super) joined: Option<Members>,
     /// The owner of the disk.
     pub(super) node: Option<Node>,
+    pub(super) drive: Drive,
     pub(super) has_exited: bool,
     peers: Peers,
     /// The members that have sent to it since its peers changed. It connects back to them, because
@@ -52,6 +54,7 @@ impl Server {
             node: deployment.founder(),
             deployment,
             joined: None,
+            drive: Drive::default(),
             has_exited: false,
             peers: Peers::default(),
             callers: BTreeSet::new(),
@@ -143,7 +146,7 @@ impl Server {
     /// Checks a message of the node, and tells the clients of each new leader, split and merge.
     fn observe_sent(&mut self, to: NodeId, message: &crate::Message, out: &mut Out<Self>) {
         let node = self.node.as_ref().expect("A node has sent it.");
-        if let Err(why) = self.audit.check_sent(node, &self.sessions, to, message) {
+        if let Err(why) = self.audit.check_sent((node, &self.drive), &self.sessions, to, message) {
             out.indicate(Response::Misstates(format!(
                 "{} sends `{message}`, but {why}.",
                 node.local.me
@@ -204,18 +207,29 @@ impl Process for Server {
             Record::Emptied(joined) => {
                 self.node = joined.as_ref().map(|members| self.deployment.joiner(members));
                 self.joined = joined;
+                self.drive.empty();
             }
+            Record::File(name, content) => self.drive.recover(name, content),
         }
     }
 
     fn records(&self) -> Vec<Record> {
         let was_emptied = self.joined.is_some() || self.node.is_none();
         let log = self.node.iter().flat_map(Process::records).map(Record::Node);
+        let log = log.chain(self.drive.records());
         was_emptied.then(|| Record::Emptied(self.joined.clone())).into_iter().chain(log).collect()
     }
 
     fn check_disk(&self, disk: &Self) -> Result<(), String> {
+        let drive = &disk.drive;
         let Some((node, disk)) = self.node.as_ref().zip(disk.node.as_ref()) else { return Ok(()) };
+        for (id, slot, recovered) in disk.replicas() {
+            let own = node.groups.get(id).filter(|group| group.applied() == slot);
+            if own.is_some_and(|it| self.drive.contents(it.machine()) != drive.contents(recovered))
+            {
+                return Err(format!("other versions in {id}"));
+            }
+        }
         if !self.is_resting {
             return node.check_disk(disk);
         }
@@ -260,6 +274,7 @@ impl Process for Server {
             Timer::Node(..) => {}
             Timer::Resume(id) => self.resume(id, out),
             Timer::Cancel(id) => self.cancel(id, out),
+            Timer::Job(number) => self.end_job(number, out),
             Timer::Calm => self.end_disturbance(out),
             Timer::AskTime => self.ask_time(out),
         }
@@ -268,5 +283,6 @@ impl Process for Server {
     fn flush(&mut self, out: &mut Out<Self>) {
         self.flushed = self.node.as_ref().map(Node::counts).unwrap_or_default();
         self.with_node(out, Node::flush);
+        self.begin_jobs(out);
     }
 }

@@ -2,10 +2,12 @@
 
 use alloc::vec::Vec;
 
+use lsm::tree::{Fetch, Pins, Reader};
 use spanner_keys::{Lock, Refusal, Span, Timestamp};
 
 use super::locks::Promise;
 use super::{Context, Leader, Parked, Phase, Progress, refuse};
+use crate::blocks::MAX_MISSES;
 use crate::message::{Answer, CommitId, Piece, Step, TransactionId};
 use crate::mutant::Mutant;
 use crate::range::{RangeCommand, Target, Writes};
@@ -46,12 +48,22 @@ impl Leader {
         if piece.step == Step::Validate {
             return self.validate(piece, cx);
         }
+        if cx.is_congested && !piece.writes.changes.is_empty() {
+            return Progress::Wait;
+        }
         let targets = self.targets(piece, cx);
         let locker = (piece.owner, Lock::Exclusive);
         if !targets.iter().all(|target| self.make_way(locker, target, parked, cx)) {
             return Progress::Wait;
         }
-        match refusal(piece, cx) {
+        let refusal = match refusal(piece, &parked.needs.pins, cx) {
+            Ok(refusal) => refusal,
+            Err(fetches) => match self.await_blocks(fetches, &mut parked.needs, cx) {
+                None => return Progress::Wait,
+                refusal => refusal,
+            },
+        };
+        match refusal {
             // A refusal is a read, and a deposed leader must not serve one.
             Some(_) if !self.has_lease(piece.now, piece.now, cx) => Progress::Wait,
             Some(refusal) => self.fail(piece, refusal, parked),
@@ -176,14 +188,28 @@ impl Leader {
 }
 
 /// Returns why the writes of a piece must not commit, and the time of the commit that is to blame.
-fn refusal(piece: &Piece, cx: &Context<'_>) -> Option<(Refusal, Timestamp)> {
+/// It fails with the blocks that it lacks for that.
+fn refusal(
+    piece: &Piece,
+    pins: &Pins,
+    cx: &Context<'_>,
+) -> Result<Option<(Refusal, Timestamp)>, Vec<Fetch>> {
     let is_touched = |span: &Span| touches(&piece.writes, span);
     if let Some(at) = cx.range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
-        return Some((Refusal::Fenced(at), at));
+        return Ok(Some((Refusal::Fenced(at), at)));
     }
-    let mut inserts = piece.writes.changes.iter().filter(|change| change.is_insert);
-    inserts
-        .find_map(|it| cx.range.written_at(&it.key).map(|at| (Refusal::Exists(it.key.clone()), at)))
+    let mut reader = Reader::new(&cx.blocks.cache, pins);
+    for insert in piece.writes.changes.iter().filter(|change| change.is_insert) {
+        match cx.range.written_at(&insert.key, &mut reader) {
+            Ok(Some(at)) if reader.misses() == 0 => {
+                return Ok(Some((Refusal::Exists(insert.key.clone()), at)));
+            }
+            Ok(Some(_)) => break,
+            Err(_) if reader.misses() >= MAX_MISSES => break,
+            Ok(None) | Err(_) => {}
+        }
+    }
+    if reader.misses() == 0 { Ok(None) } else { Err(reader.into_fetches()) }
 }
 
 fn touches(writes: &Writes, span: &Span) -> bool {

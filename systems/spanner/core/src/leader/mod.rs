@@ -5,6 +5,7 @@
 
 mod commits;
 mod demand;
+mod fetches;
 mod locks;
 mod reads;
 mod report;
@@ -20,6 +21,7 @@ use groups::Groups;
 use model::{NodeId, Out};
 use spanner_keys::{Refusal, Span, Timestamp};
 
+use crate::blocks::Blocks;
 use crate::message::{
     Answer, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
 };
@@ -29,6 +31,7 @@ use crate::range::{Range, RangeCommand};
 use crate::settings::Ticks;
 pub use commits::LOST_LOCK;
 use demand::Demand;
+use fetches::Needs;
 use locks::{Locks, NO_CALL, Promise};
 use upkeep::Load;
 use waits::Blockage;
@@ -41,6 +44,9 @@ pub struct Context<'a> {
     pub range: &'a Range,
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
+    pub blocks: &'a mut Blocks,
+    /// Whether the node's memtables must shrink before it takes more data.
+    pub is_congested: bool,
     pub counts: &'a mut Counts,
     /// Unused numbers of ranges.
     pub numbers: &'a mut core::ops::Range<u64>,
@@ -116,6 +122,7 @@ struct Parked {
     searches: Vec<(NodeId, RequestId)>,
     /// Its answer, once its command is applied.
     memo: Option<Answer>,
+    needs: Needs,
 }
 
 /// The result of examining a request.
@@ -224,6 +231,7 @@ impl Leader {
             blockage: None,
             searches: Vec::new(),
             memo: None,
+            needs: Needs::default(),
         };
         self.examine(parked, cx);
     }
@@ -281,7 +289,8 @@ impl Leader {
                 let blocker = parked.blockage.as_ref().and_then(|it| it.holders.last());
                 let is_blocked = blocker.is_some_and(|it| self.locks.owners.contains_key(it));
                 let is_victim = parked.contender().is_some_and(|it| self.victims.contains(&it.id));
-                if is_blocked || is_victim || self.applied < parked.after {
+                let is_early = self.applied < parked.after || !parked.needs.awaited.is_empty();
+                if is_blocked || is_victim || is_early {
                     self.parked.push(parked);
                 } else {
                     self.examine(parked, cx);
@@ -292,8 +301,13 @@ impl Leader {
     }
 
     /// Returns whether it needs every tick.
-    pub fn is_busy(&self, range: &Range) -> bool {
-        !self.is_idle() || self.phase != Phase::Serving || range.head.sweep.is_some()
+    pub fn is_busy(&self) -> bool {
+        !self.is_idle() || self.phase != Phase::Serving
+    }
+
+    /// Lets the parked requests try again.
+    pub fn stir(&mut self) {
+        self.is_stirred = true;
     }
 
     /// Returns whether no transaction and no command is under way.
@@ -394,6 +408,7 @@ impl Leader {
         self.parked.retain(|parked| cx.local.now - parked.repeated_at <= limit);
         for parked in &mut self.parked {
             parked.begin_search(cx);
+            parked.needs.awaited.clear();
             parked.blockage = None;
         }
         self.is_stirred = true;

@@ -6,14 +6,19 @@
 
 use alloc::vec::Vec;
 
+use lsm::tree::{Fetch, Missing, Pins, Reader};
 use spanner_keys::{Lock, Page, Read, Span, Timestamp};
 
 use super::waits::{Availability, Blockage};
 use super::{Context, Leader, Parked, Progress, refuse};
+use crate::blocks::MAX_MISSES;
 use crate::message::{Answer, Attempt, Claim, Reads, TransactionId};
 use crate::mutant::Mutant;
 use crate::range::{Budget, RangeCommand, Seen, Target};
 use crate::spans::{Keys, widen};
+
+/// The blocks that a request keeps while it waits for more, if it could answer some reads instead.
+const MAX_PINS: usize = 256;
 
 impl Leader {
     /// Serves as many of the reads as fit into one answer.
@@ -34,27 +39,35 @@ impl Leader {
         let mut latest = self.revealed_by_locks(reads, cx);
         let mut budget = Budget::new(&cx.local.settings);
         for (place, read) in reads.reads.iter().enumerate() {
-            let seen = cx.range.read(read, at, cx.local.scanner, &mut budget);
+            let pins = &parked.needs.pins;
+            let seen = match read_first(&reads.reads[place..], at, &mut budget, pins, cx) {
+                Ok(seen) => seen,
+                Err(_) if place > 0 && pins.len() >= MAX_PINS => break,
+                Err(fetches) => {
+                    let refusal = self.await_blocks(fetches, &mut parked.needs, cx);
+                    return refusal.map_or(Progress::Wait, refuse);
+                }
+            };
             let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
             let mut lock = None;
             if let Some(locker @ (owner, mode)) = reads.locker {
                 let is_gentle = owner.id.is_patient() || attempt.is_some();
                 let target = self.lock_target(owner.id, &passed, mode, is_gentle, cx);
                 let twin = if is_gentle { twin_of(&reads.reads, place) } else { None };
-                for wanted in [&target].into_iter().chain(&twin) {
-                    if attempt.is_none() && !self.make_way(locker, wanted, parked, cx) {
-                        return Progress::Wait;
+                let mut wanted = core::iter::once(&target).chain(&twin);
+                let availability = match attempt {
+                    Some(_) => self.test_locks(locker, wanted, parked, cx),
+                    None if wanted.all(|it| self.make_way(locker, it, parked, cx)) => {
+                        Availability::Free
                     }
-                }
-                if attempt.is_some() {
-                    let wanted = [&target].into_iter().chain(&twin);
-                    match self.test_locks(locker, wanted, parked, cx) {
-                        Availability::Free => {}
-                        Availability::Soon => return Progress::Wait,
-                        Availability::Taken => {
-                            pages.push(Page::skipped(read));
-                            continue;
-                        }
+                    None => Availability::Soon,
+                };
+                match availability {
+                    Availability::Free => {}
+                    Availability::Soon => return Progress::Wait,
+                    Availability::Taken => {
+                        pages.push(Page::skipped(read));
+                        continue;
                     }
                 }
                 if attempt != Some(Attempt::Peek) {
@@ -161,6 +174,33 @@ impl Leader {
         let writer = writer.filter(|_| !cx.is_mutant(Mutant::IgnoresPrepared));
         parked.blockage = writer.map(|id| Blockage::new(id, target, Lock::Shared));
         writer.is_none()
+    }
+}
+
+/// Runs the first of some reads. If it lacks blocks, this returns them, with those that the next
+/// single keys lack. A scan that has ended its page early lets the next blocks be fetched.
+fn read_first(
+    reads: &[Read],
+    at: Timestamp,
+    budget: &mut Budget,
+    pins: &Pins,
+    cx: &mut Context<'_>,
+) -> Result<Option<Seen>, Vec<Fetch>> {
+    let mut reader = Reader::new(&cx.blocks.cache, pins);
+    match cx.range.read(&reads[0], (at, cx.local.scanner), budget, &mut reader) {
+        Ok(seen) => {
+            let ahead = reader.into_fetches();
+            cx.blocks.fetch(ahead, None);
+            Ok(seen)
+        }
+        Err(Missing { .. }) => {
+            for read in reads.iter().take(MAX_MISSES).skip(1) {
+                if let Read::Get(key) = read {
+                    _ = cx.range.written_at(key, &mut reader);
+                }
+            }
+            Err(reader.into_fetches())
+        }
     }
 }
 

@@ -1,6 +1,7 @@
-//! What a leader does by itself: it renews its lease, collects versions, splits, merges and
+//! What a leader does by itself: it renews its lease, raises the horizon, splits, merges and
 //! abdicates.
 
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -14,6 +15,7 @@ use crate::node::Advice;
 use crate::range::{Holding, RangeCommand};
 use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;
+use crate::work::{Job, Offer};
 
 /// The number of keys from which a split by load takes the median.
 const SAMPLES: usize = 16;
@@ -202,8 +204,14 @@ impl Leader {
         let left = cx.local.routes.before(Some(&cx.range.head.span.start));
         if let Some(left) = left.filter(|_| cx.local.now >= self.pause_until) {
             self.pause_until = cx.local.now + cx.local.settings.retry;
-            let parts = Arc::new(cx.range.parts(cx.local.settings.groups.part_bytes));
-            cx.tell(left.leader, left.range, RangeRequest::Absorb(self.id, parts));
+            let part_bytes = cx.local.settings.groups.part_bytes;
+            if let Some(parts) = cx.range.parts(part_bytes) {
+                let request = RangeRequest::Absorb(self.id, Arc::new(parts));
+                return cx.tell(left.leader, left.range, request);
+            }
+            let to = (left.leader, left.range);
+            let offer = Offer { id: self.id, range: cx.range.clone(), to, part_bytes };
+            cx.blocks.jobs.push_back(Job::Offer(Box::new(offer)));
         }
     }
 
@@ -213,9 +221,10 @@ impl Leader {
         let is_due =
             head.changed > head.horizon && horizon.0 >= head.horizon.0.saturating_add(pause);
         let horizon = horizon.min(limit);
-        if ((is_due && horizon > head.horizon) || head.sweep.is_some()) && !self.is_collecting {
+        if is_due && horizon > head.horizon && !self.is_collecting {
             (self.is_collecting, self.floor) = (true, self.floor.max(horizon));
-            self.propose(RangeCommand::Collect(horizon, settings.scan_versions));
+            // A replica of an earlier release sweeps only as far as the command says.
+            self.propose(RangeCommand::Collect(horizon, usize::MAX));
         }
     }
 }

@@ -6,6 +6,7 @@ use core::fmt::{self, Display};
 use core::time::Duration;
 
 use bytes::Bytes;
+use lsm::tree::{Bounds, FileId, Flushed};
 use model::{Moment, NodeId, Process};
 use replica::{ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
@@ -20,8 +21,9 @@ use crate::registry::RegistryCommand;
 use crate::routes::Route;
 use crate::spans::Key;
 
-/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`.
-pub const FORMAT: u32 = 2;
+/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, and format 2
+/// names no files.
+pub const FORMAT: u32 = 3;
 
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =
@@ -135,6 +137,10 @@ pub enum Record {
     Aligned,
     /// What a checkpoint keeps of a recent entry of a range.
     Trace(RangeId, Trace),
+    /// The memtable of a replica is sealed for the flush to this file.
+    Sealed(RangeId, FileId),
+    /// A flush has ended in all replicas with its seal. It has dropped all versions of these clears.
+    Flushed(Flushed, Vec<(Bounds, i64)>),
 }
 
 impl From<Request> for Call {
@@ -229,6 +235,8 @@ impl Display for Record {
             Record::Ranges(record) => record.fmt(f),
             Record::Aligned => f.write_str("Aligned"),
             Record::Trace(range, _) => write!(f, "{range} Trace"),
+            Record::Sealed(range, file) => write!(f, "{range} Sealed for {file}"),
+            Record::Flushed(flushed, _) => write!(f, "Flushed {}", flushed.id()),
         }
     }
 }

@@ -116,6 +116,7 @@ impl Node {
     pub(super) fn follow_registry(&mut self, out: &mut Out<Node>) {
         if self.stage == Stage::Identifying && self.member.is_ready() {
             self.stage = Stage::Running;
+            self.start_files();
             self.groups.start(self.local.boot, out);
             self.gateway.needs_routes = true;
         }

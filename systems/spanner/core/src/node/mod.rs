@@ -1,6 +1,7 @@
 //! The process of one node: a member of the cluster with a clock, replicas, leaders and a gateway.
 
 mod closing;
+mod files;
 mod interface;
 mod members;
 mod placement;
@@ -20,6 +21,7 @@ use replica::{Membership, Replicated, ReplicatedCommand};
 use spanner_keys::Filters;
 use truetime::TrueTime;
 
+use crate::blocks::Blocks;
 use crate::gateway::{self, Gateway};
 use crate::leader::Leader;
 use crate::message::{Message, RangeId, Status};
@@ -29,6 +31,7 @@ use crate::registry::{Registry, RegistryCommand};
 use crate::routes::Routes;
 use crate::settings::{Settings, Ticks};
 use closing::Closing;
+use files::Store;
 pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
 use members::Chores;
 
@@ -46,6 +49,8 @@ pub struct Node {
     pub(crate) member: Member,
     pub(crate) time: TrueTime,
     pub(crate) groups: Groups<Range>,
+    pub(crate) store: Store,
+    blocks: Blocks,
     pub(crate) counts: Counts,
     pub(crate) local: Local,
     stage: Stage,
@@ -96,6 +101,12 @@ pub struct Counts {
     pub moves: u64,
     /// ε at the last tick, unless the node had no time.
     pub epsilon_micros: Option<u64>,
+    /// The bytes of the files that it has written.
+    pub flushed_bytes: u64,
+    /// The blocks that it has read from files for requests.
+    pub fetched_blocks: u64,
+    /// How often writes have had to wait for flushes.
+    pub stalls: u64,
 }
 
 /// How far a node has come between its start and its end.
@@ -148,6 +159,8 @@ impl Node {
             member,
             time: TrueTime::new(me, settings.clock, is_founder, None),
             groups: Groups::new(me, settings.groups, mutant),
+            store: Store::default(),
+            blocks: Blocks::default(),
             counts: Counts::default(),
             local: Local { me, boot: 0, now: 0, settings, mutant, scanner, routes },
             stage: Stage::Starting,
@@ -191,11 +204,12 @@ impl Node {
         out: &mut Out<Node>,
         run: impl FnOnce(&mut Gateway, &mut gateway::Context<'_>),
     ) {
-        let Node { local, groups, time, counts, statuses, .. } = self;
+        let Node { local, groups, blocks, time, counts, statuses, .. } = self;
         // The size of a dead node never falls.
         let live = statuses.iter().filter(|(node, _)| groups.is_live(**node));
         let fullest = live.map(|(_, status)| status.bytes()).fold(groups.size(), Ord::max);
-        let mut cx = gateway::Context { local, groups, time, statuses, fullest, counts, out };
+        let mut cx =
+            gateway::Context { local, groups, blocks, time, statuses, fullest, counts, out };
         run(&mut self.gateway, &mut cx);
     }
 

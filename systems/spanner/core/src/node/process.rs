@@ -34,6 +34,8 @@ impl Process for Node {
             Record::Ranges(record) => self.groups.recover(record),
             Record::Aligned => self.closing.is_aligned = true,
             Record::Trace(range, trace) => self.closing.traces.push((range, trace)),
+            Record::Sealed(range, file) => _ = self.groups.edit(range, |range| range.seal(file)),
+            Record::Flushed(flushed, purged) => self.apply_flushed(&flushed, &purged),
         }
     }
 
@@ -126,7 +128,8 @@ impl Process for Node {
             Message::Routes(routes) => routes.into_iter().for_each(|route| self.learn(route)),
             Message::Locate => self.send_routes(from, out),
             Message::Status(status) => _ = self.statuses.insert(from, status),
-            Message::Started => {}
+            Message::Unlinked(files) if from == self.local.me => self.remove_files(files),
+            Message::Started | Message::Unlinked(_) => {}
         }
     }
 
@@ -152,6 +155,7 @@ impl Process for Node {
             }
             self.groups.flush(out);
             self.take_events(out);
+            self.review_memory(out);
         }
         self.with_gateway(out, |gateway, cx| gateway.end_waits(false, cx));
     }

@@ -24,6 +24,7 @@ impl Node {
         out: &mut Out<Node>,
         run: impl FnOnce(&mut Leader, &mut Context<'_>),
     ) {
+        let is_congested = self.is_congested();
         let Some((leader, group)) = self.leaders.get_mut(&id).zip(self.groups.get(id)) else {
             return;
         };
@@ -32,6 +33,8 @@ impl Node {
             range,
             local,
             groups: &self.groups,
+            blocks: &mut self.blocks,
+            is_congested,
             counts: &mut self.counts,
             numbers: &mut self.numbers,
             out,
@@ -120,7 +123,10 @@ impl Node {
         self.upkeep.news.extend(turn.iter().filter(|id| self.leaders.contains_key(id)));
         if first == Some(RangeId(0)) {
             self.begin_closing(out);
+            self.find_unused_files(out);
         }
+        self.tick_sweeps(&turn);
+        self.tick_repairs(out);
         turn.iter().for_each(|id| self.close_if_behind(*id, out));
         let mut due = mem::take(&mut self.upkeep.busy);
         due.extend(turn.into_iter().chain(mem::take(&mut self.upkeep.doubtful)));
@@ -132,8 +138,7 @@ impl Node {
             self.leave_if_unneeded(id, out);
             self.with_leader(id, out, |leader, cx| leader.tick(horizon(time, hold, cx), limit, cx));
             self.place(id, out);
-            let both = self.leaders.get(&id).zip(self.groups.get(id));
-            let is_busy = both.is_some_and(|(leader, group)| leader.is_busy(group.machine()));
+            let is_busy = self.leaders.get(&id).is_some_and(Leader::is_busy);
             if !is_busy && !self.upkeep.moving.contains(&id) {
                 self.upkeep.busy.remove(&id);
             }
@@ -189,7 +194,8 @@ impl Node {
             leaders: self.leaders.len() as u64,
             mebibytes: (self.groups.size() >> 20) | Status::FEATURES,
             hold: self.gateway.hold(),
-            is_stopping: matches!(self.stage, Stage::Stopping(_)),
+            // A node whose disk fails gives its leaderships away too, and gets none.
+            is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.is_stuck(),
         };
         let has_changed = self.statuses.insert(self.local.me, status) != Some(status);
         if has_changed || self.local.now.is_multiple_of(self.local.settings.retry.max(1)) {

@@ -1,9 +1,10 @@
 //! What the platform needs to serve a node, and what the console shows.
 
-use model::{Moment, Never, NodeId};
+use model::{Moment, NodeId, Out};
 use served::{Progress, Report, Served};
 
 use super::{Call, Node, Overview, Record, Reply, Stage};
+use crate::work::Work;
 
 /// The waits for locks in an overview.
 const MAX_WAITS: usize = 1000;
@@ -11,7 +12,7 @@ const MAX_WAITS: usize = 1000;
 impl Served for Node {
     type Call = Call;
     type Reply = Reply;
-    type Work = Never;
+    type Work = Work;
 
     fn report(&self) -> Report {
         let (mut report, counts) = (self.member.report(), self.counts);
@@ -23,6 +24,13 @@ impl Served for Node {
             ("leaders", "The ranges that it leads.", self.leaders.len() as u64),
             ("ranges_short", "Its ranges that lack a leader or a voter.", self.short_ranges()),
             ("range_bytes", "The size of its replicas.", self.groups.size()),
+            ("memtable_bytes", "The part of that in memory.", self.memtable_bytes()),
+            ("file_bytes", "The size of its data files.", self.file_bytes()),
+            ("cache_bytes", "The size of their cached blocks.", self.blocks.cache.bytes()),
+            ("damaged_files", "The data files that wait for a repair.", self.damaged_files()),
+            ("flushed_bytes", "The bytes that it has written to them.", counts.flushed_bytes),
+            ("fetched_blocks", "The blocks that it has read for requests.", counts.fetched_blocks),
+            ("stalls", "How often writes have waited for flushes.", counts.stalls),
             ("commits", "The commits of its clients.", counts.commits),
             ("aborts", "Their aborted transactions.", counts.aborts),
             (
@@ -41,6 +49,7 @@ impl Served for Node {
         report.gauges.extend(gauges.map(|(name, help, value)| (name, help, value.cast_signed())));
         report.problem = match counts.epsilon_micros {
             None => Some(Node::NO_TIME),
+            Some(_) if self.is_stuck() => Some("it cannot write its data files"),
             Some(_) if self.is_filling() => Some("it still gets its replicas"),
             Some(_) => report.problem,
         };
@@ -58,8 +67,17 @@ impl Served for Node {
 
     fn progress(&self) -> Progress {
         // Calls and ranges are independent, so none should wait for the batch of another.
-        let size = self.groups.size();
+        let size = self.checkpoint_bytes();
         Progress { committed: self.member.progress().committed, size, ..Progress::default() }
+    }
+
+    fn take_work(&mut self, has_idle_thread: bool) -> Option<Work> {
+        self.next_work(has_idle_thread)
+    }
+
+    fn finish_work(&mut self, work: Work, out: &mut Out<Node>) -> Option<Work> {
+        self.end_work(work, out);
+        None
     }
 
     fn check_recovered(&self) -> Result<(), alloc::string::String> {

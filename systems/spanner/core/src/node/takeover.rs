@@ -12,7 +12,7 @@ use spanner_keys::Timestamp;
 use truetime::Voters;
 
 use super::{Node, Stage};
-use crate::range::{Rows, Salvage};
+use crate::range::{Loader, Rows, Salvage};
 
 const MICROS_PER_MILLI: u64 = 1_000;
 const NANOS_PER_MICRO: u64 = 1_000;
@@ -48,6 +48,7 @@ impl Node {
             return Ok(report);
         }
         let (salvage, loss) = self.salvage(review)?;
+        salvage.check_rows()?;
         report.losses.extend(loss);
         self.become_only_clock(salvage.latest());
         self.groups.take_over(salvage.into_ranges());
@@ -61,7 +62,9 @@ impl Node {
         review: fn(&Salvage) -> Option<Rows>,
     ) -> Result<(Salvage, Option<String>), String> {
         let named_pieces = self.local.settings.batches.named_pieces;
-        let mut salvage = Salvage::of(&mut self.groups, &self.closing.traces, named_pieces)?;
+        let loader = self.store.directory.as_ref().map_or(Loader::none(), |it| it.loader.clone());
+        let mut salvage =
+            Salvage::of(&mut self.groups, &self.closing.traces, named_pieces, loader)?;
         let proven = salvage.proven;
         let latest = salvage.latest();
         if proven >= latest {

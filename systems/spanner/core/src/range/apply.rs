@@ -7,6 +7,7 @@ use bytes::Bytes;
 use groups::Machine;
 use spanner_keys::{Span, Timestamp};
 
+use super::versions;
 use super::{Mark, Prepared, Range, RangeCommand, RangePart, Writes};
 use crate::message::{CommitId, RangeId, TransactionId};
 use crate::mutant::Mutant;
@@ -55,7 +56,7 @@ impl Machine for Range {
             RangeCommand::Forget(commits) => {
                 commits.iter().for_each(|commit| _ = self.head.outcomes.decisions.remove(commit));
             }
-            RangeCommand::Collect(horizon, limit) => self.collect(*horizon, *limit),
+            RangeCommand::Collect(horizon, _) => self.raise_horizon(*horizon),
             RangeCommand::Split { key, range, is_pinned, closed, locks } => {
                 let mut right = self.split_off(key, *range, *closed);
                 (right.head.is_pinned, right.head.inherited) = (*is_pinned, locks.clone());
@@ -72,7 +73,11 @@ impl Machine for Range {
     }
 
     fn part(&self, from: &Bytes, limit: usize) -> (RangePart, Option<Bytes>) {
-        self.part_at(from, limit)
+        self.own_part(from, limit)
+    }
+
+    fn part_for_peer(&self, from: &Bytes, limit: usize) -> Option<(RangePart, Option<Bytes>)> {
+        self.portable_part(from, limit)
     }
 
     fn add_part(&mut self, part: &RangePart) {
@@ -85,6 +90,11 @@ impl Machine for Range {
 
     fn size(&self) -> u64 {
         self.bytes()
+    }
+
+    /// Compares all but the versions, which may be in files.
+    fn agrees_with(&self, other: &Range) -> bool {
+        self.prepared == other.prepared && self.common_head() == other.common_head()
     }
 }
 
@@ -150,7 +160,7 @@ impl Range {
         let mut ends = writes.changes.first().into_iter().chain(writes.changes.last());
         assert!(ends.all(|it| self.head.span.contains(&it.key)), "A range writes only its keys.");
         assert!(!self.head.is_frozen, "A write after the freeze would miss the merge.");
-        self.versions.write(&writes.changes, at);
+        versions::write(self.versions.memtable_mut(), &writes.changes, at);
         let head = &mut self.head;
         writes.clears.iter().for_each(|span| mark(&mut head.clears, span, at));
         writes.fences.iter().for_each(|span| mark(&mut head.fences, span, at));
@@ -167,21 +177,13 @@ impl Range {
         self.head.sweep = None;
     }
 
-    fn collect(&mut self, horizon: Timestamp, limit: usize) {
+    fn raise_horizon(&mut self, horizon: Timestamp) {
         self.close(horizon);
+        self.begin_sweep();
         let head = &mut self.head;
-        let from = head.sweep.take().unwrap_or_else(|| {
-            head.horizon = head.horizon.max(horizon);
-            head.span.start.clone()
-        });
-        head.sweep = self.versions.collect(&from, head.horizon, &head.clears, limit);
-        if head.sweep.is_none() {
-            head.clears.retain(|clear| clear.at > head.horizon);
-            let old = head.fences.iter().filter(|fence| fence.at <= head.horizon);
-            let old = Vec::from_iter(old.cloned());
-            head.fences
-                .retain(|it| !old.iter().any(|by| by.at > it.at && by.span.covers(&it.span)));
-        }
+        head.horizon = head.horizon.max(horizon);
+        let old = Vec::from_iter(head.fences.iter().filter(|it| it.at <= head.horizon).cloned());
+        head.fences.retain(|it| !old.iter().any(|by| by.at > it.at && by.span.covers(&it.span)));
     }
 }
 

@@ -4,6 +4,8 @@ mod apply;
 mod command;
 mod evidence;
 mod feed;
+mod layers;
+mod loader;
 mod outcomes;
 mod parts;
 mod reads;
@@ -16,16 +18,19 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use lsm::tree::Tree;
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 pub use command::{Change, RangeCommand, Writes};
 pub use evidence::Trace;
+pub use loader::Loader;
 pub use outcomes::{Outcomes, Settled};
 pub use parts::RangePart;
 pub use reads::{Budget, Scanner, Seen};
 pub use salvage::{Rows, Salvage};
-use versions::Versions;
+#[cfg(feature = "lab")]
+pub use versions::Version;
 
 use crate::message::{CommitId, Contender, RangeId, Token};
 use crate::spans::{ITEM_BYTES, Keys};
@@ -36,7 +41,7 @@ pub struct Range {
     pub(crate) head: Head,
     pub(crate) prepared: BTreeMap<CommitId, Prepared>,
     prepared_bytes: u64,
-    pub(crate) versions: Versions,
+    pub(crate) versions: Tree,
 }
 
 /// The small parts of the state.
@@ -63,7 +68,7 @@ pub struct Head {
     pub horizon: Timestamp,
     /// A time that the horizon must reach before no version is left to collect.
     pub changed: Timestamp,
-    /// The key at which the collection continues.
+    /// The key at which this replica continues to drop old versions.
     pub sweep: Option<Bytes>,
     /// Spans whose earlier versions are deleted.
     pub clears: Vec<Mark>,

@@ -1,22 +1,41 @@
 //! Reads of the state at a time. The caller makes sure that no write up to that time is missing.
+//!
+//! A read may lack a block of a file. A scan then ends its page early if it has passed a key.
 
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
+use core::ops::ControlFlow;
 
 use bytes::Bytes;
+use lsm::tree::{Missing, Reader};
 use spanner_keys::{Filters, Page, Read, Reducer, Refusal, Scan, Span, Timestamp, feed};
-use storage::tree::Entry;
 
-use super::versions::{has_value, is_cleared, time_of};
+use super::versions::{Entry, bounds_of, is_cleared, position, revision_of, time_of};
 use super::{Range, Target};
 use crate::settings::Settings;
-use crate::spans::Keys;
+use crate::spans::{Keys, between};
+
+/// The bytes that a long scan reads from a file at a time.
+const READ_AHEAD: u64 = 128 << 10;
+
+/// The limit of rows from which a scan is long. So many short rows fill about one block.
+const LONG_SCAN: u32 = 64;
 
 /// The scan with the program's language of filters. It is a function, so that the node is not
 /// generic and is compiled once. All scanners of a run are the same.
 #[derive(Clone, Copy)]
-pub struct Scanner(fn(&Range, &Scan, Span, Timestamp, &mut Budget) -> Seen);
+pub struct Scanner(for<'a> fn(&'a Range, Scanning<'a, '_>) -> Result<Seen, Missing>);
+
+/// One page of a scan.
+pub(super) struct Scanning<'a, 'b> {
+    pub scan: &'a Scan,
+    /// The part of the scan that lies in the range.
+    pub span: Span,
+    pub at: Timestamp,
+    pub budget: &'b mut Budget,
+    pub reader: &'b mut Reader<'a>,
+}
 
 /// What the reads of one request may still return and pass.
 pub struct Budget {
@@ -35,28 +54,29 @@ pub struct Seen {
 
 impl Scanner {
     pub fn new<F: Filters>() -> Scanner {
-        Scanner(|range, scan, span, at, budget| {
+        Scanner(|range, mut scanning| {
+            let scan = scanning.scan;
             let program = scan.filter.as_deref();
             if !scan.is_reversed
                 && let Some(mut reducer) = program.and_then(F::reducer)
             {
-                let keeps = |entry: &Entry<'_>| reducer.keeps(entry.value);
-                let mut seen = range.scan_forwards(scan, span, at, budget, keeps);
+                let mut seen =
+                    range.scan_forwards(&mut scanning, |_, value| reducer.keeps(value))?;
                 if let Some(summary) = reducer.finish() {
                     let row = (Bytes::new(), summary);
-                    budget.spend(Some(&row));
+                    scanning.budget.spend(Some(&row));
                     seen.page.rows.push(row);
                 }
-                return seen;
+                return Ok(seen);
             }
             let mut filter = program.map(F::compile);
-            let keeps = |entry: &Entry<'_>| match &mut filter {
-                Some(passes) => passes(&entry.share(entry.name), &entry.share(entry.value)),
+            let keeps = |entry: &Entry<'_>, value: &[u8]| match &mut filter {
+                Some(passes) => passes(&entry.share(entry.key()), &entry.share(value)),
                 None => true,
             };
             match scan.is_reversed {
-                true => range.scan_backwards(scan, span, at, budget, keeps),
-                false => range.scan_forwards(scan, span, at, budget, keeps),
+                true => range.scan_backwards(&mut scanning, keeps),
+                false => range.scan_forwards(&mut scanning, keeps),
             }
         })
     }
@@ -72,6 +92,10 @@ impl Budget {
         self.bytes == 0 || self.versions == 0
     }
 
+    pub(super) fn versions(&self) -> usize {
+        self.versions
+    }
+
     #[inline]
     pub(super) fn spend(&mut self, row: Option<&(Bytes, Bytes)>) {
         self.versions = self.versions.saturating_sub(1);
@@ -82,50 +106,54 @@ impl Budget {
 
 impl Range {
     /// Reads a key, or a page of a scan. Returns `None` if the read begins in another range.
-    pub(crate) fn read(
-        &self,
-        read: &Read,
-        at: Timestamp,
-        scanner: Scanner,
+    pub(crate) fn read<'a>(
+        &'a self,
+        read: &'a Read,
+        (at, scanner): (Timestamp, Scanner),
         budget: &mut Budget,
-    ) -> Option<Seen> {
+        reader: &mut Reader<'a>,
+    ) -> Result<Option<Seen>, Missing> {
         let mut seen = match read {
             Read::Get(key) if self.head.span.contains(key) => {
-                let entry = self.versions.get(key, at);
-                let value = entry.filter(|it| self.is_visible(it, at)).map(|it| it.share(it.value));
+                let entry = self.versions.get(position(key, at), reader)?;
+                let value = entry.and_then(|it| Some(it.share(self.visible_value(&it, at)?)));
                 let rows = Vec::from_iter(value.map(|value| (key.clone(), value)));
                 budget.spend(rows.first());
                 let newest = entry.as_ref().map(time_of).unwrap_or_default();
                 Seen { page: Page { rows, rest: None }, passed: Target::Key(key.clone()), newest }
             }
-            Read::Get(_) => return None,
+            Read::Get(_) => return Ok(None),
             Read::Scan(scan) => {
-                let span = scan.span.intersect(&self.head.span)?;
+                let Some(span) = scan.span.intersect(&self.head.span) else { return Ok(None) };
                 let is_first = match scan.is_reversed {
                     true => span.end == scan.span.end,
                     false => span.start == scan.span.start,
                 };
+                let is_long = scan.limit >= LONG_SCAN || scan.filter.is_some();
+                reader.read_ahead = if is_long { READ_AHEAD } else { 0 };
+                let scanning = Scanning { scan, span, at, budget, reader };
                 match feed::since(read) {
-                    _ if !is_first => return None,
-                    Some(since) => self.scan_feed(scan, span, (since, at), budget),
-                    None => (scanner.0)(self, scan, span, at, budget),
+                    _ if !is_first => return Ok(None),
+                    Some(since) => self.scan_feed(scanning, since)?,
+                    None => (scanner.0)(self, scanning)?,
                 }
             }
         };
         let clears =
             self.head.clears.iter().filter(|it| it.at <= at && seen.passed.overlaps(&it.span));
         seen.newest = clears.map(|clear| clear.at).fold(seen.newest, Ord::max);
-        Some(seen)
+        Ok(Some(seen))
     }
 
     /// Returns the time of a key's latest version if it has a value.
-    pub(crate) fn written_at(&self, key: &[u8]) -> Option<Timestamp> {
+    pub(crate) fn written_at<'a>(
+        &'a self,
+        key: &[u8],
+        reader: &mut Reader<'a>,
+    ) -> Result<Option<Timestamp>, Missing> {
         let latest = Timestamp(u64::MAX);
-        self.versions
-            .get(key, latest)
-            .filter(|it| self.is_visible(it, latest))
-            .as_ref()
-            .map(time_of)
+        let entry = self.versions.get(position(key, latest), reader)?;
+        Ok(entry.filter(|it| self.visible_value(it, latest).is_some()).as_ref().map(time_of))
     }
 
     /// Returns the latest fence after `known` and up to `at` whose span passes a test.
@@ -157,95 +185,117 @@ impl Range {
         at <= self.head.closed && self.prepared.values().all(|prepared| at < prepared.at)
     }
 
+    /// Returns the value of a version, unless it is a removal or is cleared at a time.
     #[inline]
-    fn is_visible(&self, entry: &Entry<'_>, at: Timestamp) -> bool {
-        has_value(entry) && !is_cleared(entry, &self.head.clears, at)
+    pub(super) fn visible_value<'a>(&self, entry: &Entry<'a>, at: Timestamp) -> Option<&'a [u8]> {
+        let value = entry.value()?;
+        if is_cleared(entry, &self.head.clears, at) { None } else { Some(value) }
     }
 
-    pub(super) fn row(&self, entry: Option<Entry<'_>>, at: Timestamp) -> Option<(Bytes, Bytes)> {
-        entry.filter(|it| self.is_visible(it, at)).map(|it| (it.share(it.name), it.share(it.value)))
-    }
-
-    fn kept_row(
-        &self,
-        entry: Option<Entry<'_>>,
-        at: Timestamp,
-        keeps: &mut impl FnMut(&Entry<'_>) -> bool,
-    ) -> Option<(Bytes, Bytes)> {
-        let entry = entry.filter(|it| self.is_visible(it, at) && keeps(it))?;
-        Some((entry.share(entry.name), entry.share(entry.value)))
-    }
-
-    fn scan_forwards(
-        &self,
-        scan: &Scan,
-        mut span: Span,
-        at: Timestamp,
-        budget: &mut Budget,
-        mut keeps: impl FnMut(&Entry<'_>) -> bool,
-    ) -> Seen {
-        let (mut rows, mut newest, mut last) = (Vec::new(), Timestamp(0), None);
+    fn scan_forwards<'a>(
+        &'a self,
+        Scanning { scan, span, at, budget, reader }: &mut Scanning<'a, '_>,
+        mut keeps: impl FnMut(&Entry<'_>, &[u8]) -> bool,
+    ) -> Result<Seen, Missing> {
+        let scan: &'a Scan = scan;
+        let mut rows = Vec::new();
+        let mut newest = Timestamp(0);
+        let mut last = None;
+        let mut is_full = false;
         // A range has only its own keys, so a scan up to its end compares none.
-        let is_bounded = span.end != self.head.span.end;
+        let end = if span.end == self.head.span.end { None } else { scan.span.end.as_deref() };
         let limit = scan.limit.max(1) as usize;
-        for (key, entry) in self.versions.keys(&span.start, at) {
-            if is_bounded && !span.ends_after(key) {
-                break;
-            }
+        let keys = (&*span.start, end);
+        let result = self.versions.visit_keys(keys, revision_of(*at), reader, |key, entry| {
             if let Some(entry) = &entry {
                 newest = newest.max(time_of(entry));
-                if self.is_visible(entry, at) && keeps(entry) {
-                    budget.bytes = budget.bytes.saturating_sub(key.len() + entry.value.len());
-                    rows.push((entry.share(entry.name), entry.share(entry.value)));
+                if let Some(value) = self.visible_value(entry, *at)
+                    && keeps(entry, value)
+                {
+                    budget.bytes = budget.bytes.saturating_sub(key.len() + value.len());
+                    rows.push((entry.share(key), entry.share(value)));
                 }
             }
             budget.spend(None);
-            if rows.len() >= limit || budget.is_spent() {
-                last = Some(key);
-                break;
-            }
-        }
-        if let Some(last) = last {
-            span = crate::spans::between(&span.start, last);
-        }
-        let [_, rest] = scan.span.without(&span);
-        Seen { page: Page { rows, rest }, passed: Target::Span(span), newest }
+            last = Some(key);
+            is_full = rows.len() >= limit || budget.is_spent();
+            if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        let passed = match (result, last) {
+            (Err(missing), None) => return Err(missing),
+            (result, Some(last)) if is_full || result.is_err() => between(&span.start, last),
+            _ => span.clone(),
+        };
+        let [_, rest] = scan.span.without(&passed);
+        Ok(Seen { page: Page { rows, rest }, passed: Target::Span(passed), newest })
     }
 
-    fn scan_backwards(
-        &self,
-        scan: &Scan,
-        mut span: Span,
-        at: Timestamp,
-        budget: &mut Budget,
-        mut keeps: impl FnMut(&Entry<'_>) -> bool,
-    ) -> Seen {
+    fn scan_backwards<'a>(
+        &'a self,
+        Scanning { scan, span, at, budget, reader }: &mut Scanning<'a, '_>,
+        mut keeps: impl FnMut(&Entry<'_>, &[u8]) -> bool,
+    ) -> Result<Seen, Missing> {
+        let scan: &'a Scan = scan;
         let limit = scan.limit.max(1) as usize;
         let needed = if scan.filter.is_some() { usize::MAX } else { limit.saturating_mul(8) };
-        let (mut rows, mut newest) = (Vec::new(), Timestamp(0));
-        let mut is_full = false;
-        let mut rest = span.clone();
-        while !is_full && let Some(tail) = self.versions.tail_of(&rest, budget.versions.min(needed))
-        {
-            let keys = self.versions.keys(tail, at).take_while(|(key, _)| rest.ends_after(key));
-            let mut first = tail;
-            for (key, entry) in Vec::from_iter(keys).into_iter().rev() {
-                newest = newest.max(entry.as_ref().map(time_of).unwrap_or_default());
-                let row = self.kept_row(entry, at, &mut keeps);
-                budget.spend(row.as_ref());
-                rows.extend(row);
-                (first, is_full) = (key, rows.len() >= limit || budget.is_spent());
-                if is_full {
+        let mut rows = Vec::new();
+        let mut newest = Timestamp(0);
+        // The last key that it has passed.
+        let mut first: Option<&[u8]> = None;
+        let mut passed = span.clone();
+        reader.read_ahead = 0;
+        'steps: loop {
+            let end = first.or(scan.span.end.as_deref());
+            let keys = match self.tail(&span.start, end, budget.versions.min(needed), *at, reader) {
+                Ok(keys) if keys.is_empty() => {
+                    first = None;
                     break;
                 }
+                Ok(keys) => keys,
+                Err(missing) if first.is_none() => return Err(missing),
+                Err(_) => break,
+            };
+            for (key, entry) in keys.into_iter().rev() {
+                let mut row = None;
+                if let Some(entry) = &entry {
+                    newest = newest.max(time_of(entry));
+                    let value = self.visible_value(entry, *at).filter(|value| keeps(entry, value));
+                    row = value.map(|value| (entry.share(key), entry.share(value)));
+                }
+                budget.spend(row.as_ref());
+                rows.extend(row);
+                first = Some(key);
+                if rows.len() >= limit || budget.is_spent() {
+                    break 'steps;
+                }
             }
-            rest.end = Some(Bytes::copy_from_slice(first));
         }
-        if let Some(first) = rest.end.filter(|_| is_full) {
-            span.start = first;
+        if let Some(first) = first {
+            passed.start = Bytes::copy_from_slice(first);
         }
-        let [rest, _] = scan.span.without(&span);
-        Seen { page: Page { rows, rest }, passed: Target::Span(span), newest }
+        let [rest, _] = scan.span.without(&passed);
+        Ok(Seen { page: Page { rows, rest }, passed: Target::Span(passed), newest })
+    }
+
+    /// Returns the last keys between two, with about `count` versions, each with its latest version
+    /// up to a time. It returns none only if there is none.
+    fn tail<'a>(
+        &'a self,
+        start: &Bytes,
+        end: Option<&'a [u8]>,
+        count: usize,
+        at: Timestamp,
+        reader: &mut Reader<'a>,
+    ) -> Result<Vec<(&'a [u8], Option<Entry<'a>>)>, Missing> {
+        let rest = Span { start: start.clone(), end: end.map(Bytes::copy_from_slice) };
+        let mut keys = Vec::new();
+        if let Some(tail) = self.versions.tail_of(&bounds_of(&rest), count, reader)? {
+            self.versions.visit_keys((tail, end), revision_of(at), reader, |key, entry| {
+                keys.push((key, entry));
+                ControlFlow::Continue(())
+            })?;
+        }
+        Ok(keys)
     }
 }
 

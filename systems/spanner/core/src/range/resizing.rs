@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use spanner_keys::{Span, Timestamp};
 
+use super::versions::bounds_of;
 use super::{Head, Mark, Prepared, Range, RangePart, Writes};
 use crate::message::RangeId;
 use crate::spans::{Keys, clip};
@@ -71,7 +72,7 @@ impl Range {
         };
         let (clears, fences) = (marks(&self.head.clears), marks(&self.head.fences));
         let mut range = Range {
-            versions: self.versions.restricted(&span),
+            versions: self.versions.restricted(&bounds_of(&span)),
             head: Head { span: span.clone(), clears, fences, ..self.head.clone() },
             ..Range::default()
         };

@@ -13,14 +13,16 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use groups::{Groups, Machine};
+use lsm::tree::Position;
 use spanner_keys::{Span, Timestamp};
 
 use super::evidence::{Decision, Evidence, Trace};
-use super::versions::Version;
-use super::{Range, RangeCommand};
+use super::versions::{self, Version, bounds_of, position, revision_of};
+use super::{Loader, Range, RangeCommand};
 use crate::message::RangeId;
 use crate::spans::{Key, Keys};
 
@@ -42,18 +44,40 @@ pub struct Salvage {
     evidence: Evidence,
     /// The number of participants from which a commit's spans may cover several pieces.
     named_pieces: usize,
+    loader: Loader,
+    /// Whether [`rows`](Salvage::rows) has failed to read a file.
+    lacks_rows: AtomicBool,
 }
 
 impl Salvage {
     /// Returns the latest rows within a span.
     pub fn rows(&self, span: &Span) -> Rows {
-        let mut rows = Rows::new();
+        self.timed_rows(span).into_iter().filter_map(|it| Some((it.key, it.value?))).collect()
+    }
+
+    /// Returns the latest versions within a span that have values.
+    pub(crate) fn timed_rows(&self, span: &Span) -> Vec<Version> {
+        let mut rows = Vec::new();
         for (_, range) in self.overlapping(span) {
-            let keys = range.versions.keys(&span.start, END_OF_TIME);
-            let within = keys.take_while(|(key, _)| span.ends_after(key));
-            rows.extend(within.filter_map(|(_, entry)| range.row(entry, END_OF_TIME)));
+            let within = range.versions.restricted(&bounds_of(span));
+            let Ok(tree) = self.loader.load(within) else {
+                self.lacks_rows.store(true, Ordering::Relaxed);
+                continue;
+            };
+            let mut latest = Vec::from_iter(tree.memtable().versions(Position::FIRST));
+            latest.dedup_by_key(|entry| entry.key());
+            latest.retain(|entry| range.visible_value(entry, END_OF_TIME).is_some());
+            rows.extend(latest.into_iter().map(Version::of));
         }
         rows
+    }
+
+    /// Fails if [`rows`](Salvage::rows) has omitted some.
+    pub(crate) fn check_rows(&self) -> Result<(), String> {
+        if self.lacks_rows.load(Ordering::Relaxed) {
+            return Err(unreadable("a file of this node cannot be read"));
+        }
+        Ok(())
     }
 
     /// Returns the rows that are so recent that an earlier commit in another range may be missing.
@@ -66,6 +90,7 @@ impl Salvage {
         groups: &mut Groups<Range>,
         traces: &[(RangeId, Trace)],
         named_pieces: usize,
+        loader: Loader,
     ) -> Result<Salvage, String> {
         let before = groups.clone();
         groups.apply_whole_logs();
@@ -82,10 +107,25 @@ impl Salvage {
             }
         }
         let proven = committed.values().copied().fold(END_OF_TIME, Ord::min);
-        let mut salvage =
-            Salvage { ranges, proven, committed, tail: Vec::new(), evidence, named_pieces };
+        let mut salvage = Salvage {
+            ranges,
+            proven,
+            committed,
+            tail: Vec::new(),
+            evidence,
+            named_pieces,
+            loader,
+            lacks_rows: AtomicBool::new(false),
+        };
         salvage.finish_commits();
-        for (_, range) in &salvage.ranges {
+        for (_, range) in &mut salvage.ranges {
+            // The tail must be in the memtable, where it can be undone.
+            let tree = &mut range.versions;
+            let is_recent = tree.files().iter().any(|it| it.newest() > revision_of(salvage.proven));
+            if is_recent || tree.sealed().is_some() {
+                *tree = salvage.loader.load(tree.clone()).map_err(|why| unreadable(&why))?;
+                range.begin_sweep();
+            }
             salvage.tail.extend(range.writes_after(salvage.proven));
         }
         Ok(salvage)
@@ -132,7 +172,10 @@ impl Salvage {
             }
             range.head.clears.retain(|clear| clear.at <= time);
             range.head.fences.retain(|fence| fence.at <= time);
-            range.versions.undo_after(time);
+            let memtable = range.versions.memtable_mut();
+            for version in versions::after(memtable, time) {
+                memtable.remove(position(&version.key, version.at));
+            }
         }
         self.tail.retain(|write| write.at <= time);
         Ok(())
@@ -144,7 +187,8 @@ impl Salvage {
         for (key, value) in rows {
             let index = self.index_of(&key);
             let (_, range) = &mut self.ranges[index];
-            range.versions.import(&[Version { key, at, value: Some(value) }]);
+            let version = Version { key, at, value: Some(value) };
+            versions::import(range.versions.memtable_mut(), &[version]);
             range.head.changed = at;
             range.close(at);
         }
@@ -236,8 +280,12 @@ impl Range {
     fn writes_after(&self, time: Timestamp) -> impl Iterator<Item = Version> {
         let marks = self.head.clears.iter().chain(&self.head.fences).filter(move |it| it.at > time);
         let marks = marks.map(|it| Version { key: it.span.start.clone(), at: it.at, value: None });
-        self.versions.after(time).chain(marks)
+        versions::after(self.versions.memtable(), time).into_iter().chain(marks)
     }
+}
+
+fn unreadable(why: &str) -> String {
+    format!("{why}. Choose another member, or restore a backup")
 }
 
 /// Returns the `closed` time of a range among groups that have applied only committed entries.

@@ -1,0 +1,241 @@
+//! The files of a simulated server, and the threads that work on them.
+//!
+//! A job takes up to 30 ms. Its changes become records of the server's own log, so a crash keeps
+//! them in the order in which they were made. The crate `lsm` has the tests of torn files.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use bytes::Bytes;
+use files::{Error, Files, Image, MemoryFiles, Space};
+use lsm::table::Cache;
+use lsm::tree::{FileId, Missing, Pins, Position, Reader};
+use model::Out;
+use served::{Served, Work as _};
+use spanner_keys::Timestamp;
+
+use super::interface::{Record, Timer};
+use super::server::Server;
+use crate::range::{Range, Version};
+use crate::{Directory, Disk, Work};
+
+const LONGEST_JOB: Duration = Duration::from_millis(30);
+
+/// The jobs that read at a time.
+const READERS: usize = 2;
+
+/// One in this many flushes meets a full disk.
+const FULL_DISK_ODDS: u32 = 40;
+
+/// The files of a server as they were written, and its jobs.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Drive {
+    files: BTreeMap<String, Bytes>,
+    /// The files that have rotted, each with the byte that reads wrong.
+    rot: BTreeMap<String, usize>,
+    /// The running jobs, by their numbers. Of those that change files, the first runs.
+    jobs: BTreeMap<u64, Work>,
+    last_job: u64,
+}
+
+/// A job's view of a drive.
+struct View<'a> {
+    drive: &'a Drive,
+    has_rot: bool,
+    is_full: bool,
+    /// The new content of each file that it has changed, or `None` if that is removed.
+    changes: BTreeMap<String, Option<Vec<u8>>>,
+}
+
+/// A disk whose place is an image of all its files.
+struct Snapshot;
+
+impl Disk for Snapshot {
+    type Files = MemoryFiles;
+
+    fn open(place: &[u8], _: bool) -> Result<MemoryFiles, Error> {
+        let image: Image = postcard::from_bytes(place).map_err(|_| Error::Missing)?;
+        Ok(MemoryFiles::new(1, &image))
+    }
+}
+
+impl Drive {
+    /// Returns a directory with a copy of the files.
+    pub(super) fn snapshot(&self) -> Directory {
+        let place = postcard::to_allocvec(&self.files).expect("Files can be encoded.");
+        Directory::new::<Snapshot>(place.into())
+    }
+
+    pub(super) fn recover(&mut self, name: String, content: Option<Bytes>) {
+        match content {
+            Some(content) => _ = self.files.insert(name, content),
+            None => _ = self.files.remove(&name),
+        }
+    }
+
+    /// Loses all files and jobs.
+    pub(super) fn empty(&mut self) {
+        *self = Drive { last_job: self.last_job, ..Drive::default() };
+    }
+
+    pub(super) fn records(&self) -> impl Iterator<Item = Record> {
+        self.files.iter().map(|(name, content)| Record::File(name.clone(), Some(content.clone())))
+    }
+
+    /// Returns the files that it has.
+    pub(super) fn ids(&self) -> impl Iterator<Item = FileId> {
+        self.files.keys().filter_map(|name| FileId::of_name(name))
+    }
+
+    /// Lets a byte of a file read wrong until the next crash. A number chooses both.
+    pub(super) fn let_rot(&mut self, choice: usize) {
+        if let Some((name, content)) = self.files.iter().nth(choice % self.files.len().max(1)) {
+            self.rot.insert(name.clone(), choice % content.len().max(1));
+        }
+    }
+
+    /// Returns the time of a key's latest version if it has a value.
+    pub(super) fn written_at(&self, range: &Range, key: &[u8]) -> Option<Timestamp> {
+        self.read(|cache, pins| {
+            let mut reader = Reader::new(cache, pins);
+            (range.written_at(key, &mut reader), reader.into_fetches())
+        })
+    }
+
+    /// Returns the versions of a replica that a read may need.
+    pub(super) fn contents(&self, range: &Range) -> Vec<Version> {
+        let retention = range.retention();
+        let mut collector = retention.collector(true);
+        let mut versions = Vec::new();
+        let mut stream = lsm::tree::Stream::new(&range.versions, Position::FIRST);
+        let result = stream.run(&self.view(), |entry| {
+            if collector.keeps(&entry) {
+                versions.push(Version::of(entry));
+            }
+            ControlFlow::Continue(())
+        });
+        result.expect("A replica has all its files.");
+        versions
+    }
+
+    /// Returns the files without their rot.
+    pub(super) fn view(&self) -> impl Files {
+        View { drive: self, has_rot: false, is_full: false, changes: BTreeMap::new() }
+    }
+
+    fn read<T>(
+        &self,
+        attempt: impl Fn(&Cache<FileId>, &Pins) -> (Result<T, Missing>, Vec<lsm::tree::Fetch>),
+    ) -> T {
+        let mut pins = Pins::new();
+        loop {
+            let (result, fetches) = attempt(&Cache::default(), &pins);
+            if let Ok(result) = result {
+                return result;
+            }
+            for fetch in fetches {
+                pins.extend(fetch.run(&self.view()).expect("A replica has all its files."));
+            }
+        }
+    }
+}
+
+impl Server {
+    /// Begins the work that the node has.
+    pub(super) fn begin_jobs(&mut self, out: &mut Out<Self>) {
+        let Some(node) = self.node.as_mut().filter(|_| !self.has_exited) else { return };
+        let drive = &mut self.drive;
+        loop {
+            let ordered = drive.jobs.values().filter(|work| work.is_ordered()).count();
+            let Some(work) = node.take_work(drive.jobs.len() - ordered < READERS) else { return };
+            drive.last_job += 1;
+            if ordered == 0 || !work.is_ordered() {
+                out.set(Timer::Job(drive.last_job), Duration::ZERO..LONGEST_JOB);
+            }
+            drive.jobs.insert(drive.last_job, work);
+        }
+    }
+
+    pub(super) fn end_job(&mut self, number: u64, out: &mut Out<Self>) {
+        let Some(mut work) = self.drive.jobs.remove(&number) else { return };
+        let is_full = work.is_ordered() && !self.is_resting && out.choose(FULL_DISK_ODDS) == 1;
+        let mut view =
+            View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };
+        work.outcome = Some(work.job.run(&mut view));
+        for (name, content) in view.changes {
+            let content = content.map(Bytes::from);
+            self.drive.recover(name.clone(), content.clone());
+            out.save(Record::File(name, content));
+        }
+        let next = self.drive.jobs.iter().find(|(_, other)| other.is_ordered());
+        if let Some((next, _)) = next
+            && work.is_ordered()
+        {
+            out.set(Timer::Job(*next), Duration::ZERO..LONGEST_JOB);
+        }
+        self.with_node(out, |node, out| _ = node.finish_work(work, out));
+    }
+}
+
+impl Files for View<'_> {
+    fn list(&self) -> Result<Vec<String>, Error> {
+        Ok(self.drive.files.keys().cloned().collect())
+    }
+
+    fn create(&mut self, name: &str) -> Result<(), Error> {
+        self.changes.insert(name.into(), Some(Vec::new()));
+        Ok(())
+    }
+
+    fn read(&self, name: &str, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
+        let content = self.drive.files.get(name).ok_or(Error::Missing)?;
+        let rest = content.get(offset as usize..).unwrap_or_default();
+        let mut bytes = rest[..length.min(rest.len())].to_vec();
+        let rotten = self.drive.rot.get(name).and_then(|at| at.checked_sub(offset as usize));
+        if let Some(byte) = rotten.and_then(|at| bytes.get_mut(at))
+            && self.has_rot
+        {
+            *byte ^= 1;
+        }
+        Ok(bytes)
+    }
+
+    fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
+        let content = self.changes.get_mut(name).and_then(Option::as_mut).ok_or(Error::Missing)?;
+        assert!(offset == content.len() as u64, "A file is written once, from its beginning.");
+        if self.is_full {
+            return Err(Error::Full);
+        }
+        content.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn truncate(&mut self, _: &str, _: u64) -> Result<(), Error> {
+        unreachable!("A file is written once.")
+    }
+
+    fn sync(&mut self, _: &str) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn rename(&mut self, _: &str, _: &str) -> Result<(), Error> {
+        unreachable!("A file keeps its name.")
+    }
+
+    fn remove(&mut self, name: &str) -> Result<(), Error> {
+        if !self.drive.files.contains_key(name) {
+            return Err(Error::Missing);
+        }
+        self.changes.insert(name.into(), None);
+        Ok(())
+    }
+
+    fn sync_name(&mut self, _: &str) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn space(&self) -> Result<Space, Error> {
+        unreachable!("The node leaves that to its disk guard.")
+    }
+}

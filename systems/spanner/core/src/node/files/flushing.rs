@@ -1,0 +1,225 @@
+//! Keeps the memtables of all replicas within their share of the memory.
+//!
+//! One flush runs at a time. If flushes fall behind, the node is *congested*: its leaders let
+//! writes wait, and its followers drop entries.
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::vec::Vec;
+
+use lsm::tree::{Bounds, FileId, Flush, Flushed};
+use model::Out;
+use served::Output;
+
+use crate::message::RangeId;
+use crate::mutant::Mutant;
+use crate::node::{Node, Record};
+use crate::range::Range;
+use crate::settings::Ticks;
+use crate::work::{Job, Outcome, describe};
+
+/// The memory is counted again whenever this share of it may have been added.
+const COUNT_DIVISOR: u64 = 256;
+
+/// Of the memtables with this share of the largest one, the one that is longest unchanged is
+/// flushed. The halves that a sequential load leaves behind are among them.
+const CANDIDATE_DIVISOR: u64 = 3;
+
+/// The bytes that a file takes in a checkpoint, about.
+const FILE_RECORD_BYTES: u64 = 1 << 10;
+
+/// The retry periods after which a failed flush is repeated.
+const PAUSE_RETRIES: Ticks = 4;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Flushing {
+    /// The size of all memtables at the last count, and that of the versions in files.
+    memory: u64,
+    stored: u64,
+    pub file_bytes: u64,
+    /// The intake of the groups at the last count, and at the last early trim of their logs.
+    counted_at: u64,
+    trimmed_at: u64,
+    /// The number of seals since the start.
+    seals: u32,
+    is_running: bool,
+    /// Why the last flush has failed to write, and the tick before which none begins.
+    failure: Option<files::Error>,
+    pause_until: Ticks,
+    is_congested: bool,
+}
+
+impl Node {
+    /// Bounds the logs and the memtables, and begins a flush if one is due.
+    pub(in crate::node) fn review_memory(&mut self, out: &mut Out<Node>) {
+        if self.store.directory.is_none() {
+            return;
+        }
+        let intake = self.groups.intake();
+        let settings = &self.local.settings;
+        if intake - self.store.flushing.trimmed_at > settings.log_bytes() {
+            self.store.flushing.trimmed_at = intake;
+            self.groups.trim();
+        }
+        if intake - self.store.flushing.counted_at > settings.memory_bytes / COUNT_DIVISOR {
+            self.count_memory();
+        }
+        self.review_congestion(out);
+        let flushing = &self.store.flushing;
+        if !flushing.is_running
+            && self.local.now >= flushing.pause_until
+            && let Some(id) = self.next_to_flush()
+            && self.groups.save_applied(id, out)
+        {
+            self.begin_flush(id, out);
+        }
+    }
+
+    pub(crate) fn is_congested(&self) -> bool {
+        self.store.flushing.is_congested
+    }
+
+    /// Returns whether it takes no data because its disk fails.
+    pub(in crate::node) fn is_stuck(&self) -> bool {
+        self.is_congested() && self.store.flushing.failure.is_some()
+    }
+
+    pub(in crate::node) fn memtable_bytes(&self) -> u64 {
+        self.store.flushing.memory
+    }
+
+    /// Returns the approximate size of a checkpoint.
+    pub(in crate::node) fn checkpoint_bytes(&self) -> u64 {
+        let stored = match self.is_running() {
+            true => self.store.flushing.stored,
+            false => self.replicas().map(|(_, _, range)| stored_size(range)).sum(),
+        };
+        let records = FILE_RECORD_BYTES * self.store.files.len() as u64;
+        self.groups.size().saturating_sub(stored) + records
+    }
+
+    /// Applies the record of a flush. A split since the seal has given that to both halves.
+    pub(in crate::node) fn apply_flushed(&mut self, flushed: &Flushed, purged: &[(Bounds, i64)]) {
+        let has_seal =
+            |range: &Range| range.versions.sealed().is_some_and(|it| it.1 == flushed.id());
+        let sealed = self.replicas().filter(|(_, _, range)| has_seal(range));
+        for id in Vec::from_iter(sealed.map(|(id, ..)| id)) {
+            self.groups.edit(id, |range| range.finish_flush(flushed, purged));
+        }
+    }
+
+    pub(super) fn count_memory(&mut self) {
+        let memory = self.replicas().map(|(_, _, range)| range.versions.memory()).sum();
+        let stored = self.replicas().map(|(_, _, range)| stored_size(range)).sum();
+        let flushing = &mut self.store.flushing;
+        flushing.memory = memory;
+        flushing.stored = stored;
+        flushing.file_bytes = self.store.files.values().sum();
+        flushing.counted_at = self.groups.intake();
+    }
+
+    pub(super) fn end_flush(&mut self, flush: &Flush, outcome: Outcome, out: &mut Out<Node>) {
+        self.store.flushing.is_running = false;
+        // A flush that fails may leave a part of its file.
+        self.store.files.insert(flush.id(), 0);
+        match outcome {
+            Outcome::Flushed(flushed, index) => {
+                let purged = flush.whole_retention().map(|it| it.deletions.clone());
+                let purged = purged.unwrap_or_default();
+                self.apply_flushed(&flushed, &purged);
+                if let Some((file, (offset, index))) = flushed.file().zip(index) {
+                    let capacity = self.local.settings.cache_bytes();
+                    self.blocks.cache.insert((file.id(), offset), index, capacity);
+                    self.store.files.insert(file.id(), file.length());
+                    self.counts.flushed_bytes += file.length();
+                }
+                self.store.flushing.failure = None;
+                out.save(Record::Flushed(flushed, purged));
+            }
+            Outcome::Unreadable(why) => self.note_damage(why.file, &format!("{why}"), out),
+            Outcome::Failed(error) => {
+                let flushing = &mut self.store.flushing;
+                flushing.pause_until = self.local.now + PAUSE_RETRIES * self.local.settings.retry;
+                let text = format!(
+                    "A data file cannot be written: {}. Its rows stay in the log and in memory.",
+                    describe(&error)
+                );
+                if flushing.failure.replace(error).is_none() {
+                    out.indicate(Output::Warning { event: "files".into(), text });
+                }
+            }
+            _ => unreachable!("A flush has no other outcome."),
+        }
+        self.count_memory();
+    }
+
+    fn review_congestion(&mut self, out: &mut Out<Node>) {
+        let flushing = &mut self.store.flushing;
+        // A full disk refuses new rows anyway, and the removals that free it must get through.
+        let is_congested = flushing.memory > self.local.settings.congestion_bytes()
+            && flushing.failure != Some(files::Error::Full);
+        if core::mem::replace(&mut flushing.is_congested, is_congested) == is_congested {
+            return;
+        }
+        self.groups.set_congested(is_congested);
+        if is_congested {
+            self.counts.stalls += 1;
+            return;
+        }
+        for id in Vec::from_iter(self.upkeep.busy.iter().copied()) {
+            self.with_leader(id, out, |leader, _| leader.stir());
+        }
+    }
+
+    /// Returns the replica whose flush is due. Merges go first until the memory is urgent.
+    fn next_to_flush(&mut self) -> Option<RangeId> {
+        let settings = &self.local.settings;
+        let memory = self.store.flushing.memory;
+        let is_urgent = 2 * memory > settings.memtable_bytes() + settings.congestion_bytes();
+        while !is_urgent && let Some(&id) = self.store.merging.first() {
+            if self.groups.get(id).is_some() {
+                return Some(id);
+            }
+            self.store.merging.remove(&id);
+        }
+        if memory <= settings.memtable_bytes() {
+            return None;
+        }
+        // A sweep or a replica that has left may have freed memory since the last count.
+        self.count_memory();
+        let largest = self.replicas().map(|(_, _, range)| range.versions.memory()).max()?;
+        let large = self.replicas().filter(|(_, _, range)| {
+            largest > 0 && CANDIDATE_DIVISOR * range.versions.memory() >= largest
+        });
+        large.min_by_key(|(_, _, range)| range.head.changed).map(|(id, ..)| id)
+    }
+
+    fn begin_flush(&mut self, id: RangeId, out: &mut Out<Node>) {
+        let flushing = &mut self.store.flushing;
+        flushing.is_running = true;
+        flushing.seals += 1;
+        // The number of this start is durable, so no other start has such a file.
+        let file = FileId(u64::from(self.local.boot) << u32::BITS | u64::from(flushing.seals));
+        out.save(Record::Sealed(id, file));
+        self.groups.edit(id, |range| range.seal(file));
+        let range = self.groups.get(id).expect("Only a replica is flushed.").machine();
+        let tree = &range.versions;
+        let wanted = match self.store.merging.remove(&id) {
+            true => tree.files().len(),
+            false => tree.files_to_merge(),
+        };
+        let newest_first = tree.files().iter().rev();
+        let sound =
+            newest_first.take_while(|it| !self.store.damaged.contains_key(&it.id())).count();
+        let block_bytes = self.local.settings.block_bytes;
+        let mut flush = tree.flush(wanted.min(sound), range.retention(), block_bytes);
+        if self.local.mutant == Some(Mutant::DropsRemovals) {
+            flush.pretend_to_be_whole();
+        }
+        self.store.changes.push_back(Job::Flush(Box::new(flush)));
+    }
+}
+
+fn stored_size(range: &Range) -> u64 {
+    range.versions.size() - range.versions.memory()
+}

@@ -1,0 +1,66 @@
+//! Drops old versions from the memtables, and removes the files that no replica has.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use lsm::tree::FileId;
+use model::Out;
+
+use crate::message::{Message, RangeId};
+use crate::node::Node;
+use crate::range::Range;
+use crate::work::Job;
+
+/// The steps of sweeps in one tick. With the usual settings they pass a million versions a second.
+const SWEEP_STEPS: usize = 6;
+
+impl Node {
+    /// Continues the sweeps, and begins those that are due among some replicas. A sweep ends with
+    /// the decision whether the files are worth a merge.
+    pub(in crate::node) fn tick_sweeps(&mut self, visited: &[RangeId]) {
+        let is_due = |id: &&RangeId| {
+            self.groups.get(**id).is_some_and(|group| group.machine().head.sweep.is_some())
+        };
+        self.store.sweeping.extend(visited.iter().filter(is_due));
+        let limit = self.local.settings.scan_versions;
+        for _ in 0..SWEEP_STEPS {
+            let Some(&id) = self.store.sweeping.first() else { return };
+            let swept = self.groups.edit(id, |range| {
+                range.sweep(limit);
+                (range.head.sweep.is_none(), range.is_worth_merging())
+            });
+            let (has_ended, is_worth_merging) = swept.unwrap_or((true, false));
+            if has_ended {
+                self.store.sweeping.remove(&id);
+            }
+            if has_ended && is_worth_merging {
+                self.store.merging.insert(id);
+            }
+        }
+    }
+
+    /// Finds the files that no replica and no transfer has. They are removed once the records that
+    /// have replaced them are durable.
+    pub(in crate::node) fn find_unused_files(&mut self, out: &mut Out<Node>) {
+        if self.store.directory.is_none() {
+            return;
+        }
+        self.count_memory();
+        let replicas = self.replicas().map(|(_, _, range)| range);
+        let states = replicas.chain(self.groups.outgoing_states());
+        let used = BTreeSet::from_iter(states.flat_map(Range::file_ids));
+        let unused =
+            Vec::from_iter(self.store.files.keys().copied().filter(|it| !used.contains(it)));
+        if !unused.is_empty() {
+            out.send_durable(self.local.me, Message::Unlinked(unused));
+        }
+    }
+
+    pub(in crate::node) fn remove_files(&mut self, files: Vec<FileId>) {
+        for file in &files {
+            self.store.files.remove(file);
+        }
+        self.blocks.cache.forget(files.iter().copied());
+        self.store.changes.push_back(Job::Remove(files));
+    }
+}

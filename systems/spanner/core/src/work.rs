@@ -1,0 +1,189 @@
+//! All that a node does with files. Other threads run it, or the simulator does.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::{self, Debug};
+use core::hash::{Hash, Hasher};
+
+use bytes::Bytes;
+use files::Files;
+use groups::PartRequest;
+use lsm::table::Block;
+use lsm::tree::{BlockId, Fetch, FileId, Flush, FlushError, Flushed, Tree, Unreadable};
+use model::NodeId;
+
+use crate::message::RangeId;
+use crate::range::{Loader, Range, RangePart};
+
+/// Opens the files at a place.
+pub trait Disk {
+    /// The files.
+    type Files: Files;
+
+    /// Returns the files at a place. If they are going to be changed, it creates their directory.
+    ///
+    /// # Errors
+    /// Fails if the disk does.
+    fn open(place: &[u8], is_changed: bool) -> Result<Self::Files, files::Error>;
+}
+
+/// The place of a node's files. It has functions instead of a [`Disk`], so that the node is not
+/// generic and is compiled once.
+#[derive(Clone)]
+pub struct Directory {
+    pub(crate) loader: Loader,
+    run: fn(&Job, &[u8]) -> Outcome,
+}
+
+/// A job, and its outcome once it has run.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Work {
+    pub(crate) job: Job,
+    pub(crate) outcome: Option<Outcome>,
+    directory: Directory,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Job {
+    /// Removes all files but these. It is the first job after a start.
+    Tidy(BTreeSet<FileId>),
+    Flush(Box<Flush>),
+    Remove(Vec<FileId>),
+    Fetch(Fetch),
+    /// Makes a part of a transfer with about this many bytes.
+    Export(Box<PartRequest<Range>>, usize),
+    Offer(Box<Offer>),
+}
+
+/// A frozen range, for the leader of the range before it.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Offer {
+    pub id: RangeId,
+    pub range: Range,
+    pub to: (NodeId, RangeId),
+    pub part_bytes: usize,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Outcome {
+    /// The files that should exist and do not.
+    Tidied(Vec<FileId>),
+    /// The result, and the index of the new file with its offset.
+    Flushed(Flushed, Option<(u64, Block)>),
+    Removed,
+    Fetched(Vec<(BlockId, Block)>),
+    Exported(RangePart, Option<Bytes>),
+    Offered(Vec<RangePart>),
+    Unreadable(Unreadable),
+    Failed(files::Error),
+}
+
+impl Directory {
+    /// Creates the directory at a place of a disk.
+    pub fn new<D: Disk>(place: Bytes) -> Directory {
+        let load = |place: &[u8], tree: &Tree| {
+            let files = D::open(place, false).map_err(|error| describe(&error))?;
+            tree.load(&files).map_err(|why| why.to_string())
+        };
+        let run = |job: &Job, place: &[u8]| match D::open(place, job.changes_files()) {
+            Ok(mut files) => job.run(&mut files),
+            Err(error) => Outcome::Failed(error),
+        };
+        Directory { loader: Loader { place, load }, run }
+    }
+}
+
+impl Work {
+    pub(crate) fn new(job: Job, directory: &Directory) -> Work {
+        Work { job, outcome: None, directory: directory.clone() }
+    }
+}
+
+impl served::Work for Work {
+    fn run(&mut self) {
+        self.outcome = Some((self.directory.run)(&self.job, &self.directory.loader.place));
+    }
+
+    fn is_ordered(&self) -> bool {
+        self.job.changes_files()
+    }
+
+    fn has_results(&self) -> bool {
+        true
+    }
+}
+
+impl Job {
+    pub fn changes_files(&self) -> bool {
+        matches!(self, Job::Tidy(_) | Job::Flush(_) | Job::Remove(_))
+    }
+
+    pub fn run(&self, files: &mut impl Files) -> Outcome {
+        let read = match self {
+            Job::Tidy(kept) => return tidy(kept, files).unwrap_or_else(Outcome::Failed),
+            Job::Remove(ids) => return remove(ids, files).unwrap_or_else(Outcome::Failed),
+            Job::Flush(flush) => match flush.run(files) {
+                Ok((flushed, index)) => Ok(Outcome::Flushed(flushed, index)),
+                Err(FlushError::Read(unreadable)) => Err(unreadable),
+                Err(FlushError::Write(error)) => return Outcome::Failed(error),
+            },
+            Job::Fetch(fetch) => fetch.run(files).map(Outcome::Fetched),
+            Job::Export(request, limit) => {
+                let part = request.machine.read_part(&request.place, *limit, files);
+                part.map(|(part, next)| Outcome::Exported(part, next))
+            }
+            Job::Offer(offer) => {
+                offer.range.read_parts(offer.part_bytes, files).map(Outcome::Offered)
+            }
+        };
+        read.unwrap_or_else(Outcome::Unreadable)
+    }
+}
+
+fn tidy(kept: &BTreeSet<FileId>, files: &mut impl Files) -> Result<Outcome, files::Error> {
+    let found = BTreeSet::from_iter(files.list()?.iter().filter_map(|it| FileId::of_name(it)));
+    remove(&Vec::from_iter(found.difference(kept).copied()), files)?;
+    Ok(Outcome::Tidied(kept.difference(&found).copied().collect()))
+}
+
+/// Removes files without a sync. One that a power cut brings back is removed at the next start.
+fn remove(ids: &[FileId], files: &mut impl Files) -> Result<Outcome, files::Error> {
+    for id in ids {
+        match files.remove(&id.name()) {
+            Ok(()) | Err(files::Error::Missing) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Outcome::Removed)
+}
+
+/// Returns the reason for a failure as a phrase.
+pub(crate) fn describe(error: &files::Error) -> String {
+    match error {
+        files::Error::Missing => "the directory of the data files is missing".into(),
+        files::Error::Full => "the disk is full".into(),
+        files::Error::Failed(why) => why.clone(),
+    }
+}
+
+impl PartialEq for Directory {
+    fn eq(&self, other: &Directory) -> bool {
+        self.loader.place == other.loader.place
+    }
+}
+
+impl Eq for Directory {}
+
+impl Hash for Directory {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.loader.place.hash(state);
+    }
+}
+
+impl Debug for Directory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Directory").field(&self.loader.place).finish()
+    }
+}
