@@ -125,6 +125,15 @@ impl Background {
         resident_mib(self.child.id().into())
     }
 
+    /// Returns the most memory that the process has had since the last call, in MiB.
+    pub fn take_peak_mib(&self) -> Result<f64> {
+        const RESET_PEAK: &str = "5";
+        let pid = self.child.id();
+        let peak = status_mib(pid.into(), "VmHWM:")?;
+        std::fs::write(format!("/proc/{pid}/clear_refs"), RESET_PEAK)?;
+        Ok(peak)
+    }
+
     /// Returns the CPU time that the process has used.
     pub fn cpu_seconds(&self) -> Result<f64> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id()));
@@ -169,8 +178,12 @@ impl Drop for Background {
 
 /// Returns the memory that any process has in use.
 pub fn resident_mib(pid: u64) -> Result<f64> {
+    status_mib(pid, "VmRSS:")
+}
+
+fn status_mib(pid: u64, label: &str) -> Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
+    let line = status.lines().find_map(|line| line.strip_prefix(label)?.strip_suffix("kB"));
     Ok(line.context("the process has no memory")?.trim().parse::<f64>()? / 1024.0)
 }
 

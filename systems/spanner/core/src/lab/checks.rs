@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use model::{Epoch, Event, Invariant, Mark, NodeId, Protocol};
 use spanner_keys::{Refusal, Span};
 
+use super::disk::{Drive, are_equal};
 use super::interface::{Action, Message, Request};
 use super::server::Server;
 use crate::message::{RangeRequest, Step};
@@ -115,6 +116,12 @@ impl Protocol for Server {
                 gets(event, it, |request, _| matches!(request, RangeRequest::Absorb(..)))
             },
         },
+        Mark { name: "a read waits for a file", seen: |_, it| has(it, |it| it.fetched_blocks) },
+        Mark { name: "writes wait for a flush", seen: |_, it| it.flushed.stalls > 0 },
+        Mark {
+            name: "a node restarts inside a flush",
+            seen: |event, it| restarts(event, it, |_, it| it.versions.sealed().is_some()),
+        },
         Mark {
             name: "a member that has joined commits",
             seen: |_, it| it.joined.is_some() && has(it, |counts| counts.commits),
@@ -129,28 +136,35 @@ impl Protocol for Server {
     }
 
     /// Without requests, every key has one range, and every range has its number of equal replicas.
-    /// No call, lock, prepared transaction, decision or belief in a former leader is left.
+    /// No call, lock, prepared transaction, decision, unused file or belief in a former leader is
+    /// left.
     fn check_at_rest(servers: &[&Self]) -> Result<(), String> {
         let nodes = Vec::from_iter(servers.iter().filter_map(|server| server.running()));
         Member::check_at_rest(&Vec::from_iter(nodes.iter().map(|node| &node.member)))?;
-        let mut ranges = BTreeMap::<RangeId, (&Range, Vec<NodeId>)>::new();
-        for node in &nodes {
+        let mut ranges = BTreeMap::<RangeId, (&Range, &Drive, Vec<NodeId>)>::new();
+        for server in servers {
+            let Some(node) = server.running() else { continue };
             let me = node.member.id();
             if !node.is_idle() {
                 return Err(format!("{me} still has a call, a lock or a prepared transaction."));
             }
+            let is_used = |file| node.replicas().any(|it| it.2.file_ids().any(|id| id == file));
+            if let Some(file) = server.drive.ids().find(|file| !is_used(*file)) {
+                return Err(format!("{me} still has the file {file}, which no replica needs."));
+            }
             for (id, _, range) in node.replicas() {
-                let (first, holders) = ranges.entry(id).or_insert((range, Vec::new()));
+                let (first, drive, holders) =
+                    ranges.entry(id).or_insert((range, &server.drive, Vec::new()));
                 holders.push(me);
                 check_claimant(&nodes, node, id)?;
-                if *first != range {
+                if !are_equal((first, drive), (range, &server.drive)) {
                     return Err(format!("The replicas of {id} at {holders:?} still differ."));
                 }
             }
         }
         let wanted = servers.first().map_or(0, |it| it.deployment.settings.replication);
         let wanted = wanted.min(nodes.len());
-        for (id, (range, holders)) in &ranges {
+        for (id, (range, _, holders)) in &ranges {
             if holders.len() != wanted {
                 return Err(format!("{id} has replicas at {holders:?}, instead of {wanted}."));
             }
@@ -158,7 +172,7 @@ impl Protocol for Server {
                 return Err(format!("{id} is still frozen, or keeps a decision."));
             }
         }
-        check_cover(ranges.values().map(|(range, _)| range.span()).collect())
+        check_cover(ranges.values().map(|(range, ..)| range.span()).collect())
     }
 
     fn is_joining(&self) -> bool {

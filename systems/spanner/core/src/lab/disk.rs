@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use files::{Error, Files, Image, MemoryFiles, Space};
+use groups::Machine;
 use lsm::table::Cache;
 use lsm::tree::{FileId, Missing, Pins, Position, Reader};
 use model::Out;
@@ -139,6 +140,15 @@ impl Drive {
             }
         }
     }
+}
+
+/// Compares the contents of two replicas. Their files and their garbage may differ.
+pub(super) fn are_equal(
+    (one, drive): (&Range, &Drive),
+    (other, its_drive): (&Range, &Drive),
+) -> bool {
+    let is_copy = one.versions.files().is_empty() && one == other;
+    is_copy || (one.agrees_with(other) && drive.contents(one) == its_drive.contents(other))
 }
 
 impl Server {

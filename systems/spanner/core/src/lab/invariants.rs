@@ -7,7 +7,7 @@ use model::Invariant;
 use spanner_keys::{Lock, Timestamp};
 
 use super::audit::{LockedRead, Reign};
-use super::disk::Drive;
+use super::disk::{Drive, are_equal};
 use super::server::Server;
 use crate::leader::Leader;
 use crate::message::CommitId;
@@ -49,12 +49,6 @@ fn replicas_agree(servers: &[&Server]) -> Result<(), String> {
         }
     }
     Ok(())
-}
-
-/// Compares the contents of two replicas. Their files and their garbage may differ.
-fn are_equal((one, drive): (&Range, &Drive), (other, its_drive): (&Range, &Drive)) -> bool {
-    let is_copy = one.versions.files().is_empty() && one == other;
-    is_copy || (one.agrees_with(other) && drive.contents(one) == its_drive.contents(other))
 }
 
 /// A transfer loses nothing. Those of a run rarely meet a commit in progress.

@@ -213,7 +213,7 @@ impl Range {
                     && keeps(entry, value)
                 {
                     budget.bytes = budget.bytes.saturating_sub(key.len() + value.len());
-                    rows.push((entry.share(key), entry.share(value)));
+                    rows.push((entry.share(entry.key()), entry.share(value)));
                 }
             }
             budget.spend(None);
@@ -260,7 +260,7 @@ impl Range {
                 if let Some(entry) = &entry {
                     newest = newest.max(time_of(entry));
                     let value = self.visible_value(entry, *at).filter(|value| keeps(entry, value));
-                    row = value.map(|value| (entry.share(key), entry.share(value)));
+                    row = value.map(|value| (entry.share(entry.key()), entry.share(value)));
                 }
                 budget.spend(row.as_ref());
                 rows.extend(row);

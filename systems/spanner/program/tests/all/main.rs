@@ -6,6 +6,7 @@ mod credentials;
 mod decoders;
 mod encodings;
 mod faults;
+mod files;
 mod full_disk;
 mod limits;
 mod logins;

@@ -7,14 +7,14 @@ use anyhow::Result;
 
 use super::clients::{figure, pgbench, query};
 use super::cluster::Cluster;
-use super::postgres::Postgres;
+use super::postgres::{Postgres, USUAL_CACHE_MIB};
 use crate::measure::{Benchmark, Contender, Round, Samples};
 use crate::process::Run;
 
-const WORKLOADS: [&str; 3] = ["select-only", "simple-update", "tpcb-like"];
+pub const WORKLOADS: [&str; 3] = ["select-only", "simple-update", "tpcb-like"];
 
 /// The rows of `pgbench_accounts` for each unit of the scale.
-const ROWS_PER_SCALE: u64 = 100_000;
+pub const ROWS_PER_SCALE: u64 = 100_000;
 
 /// The rates of the three workloads.
 pub const RATES: Benchmark = Benchmark {
@@ -43,11 +43,7 @@ impl Servers {
         if !contender.is_peer {
             return Ok(Servers::Synod(Cluster::start(&contender.program, |_| {})?));
         }
-        let mut postgres = Postgres::start(&contender.program)?;
-        let level = "default_transaction_isolation = 'read committed'";
-        query(postgres.port, &format!("ALTER DATABASE postgres SET {level}"))?;
-        postgres.add_standby(&contender.program)?;
-        Ok(Servers::Peer(postgres))
+        Ok(Servers::Peer(Postgres::start_pair(&contender.program, USUAL_CACHE_MIB)?))
     }
 
     pub fn port(&self) -> u16 {
@@ -63,10 +59,10 @@ impl Servers {
 }
 
 /// The server that pgbench uses.
-struct Target<'a> {
-    name: &'static str,
-    port: u16,
-    cluster: Option<&'a Cluster>,
+pub struct Target<'a> {
+    pub name: &'static str,
+    pub port: u16,
+    pub cluster: Option<&'a Cluster>,
 }
 
 fn rates(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
@@ -115,7 +111,8 @@ fn initialize(round: &Round, port: u16) -> Result<u64> {
 }
 
 impl Target<'_> {
-    fn measure(
+    /// Runs pgbench with these words, unless the user has left the point out.
+    pub fn measure(
         &self,
         round: &Round,
         point: &str,

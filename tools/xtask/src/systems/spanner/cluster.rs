@@ -1,5 +1,6 @@
 //! Three nodes of `synod-spanner` on loopback, which can be killed and started again.
 
+use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
@@ -15,13 +16,16 @@ use crate::process::{Background, Run, command};
 /// The time that a server may take to start.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The time in which a new node must get its replicas.
+const REPLACEMENT_TIMEOUT: Duration = Duration::from_secs(900);
+
 /// The nodes. Dropping it stops them.
 pub struct Cluster {
     /// The ports for clients.
     pub ports: [u16; 3],
     pub nodes: Vec<Background>,
     commands: Vec<Command>,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 impl Cluster {
@@ -37,7 +41,7 @@ impl Cluster {
             serve
         }));
         let nodes = commands.iter_mut().map(Run::start).collect::<Result<_>>()?;
-        let mut cluster = Cluster { ports, nodes, commands, _folder: folder };
+        let mut cluster = Cluster { ports, nodes, commands, folder };
         cluster.restart(&[])?;
         Ok(cluster)
     }
@@ -49,6 +53,29 @@ impl Cluster {
         }
         let mut all = self.nodes.iter_mut().zip(self.ports);
         all.try_for_each(|(node, port)| node.wait_for(TIMEOUT, || get(port, "/readyz")).map(drop))
+    }
+
+    /// Destroys a node with its data, and waits until a new one in its place has all replicas.
+    pub fn replace(&mut self, node: usize) -> Result<()> {
+        self.nodes[node].kill();
+        fs::remove_dir_all(self.folder.path().join(node.to_string()))?;
+        let contact = self.ports[(node + 1) % self.ports.len()] + 1;
+        let rejoin = self.commands[node].arg(format!("--rejoin=127.0.0.1:{contact}"));
+        self.nodes[node] = rejoin.start()?;
+        let ports = self.ports;
+        let is_whole = |port: &u16| {
+            let metrics = get(*port, "/metrics")?;
+            let [ranges, replicas, short] = ["ranges", "replicas", "ranges_short"]
+                .map(|name| figure(&metrics, &format!("synod_{name} ")));
+            ensure!(replicas? >= ranges?.max(1.0) && short? == 0.0, "replicas are missing");
+            Ok(())
+        };
+        self.nodes[node].wait_for(REPLACEMENT_TIMEOUT, || ports.iter().try_for_each(is_whole))
+    }
+
+    /// Returns the most memory that any node has had since the last call, in MiB.
+    pub fn take_peak_mib(&self) -> Result<f64> {
+        self.nodes.iter().try_fold(0.0, |most, node| Ok(node.take_peak_mib()?.max(most)))
     }
 
     /// Returns a gauge of each node.

@@ -4,6 +4,7 @@ mod bench;
 mod checks;
 mod clients;
 mod cluster;
+mod disk;
 mod postgres;
 mod queries;
 mod suite;
@@ -20,7 +21,7 @@ pub const SYSTEM: System = System {
     suite: Some(suite::run),
     peer_name: "postgres",
     peer: || postgres::program("postgres"),
-    benchmarks: &[bench::RATES, queries::QUERIES, bench::RANGES],
+    benchmarks: &[bench::RATES, queries::QUERIES, bench::RANGES, disk::DISK],
     promises: &[],
     train: bench::train,
 };

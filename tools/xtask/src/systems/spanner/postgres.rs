@@ -20,9 +20,11 @@ const PROGRAMS: &str = "/usr/lib/postgresql/15/bin";
 /// The user and the group `nobody`. The server refuses to run as root.
 const NOBODY: u32 = 65_534;
 
-/// The settings of every server. Its memory holds the data of pgbench, as Synod's does.
-const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= \
-    -c shared_buffers=512MB -c timezone=UTC";
+/// The settings of every server.
+const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c timezone=UTC";
+
+/// The cache that holds the data of pgbench, as Synod's memory does.
+pub const USUAL_CACHE_MIB: u64 = 512;
 
 /// Returns a program of PostgreSQL. Only CI installs it.
 pub fn program(name: &str) -> Result<PathBuf> {
@@ -46,17 +48,32 @@ pub struct Postgres {
     /// The port of the primary.
     pub port: u16,
     servers: Vec<Background>,
+    cache_mib: u64,
     folder: TempDir,
 }
 
 impl Postgres {
     /// Starts a server with an empty database, whose strings sort by their bytes.
     pub fn start(server: &Path) -> Result<Postgres> {
+        Postgres::start_primary(server, USUAL_CACHE_MIB)
+    }
+
+    /// Starts a primary at READ COMMITTED, and a synchronous standby.
+    pub fn start_pair(server: &Path, cache_mib: u64) -> Result<Postgres> {
+        let mut postgres = Postgres::start_primary(server, cache_mib)?;
+        let level = "default_transaction_isolation = 'read committed'";
+        query(postgres.port, &format!("ALTER DATABASE postgres SET {level}"))?;
+        postgres.add_standby(server)?;
+        Ok(postgres)
+    }
+
+    fn start_primary(server: &Path, cache_mib: u64) -> Result<Postgres> {
         let folder = tempfile::tempdir()?;
         if getuid().is_root() {
             std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
         }
-        let mut postgres = Postgres { port: ports::reserve(2), servers: Vec::new(), folder };
+        let mut postgres =
+            Postgres { port: ports::reserve(2), servers: Vec::new(), cache_mib, folder };
         let words = "-D primary -U postgres -A trust -E UTF8 --locale=C.UTF-8 --no-sync";
         postgres.command(&server.with_file_name("initdb"), words).read()?;
         let words = "-D primary -c default_transaction_isolation=serializable";
@@ -65,7 +82,7 @@ impl Postgres {
     }
 
     /// Adds a standby. From then on, a commit waits until both servers have synced it.
-    pub fn add_standby(&mut self, server: &Path) -> Result<()> {
+    fn add_standby(&mut self, server: &Path) -> Result<()> {
         let port = self.port;
         let words = format!("-D standby -R -c fast -h 127.0.0.1 -p {port} -U postgres");
         self.command(&server.with_file_name("pg_basebackup"), &words).read()?;
@@ -80,7 +97,8 @@ impl Postgres {
     }
 
     fn serve(&mut self, server: &Path, words: &str, port: u16) -> Result<()> {
-        let mut server = self.command(server, &format!("{words} -p {port} {SETTINGS}"));
+        let cache = format!("-c shared_buffers={}MB", self.cache_mib);
+        let mut server = self.command(server, &format!("{words} -p {port} {SETTINGS} {cache}"));
         let mut server = server.stdout(Stdio::null()).stderr(Stdio::null()).start()?;
         server.wait_for(TIMEOUT, || query(port, "SELECT 1"))?;
         self.servers.push(server);
