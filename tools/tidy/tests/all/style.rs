@@ -25,6 +25,7 @@ const PURE: &[&str] = &[
     "systems/gfs/model/",
     "systems/gfs/core/",
     "platform/files/",
+    "platform/lsm/",
     "systems/dynamo/types/",
     "systems/dynamo/core/",
     "systems/dynamo/consistent/",
