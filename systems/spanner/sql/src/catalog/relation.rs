@@ -253,6 +253,13 @@ pub enum CheckOption {
     Cascaded,
 }
 
+impl ForeignKey {
+    /// Returns its action for an update of a parent, or for a deletion.
+    pub fn action(&self, is_update: bool) -> char {
+        if is_update { self.on_update } else { self.on_delete }
+    }
+}
+
 impl CheckOption {
     pub const ALL: [CheckOption; 2] = [CheckOption::Local, CheckOption::Cascaded];
 

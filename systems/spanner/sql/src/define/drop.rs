@@ -233,8 +233,9 @@ impl Context {
             self.check_nothing_pending(*oid, "TRUNCATE").await?;
         }
         let event = Event { operation: Operation::Truncate, columns: &[] };
+        let mut closing = Vec::new();
         for oid in &oids {
-            self.begin_triggers(catalog.table(*oid)?, event).await?;
+            closing.extend(self.begin_triggers(catalog.table(*oid)?, event).await?);
         }
         for oid in &oids {
             self.lock_table(*oid).await?;
@@ -248,7 +249,11 @@ impl Context {
                 self.restart(sequence, None).await?;
             }
         }
-        self.fire_after_triggers().await
+        for firing in &closing {
+            self.fire_after(firing).await?;
+        }
+        self.frame.triggers = Default::default();
+        Ok(())
     }
 
     pub(super) fn cascade(

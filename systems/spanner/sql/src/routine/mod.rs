@@ -31,7 +31,7 @@ pub use self::deferred::{DeferredMark, DeferredTriggers};
 use self::instance::Cache;
 pub use self::instance::without_position;
 pub use self::standard::analyze_body;
-pub use self::triggers::{Event, TriggerQueue};
+pub use self::triggers::{Event, Firing, StatementTriggers};
 use crate::bind::Variables;
 use crate::catalog::Relation;
 use crate::run::{Context, Suspensions};

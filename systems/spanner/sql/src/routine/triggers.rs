@@ -17,9 +17,6 @@ use crate::bind::{Rules, Typed};
 use crate::catalog::{Object, Relation, RowType, Table, Trigger};
 use crate::run::{Context, RowChange};
 
-/// The prefix of PostgreSQL's triggers for foreign keys. Triggers fire in the order of their names.
-const KEY_TRIGGERS: &str = "RI_ConstraintTrigger_";
-
 /// The operation of a statement on a table.
 #[derive(Clone, Copy)]
 pub struct Event<'a> {
@@ -36,24 +33,58 @@ pub struct Firing {
     operation: Operation,
     pub old: Option<Row>,
     pub new: Option<Row>,
+    /// For a trigger AFTER a change, the place of its subject.
+    subject: usize,
+    /// For one AFTER a statement, the number of its change in that subject.
+    change: usize,
 }
 
-/// The triggers that wait for the end of a statement.
+/// What the triggers of a statement share, also with those of its actions.
 #[derive(Default)]
-pub struct TriggerQueue {
-    /// The tables and operations whose triggers for the whole statement are dealt with.
-    begun: Vec<(u32, Operation)>,
-    waiting: Vec<Firing>,
-    /// Those for whole statements, which follow the ones for rows.
-    closing: Vec<Firing>,
-    transitions: Vec<Transition>,
+pub struct StatementTriggers {
+    subjects: Vec<Subject>,
 }
 
-/// The old and the new rows of one operation on one table, without dropped columns.
-struct Transition {
-    subject: (u32, Operation),
+/// The changes of one table by one operation.
+struct Subject {
+    table: u32,
+    operation: Operation,
+    /// The number of statements and actions that it covers. Only the first fires the triggers
+    /// BEFORE a statement, and each cancels those AFTER the earlier ones that have not fired.
+    changes: usize,
+    /// The transition tables, without dropped columns.
     old: Arc<Vec<Row>>,
     new: Arc<Vec<Row>>,
+    /// Whether a trigger has seen those. Further changes then begin another subject.
+    is_closed: bool,
+}
+
+impl StatementTriggers {
+    /// Returns whether no later change has cancelled a trigger AFTER a statement.
+    pub fn is_latest(&self, firing: &Firing) -> bool {
+        self.subjects[firing.subject].changes == firing.change
+    }
+
+    /// Returns the place of the subject that takes further changes.
+    fn open(&mut self, table: u32, operation: Operation) -> usize {
+        let is_meant = |it: &Subject| (it.table, it.operation) == (table, operation);
+        match self.subjects.iter().rposition(is_meant) {
+            Some(place) if !self.subjects[place].is_closed => place,
+            _ => {
+                let (old, new) = Default::default();
+                let subject = Subject { table, operation, changes: 0, old, new, is_closed: false };
+                self.subjects.push(subject);
+                self.subjects.len() - 1
+            }
+        }
+    }
+}
+
+impl Firing {
+    fn new(table: &Arc<Table>, trigger: &Arc<Trigger>, operation: Operation) -> Firing {
+        let (table, trigger) = (table.clone(), trigger.clone());
+        Firing { table, trigger, operation, old: None, new: None, subject: 0, change: 0 }
+    }
 }
 
 impl Context {
@@ -67,35 +98,30 @@ impl Context {
             || stored.any(|it| it.contains(&mut |part| is_volatile(part)))
     }
 
-    /// Fires the triggers BEFORE a statement, and notes those AFTER it.
-    pub async fn begin_triggers(&mut self, table: &Arc<Table>, event: Event<'_>) -> Result<()> {
-        let queue = &mut self.frame.triggers;
-        if table.triggers.is_empty() || queue.begun.contains(&(table.oid, event.operation)) {
-            return Ok(());
-        }
-        queue.begun.push((table.oid, event.operation));
-        if event.operation != Operation::Truncate {
-            // The action of a foreign key follows the whole statement that has caused it.
-            queue.waiting.extend(queue.closing.extract_if(.., |it| it.table.oid != table.oid));
-        }
-        let before = self.frame.triggers.closing.iter().position(|it| it.table.oid == table.oid);
+    /// Fires the triggers BEFORE a statement, and returns those AFTER it.
+    pub async fn begin_triggers(
+        &mut self,
+        table: &Arc<Table>,
+        event: Event<'_>,
+    ) -> Result<Vec<Firing>> {
         let mut closing = Vec::new();
-        for trigger in self.enabled(table).filter(|it| !it.is_for_rows).cloned() {
-            let operation = event.operation;
-            let firing = Firing { table: table.clone(), trigger, operation, old: None, new: None };
-            if !self.applies(&firing, event).await? {
+        if table.triggers.is_empty() {
+            return Ok(closing);
+        }
+        let subject = self.frame.triggers.open(table.oid, event.operation);
+        self.frame.triggers.subjects[subject].changes += 1;
+        let change = self.frame.triggers.subjects[subject].changes;
+        for trigger in self.enabled(table).filter(|it| !it.is_for_rows) {
+            let firing = Firing { subject, change, ..Firing::new(table, trigger, event.operation) };
+            if trigger.is_before && change > 1 || !self.applies(&firing, event).await? {
                 continue;
-            } else if firing.trigger.is_before {
+            } else if trigger.is_before {
                 self.fire(&firing, &[]).await?;
             } else {
                 closing.push(firing);
             }
         }
-        // With ON CONFLICT, those of UPDATE fire before those of INSERT.
-        let all = &mut self.frame.triggers.closing;
-        let place = before.unwrap_or(all.len());
-        all.splice(place..place, closing);
-        Ok(())
+        Ok(closing)
     }
 
     /// Fires the triggers BEFORE a row. Returns the row to write or to delete, or `None` if a
@@ -108,15 +134,14 @@ impl Context {
         mut new: Option<Row>,
     ) -> Result<Option<Row>> {
         let has_routines = !table.triggers.is_empty() || self.frame.view.is_some();
-        for trigger in self.enabled(table).filter(|it| it.is_before && it.is_for_rows).cloned() {
+        for trigger in self.enabled(table).filter(|it| it.is_before && it.is_for_rows) {
             if let Some(row) = &mut new {
                 // These are computed after the triggers.
                 let generated = table.live_columns().filter(|it| it.1.is_generated);
                 generated.for_each(|(place, _)| row[place] = Value::Null);
             }
-            let table = table.clone();
-            let operation = event.operation;
-            let firing = Firing { table, trigger, operation, old: old.map(|it| it.1.clone()), new };
+            let old = old.map(|it| it.1.clone());
+            let firing = Firing { old, new, ..Firing::new(table, trigger, event.operation) };
             new = if self.applies(&firing, event).await? {
                 let Some(returned) = self.fire(&firing, &[]).await? else { return Ok(None) };
                 firing.new.and(Some(returned))
@@ -130,70 +155,51 @@ impl Context {
         Ok(new.or_else(|| old.map(|it| it.1.clone())))
     }
 
-    /// Notes the triggers AFTER a row that is changed.
+    /// Returns the triggers AFTER a row that is changed.
     pub async fn after_row(
         &mut self,
         table: &Arc<Table>,
         event: Event<'_>,
         change: &RowChange,
-    ) -> Result<()> {
+    ) -> Result<Vec<Firing>> {
         let operation = event.operation;
+        let subject = self.frame.triggers.open(table.oid, operation);
         let has_tables = |it: &Arc<Trigger>| {
             it.has_operation(operation) && (it.old_table.is_some() || it.new_table.is_some())
         };
         if self.enabled(table).any(has_tables) {
-            self.note_transition(table, operation, change)?;
+            self.note_transition(table, subject, change)?;
         }
-        for trigger in self.enabled(table).cloned() {
+        let mut firings = Vec::new();
+        for trigger in self.enabled(table) {
             if trigger.is_before || !trigger.is_for_rows || !trigger.has_operation(operation) {
                 continue;
             }
             let old = change.old.as_ref().map(|it| it.1.clone());
-            let firing =
-                Firing { table: table.clone(), trigger, operation, old, new: change.new.clone() };
+            let new = change.new.clone();
+            let firing = Firing { old, new, subject, ..Firing::new(table, trigger, operation) };
             if self.applies(&firing, event).await? {
                 for row in firing.old.iter().chain(&firing.new) {
                     self.frame.budget.take_row(row)?;
                 }
-                self.frame.triggers.waiting.push(firing);
+                firings.push(firing);
             }
         }
-        Ok(())
+        Ok(firings)
     }
 
-    /// Fires the first waiting triggers, as far as they precede the work of foreign keys.
-    pub async fn fire_early_triggers(&mut self) -> Result<()> {
-        let mut queue = std::mem::take(&mut self.frame.triggers);
-        let is_early = |it: &&Firing| it.trigger.is_for_rows && *it.trigger.name < *KEY_TRIGGERS;
-        let count = queue.waiting.iter().take_while(is_early).count();
-        let early = queue.waiting.drain(..count).collect();
-        let result = self.fire_all(early, &queue.transitions).await;
-        self.frame.triggers = queue;
-        result
-    }
-
-    /// Fires the triggers that have waited for the end of the statement, or defers them.
-    pub async fn fire_after_triggers(&mut self) -> Result<()> {
-        let TriggerQueue { mut waiting, closing, transitions, .. } =
-            std::mem::take(&mut self.frame.triggers);
-        waiting.extend(closing);
-        self.fire_all(waiting, &transitions).await
-    }
-
-    async fn fire_all(&mut self, firings: Vec<Firing>, transitions: &[Transition]) -> Result<()> {
-        for firing in firings {
-            if self.is_deferred(&firing.trigger) {
-                self.defer(firing)?;
-                continue;
-            }
-            let subject = (firing.table.oid, firing.operation);
-            let rows = transitions.iter().find(|it| it.subject == subject);
-            let (old, new) = rows.map(|it| (it.old.clone(), it.new.clone())).unwrap_or_default();
-            let named = [(&firing.trigger.old_table, old), (&firing.trigger.new_table, new)];
-            let tables = named.into_iter().filter_map(|(name, rows)| Some((name.clone()?, rows)));
-            self.fire(&firing, &Vec::from_iter(tables)).await?;
+    /// Fires a trigger AFTER a row or a statement, or defers it.
+    pub async fn fire_after(&mut self, firing: &Firing) -> Result<()> {
+        if self.is_deferred(&firing.trigger) {
+            return self.defer(firing.clone());
         }
-        Ok(())
+        let subject = &mut self.frame.triggers.subjects[firing.subject];
+        let Trigger { old_table, new_table, .. } = &*firing.trigger;
+        let named = [(old_table, &subject.old), (new_table, &subject.new)].into_iter();
+        let tables =
+            Vec::from_iter(named.filter_map(|(name, rows)| Some((name.clone()?, rows.clone()))));
+        subject.is_closed |= !tables.is_empty();
+        self.fire(firing, &tables).await.map(drop)
     }
 
     /// Calls the function of a trigger, with transition tables. Returns the row that it returns.
@@ -294,19 +300,8 @@ impl Context {
         Ok(Some(row))
     }
 
-    fn note_transition(
-        &mut self,
-        table: &Table,
-        operation: Operation,
-        change: &RowChange,
-    ) -> Result<()> {
-        let all = &mut self.frame.triggers.transitions;
-        let subject = (table.oid, operation);
-        if all.iter().all(|it| it.subject != subject) {
-            all.push(Transition { subject, old: Arc::default(), new: Arc::default() });
-        }
-        let Transition { old, new, .. } =
-            all.iter_mut().find(|it| it.subject == subject).expect("It was added.");
+    fn note_transition(&mut self, table: &Table, subject: usize, change: &RowChange) -> Result<()> {
+        let Subject { old, new, .. } = &mut self.frame.triggers.subjects[subject];
         for (rows, row) in [(old, change.old.as_ref().map(|it| &it.1)), (new, change.new.as_ref())]
         {
             if let Some(row) = row {

@@ -134,6 +134,6 @@ impl Context {
         for part in &mut parts {
             self.flush(part, false).await?;
         }
-        self.end_change(&Vec::from_iter(&parts)).await
+        self.end_change(parts).await
     }
 }

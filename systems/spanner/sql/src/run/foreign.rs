@@ -1,6 +1,7 @@
 //! Foreign keys, which are checked after a statement's writes.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,7 +12,7 @@ use spanner_values::{Comparison, Error, Expr, Result, Row, Type, Value, cast, er
 
 use super::deferred::Side;
 use super::rows::is_row_key;
-use super::writer::{Batch, Writer};
+use super::writer::{Batch, Rows, Writer};
 use super::{Context, Operator, RowChange};
 use crate::bind::{Action, Binder, Family, Rules};
 use crate::catalog::{ForeignKey, Relation, Table, index_prefix};
@@ -20,7 +21,7 @@ use crate::store::{Access, Mode, concurrent_update, key_lock};
 
 /// The step of a foreign key after a change of its parent.
 #[derive(Clone, Copy, PartialEq)]
-enum Phase {
+pub(super) enum Phase {
     /// It runs its action, or obeys RESTRICT.
     Action,
     /// It checks that no orphan is left.
@@ -30,47 +31,28 @@ enum Phase {
 /// The old values of a parent's key that are gone, each with the values that replace it.
 type Departures = BTreeMap<Row, Option<Row>>;
 
-impl Context {
-    /// Runs the actions of the keys that refer to changed rows, and checks the rows' own keys.
-    /// Returns whether an action may have left triggers to fire.
-    pub(super) async fn enforce(&mut self, writer: &Writer) -> Result<bool> {
-        let has_work = |it: &Batch| it.rules.is_referenced || it.is_checked_later();
-        if !writer.batches.values().any(has_work) {
-            return Ok(false);
-        }
-        Box::pin(async move {
-            if self.settings.is_replica() {
-                for Batch { rules, rows, .. } in writer.batches.values() {
-                    self.enforce_unique(rules, rows).await?;
-                }
-                return Ok(false);
-            }
-            let mut waiting = VecDeque::from(self.act(writer, Phase::Action).await?);
-            let mut done = Vec::new();
-            while let Some(caused) = waiting.pop_front() {
-                waiting.extend(self.act(&caused, Phase::Action).await?);
-                done.push(caused);
-            }
-            // NO ACTION is checked last, because an action may have removed the referring row.
-            for place in 0..=done.len() {
-                let writer = if place == 0 { writer } else { &done[place - 1] };
-                self.act(writer, Phase::Check).await?;
-                for batch in writer.batches.values() {
-                    self.check_own_keys(batch).await?;
-                }
-            }
-            Ok(done.iter().any(|it| it.has_routines))
-        })
-        .await
-    }
+/// A foreign key whose parent has lost some values.
+pub(super) struct Reference {
+    pub child: Arc<Table>,
+    pub key: ForeignKey,
+    pub departures: Departures,
+}
 
-    async fn check_own_keys(&mut self, Batch { rules, rows, .. }: &Batch) -> Result<()> {
-        self.enforce_unique(rules, rows).await?;
-        for key in rules.table.foreign_keys.iter().filter(|it| !it.is_disabled) {
+impl Context {
+    /// Checks the foreign keys of changed rows, or notes that for later.
+    pub(super) async fn check_references(
+        &mut self,
+        table: &Arc<Table>,
+        changes: &[RowChange],
+    ) -> Result<()> {
+        if self.settings.is_replica() {
+            return Ok(());
+        }
+        for key in table.foreign_keys.iter().filter(|it| !it.is_disabled) {
             if self.deferred.defers(key.oid, key.timing) {
-                self.deferred.add(key, Side::Child, new_references(key, rows));
+                self.deferred.add(key, Side::Child, new_references(key, changes));
             } else {
-                self.check_parents(&rules.table, key, rows).await?;
+                self.check_parents(table, key, changes).await?;
             }
         }
         Ok(())
@@ -124,37 +106,87 @@ impl Context {
     }
 
     /// Takes one step for each key that refers to changed rows. Returns the changes of the actions.
-    async fn act(&mut self, writer: &Writer, phase: Phase) -> Result<Vec<Writer>> {
-        let has_departures =
-            |it: &&Batch| it.rules.is_referenced && it.rows.iter().any(|row| row.old.is_some());
-        let batches = Vec::from_iter(writer.batches.values().filter(has_departures));
-        let mut caused = Vec::new();
-        if batches.is_empty() {
-            return Ok(caused);
-        }
+    pub(super) async fn act(
+        &mut self,
+        writer: &Writer,
+        rows: Rows,
+        phase: Phase,
+    ) -> Result<Vec<Writer>> {
         let catalog = self.transaction.snapshot.catalog.clone();
-        // The key of a partitioned table stands for its copies in the partitions.
-        let keys = Vec::from_iter(catalog.foreign_keys().filter(|(_, key)| {
-            key.inherited_from.is_none() && batches.iter().any(|it| it.is_part_of(key.parent))
-        }));
+        let mut references = self.departures(writer, rows, phase)?;
         // A read can move the transaction to a newer catalog, which must have the same children.
-        for (child, _) in &keys {
-            self.transaction.note_use(&Relation::Table(Arc::clone(child)));
+        for Reference { child, .. } in &references {
+            self.transaction.note_use(&Relation::Table(child.clone()));
         }
-        for (child, key) in keys {
-            let parent = catalog.table(key.parent)?;
-            // One action serves all partitions. A second would take a child's new key for its old.
-            let mut all = Departures::new();
-            for batch in batches.iter().filter(|it| it.is_part_of(key.parent)) {
-                all.extend(departures(writer, batch, (parent, key), phase)?);
-            }
+        if rows != Rows::All {
+            // The names of PostgreSQL's triggers for the keys end with their OIDs.
+            references.sort_by_key(|it| it.key.oid);
+        }
+        let mut caused = Vec::new();
+        for Reference { child, key, departures } in references {
             if phase == Phase::Check {
-                self.check_departures(child, key, all.into_keys().collect()).await?;
-            } else if !all.is_empty() {
-                caused.push(self.run_action(parent, (child, key), &all).await?);
+                self.check_departures(&child, &key, departures.into_keys().collect()).await?;
+            } else if !departures.is_empty() {
+                let parent = catalog.table(key.parent)?;
+                caused.push(self.run_action(parent, (&child, &key), &departures).await?);
             }
         }
         Ok(caused)
+    }
+
+    /// Returns each key that refers to changed rows, with the departures of a phase.
+    pub(super) fn departures(
+        &self,
+        writer: &Writer,
+        rows: Rows,
+        phase: Phase,
+    ) -> Result<Vec<Reference>> {
+        let has_departures = |(batch, places): &(&Batch, Range<usize>)| {
+            batch.rules.is_referenced
+                && batch.rows[places.clone()].iter().any(|row| row.old.is_some())
+        };
+        let batches = Vec::from_iter(writer.select(rows).filter(has_departures));
+        let mut references = Vec::new();
+        if batches.is_empty() || self.settings.is_replica() {
+            return Ok(references);
+        }
+        let catalog = &self.transaction.snapshot.catalog;
+        // The key of a partitioned table stands for its copies in the partitions.
+        for (child, key) in catalog.foreign_keys().filter(|it| it.1.inherited_from.is_none()) {
+            let mut parts = batches.iter().filter(|it| it.0.is_part_of(key.parent)).peekable();
+            if parts.peek().is_none() {
+                continue;
+            }
+            let parent = catalog.table(key.parent)?;
+            // One action serves all partitions. A second would take a child's new key for its old.
+            let mut departures = Departures::new();
+            for part in parts {
+                departures.extend(departures_in(writer, part, (parent, key), phase)?);
+            }
+            references.push(Reference { child: child.clone(), key: key.clone(), departures });
+        }
+        Ok(references)
+    }
+
+    pub(super) fn has_actions(&self, writer: &Writer, rows: Rows) -> Result<bool> {
+        Ok(self.departures(writer, rows, Phase::Action)?.iter().any(|it| !it.departures.is_empty()))
+    }
+
+    /// Returns whether a row gets the key that a later one gives up, as with `SET id = id + 1`. An
+    /// action for each row would then take a child's new key for its old.
+    pub(super) fn reuses_keys(&self, writer: &Writer, turns: &[Rows]) -> Result<bool> {
+        let mut taken = BTreeSet::new();
+        for row in turns {
+            for Reference { key, departures, .. } in self.departures(writer, *row, Phase::Action)? {
+                for (old, new) in departures {
+                    if taken.contains(&(key.oid, old)) {
+                        return Ok(true);
+                    }
+                    taken.extend(new.map(|it| (key.oid, it)));
+                }
+            }
+        }
+        Ok(false)
     }
 
     async fn check_departures(
@@ -197,14 +229,18 @@ impl Context {
         for (_, row) in &children {
             let old = pick(row, &key.columns);
             let target = &departures[&old];
-            if action_of(key, target.is_some()) == 'r' {
+            if key.action(target.is_some()) == 'r' {
                 return Err(self.orphan_error(parent, child, key, &old));
             }
             actions.push(self.reaction(parent, &rules, key, target)?);
         }
-        for target in departures.values() {
-            if writer.has_routines && action_of(key, target.is_some()) != 'r' {
-                self.begin_action(&writer, &self.reaction(parent, &rules, key, target)?).await?;
+        for is_update in [false, true] {
+            if let Some(target) = departures.values().find(|it| it.is_some() == is_update)
+                && writer.has_routines
+                && key.action(is_update) != 'r'
+            {
+                let action = self.reaction(parent, &rules, key, target)?;
+                self.begin_action(&mut writer, &action).await?;
             }
         }
         let keys = Vec::from_iter(children.iter().map(|(key, _)| key.clone()));
@@ -230,7 +266,7 @@ impl Context {
         key: &ForeignKey,
         target: &Option<Row>,
     ) -> Result<Action> {
-        let action = action_of(key, target.is_some());
+        let action = key.action(target.is_some());
         if action == 'c' && target.is_none() {
             return Ok(Action::Delete);
         }
@@ -432,15 +468,11 @@ impl Context {
     }
 }
 
-fn action_of(key: &ForeignKey, is_update: bool) -> char {
-    if is_update { key.on_update } else { key.on_delete }
-}
-
 /// Returns the departures in a batch that concern a key in a phase. The key refers to the batch's
 /// table, or to one above it.
-fn departures(
+fn departures_in(
     writer: &Writer,
-    batch: &Batch,
+    (batch, places): &(&Batch, Range<usize>),
     (parent, key): (&Table, &ForeignKey),
     phase: Phase,
 ) -> Result<Departures> {
@@ -458,12 +490,12 @@ fn departures(
         )));
     }
     let mut departures = Departures::new();
-    for (place, change) in batch.rows.iter().enumerate() {
+    for (place, change) in places.clone().zip(&batch.rows[places.clone()]) {
         let Some((_, old)) = &change.old else { continue };
         let old = pick(old, &columns);
         let moved = if is_below { None } else { batch.moved.get(&place) };
         let new = change.new.as_ref().or(moved).map(|it| pick(it, &columns));
-        let is_due = match (phase, action_of(key, new.is_some())) {
+        let is_due = match (phase, key.action(new.is_some())) {
             (Phase::Action, action) => action != 'a',
             (Phase::Check, action) => matches!(action, 'a' | 'd'),
         };

@@ -23,6 +23,7 @@ mod merge;
 mod names;
 mod operator;
 mod partitions;
+mod queue;
 mod record_keys;
 mod rows;
 mod scan;
@@ -59,7 +60,7 @@ pub use self::suspension::Suspensions;
 use crate::Task;
 use crate::catalog::{Catalog, Namespace};
 use crate::plan::Subquery;
-use crate::routine::{Routines, TriggerQueue};
+use crate::routine::{Routines, StatementTriggers};
 use crate::settings::{Settings, is_identity};
 use crate::store::{Budget, Command, Transaction, is_true_of};
 use crate::system::SessionRows;
@@ -118,7 +119,7 @@ pub struct Frame {
     /// The state of the transaction's writes that its scans see, unless that is the latest.
     pub view: Option<Command>,
     pub suspension: Option<suspension::Suspension>,
-    pub triggers: TriggerQueue,
+    pub triggers: StatementTriggers,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
     pub session: SessionRows,
@@ -146,7 +147,7 @@ impl Frame {
             calls_volatile_routine: false,
             view: None,
             suspension: None,
-            triggers: TriggerQueue::default(),
+            triggers: StatementTriggers::default(),
             listed: None,
             session: SessionRows::default(),
             has_missed_row: false,

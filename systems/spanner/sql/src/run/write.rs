@@ -27,29 +27,14 @@ impl Context {
             && matches!(change.action, Action::Insert(_, None))
             && (self.transaction.mode == Mode::Locking || !writer.has_foreign_keys());
         self.flush(&mut writer, may_defer).await?;
-        self.end_change(&[&writer]).await?;
-        Ok((writer.count, returned))
-    }
-
-    /// Checks the constraints of a statement's applied changes, and fires the triggers AFTER it.
-    pub async fn end_change(&mut self, writers: &[&Writer]) -> Result<()> {
-        if writers.iter().any(|it| it.has_routines) {
-            Box::pin(self.fire_early_triggers()).await?;
-        }
-        let mut has_routines = false;
-        for writer in writers {
-            has_routines |= self.enforce(writer).await? || writer.has_routines;
-        }
-        if has_routines {
-            Box::pin(self.fire_after_triggers()).await?;
-        }
-        Ok(())
+        let count = writer.count;
+        self.end_change(vec![writer]).await.map(|()| (count, returned))
     }
 
     /// Returns the changes of a statement, and the rows of RETURNING.
     pub(super) async fn compute(&mut self, change: &Change) -> Result<(Writer, Vec<Row>)> {
         let mut writer = self.writer(change.rules.clone(), change.family.clone()).await?;
-        self.begin_action(&writer, &change.action).await?;
+        self.begin_action(&mut writer, &change.action).await?;
         let returned = match &change.action {
             Action::Insert(exprs, None) => self.insert_all(&mut writer, change, exprs).await?,
             Action::Insert(exprs, Some(conflict)) => {

@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -15,7 +16,7 @@ use spanner_values::{Expr, Result, Row, Value};
 use super::rows::generate;
 use super::{Context, RowChange};
 use crate::bind::{Action, Family, Member, Rules};
-use crate::routine::Event;
+use crate::routine::{Event, Firing};
 
 const INSERT: Event = Event { operation: Operation::Insert, columns: &[] };
 const DELETE: Event = Event { operation: Operation::Delete, columns: &[] };
@@ -33,6 +34,24 @@ pub struct Writer {
     pub has_routines: bool,
     /// The place of the table of its last change.
     last: usize,
+    /// If it has routines, the changes that triggers or constraints wait for, in their order.
+    pub(super) events: Vec<RowEvent>,
+    /// The triggers AFTER the whole statement.
+    pub(super) closing: Vec<Firing>,
+}
+
+/// Some changes of a writer.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Rows {
+    All,
+    /// The place of a batch, and that of a change in it.
+    One(usize, usize),
+}
+
+/// A change with the triggers AFTER it.
+pub(super) struct RowEvent {
+    pub row: Rows,
+    pub firings: Vec<Firing>,
 }
 
 /// The changes of one table that holds rows.
@@ -48,6 +67,33 @@ pub struct Batch {
 impl Writer {
     pub fn has_foreign_keys(&self) -> bool {
         self.batches.values().any(|it| !it.rules.table.foreign_keys.is_empty())
+    }
+
+    /// Returns whether the end of the statement may have to do anything for it.
+    pub(super) fn has_later_work(&self) -> bool {
+        self.has_routines
+            || self.batches.values().any(|it| it.rules.is_referenced || it.is_checked_later())
+    }
+
+    /// Returns the batches that have some changes, each with the places of those.
+    pub(super) fn select(&self, rows: Rows) -> impl Iterator<Item = (&Batch, Range<usize>)> {
+        let batches = match rows {
+            Rows::All => self.batches.range(..),
+            Rows::One(place, _) => self.batches.range(place..=place),
+        };
+        batches.filter_map(move |(_, batch)| match rows {
+            Rows::All => Some((batch, 0..batch.rows.len())),
+            // COPY forgets the rows that no constraint needs.
+            Rows::One(_, row) if row >= batch.rows.len() => None,
+            Rows::One(_, row) => Some((batch, row..row + 1)),
+        })
+    }
+
+    /// Returns the events of a writer without routines, which has noted none.
+    pub(super) fn plain_events(&self) -> Vec<RowEvent> {
+        let all = self.batches.iter();
+        let rows = all.flat_map(|(place, it)| (0..it.rows.len()).map(|row| Rows::One(*place, row)));
+        rows.map(|row| RowEvent { row, firings: Vec::new() }).collect()
     }
 
     /// Forgets the applied rows that no check at the end of the statement needs.
@@ -126,11 +172,13 @@ impl Context {
             is_stepwise,
             has_routines,
             last: 0,
+            events: Vec::new(),
+            closing: Vec::new(),
         })
     }
 
     /// Fires the triggers BEFORE a statement with an action.
-    pub async fn begin_action(&mut self, writer: &Writer, action: &Action) -> Result<()> {
+    pub async fn begin_action(&mut self, writer: &mut Writer, action: &Action) -> Result<()> {
         if !writer.has_routines {
             return Ok(());
         }
@@ -155,13 +203,10 @@ impl Context {
             if operations.contains(&operation)
                 || operation == Operation::Update && !columns.is_empty()
             {
-                Box::pin(
-                    self.begin_triggers(
-                        &writer.rules.table,
-                        Event { operation, columns: &columns },
-                    ),
-                )
-                .await?;
+                let event = Event { operation, columns: &columns };
+                let closing = Box::pin(self.begin_triggers(&writer.rules.table, event)).await?;
+                // The triggers AFTER the operations fire in the reverse order.
+                writer.closing.splice(..0, closing);
             }
         }
         Ok(())
@@ -339,7 +384,12 @@ impl Context {
             Box::pin(self.flush_batch(batch, false)).await?;
         }
         if let (true, Some(change)) = (writer.has_routines, batch.rows.last()) {
-            Box::pin(self.after_row(&batch.rules.table, event, change)).await?;
+            let firings = Box::pin(self.after_row(&batch.rules.table, event, change)).await?;
+            let may_depart = batch.rules.is_referenced && change.old.is_some();
+            if may_depart || batch.is_checked_later() || !firings.is_empty() {
+                let row = Rows::One(place, batch.rows.len() - 1);
+                writer.events.push(RowEvent { row, firings });
+            }
         }
         Ok(())
     }

@@ -50,7 +50,7 @@ impl Session {
         output.has_sent = true;
         output.client.send(Message::CopyIn(columns.len() as u16, is_binary));
         self.context.transaction.race(output.client.flush()).await??;
-        self.context.begin_action(&writer, &Action::Insert(Vec::new(), None)).await?;
+        self.context.begin_action(&mut writer, &Action::Insert(Vec::new(), None)).await?;
         let may_defer = is_single && !writer.has_routines;
         let mut rows = Vec::new();
         let mut is_at_end = false;
@@ -79,7 +79,8 @@ impl Session {
             self.context.flush(&mut writer, may_defer).await?;
             writer.forget_checked_rows();
         }
-        self.context.end_change(&[&writer]).await.map(|()| writer.count)
+        let count = writer.count;
+        self.context.end_change(vec![writer]).await.map(|()| count)
     }
 
     fn copied_row(

@@ -36,6 +36,11 @@ fn partitioned_tables_behave_as_in_postgresql() {
 }
 
 #[test]
+fn triggers_and_foreign_keys_share_one_queue() {
+    follow(include_str!("../tables/queue.txt"));
+}
+
+#[test]
 fn merge_and_views_behave_as_in_postgresql() {
     follow(include_str!("../tables/changes.txt"));
 }
