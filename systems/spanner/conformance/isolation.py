@@ -26,6 +26,7 @@ COMMITTED = ["read committed"]
 WEAK = [*COMMITTED, "repeatable read"]
 ALL = [*WEAK, "serializable"]
 SCHEMA = """
+    CREATE SEQUENCE IF NOT EXISTS numbers;
     CREATE TABLE t (k int PRIMARY KEY, v int, u int UNIQUE);
     CREATE TABLE child (k int PRIMARY KEY, p int REFERENCES t ON DELETE CASCADE);
     CREATE TABLE late (k int PRIMARY KEY, p int REFERENCES t (u) DEFERRABLE INITIALLY DEFERRED);
@@ -38,6 +39,53 @@ ROWS = """
     DELETE FROM seats; DELETE FROM jobs; INSERT INTO jobs VALUES (1, 1), (2, 2), (3, 3);
     DELETE FROM late; DELETE FROM t; INSERT INTO t VALUES (1, 10, 1), (2, 20, 2), (3, 30, 3)"""
 STORIES = [
+    (COMMITTED, """a BEGIN
+        a DELETE FROM t WHERE k = 1
+        b& INSERT INTO t VALUES (1, 0, 7) ON CONFLICT DO NOTHING
+        c& INSERT INTO t VALUES (7, 0, 1) ON CONFLICT (u) DO NOTHING
+        a COMMIT
+        b
+        c"""),
+    (COMMITTED, """a BEGIN ISOLATION LEVEL SERIALIZABLE
+        a UPDATE t SET u = 7 WHERE k = 1
+        b& INSERT INTO t VALUES (7, 0, 1) ON CONFLICT DO NOTHING
+        a COMMIT
+        b"""),
+    (WEAK, """a BEGIN
+        a DELETE FROM t WHERE k = 1
+        b BEGIN
+        b& INSERT INTO t VALUES (1, 0, 7) ON CONFLICT DO NOTHING
+        a ROLLBACK
+        b
+        a BEGIN
+        a SELECT k FROM t WHERE k < 3 FOR UPDATE
+        b INSERT INTO t VALUES (2, 0, 7) ON CONFLICT DO NOTHING
+        a DELETE FROM t WHERE k = 1
+        a COMMIT
+        b COMMIT"""),
+    (ALL, """a BEGIN
+        a SAVEPOINT s
+        a UPDATE t SET v = 0 WHERE k = 1
+        a SELECT nextval('numbers') > 0
+        a ROLLBACK TO s
+        b SELECT k FROM t WHERE k = 1 FOR UPDATE NOWAIT
+        b& ALTER SEQUENCE numbers RESTART
+        a UPDATE t SET v = 0 WHERE k = 2
+        a COMMIT
+        b"""),
+    (ALL, """a BEGIN
+        a SAVEPOINT s
+        a UPDATE t SET v = 0 WHERE k = 1
+        a CREATE TABLE other (k int)
+        a SELECT nextval('numbers') > 0
+        a ROLLBACK TO s
+        b SELECT k FROM t WHERE k = 1 FOR UPDATE NOWAIT
+        b CREATE TABLE other (v int)
+        b DROP TABLE other
+        b& ALTER SEQUENCE numbers RESTART
+        a UPDATE t SET v = 0 WHERE k = 2
+        a COMMIT
+        b"""),
     (WEAK, """a BEGIN
         b BEGIN
         a INSERT INTO seats VALUES (1, 7)

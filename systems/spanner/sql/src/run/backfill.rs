@@ -50,6 +50,8 @@ impl Context {
         {
             return Ok(false);
         }
+        // The batches of another transaction could wait for a marker that a rollback has left.
+        self.transaction.keep_catalog_lock();
         // The marker names the build, because a stale one may begin after this one.
         let token = Bytes::copy_from_slice(&self.transaction.database.map.random().to_be_bytes());
         let (mut first, _) = self.begin_batch(&marker, Lock::Exclusive.into()).await?;
@@ -176,6 +178,7 @@ impl Context {
         value: &Value,
         marker: &Bytes,
     ) -> Result<()> {
+        self.transaction.keep_catalog_lock();
         let tried = Access::Tried(Lock::Exclusive);
         let committed = self.transaction.committed_catalog().table(table.oid);
         // A later column could not tell these values from its own.

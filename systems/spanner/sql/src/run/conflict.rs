@@ -143,7 +143,12 @@ impl Context {
         if transaction.mode == Mode::Locking {
             locked.clone_from(&keys);
         } else {
-            for (key, value) in keys.iter().zip(transaction.get_all(&keys, Access::Latest).await?) {
+            let latest = if updates {
+                transaction.get_all(&keys, Access::Latest).await?
+            } else {
+                transaction.get_after_removals(&keys).await?
+            };
+            for (key, value) in keys.iter().zip(latest) {
                 match value {
                     Some(value) if !updates => _ = stored.insert(key.clone(), value),
                     _ => {

@@ -15,7 +15,7 @@ use spanner_values::{
 use super::Context;
 use crate::bind::{IndexRule, Rules};
 use crate::catalog::index_prefix;
-use crate::store::{Mode, key_lock, prefix_span};
+use crate::store::{Mode, key_lock, prefix_span, removal_lock};
 
 /// PostgreSQL's limit on an index entry, and the map's on a value.
 const MAX_KEY_BYTES: usize = 2704;
@@ -95,6 +95,10 @@ impl Context {
                 // A deletion has its key lock from its scan.
                 if entry.unique.is_some() && new.is_some() {
                     locks.push(key_lock(&entry.row_key));
+                }
+                // No client can know that a single statement has got this far.
+                if entry.unique.is_some() && !self.is_single {
+                    locks.push(removal_lock(&entry.key));
                 }
                 if entry.key == entry.row_key && new.is_some() {
                     // This tells a statement that waits for the row that it has another key now.

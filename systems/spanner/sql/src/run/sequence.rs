@@ -66,6 +66,8 @@ impl Sequences {
 impl Context {
     /// Waits for the transactions that use a sequence, and keeps others from it.
     pub async fn lock_sequence(&mut self, oid: u32) -> Result<()> {
+        // A rollback may leave the gate locked, and a step skips it only with the catalog.
+        self.transaction.keep_catalog_lock();
         // Those transactions need the gate until they end, so it comes second.
         for key in [guard_key(oid), gate_key(oid)] {
             self.transaction.get_all(&[key], Lock::Exclusive).await?;
@@ -77,6 +79,9 @@ impl Context {
     /// no fence. After a restart this fails, because the restart has changed that table.
     pub async fn guard_before_commit(&mut self) -> Result<()> {
         let transaction = &mut self.transaction;
+        if transaction.base.is_some() || !transaction.buffer.is_empty() {
+            transaction.take_released_guards(true).await?;
+        }
         if transaction.base.is_some() || transaction.buffer.is_empty() {
             return Ok(());
         }
@@ -218,10 +223,10 @@ impl Context {
     /// Makes sure that the transaction does not commit after a restart that it does not know.
     async fn guard(&mut self, sequence: &Sequence) -> Result<()> {
         let transaction = &mut self.transaction;
-        let is_safe = transaction.is_final_reader()
-            || transaction.base.is_some()
-            || transaction.guarded.contains(&sequence.oid);
-        if !is_safe {
+        let is_safe = transaction.is_final_reader() || transaction.guarded.contains(&sequence.oid);
+        if !is_safe && transaction.base.is_some() {
+            transaction.take_guard(sequence.oid, guard_key(sequence.oid)).await?;
+        } else if !is_safe {
             transaction.begin_writing()?;
             transaction.lock_reads().await?;
             if let Some((table, _)) = sequence.owner
@@ -229,8 +234,7 @@ impl Context {
             {
                 transaction.unguarded.insert(sequence.oid, table);
             } else {
-                transaction.get_all(&[guard_key(sequence.oid)], Lock::Shared).await?;
-                transaction.guarded.push(sequence.oid);
+                transaction.take_guard(sequence.oid, guard_key(sequence.oid)).await?;
             }
         }
         // A restart changes the table that owns the sequence.

@@ -61,7 +61,37 @@ pub fn key_lock(row: &[u8]) -> Bytes {
     successor(row)
 }
 
+/// Returns the key whose lock says that a transaction is removing a unique key. The lock of that
+/// key itself does not, because FOR UPDATE takes it too.
+pub fn removal_lock(key: &[u8]) -> Bytes {
+    successor(&key_lock(key))
+}
+
 impl Transaction {
+    /// Waits for the transactions that are removing some unique keys, and returns the latest values
+    /// of those. It keeps no lock.
+    pub async fn get_after_removals(&mut self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>> {
+        let pairs = Vec::from_iter(keys.iter().flat_map(|key| [removal_lock(key), key.clone()]));
+        let outcomes = self.lock_all(&pairs, Access::Peeked(Lock::Shared)).await?;
+        let mut removals = Vec::new();
+        let mut values = Vec::new();
+        for (pair, outcome) in pairs.chunks(2).zip(outcomes.chunks(2)) {
+            match outcome {
+                [Locked::Busy, _] => removals.push(pair[0].clone()),
+                [_, Locked::Found(value)] => values.push(value.clone()),
+                _ => {}
+            }
+        }
+        if values.len() == keys.len() {
+            return Ok(values);
+        } else if !removals.is_empty() {
+            let mark = self.mark_locks();
+            self.get_all(&removals, Lock::Shared).await?;
+            Box::pin(self.release_locks(mark)).await;
+        }
+        self.get_all(keys, Access::Latest).await
+    }
+
     /// Locks keys, or tries to. The transaction has those that it has written already.
     pub async fn lock_all(&mut self, keys: &[Bytes], access: Access) -> Result<Vec<Locked>> {
         let mut results = Vec::with_capacity(keys.len());

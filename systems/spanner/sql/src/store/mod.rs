@@ -25,7 +25,7 @@ pub use errors::{concurrent_update, listing_conflict, refusal_error, row_is_lock
 pub use filter::{RowFilters, encode_filter, encode_summary, is_true_of};
 pub use isolation::Isolation;
 pub use key_map::{KeyMap, KeyValues};
-pub use locks::{LockSpace, Locked, key_lock};
+pub use locks::{LockSpace, Locked, key_lock, removal_lock};
 pub use memory::MemoryMap;
 pub use read_ahead::ReadAhead;
 pub use reads::Access;

@@ -4,18 +4,21 @@
 //! transaction keeps those reads, and treats them like those of a snapshot that it has left: before
 //! it reads or writes again, it repeats them with shared locks, and fails if a result differs.
 //!
-//! The locks of the catalog and of sequences outlast a rollback, as the values of `nextval` do. The
-//! map releases all locks after a mark, so such a lock also keeps the ones before it.
+//! The map releases all locks after a mark. The guard of a sequence must outlast a rollback, as the
+//! values of `nextval` do. So the transaction takes it again, and cannot commit if the sequence has
+//! changed in between.
 
 use std::task::{Context, Waker};
 use std::time::Duration;
 
-use spanner_keys::{Page, Read, Request, Response, Timestamp};
+use bytes::Bytes;
+use spanner_keys::{Lock, Page, Read, Request, Response, Timestamp, View};
 use spanner_values::Result;
 
+use super::errors::refusal_error;
 use super::read_log::ReadLog;
 use super::signal::within;
-use super::transaction::{Mode, Transaction};
+use super::transaction::{Mode, Snapshot, Transaction};
 
 /// The time for which a rollback waits for the release. The map goes on after that.
 const RELEASE_PATIENCE: Duration = Duration::from_secs(1);
@@ -31,12 +34,14 @@ pub struct LockMarks {
     marks: Vec<Marked>,
     /// Whether the next lock needs a mark.
     is_due: bool,
-    /// The number of the marks that come before a lasting lock.
+    /// The number of the marks whose locks stay until the transaction ends.
     floor: usize,
     /// The number of the marks whose reads are only spans.
     compacted: usize,
-    /// The number of lasting locks at that time.
-    lasting: usize,
+    /// The number of the marks before the lock of the catalog.
+    catalog: usize,
+    /// The guards that follow a mark.
+    guards: Vec<Guard>,
     /// The bytes of the reads of all marks.
     bytes: usize,
     /// Whether the reads only take locks, so that their results do not matter.
@@ -49,12 +54,26 @@ struct Marked {
     reads: ReadLog,
 }
 
+/// The shared lock that keeps a sequence from a restart.
+#[derive(Clone)]
+pub(super) struct Guard {
+    sequence: u32,
+    key: Bytes,
+    /// The number of the marks before it.
+    marks: usize,
+}
+
+/// A released guard, and a time up to which its sequence has not changed.
+pub(super) type ReleasedGuard = (Guard, Timestamp);
+
 impl LockMarks {
     /// Forgets the reads of an attempt that has lost all its locks.
     pub(super) fn forget_reads(&mut self) {
         self.marks.iter_mut().for_each(|it| it.reads = ReadLog::default());
         self.bytes = 0;
         self.compacted = 0;
+        self.catalog = 0;
+        self.guards.clear();
     }
 
     /// Forgets the results of the earliest reads, until at most this many bytes are left.
@@ -107,10 +126,21 @@ impl Transaction {
         self.mode != Mode::Locking
     }
 
-    /// Releases the locks since a mark, and waits until others can take them.
+    /// Releases the locks since a mark, and waits until others can take them. The transaction has
+    /// taken back its changes since then.
     pub async fn release_locks(&mut self, mark: LockMark) {
         let time = self.time_of_spans(mark).await;
-        let request = self.unlock_request(mark);
+        let kept = mark.0.max(self.lock_marks.floor);
+        let releases_catalog = self.lock_marks.catalog > kept;
+        if releases_catalog {
+            self.unlock_catalog();
+        }
+        let request = self.unlock_request(kept);
+        let first_released = self.released_guards.len();
+        self.release_guards(kept);
+        if releases_catalog || self.released_guards.len() > first_released {
+            Box::pin(self.renew_known_time(first_released)).await;
+        }
         let own = &mut self.lock_marks;
         own.is_due = true;
         for Marked { reads, .. } in own.marks.drain(mark.0.clamp(own.floor, own.marks.len())..) {
@@ -129,14 +159,78 @@ impl Transaction {
             let map = &self.database.map;
             // After a failure the locks stay until the transaction ends. A cancel ends only the
             // wait, because the rollback has happened.
-            _ = self.race(Box::pin(within(&**map, RELEASE_PATIENCE, map.call(request)))).await;
+            let release = within(&**map, RELEASE_PATIENCE, map.call(request));
+            if self.race(Box::pin(release)).await.is_ok() {
+                // The commit reports a failure.
+                _ = self.take_released_guards(false).await;
+            }
         }
+    }
+
+    /// Keeps a sequence from a restart until the transaction ends. The lock of the catalog does so
+    /// too, unless a rollback releases that.
+    pub async fn take_guard(&mut self, sequence: u32, key: Bytes) -> Result<()> {
+        let mut marks = self.lock_marks.catalog;
+        if self.base.is_none() {
+            // It needs no mark of its own, so a savepoint without a lock yet does not release it.
+            let is_due = std::mem::take(&mut self.lock_marks.is_due);
+            let outcome = self.get_all(std::slice::from_ref(&key), Lock::Shared).await;
+            self.lock_marks.is_due |= is_due;
+            outcome?;
+            marks = self.lock_marks.marks.len();
+            self.guarded.push(sequence);
+        }
+        let guards = &mut self.lock_marks.guards;
+        if marks > 0 && guards.iter().all(|it| it.sequence != sequence) {
+            guards.push(Guard { sequence, key, marks });
+        }
+        Ok(())
+    }
+
+    /// Takes the guards again that rollbacks have released. Fails if a sequence has changed since.
+    pub async fn take_released_guards(&mut self, waits: bool) -> Result<()> {
+        while let Some((guard, known)) = self.released_guards.last().cloned() {
+            let view = if waits {
+                View::Locked(self.id, Lock::Shared)
+            } else {
+                View::Tried(self.id, Lock::Shared)
+            };
+            let read = Read::Get(guard.key.clone());
+            let is_due = std::mem::take(&mut self.lock_marks.is_due);
+            let outcome = self.call_read(view, known, vec![read.clone()]).await;
+            self.lock_marks.is_due |= is_due;
+            if outcome?.map_err(refusal_error)?.1[0].is_skipped(&read) {
+                break;
+            }
+            self.released_guards.pop();
+            let marks = self.lock_marks.marks.len();
+            self.lock_marks.guards.push(Guard { marks, ..guard });
+        }
+        Ok(())
+    }
+
+    /// Makes the lock of the catalog, and those before it, stay until the transaction ends.
+    pub fn keep_catalog_lock(&mut self) {
+        while self.lock_marks.floor < self.lock_marks.catalog {
+            self.lock_marks.raise_floor();
+        }
+    }
+
+    /// Notes that the transaction has just locked the catalog.
+    pub(super) fn note_catalog_lock(&mut self) {
+        let own = &mut self.lock_marks;
+        own.catalog = own.marks.len();
+        // An error, or a rollback that keeps the catalog, releases only the later locks.
+        own.is_due |= own.catalog > 0;
     }
 
     /// Begins to release the locks since a mark. The transaction takes no lock until its rollback.
     pub fn begin_release(&mut self, mark: LockMark) {
         assert!(self.releases_locks(), "Only a rollback keeps the reads of released locks.");
-        if let Some(request) = self.unlock_request(mark) {
+        // Only the rollback takes back the changes of the catalog.
+        let kept = mark.0.max(self.lock_marks.floor).max(self.lock_marks.catalog);
+        self.release_guards(kept);
+        if let Some(request) = self.unlock_request(kept) {
             let mut call = self.database.map.call(request);
             _ = call.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         }
@@ -144,13 +238,11 @@ impl Transaction {
 
     /// Gets the mark that is due before a call that takes locks.
     pub(super) async fn mark_before_lock(&mut self) -> Result<()> {
-        self.note_lasting_locks();
         if self.lock_marks.is_due && self.releases_locks() { self.add_mark().await } else { Ok(()) }
     }
 
     /// Gets the mark that is due before a serializable transaction locks more than it reads.
     pub async fn mark_before_explicit_lock(&mut self) -> Result<()> {
-        self.note_lasting_locks();
         if !self.lock_marks.is_due || self.mode != Mode::Locking || !self.is_writer {
             return Ok(());
         }
@@ -185,7 +277,6 @@ impl Transaction {
     /// Returns a time at which the spans since a mark had the rows that the transaction has read
     /// there. If it finds none, their locks stay.
     async fn time_of_spans(&mut self, mark: LockMark) -> Timestamp {
-        self.note_lasting_locks();
         let mut released = self.lock_marks.marks.iter().skip(mark.0);
         if released.all(|it| it.reads.spans.is_empty()) {
             return Timestamp::default();
@@ -208,21 +299,46 @@ impl Transaction {
         Ok(())
     }
 
-    fn unlock_request(&mut self, mark: LockMark) -> Option<Request> {
-        self.note_lasting_locks();
+    fn unlock_request(&mut self, kept: usize) -> Option<Request> {
         if !self.has_locks || self.is_lost {
             return None;
         }
-        let since = self.lock_marks.marks.get(mark.0.max(self.lock_marks.floor))?;
+        let since = self.lock_marks.marks.get(kept)?;
         self.has_released_locks = true;
         Some(Request::Unlock(self.id, since.number))
     }
 
-    fn note_lasting_locks(&mut self) {
-        let lasting = self.guarded.len() + usize::from(self.base.is_some());
-        let own = &mut self.lock_marks;
-        if std::mem::replace(&mut own.lasting, lasting) != lasting {
-            own.keep_all();
+    /// Returns to the committed catalog, before its lock is released.
+    fn unlock_catalog(&mut self) {
+        let catalog = self.base.take().expect("Its lock has a place among the marks.");
+        assert!(catalog.header == self.snapshot.catalog.header, "The rollback has come first.");
+        self.lock_marks.catalog = 0;
+        self.lock_marks.guards.retain(|it| catalog.relations.contains_key(&it.sequence));
+        self.snapshot = Snapshot { catalog, known: Timestamp(0) };
+    }
+
+    /// Notes that the guards after this many marks are about to be released.
+    fn release_guards(&mut self, kept: usize) {
+        let released = self.lock_marks.guards.extract_if(.., |it| it.marks > kept);
+        self.released_guards.extend(released.map(|it| (it, self.snapshot.known)));
+    }
+
+    /// Moves to a time at which the transaction still has the locks that it is about to release.
+    /// After a failure it keeps the earlier time, which can only cause a needless conflict.
+    async fn renew_known_time(&mut self, first_released: usize) {
+        let header = self.snapshot.catalog.header;
+        if self.base.is_none()
+            && self.refresh(Timestamp::default()).await.is_ok()
+            && self.snapshot.catalog.header == header
+        {
+            let known = self.snapshot.known;
+            self.released_guards[first_released..].iter_mut().for_each(|it| it.1 = known);
+        }
+        if let Some(listing) = &mut self.listing
+            && listing.time == Timestamp(u64::MAX)
+            && self.base.is_none()
+        {
+            listing.time = self.snapshot.known;
         }
     }
 }

@@ -25,7 +25,7 @@ use super::errors::refusal_error;
 use super::isolation::Isolation;
 use super::listing::Listing;
 use super::read_log::ReadLog;
-use super::savepoints::LockMarks;
+use super::savepoints::{LockMarks, ReleasedGuard};
 use super::signal::Signal;
 use super::{PAGE_ROWS, prefix_span};
 use crate::activity::Survey;
@@ -89,6 +89,8 @@ pub struct Transaction {
     pub restarts: Vec<Restart>,
     /// The sequences that it has locked against a restart.
     pub guarded: Vec<u32>,
+    /// The guards that it must take again before it commits.
+    pub(super) released_guards: Vec<ReleasedGuard>,
     /// The sequences that it has not locked, each with the table whose fence is to stand for that.
     pub unguarded: BTreeMap<u32, u32>,
     /// The table and the number of each index whose marker it has locked. That lock can outlast a
@@ -132,6 +134,7 @@ impl Transaction {
             listing: None,
             restarts: Vec::new(),
             guarded: Vec::new(),
+            released_guards: Vec::new(),
             unguarded: BTreeMap::new(),
             staged_indexes: Vec::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
@@ -165,6 +168,7 @@ impl Transaction {
         }
         self.restarts.clear();
         self.guarded.clear();
+        self.released_guards.clear();
         self.staged_indexes.clear();
         self.lock_marks.forget_reads();
         self.id.number = self.database.begin().number | self.id.number & PATIENT;
@@ -258,6 +262,7 @@ impl Transaction {
     /// [`Self::lock_catalog`] finds the same.
     pub async fn reserve_catalog(&mut self) -> Result<()> {
         if self.base.is_none() {
+            self.mark_before_explicit_lock().await?;
             self.load(View::Locked(self.id, Lock::Exclusive)).await?;
         }
         self.refresh(Timestamp::default()).await
@@ -272,9 +277,10 @@ impl Transaction {
         self.check_alive()
     }
 
-    /// Locks the catalog until the transaction ends. No fence can follow, so it knows them all.
+    /// Locks the catalog. No fence can follow, so the transaction knows them all.
     pub async fn lock_catalog(&mut self) -> Result<()> {
         if self.base.is_none() {
+            self.mark_before_explicit_lock().await?;
             let catalog = self.load(View::Locked(self.id, Lock::Exclusive)).await?.catalog;
             if catalog.header == Header::default() {
                 self.check_no_restore().await?;
@@ -286,6 +292,7 @@ impl Transaction {
                 return Err(conflict);
             }
             self.base = Some(catalog);
+            self.note_catalog_lock();
         }
         Ok(())
     }

@@ -33,8 +33,12 @@ pub struct TestMap {
     pub ages: Mutex<Vec<Timestamp>>,
     /// The answer to the next read with locks.
     pub read_refusal: Mutex<Option<Refusal>>,
+    /// The answer to the next scan without locks.
+    pub scan_refusal: Mutex<Option<Refusal>>,
     /// What happens while the next read waits for its locks.
     pub during_wait: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    /// What happens before the next read that only tries to lock.
+    pub during_try: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
 
 impl Map for TestMap {
@@ -62,6 +66,16 @@ impl Map for TestMap {
             if let Some(refusal) = self.read_refusal.lock().unwrap().take() {
                 return Box::pin(async { Err(refusal) });
             }
+        }
+        if let Request::Read { view: spanner_keys::View::Tried(..), .. } = &request {
+            let action = self.during_try.lock().unwrap().take();
+            action.into_iter().for_each(|action| action());
+        }
+        if let Request::Read { view: spanner_keys::View::Unlocked(..), reads, .. } = &request
+            && matches!(reads[..], [spanner_keys::Read::Scan(_)])
+            && let Some(refusal) = self.scan_refusal.lock().unwrap().take()
+        {
+            return Box::pin(async { Err(refusal) });
         }
         let is_refused = matches!(request, Request::Commit { .. })
             && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();

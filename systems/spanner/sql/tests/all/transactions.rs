@@ -165,3 +165,41 @@ fn a_cursor_skips_no_rows_after_a_definition_has_failed_to_complete_it() {
     run(&mut session, "rollback to s");
     assert_eq!(run(&mut session, "fetch 1 from c"), "ERROR:  34000");
 }
+
+#[test]
+fn a_definition_that_has_lost_a_cursor_in_a_conflict_is_not_retried() {
+    let (map, mut a, _) = two_nodes();
+    run(&mut a, "begin isolation level read committed; declare c cursor for table t");
+    *map.scan_refusal.lock().unwrap() = Some(Refusal::Aborted("its leader is gone".into()));
+    assert_eq!(run(&mut a, "alter table t add w int"), "ERROR:  40001");
+}
+
+#[test]
+fn a_rollback_to_a_savepoint_gives_back_the_catalog() {
+    for level in ["read committed", "repeatable read", "serializable"] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut b, &format!("begin isolation level {level}; insert into log values (1)"));
+        run(&mut b, "savepoint s; create table u (a int); rollback to s");
+        run(&mut a, "create table u (b int); insert into u values (7)");
+        assert_eq!(run(&mut b, "select b from u; commit"), "7\nCOMMIT", "{level}");
+    }
+}
+
+#[test]
+fn no_value_of_a_sequence_commits_after_a_restart_that_a_rollback_has_let_in() {
+    for before in ["select from t where k = 1 for update", "create table u (a int)"] {
+        for (other, answer) in
+            [("select 1", "COMMIT"), ("alter sequence n restart", "ERROR:  40001")]
+        {
+            let (map, mut a, mut b) = two_nodes();
+            run(&mut a, "create sequence n");
+            run(&mut b, "begin isolation level read committed; insert into log values (1)");
+            run(&mut b, &format!("savepoint s; {before}; select nextval('n')"));
+            // It runs while the rollback takes the guard of the sequence again.
+            *map.during_try.lock().unwrap() = Some(Box::new(move || _ = run(&mut a, other)));
+            assert_eq!(run(&mut b, "rollback to s"), "ROLLBACK");
+            assert!(map.during_try.lock().unwrap().is_none());
+            assert_eq!(run(&mut b, "commit"), answer, "{before}; {other}");
+        }
+    }
+}
