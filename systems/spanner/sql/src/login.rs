@@ -1,8 +1,9 @@
 //! The identity of a session.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use crate::catalog::{Catalog, Class, FIRST_DATABASE, FIRST_OID, Object, SUPERUSER};
+use crate::database::lock;
 
 pub const INVALID_AUTHORIZATION: &str = "28000";
 
@@ -13,18 +14,40 @@ pub struct Login {
     pub role: u32,
     /// The name of its temporary schema, once it has asked for one.
     pub temporary: Mutex<Option<String>>,
+    /// The earlier ones that its transaction has discarded, and that a rollback brings back.
+    pub discarded: Mutex<Vec<String>>,
 }
 
 impl Default for Login {
     fn default() -> Login {
-        Login { database: FIRST_DATABASE, role: SUPERUSER, temporary: Mutex::default() }
+        Login {
+            database: FIRST_DATABASE,
+            role: SUPERUSER,
+            temporary: Mutex::default(),
+            discarded: Mutex::default(),
+        }
     }
 }
 
 impl Login {
-    /// Hides its temporary tables. Its node then drops them.
-    pub fn abandon_temporary_schema(&self) {
-        *self.temporary.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    /// Hides its temporary tables. Its node drops them once the transaction has committed.
+    pub fn discard_temporary_schema(&self) {
+        let name = lock(&self.temporary).take();
+        lock(&self.discarded).extend(name);
+    }
+
+    /// Takes back all but this many of the transaction's calls of DISCARD.
+    pub fn roll_back_discards(&self, kept: usize) {
+        let first = lock(&self.discarded).drain(kept..).next();
+        if first.is_some() {
+            *lock(&self.temporary) = first;
+        }
+    }
+
+    /// Returns whether a temporary schema is its own, or becomes so in a rollback.
+    pub fn needs_schema(&self, name: &str) -> bool {
+        lock(&self.temporary).as_deref() == Some(name)
+            || lock(&self.discarded).iter().any(|it| it == name)
     }
 }
 

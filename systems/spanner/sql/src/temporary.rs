@@ -71,7 +71,7 @@ impl Database {
     /// Returns whether a session still has a schema, or `None` if that is not of this node.
     pub(crate) fn is_in_use(&self, schema: &str) -> Option<bool> {
         let login = lock(&self.temporary_schemas).get(schema)?.upgrade();
-        Some(login.is_some_and(|it| lock(&it.temporary).as_deref() == Some(schema)))
+        Some(login.is_some_and(|it| it.needs_schema(schema)))
     }
 
     async fn renew_lease(&self, schema: u32) -> Result<()> {

@@ -29,6 +29,11 @@ BEGIN
 END $$;
 CREATE TRIGGER log_order AFTER INSERT OR UPDATE OF total ON orders
   FOR EACH ROW EXECUTE FUNCTION store.log_order();
+CREATE CONSTRAINT TRIGGER log_number AFTER UPDATE OF id ON orders DEFERRABLE INITIALLY DEFERRED
+  FOR EACH ROW EXECUTE FUNCTION store.log_order();
+CREATE TABLE store.codes (code text, label text COLLATE "C") WITH (fillfactor = 70);
+CREATE INDEX codes_by_bytes ON store.codes (code COLLATE "C" DESC, lower(label) COLLATE "POSIX");
+CREATE VIEW store.quantities AS SELECT array_agg(quantity) AS quantities FROM store.items;
 INSERT INTO store.items VALUES (1, 1, 'paid', 3, 2.50), (1, 2, DEFAULT, DEFAULT, 9.99);
 INSERT INTO store.events VALUES ('2023-12-31', 'opened');
 UPDATE orders SET total = with_tax(total) WHERE id <= 3;

@@ -5,15 +5,21 @@
 //! derived from its query.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use spanner_values::{Columns, Expr, Function, Identity, Type};
 
 use super::{Binder, Typed};
-use crate::catalog::{Column, Declared, Relation, RowType, SUPERUSER, View, is_collatable};
+use crate::catalog::{
+    Column, Declared, Element, Relation, RowType, SUPERUSER, View, is_collatable,
+};
 
 /// The levels of an expression that take about as much of the stack as one more binder.
 const BINDER_DEPTH: usize = 4;
+
+/// The OIDs of the declared types of parameters, by their places.
+pub type DeclaredParameters = BTreeMap<usize, u32>;
 
 impl Typed {
     /// Returns the OID that `pg_typeof` shows.
@@ -26,7 +32,7 @@ impl Typed {
     }
 
     /// Returns the declared type of the elements of an array, whose own OID follows that.
-    pub(super) fn declared_element(&self) -> Option<u32> {
+    pub fn declared_element(&self) -> Option<u32> {
         self.declared.filter(|oid| !oid.is_multiple_of(2)).map(|oid| oid - 1)
     }
 }
@@ -52,12 +58,7 @@ impl Binder<'_> {
             return columns;
         }
         for (column, field) in columns.to_mut().iter_mut().zip(fields) {
-            // The catalog has no arrays of domains.
-            let is_listed =
-                field.value.ty.scalar().is_record() || field.value.declared_element().is_none();
-            if is_listed {
-                column.domain = declared_in(column.ty(), &field.value);
-            }
+            column.domain = declared_in(column.ty(), &field.value);
             if column.collation.is_none() && column.ty().scalar() != Type::Name {
                 column.collation = field.collation.ascii_name().map(String::from);
             }
@@ -99,7 +100,7 @@ impl Binder<'_> {
                 None => catalog.declared(oid, None).ok()?.row,
             },
             (None, Expr::Routine(call, _)) => {
-                catalog.result_of(catalog.object(call.oid)?.routine()?, call.element).ok()?.row
+                catalog.result_of(catalog.object(call.oid)?.routine()?, Element::of(call)).ok()?.row
             }
             _ => None,
         }
@@ -116,7 +117,8 @@ impl Binder<'_> {
         };
         let mut used = view.uses.iter().filter_map(|it| self.catalog.relations.get(&it.0));
         view.columns.iter().any(|it| it.ty().scalar().is_record())
-            || domains.any(|it| has_type(it.base.ty()))
+            || domains
+                .any(|it| has_type(it.base.ty()) || it.base.ty().array().is_some_and(has_type))
             || view.columns.iter().any(|it| is_collatable(it.ty()))
                 && (has_collate(view) || used.any(is_collated))
     }

@@ -7,7 +7,7 @@ use spanner_syntax::ast;
 use spanner_values::{Collation, Error, Expr, Function, Result, Type, overloads};
 
 use super::{Binder, Typed};
-use crate::catalog::{Derivation, is_collatable};
+use crate::catalog::{Derivation, Key, Table, is_collatable};
 
 /// The call that stands for COLLATE in an expression that is to be printed.
 const COLLATE: &str = "text/collate";
@@ -43,6 +43,31 @@ impl Binder<'_> {
         let default = Derivation::Explicit(Collation::DEFAULT);
         let has_default = self.derivation == default || own == default;
         self.derivation = if has_default { default } else { self.derivation.max(own) };
+    }
+
+    /// Binds a key of an index. It also returns the name of an explicit collation.
+    pub fn collated_key(
+        &mut self,
+        table: &Table,
+        key: &ast::Expr,
+    ) -> Result<(Typed, Option<&'static str>)> {
+        Ok(match self.derived_over_table(table, key)? {
+            (typed, Derivation::Explicit(name)) => (typed, Some(name)),
+            (typed, _) => (typed, None),
+        })
+    }
+
+    /// Returns the name of the collation that a stored key has by itself, if it has one.
+    pub fn key_collation(&mut self, table: &Table, key: &Key) -> Option<String> {
+        let text = match key {
+            Key::Column(place) => return table.columns[*place].collation_name().map(String::from),
+            Key::Expression(text) => text,
+        };
+        let expr = spanner_syntax::parse_expression(text).ok()?;
+        let bound = self.in_stored_text(|it| it.derived_over_table(table, &expr));
+        let (typed, derivation) = bound.ok()?;
+        let name = derivation.ascii_name().unwrap_or(Collation::DEFAULT);
+        is_collatable(typed.ty).then(|| name.into())
     }
 
     /// Binds COLLATE.

@@ -118,6 +118,7 @@ impl Binder<'_> {
     fn parameter(&mut self, index: usize) -> Typed {
         self.parameters.resize(self.parameters.len().max(index + 1), Type::Unknown);
         let mut typed = Typed::new(Expr::Parameter(index), self.parameters[index]);
+        typed.declared = self.declared_parameters.get(&index).copied();
         if let Some(declared) = self.variables.as_ref().and_then(|it| it.types.get(index)) {
             self.derivation = declared.collation;
             typed.declared = declared.oid();

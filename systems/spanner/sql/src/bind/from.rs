@@ -10,8 +10,8 @@ use super::declared::declared_in;
 use super::variables::record_field;
 use super::{Binder, Field, Typed};
 use crate::catalog::{
-    Column, Declared, Derivation, INFORMATION_SCHEMA, Relation, RowType, Sequence, Table, View,
-    is_polymorphic, privilege, row_type_oid,
+    Column, Declared, Derivation, Element, INFORMATION_SCHEMA, Relation, RowType, Sequence, Table,
+    View, is_polymorphic, privilege, row_type_oid,
 };
 use crate::plan::{Plan, RowLock, Source, Tree};
 use crate::system;
@@ -216,6 +216,7 @@ impl Binder<'_> {
         alias: &Alias,
     ) -> Result<Vec<Field>> {
         let value = Typed { expr: Expr::Column(0), ..*typed };
+        let has_known_fields = self.declared_row(typed).is_some();
         let own_name = match (&mut typed.expr, typed.ty, definitions) {
             (Expr::Routine(routine, _), Type::Record, [_, ..]) => {
                 if definitions.iter().any(|it| it.domain.is_some()) {
@@ -232,6 +233,7 @@ impl Binder<'_> {
                 };
                 return definitions.iter().enumerate().map(field).collect();
             }
+            (Expr::Routine(..), Type::Record, []) if has_known_fields => None,
             (Expr::Routine(..), Type::Record, []) => {
                 fail!(SYNTAX, "a column definition list is required for functions returning record")
             }
@@ -256,7 +258,7 @@ impl Binder<'_> {
         };
         if let Expr::Routine(call, _) = &typed.expr
             && let Some(routine) = self.catalog.object(call.oid).and_then(|it| it.routine())
-            && let Some(row) = self.catalog.result_of(routine, call.element)?.row
+            && let Some(row) = self.catalog.result_of(routine, Element::of(call))?.row
         {
             fields.iter_mut().zip(&row.fields).for_each(|(it, own)| it.collation = own.collation);
         }

@@ -44,6 +44,7 @@ use std::sync::Arc;
 pub use change::{Action, Change, Conflict, Merge};
 pub use common_changes::CommonChange;
 pub use conditions::{condition_columns, condition_reads};
+pub use declared::DeclaredParameters;
 pub use derivation::without_collate;
 pub use family::{Family, Member};
 pub use literals::{Literals, check_stored_constant, neutral_environment};
@@ -158,6 +159,8 @@ pub struct Binder<'a> {
     pub environment: &'a Environment,
     /// The types of the parameters, as far as they are known.
     pub parameters: Vec<Type>,
+    /// The parameters of a statement whose types are domains or the rows of relations.
+    pub declared_parameters: DeclaredParameters,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
     pub changes: common_changes::CommonChanges,
@@ -220,6 +223,7 @@ impl<'a> Binder<'a> {
             has_user_types: false,
             environment,
             parameters: Vec::new(),
+            declared_parameters: DeclaredParameters::new(),
             subqueries: Vec::new(),
             slots: 0,
             changes: Default::default(),
@@ -270,20 +274,28 @@ impl<'a> Binder<'a> {
 
     /// Binds an expression of a table's definition, over a row of that table.
     pub fn over_table(&mut self, table: &Table, expr: &ast::Expr) -> Result<Typed> {
+        self.derived_over_table(table, expr).map(|(typed, _)| typed)
+    }
+
+    fn derived_over_table(
+        &mut self,
+        table: &Table,
+        expr: &ast::Expr,
+    ) -> Result<(Typed, Derivation)> {
         let is_nested = std::mem::replace(&mut self.is_over_table, true);
-        let typed = self.within(|binder| {
+        let bound = self.within(|binder| {
             binder
                 .add_table(table, &ast::Alias { name: table.name.clone(), columns: Vec::new() })?;
-            binder.expr(expr)
+            binder.apart(|it| it.expr(expr))
         });
         self.is_over_table = is_nested;
-        let typed = typed?;
+        let (typed, derivation) = bound?;
         if !self.subqueries.is_empty()
             && typed.expr.contains(&mut |it| matches!(it, Expr::Subquery(..)))
         {
             fail!(UNSUPPORTED, "cannot use subquery in the definition of a table");
         }
-        Ok(typed)
+        Ok((typed, derivation))
     }
 
     /// Binds the stored text of such an expression.

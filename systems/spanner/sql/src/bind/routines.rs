@@ -8,12 +8,12 @@ use spanner_values::{
     fail, overloads, quote_name,
 };
 
-use super::declared::declared_array;
 use super::expression::fields_of;
 use super::types::choose;
 use super::{Binder, Field, Typed};
 use crate::catalog::{
-    Direction, Object, Routine, TRIGGER_TYPE, Table, is_collatable, is_polymorphic, privilege,
+    Direction, Element, Object, Routine, TRIGGER_TYPE, Table, is_collatable, is_polymorphic,
+    privilege,
 };
 use crate::plan::Plan;
 
@@ -208,8 +208,9 @@ impl Binder<'_> {
                 candidate.element = own;
             }
         }
+        let element = candidate.element.map(|ty| Element { ty, declared: None });
         for (oid, Written { value, .. }) in declared.iter().zip(given) {
-            let wanted = self.catalog.declared(*oid, candidate.element)?;
+            let wanted = self.catalog.declared(*oid, element)?;
             let widths = wanted.row.zip(fields_of(value)).map(|it| (it.0.fields.len(), it.1.len()));
             let fits = value.ty.converts(wanted.ty, Coercion::Implicit)
                 || value.ty == Type::Record && wanted.ty.is_record();
@@ -232,7 +233,7 @@ impl Binder<'_> {
         if !self.names.scope.is_stored && !self.is_verbatim && self.literals.is_none() {
             self.names.check_object(object, privilege::EXECUTE)?;
         }
-        let polymorphic = chosen.declared_result(&given);
+        let declared_element = chosen.declared_element(&given);
         let (arguments, mut exprs) = self.converted_arguments(chosen, given)?;
         let volatility = routine.declared_volatility();
         self.note_routine(volatility);
@@ -248,6 +249,7 @@ impl Binder<'_> {
             returns_set,
             arguments,
             element,
+            declared_element,
             columns: None,
             collation,
         };
@@ -259,14 +261,14 @@ impl Binder<'_> {
                 }
             }
         }
-        let result = self.catalog.result_of(routine, element)?;
+        let result = self.catalog.result_of(routine, Element::of(&call))?;
         self.has_collated_record |= result.has_collated_field();
 
-        if result.domain.is_some() {
+        if result.domain.is_some() && !result.is_polymorphic {
             self.derive(result.ty, result.collation);
         }
         let typed = Typed::new(Expr::Routine(Arc::new(call), exprs), result.ty);
-        Ok(typed.declared_as(polymorphic.or(result.oid())))
+        Ok(typed.declared_as(result.oid()))
     }
 
     /// Converts the arguments of a call, and gathers those of a variadic parameter in an array.
@@ -326,20 +328,15 @@ impl Candidate<'_> {
         self.places.iter().map(of_place).collect()
     }
 
-    /// Returns the declared type that a polymorphic result takes from the arguments.
-    fn declared_result(&self, given: &[Written]) -> Option<u32> {
-        let mut all = self.declared().into_iter().zip(given);
-        let (oid, first) = all.find(|it| is_polymorphic(it.0) && it.1.value.ty != Type::Unknown)?;
-        let element = if oid == Type::Any.oid() {
-            first.value.declared
-        } else {
-            first.value.declared_element()
-        };
-        match self.routine.result {
-            result if result == Type::Any.oid() => element,
-            result if is_polymorphic(result) => declared_array(element),
-            _ => None,
-        }
+    /// Returns the declared type of `anyelement`, if all typed arguments agree on one.
+    fn declared_element(&self, given: &[Written]) -> Option<u32> {
+        let all = self.declared().into_iter().zip(given.iter().map(|it| &it.value));
+        let typed = all.filter(|(oid, it)| is_polymorphic(*oid) && it.ty != Type::Unknown);
+        let mut each = typed.map(|(oid, value)| {
+            if oid == Type::Any.oid() { value.declared } else { value.declared_element() }
+        });
+        let first = each.next()?;
+        if each.all(|it| it == first) { first } else { None }
     }
 
     /// Counts the arguments that pass a test with the types of their parameters. A polymorphic

@@ -28,6 +28,7 @@ impl Binder<'_> {
             let call = Expr::Call(&overloads(function)[0], vec![Expr::Column(*place)]);
             fields[*place].value.expr = call;
         }
+        self.declare_rows(alias, table.oid);
         let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
         self.level().table_oids.push((alias.name.clone(), Expr::Column(columns.end - 1)));
         let source = Source::Plan(Plan::System(table).into());

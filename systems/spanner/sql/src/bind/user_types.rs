@@ -79,6 +79,9 @@ impl Binder<'_> {
                     // It stays NULL where an outer join has found no row.
                     return Ok(typed);
                 } else if typed.ty == ty || typed.ty == Type::Unknown {
+                    if let (Expr::Parameter(place), Type::Unknown) = (&typed.expr, typed.ty) {
+                        self.declared_parameters.extend(row_type.map(|oid| (*place, oid)));
+                    }
                     return Ok(Typed::new(self.convert(typed, ty)?, ty).declared_as(row_type));
                 } else if !matches!(typed.expr, Expr::Record(..)) {
                     return Err(Error::unsupported("this cast to the type of a table"));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{DataType, Name};
-use spanner_values::{Columns, Error, Origin, Result, Shape, Type, code, error, fail};
+use spanner_values::{Columns, Error, Origin, Result, RoutineCall, Shape, Type, code, error, fail};
 
 use super::derivation::Derivation;
 use super::namespace::Namespace;
@@ -18,11 +18,27 @@ pub struct Declared {
     pub ty: Type,
     pub modifier: i32,
     pub domain: Option<u32>,
-    /// For the row of a relation, or an array of those, the OID of its type.
+    /// For the row of a relation, or an array of rows or of a domain, the OID of its type.
     pub row_type: Option<u32>,
+    /// Whether it stands for `anyelement`. Its domain then admits the NULL of an outer join.
+    pub is_polymorphic: bool,
     pub collation: Derivation,
     /// The fields of a record, if they are known.
     pub row: Option<Arc<RowType>>,
+}
+
+/// The type that `anyelement` stands for in a call.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Element {
+    pub ty: Type,
+    /// Its OID, if that says more than `ty`.
+    pub declared: Option<u32>,
+}
+
+impl Element {
+    pub fn of(call: &RoutineCall) -> Option<Element> {
+        Some(Element { ty: call.element?, declared: call.declared_element })
+    }
 }
 
 #[derive(PartialEq, Eq, Debug)]
@@ -44,7 +60,15 @@ impl Declared {
             _ => None,
         };
         let collation = Derivation::declared(ty, None);
-        Declared { ty, modifier: -1, domain: None, row_type: None, collation, row }
+        Declared {
+            ty,
+            modifier: -1,
+            domain: None,
+            row_type: None,
+            is_polymorphic: false,
+            collation,
+            row,
+        }
     }
 
     pub fn of_column(column: &Column) -> Declared {
@@ -107,19 +131,35 @@ impl RowType {
 
 impl Catalog {
     /// Returns the type with an OID, in a call where `anyelement` stands for `element`.
-    pub fn declared(&self, oid: u32, element: Option<Type>) -> Result<Declared> {
+    pub fn declared(&self, oid: u32, element: Option<Element>) -> Result<Declared> {
         if let Some(relation) = self.relations.get(&oid) {
             return Declared::of_rows(oid, relation.columns());
         } else if let Some(domain) = self.object(oid).and_then(|it| it.domain()) {
             return Ok(Declared { domain: Some(oid), ..Declared::of_column(&domain.base) });
         }
-        let ty = match (self.value_type(oid)?, element) {
-            _ if oid == TRIGGER_TYPE => Some(Type::Record),
-            (Some(Type::Any), Some(element)) => Some(element),
-            (Some(Type::Array(Type::Any)), Some(element)) => element.array(),
-            (found, _) => found,
+        let (ty, row_type) = match (self.value_type(oid)?, element) {
+            _ if oid == TRIGGER_TYPE => (Some(Type::Record), None),
+            (Some(Type::Any), Some(element)) => return self.declared_element(element),
+            (Some(Type::Array(Type::Any)), Some(Element { ty, declared })) => {
+                (ty.array(), declared.map(|oid| oid | 1))
+            }
+            (found, _) => (found, None),
         };
-        ty.map(Declared::of).ok_or_else(|| Error::unsupported("an array of this type"))
+        let ty = ty.ok_or_else(|| Error::unsupported("an array of this type"))?;
+        Ok(Declared { row_type, ..Declared::of(ty) })
+    }
+
+    fn declared_element(&self, Element { ty, declared }: Element) -> Result<Declared> {
+        let own = match declared {
+            Some(oid) if self.domain_oid(declared).is_some() => self.declared(oid, None)?,
+            Some(oid)
+                if let (Some(relation), true) = (self.relation_of_type(oid), ty.is_record()) =>
+            {
+                Declared { ty, ..Declared::of_rows(relation.oid(), relation.columns())? }
+            }
+            _ => Declared { row_type: declared, ..Declared::of(ty) },
+        };
+        Ok(Declared { is_polymorphic: true, ..own })
     }
 
     /// Returns the type with an OID that is not that of a domain or a relation.
@@ -134,7 +174,7 @@ impl Catalog {
     }
 
     /// Returns the type of a routine's result, or of each of its rows.
-    pub fn result_of(&self, routine: &Routine, element: Option<Type>) -> Result<Declared> {
+    pub fn result_of(&self, routine: &Routine, element: Option<Element>) -> Result<Declared> {
         if !routine.returns_outputs_as_row() {
             return self.declared(routine.result, element);
         }

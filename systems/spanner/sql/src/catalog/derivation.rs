@@ -5,7 +5,7 @@
 
 use spanner_values::{Collation, Type};
 
-use super::relation::{Column, Key, Table};
+use super::relation::{Column, Index, Key, Table};
 
 /// The variants go from the weakest to the strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -67,6 +67,19 @@ impl Column {
 
     pub fn has_language(&self) -> bool {
         self.collation.as_deref().and_then(Collation::find).is_some()
+    }
+
+    /// Returns the name of its collation, if its type has one.
+    pub fn collation_name(&self) -> Option<&str> {
+        let of_type = self.derivation().ascii_name().unwrap_or(Collation::DEFAULT);
+        is_collatable(self.ty()).then(|| self.collation.as_deref().unwrap_or(of_type))
+    }
+}
+
+impl Index {
+    /// Returns the name after the COLLATE of a key.
+    pub fn collation(&self, place: usize) -> Option<&str> {
+        self.collations.get(place)?.as_deref()
     }
 }
 

@@ -24,7 +24,7 @@ mod version_1;
 
 pub use citext::CITEXT;
 pub use composite::Composite;
-pub use declared::{Declared, RowType};
+pub use declared::{Declared, Element, RowType};
 pub use derivation::{Derivation, is_collatable};
 pub use format::{decode, encode, encode_relation};
 pub use namespace::*;

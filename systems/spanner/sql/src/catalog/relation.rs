@@ -116,6 +116,10 @@ pub struct Index {
     /// The operator class of each key, unless it is the default. It is empty if all are.
     #[serde(skip_serializing_if = "is_default")]
     pub classes: Vec<Option<String>>,
+    /// The COLLATE of each key, unless that is the key's own collation. It is empty if all are.
+    /// Only the catalog shows it, because all such collations have one order.
+    #[serde(skip_serializing_if = "is_default")]
+    pub collations: Vec<Option<String>>,
     /// The columns of INCLUDE. Entries do not hold them.
     #[serde(skip_serializing_if = "is_default")]
     pub included: Vec<usize>,
@@ -413,6 +417,10 @@ impl Table {
         self.indexes.iter().any(|it| it.is_constraint && it.name == name)
             || self.checks.iter().any(|it| it.name == name)
             || self.foreign_keys.iter().any(|it| it.name == name)
+    }
+
+    pub fn has_constraint_trigger(&self, name: &str) -> bool {
+        self.triggers.iter().any(|it| it.timing.is_some() && it.name == name)
     }
 
     /// Returns its stored expressions, to change them.

@@ -179,6 +179,9 @@ impl Context {
             Alteration::Attach(name, Some(bound)) => self.attach(table, name, bound).await,
             Alteration::Detach(name) => self.detach(table, name).await,
             Alteration::DropConstraint { name, is_optional, .. } if !table.has_constraint(name) => {
+                if table.has_constraint_trigger(name) && !is_optional {
+                    fail!(DEPENDENT_OBJECTS, "constraint {name} goes only with its trigger");
+                }
                 let error = undefined_constraint(table, name);
                 self.skip(*is_optional, error.code, error.message.clone())
             }

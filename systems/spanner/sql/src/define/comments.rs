@@ -75,6 +75,10 @@ fn constraint_comment<'a>(
     table: &'a mut Table,
     name: &str,
 ) -> Result<&'a mut Option<String>, Error> {
+    if table.has_constraint_trigger(name) && !table.has_constraint(name) {
+        let error = Error::unsupported("a comment on the constraint of a trigger");
+        return Err(error.with_hint("Use COMMENT ON TRIGGER."));
+    }
     let missing = undefined_constraint(table, name);
     let indexes = table.indexes.iter_mut().filter(|it| it.is_constraint);
     let mut all = indexes

@@ -15,7 +15,7 @@ impl Context {
         name: &Name,
         attributes: &[ast::Column],
     ) -> Result<()> {
-        self.transaction.require_feed("composite types").await?;
+        self.check_composite_support().await?;
         let schema = self.type_schema(name)?;
         let mut composite = Composite { class: self.new_oid(), attributes: Vec::new() };
         attributes.iter().try_for_each(|it| self.add_attribute(&mut composite, it))?;

@@ -243,7 +243,7 @@ impl Context {
         let properties = self.new_properties(place.schema);
         let mut table =
             Table { oid, name: place.name.clone(), columns, properties, ..Table::default() };
-        self.adapt_collations(&mut table)?;
+        self.adapt_to_old_nodes(&mut table)?;
         self.put(Relation::Table(table.into()));
         Ok(oid)
     }

@@ -281,7 +281,8 @@ impl Context {
         let mut index = Index { method, is_unique: new.is_unique, ..Index::default() };
         index.has_equal_nulls = new.has_equal_nulls;
         for (place, key) in new.keys.iter().enumerate() {
-            let Typed { expr, ty, .. } = self.bind(|it| it.over_table(table, &key.expr))?;
+            let (Typed { expr, ty, .. }, collation) =
+                self.bind(|it| it.collated_key(table, &key.expr))?;
             let expr = without_collate(expr);
             check_immutable(&expr)?;
             let class = new.classes.get(place).and_then(Option::as_deref);
@@ -290,12 +291,18 @@ impl Context {
                 Expr::Column(column) => Key::Column(column),
                 _ => Key::Expression(self.deparse(table, &expr)?),
             };
+            let own = self.bind(|it| Ok(it.key_collation(table, &stored)))?;
+            let other = collation.filter(|name| own.as_deref() != Some(*name));
+            index.collations.push(other.map(String::from));
             index
                 .keys
                 .push((stored, u8::from(key.is_descending) | u8::from(key.has_nulls_first) << 1));
         }
         if index.classes.iter().all(Option::is_none) {
             index.classes.clear();
+        }
+        if index.collations.iter().all(Option::is_none) {
+            index.collations.clear();
         }
         index.included = new.included.iter().map(|it| table.column(it)).collect::<Result<_>>()?;
         set_parameters(&mut index.options, Some(method), &new.parameters)?;

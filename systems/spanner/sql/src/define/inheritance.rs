@@ -365,7 +365,7 @@ fn can_be_part(own: &Index, model: &Index) -> bool {
             == (model.method, &model.classes, &model.included)
         && (own.is_unique, own.has_equal_nulls, own.timing)
             == (model.is_unique, model.has_equal_nulls, model.timing)
-        && own.predicate == model.predicate
+        && (&own.predicate, &own.collations) == (&model.predicate, &model.collations)
         && (own.is_constraint || !model.is_constraint)
 }
 

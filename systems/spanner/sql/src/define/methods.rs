@@ -82,10 +82,7 @@ pub fn set_parameters(
         } else if value.parse::<f64>().is_err() && parse_bool(value).is_none() && value != "auto" {
             fail!(INVALID_PARAMETER, "invalid value for parameter \"{name}\": {value}");
         }
-        // Earlier releases accept this one, so it must not change the format of its table.
-        if name != "fillfactor" || method.is_some() {
-            options.push(format!("{name}={value}"));
-        }
+        options.push(format!("{name}={value}"));
     }
     Ok(())
 }

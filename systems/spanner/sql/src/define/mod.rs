@@ -1,7 +1,6 @@
 //! Changes of the catalog. A transaction changes its own copy, which its commit writes and fences.
 
 mod alter;
-mod collations;
 mod columns;
 mod comments;
 mod composites;
@@ -26,6 +25,7 @@ mod sequences;
 mod temporary;
 mod triggers;
 mod types;
+mod upgrades;
 mod views;
 
 use std::sync::Arc;
@@ -35,6 +35,7 @@ use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
 use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
+pub use self::upgrades::OldNodes;
 use crate::bind::{Binder, Rules, check_stored_constant};
 use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
 use crate::run::{Context, Frame, Operator, RowChange};
@@ -53,7 +54,7 @@ impl Context {
                 let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
                 self.edit().header.version = version + 1;
                 self.check_session()?;
-                self.choose_collations().await?;
+                self.ask_for_old_nodes().await?;
                 let before = self.before_alteration(definition);
                 let catalog = self.catalog();
                 let mark = self.transaction.buffer.mark();
@@ -215,7 +216,7 @@ impl Context {
     fn edit_table(&mut self, oid: u32, change: impl FnOnce(&mut Table)) -> Result<Arc<Table>> {
         let mut table = Table::clone(&*self.table(oid)?);
         change(&mut table);
-        self.adapt_collations(&mut table)?;
+        self.adapt_to_old_nodes(&mut table)?;
         table.revision += 1;
         self.put(Relation::Table(table.into()));
         self.table(oid)

@@ -14,12 +14,7 @@ use crate::run::Context;
 
 impl Context {
     /// Converts a value as an assignment does. Types without such a cast go through their text.
-    pub(super) async fn coerce(
-        &mut self,
-        value: Value,
-        from: Type,
-        to: &Declared,
-    ) -> Result<Value> {
+    pub async fn coerce(&mut self, value: Value, from: Type, to: &Declared) -> Result<Value> {
         let environment = &self.environment;
         let converted = match (&value, &to.row) {
             (Value::Null, _) => value,
@@ -41,7 +36,9 @@ impl Context {
             _ => to.ty.parse(&from.output(&value, environment), environment)?,
         };
         let fitted = fit(converted, to.ty, to.modifier, false)?;
-        if let Some(domain) = to.domain {
+        if let Some(domain) = to.domain
+            && !(to.is_polymorphic && fitted.is_null())
+        {
             Box::pin(self.check_domain(domain, &fitted)).await?;
         }
         Ok(fitted)
@@ -100,7 +97,11 @@ impl Context {
             let present = activation.types[slot].row.as_ref();
             match &value {
                 Value::Record(it) if present.is_some_and(|row| row.shape == *it.shape()) => {}
-                Value::Record(it) => activation.types[slot] = activation.type_of_record(it.shape()),
+                Value::Record(it) => {
+                    let own = activation.type_of_record(it.shape());
+                    let row_type = declared.row_type.or(own.row_type);
+                    activation.types[slot] = Declared { row_type, ..own };
+                }
                 _ if from.is_record() && from != Type::Record => {
                     activation.types[slot] = Declared::of(from)
                 }

@@ -10,7 +10,7 @@ use super::activation::Activation;
 use super::instance::{Variant, without_position};
 use crate::Task;
 use crate::catalog::{
-    Declared, Language, Object, Routine, RowType, Table, is_polymorphic, privilege,
+    Declared, Element, Language, Object, Routine, RowType, Table, is_polymorphic, privilege,
 };
 use crate::run::Context;
 use crate::settings::Settings;
@@ -231,7 +231,7 @@ impl Context {
         inputs: Vec<(usize, Value, Type)>,
         is_single: bool,
     ) -> Result<Activation> {
-        let instance = self.instance(object, Variant::Call(call.element, call.collation))?;
+        let instance = self.instance(object, Variant::Call(Element::of(call), call.collation))?;
         let is_sql = object.routine().is_some_and(|it| it.language == Language::Sql);
         let mut activation = Activation::new(instance, &self.transaction.database)?;
         activation.is_single = is_single;

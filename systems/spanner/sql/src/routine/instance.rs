@@ -11,7 +11,8 @@ use spanner_values::{Error, Result, Type, fail};
 use super::plans::NestedPlan;
 use crate::bind::{Binder, Typed};
 use crate::catalog::{
-    Catalog, Declared, Derivation, Language, Namespace, Object, Routine, TRIGGER_TYPE, Table,
+    Catalog, Declared, Derivation, Element, Language, Namespace, Object, Routine, TRIGGER_TYPE,
+    Table,
 };
 use crate::run::Context;
 use crate::store::Budget;
@@ -63,7 +64,7 @@ pub struct Instance {
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Variant {
     /// The type that `anyelement` stands for, if any, and the collation of the arguments.
-    Call(Option<Type>, Option<&'static str>),
+    Call(Option<Element>, Option<&'static str>),
     /// The OID of a trigger, and that of the table whose rows it gets.
     Trigger(u32, u32),
 }
@@ -224,7 +225,7 @@ pub fn heading(
     catalog: &Catalog,
     object: &Object,
     routine: &Routine,
-    element: Option<Type>,
+    element: Option<Element>,
 ) -> Result<(Heading, Vec<Declared>)> {
     let is_procedural = routine.language == Language::Plpgsql;
     let mut variables = Vec::new();

@@ -115,12 +115,9 @@ impl Context {
         let view = frame.view;
         let outer = std::mem::replace(&mut self.frame, frame);
 
-        let later = later_rows(nested.statement, &plan, nested.wanted);
-        let result = match later {
-            Some(_) => {
-                let suspended = Box::pin(self.suspend(&plan.relations)).await;
-                suspended.map(|()| (0, Vec::new()))
-            }
+        let mut later = later_rows(nested.statement, &plan, nested.wanted).map(Operator::new);
+        let result = match &mut later {
+            Some(rows) => Box::pin(self.leave_rows(rows, &plan)).await.map(|()| (0, Vec::new())),
             None => self.nested_rows(nested.statement, &plan, nested.wanted).await,
         };
 
@@ -137,9 +134,18 @@ impl Context {
             return Ok(Outcome { rows, row_type, count, rest: None, _memory: frame.budget });
         };
         let time = self.transaction.statement_time;
-        let rest =
-            Rest { rows: Operator::new(later), frame, time, depth: plan.depth, has_failed: false };
+        let rest = Rest { rows: later, frame, time, depth: plan.depth, has_failed: false };
         Ok(Outcome { row_type, rest: Some(rest.into()), ..Outcome::empty(self) })
+    }
+
+    /// Lets a query compute its rows later. One that only advances sequences reads its tables now,
+    /// so that the routine may still change their definitions, as in earlier releases.
+    async fn leave_rows(&mut self, rows: &mut Operator, plan: &NestedPlan) -> Result<()> {
+        if plan.takes_locks || plan.is_row_by_row {
+            return self.suspend(&plan.relations).await;
+        }
+        rows.complete_input(self).await?;
+        self.suspend(&[]).await
     }
 
     /// Returns at most this many further rows of a query, and none only at its end.
@@ -316,11 +322,15 @@ fn later_rows<'a>(
     plan: &'a NestedPlan,
     wanted: Wanted,
 ) -> Option<&'a Arc<Plan>> {
-    let has_effects = plan.takes_locks || plan.is_row_by_row || plan.advances_sequence;
-    match (statement, &plan.work, wanted) {
-        (Statement::Query(_), Work::Query(query), Wanted::Fetched) if has_effects => Some(query),
-        _ => None,
-    }
+    let (Statement::Query(_), Work::Query(query), Wanted::Fetched) =
+        (statement, &plan.work, wanted)
+    else {
+        return None;
+    };
+    let ends_without_tables = matches!(**query, Plan::Project(..)) && plan.subqueries.is_empty();
+    let has_effects =
+        plan.takes_locks || plan.is_row_by_row || plan.advances_sequence && ends_without_tables;
+    has_effects.then_some(query)
 }
 
 /// Returns PostgreSQL's own error, which EXCEPTION may therefore catch.

@@ -91,7 +91,7 @@ impl Context {
         let column = |it: Field| {
             let Typed { ty, modifier, declared, .. } = it.value;
             let domain = names.catalog.domain_oid(declared);
-            let row_type = if ty.scalar().is_record() { declared } else { None };
+            let row_type = if domain.is_none() { declared } else { None };
             let collation = it.collation.implicit();
             (it.name, Declared { modifier, domain, row_type, collation, ..Declared::of(ty) })
         };

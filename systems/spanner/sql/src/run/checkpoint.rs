@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::{Context, Timings, release};
 use crate::catalog::Catalog;
+use crate::database::lock;
 use crate::notify::PendingMark;
 use crate::routine::DeferredMark;
 use crate::settings::Settings;
@@ -22,6 +23,8 @@ pub struct Checkpoint {
     pub locks: LockMark,
     pending: PendingMark,
     triggers: DeferredMark,
+    /// The number of temporary schemas that the transaction has discarded before it.
+    discards: usize,
 }
 
 impl Context {
@@ -39,6 +42,7 @@ impl Context {
             locks,
             pending: transaction.pending.mark(),
             triggers: self.routines.deferred.mark(),
+            discards: lock(&transaction.database.login.discarded).len(),
         }
     }
 
@@ -55,5 +59,6 @@ impl Context {
         self.transaction.pending.roll_back(checkpoint.pending);
         self.deferred.timings = checkpoint.timings.clone();
         self.routines.deferred.roll_back(checkpoint.triggers);
+        self.transaction.database.login.roll_back_discards(checkpoint.discards);
     }
 }

@@ -59,6 +59,7 @@ use spanner_values::{
 pub use self::suspension::Suspensions;
 use crate::Task;
 use crate::catalog::{Catalog, Namespace};
+use crate::define::OldNodes;
 use crate::plan::Subquery;
 use crate::routine::{Routines, StatementTriggers};
 use crate::settings::{Settings, is_identity};
@@ -93,8 +94,8 @@ pub struct Context {
     pub may_restart: bool,
     /// Whether the statement has failed only in order to do so.
     pub must_restart: bool,
-    /// Whether the running definition leaves out the collations that a node might misread.
-    pub ignores_collations: bool,
+    /// The nodes that the running definition must respect.
+    pub old_nodes: OldNodes,
     pub deferred: Deferred,
     pub advisory: Advisory,
     pub channels: channels::Channels,
@@ -190,7 +191,7 @@ impl Context {
             is_single: false,
             may_restart: false,
             must_restart: false,
-            ignores_collations: false,
+            old_nodes: OldNodes::None,
             deferred: Deferred::default(),
             advisory: Advisory::default(),
             sequences: Sequences::default(),

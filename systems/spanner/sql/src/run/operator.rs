@@ -153,6 +153,14 @@ impl Operator {
         Ok(())
     }
 
+    /// Computes all rows of the input of a projection that has not started.
+    pub async fn complete_input(&mut self, context: &mut Context) -> Result<()> {
+        assert!(matches!(*self.plan, Plan::Project(..)) && !self.has_started, "It has no state.");
+        self.inputs = self.plan.inputs().iter().map(Operator::new).collect();
+        self.has_started = true;
+        self.inputs[0].complete(context).await
+    }
+
     /// Returns the next rows of the first input, and notes its end.
     pub(super) async fn pull(&mut self, context: &mut Context, want: usize) -> Result<Vec<Row>> {
         let rows = self.inputs[0].next(context, want).await?;

@@ -10,7 +10,7 @@ use super::copy_in::{check_copy_source, without_generated_columns};
 use super::portal::{Arguments, Portal};
 use super::{Session, check_count};
 use crate::Column;
-use crate::bind::{Binder, Field, Work, plan, text_field};
+use crate::bind::{Binder, DeclaredParameters, Field, Work, plan, text_field};
 use crate::catalog::{Catalog, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
@@ -27,6 +27,7 @@ const MAX_PLANS: usize = 4;
 pub struct Prepared {
     pub(super) statement: Option<Statement>,
     declared: Vec<Type>,
+    declared_oids: DeclaredParameters,
     /// Its plans for different scopes and styles, from the newest to the oldest.
     plans: Mutex<Vec<Arc<Compiled>>>,
 }
@@ -61,6 +62,7 @@ pub struct Compiled {
     pub slots: usize,
     basis: PlanBasis,
     pub parameters: Vec<Type>,
+    pub declared_parameters: DeclaredParameters,
     pub fields: Option<Vec<Field>>,
     pub work: Work,
 }
@@ -81,7 +83,15 @@ impl LiteralContext {
 
 impl Prepared {
     pub(super) fn new(statement: Option<Statement>, declared: Vec<Type>) -> Arc<Prepared> {
-        Arc::new(Prepared { statement, declared, plans: Mutex::default() })
+        Prepared::with_oids(statement, declared, DeclaredParameters::new())
+    }
+
+    pub(super) fn with_oids(
+        statement: Option<Statement>,
+        declared: Vec<Type>,
+        declared_oids: DeclaredParameters,
+    ) -> Arc<Prepared> {
+        Arc::new(Prepared { statement, declared, declared_oids, plans: Mutex::default() })
     }
 }
 
@@ -91,12 +101,24 @@ impl Compiled {
             name: name.clone(),
             table: origin.0,
             number: origin.1,
-            type_oid: value.ty.oid(),
+            // A client sees the base type of a domain, but not that of an array of one.
+            type_oid: if value.declared_element().is_some() {
+                value.type_oid()
+            } else {
+                value.ty.oid()
+            },
             type_size: value.ty.size(),
             type_modifier: value.modifier,
             format: formats.get(index).copied().unwrap_or(false).into(),
         };
         Some(self.fields.as_ref()?.iter().enumerate().map(column).collect())
+    }
+
+    pub fn parameter_oids(&self) -> impl Iterator<Item = u32> {
+        let oid = |(place, ty): (usize, &Type)| {
+            self.declared_parameters.get(&place).copied().unwrap_or(ty.oid())
+        };
+        self.parameters.iter().enumerate().map(oid)
     }
 
     pub fn types(&self) -> Vec<Type> {
@@ -106,8 +128,12 @@ impl Compiled {
 
 impl Session {
     /// Parses one statement, or finds it among those of the node.
-    pub(super) fn cached(&self, text: &str, types: Vec<Type>) -> Result<Arc<Prepared>> {
-        let key = (text.len() <= MAX_SHARED_TEXT).then(|| format!("\0{types:?}{text}"));
+    pub(super) fn cached(
+        &self,
+        text: &str,
+        (types, oids): (Vec<Type>, DeclaredParameters),
+    ) -> Result<Arc<Prepared>> {
+        let key = (text.len() <= MAX_SHARED_TEXT).then(|| format!("\0{types:?}{oids:?}{text}"));
         if let Some(Some(found)) = key.as_ref().and_then(|key| self.database.template(key)) {
             return Ok(found);
         }
@@ -115,7 +141,7 @@ impl Session {
         if statements.len() > 1 {
             fail!(SYNTAX, "cannot insert multiple commands into a prepared statement");
         }
-        let prepared = Prepared::new(statements.pop(), types);
+        let prepared = Prepared::with_oids(statements.pop(), types, oids);
         key.into_iter().for_each(|key| self.database.keep_template(key, Some(prepared.clone())));
         Ok(prepared)
     }
@@ -210,7 +236,8 @@ impl Session {
         if compiled.parameters == told.parameters {
             return Ok(compiled);
         }
-        let typed = Prepared::new(prepared.statement.clone(), told.parameters.clone());
+        let oids = told.declared_parameters.clone();
+        let typed = Prepared::with_oids(prepared.statement.clone(), told.parameters.clone(), oids);
         // If the old types no longer fit, the client is told to prepare the statement again.
         Ok(self.compile_in(&typed, told.literal_context.as_ref()).unwrap_or(compiled))
     }
@@ -240,6 +267,7 @@ impl Session {
         let mut binder = Binder::new(&names, &environment);
         binder.basis = PlanBasis::new(&self.database.statistics);
         binder.parameters = prepared.declared.clone();
+        binder.declared_parameters = prepared.declared_oids.clone();
         let (work, mut fields) = self.bind_statement(&mut binder, prepared)?;
         for field in fields.iter_mut().flatten() {
             field.value.ty = binder.client_type(&field.value);
@@ -267,6 +295,7 @@ impl Session {
             slots: binder.slots,
             basis: binder.basis,
             parameters: binder.parameters.iter().map(settle).collect(),
+            declared_parameters: binder.declared_parameters,
             fields,
             work,
         });

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use spanner_keys::{Refusal, Timestamp};
-use spanner_syntax::ast::{self, Control, Statement};
+use spanner_syntax::ast::{Control, Statement};
 use spanner_values::stored::decode_row;
 use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, parse_bool};
 
@@ -11,8 +11,7 @@ use super::output::Output;
 use super::portal::{Arguments, Portal};
 use super::{Prepared, Session, check_count, undefined_portal};
 use crate::Task;
-use crate::bind::Binder;
-use crate::catalog::Column;
+use crate::database::lock;
 use crate::run::{Checkpoint, Deferred, duplicate_error, release};
 use crate::settings::{self, is_identity, parse_isolation};
 use crate::store::{Isolation, Mode, Transaction, refusal_error};
@@ -92,6 +91,9 @@ impl Session {
         context.advisory.roll_back(0);
         if has_committed {
             self.committed = context.lasting.clone();
+            lock(&self.database.login.discarded).clear();
+        } else {
+            self.database.login.roll_back_discards(0);
         }
         context.lasting = self.committed.clone();
         if !context.settings.is_same(&self.committed) {
@@ -390,7 +392,7 @@ impl Session {
                 "CLOSE CURSOR ALL"
             }
             Control::Nothing(tag @ "DISCARD TEMP") => {
-                self.database.login.abandon_temporary_schema();
+                self.database.login.discard_temporary_schema();
                 tag
             }
             Control::Nothing(tag) => tag,
@@ -416,7 +418,7 @@ impl Session {
                 self.portals.clear();
                 self.context.advisory.unlock_all();
                 self.context.transaction.pending.unlisten(None)?;
-                self.database.login.abandon_temporary_schema();
+                self.database.login.discard_temporary_schema();
                 "DISCARD ALL"
             }
         })
@@ -522,21 +524,23 @@ impl Session {
     ) -> Result<String> {
         let tag = match control {
             Control::Written(inner, text) => {
-                let (name, types, statement) = match &**inner {
-                    Control::Prepare(name, types, statement) => (name, types.clone(), statement),
+                let (name, (types, oids), statement) = match &**inner {
+                    Control::Prepare(name, types, statement) => {
+                        (name, (types.clone(), Default::default()), statement)
+                    }
                     Control::PrepareWithCasts(name, casts, statement) => {
                         (name, self.types_of(casts).await?, statement)
                     }
                     _ => fail!(INTERNAL, "only PREPARE keeps its text"),
                 };
-                self.prepare(name, Prepared::new(Some((**statement).clone()), types), true).await?;
+                let prepared = Prepared::with_oids(Some((**statement).clone()), types, oids);
+                self.prepare(name, prepared, true).await?;
                 self.note_origin(name, text, true);
                 Some("PREPARE".into())
             }
             Control::Execute(name, arguments) => {
                 let described = self.statement(name)?;
-                let values =
-                    self.argument_values(arguments, &described.compiled.parameters).await?;
+                let values = self.argument_values(arguments, &described.compiled).await?;
                 let mut portal =
                     Portal::new(described.prepared, Arguments::Values(values, described.compiled));
                 (portal.formats, output.limit) = (outer.formats.clone(), usize::MAX);
@@ -545,32 +549,6 @@ impl Session {
             _ => None,
         };
         Ok(tag.unwrap_or_default())
-    }
-
-    async fn types_of(&mut self, casts: &[ast::Expr]) -> Result<Vec<Type>> {
-        self.context.transaction.revalidate().await?;
-        let names = self.context.update_names();
-        let mut binder = Binder::new(&names, &self.context.environment);
-        casts.iter().map(|cast| Ok(binder.over_table(&Default::default(), cast)?.ty)).collect()
-    }
-
-    async fn argument_values(
-        &mut self,
-        arguments: &[ast::Expr],
-        types: &[Type],
-    ) -> Result<Vec<Value>> {
-        if arguments.len() != types.len() {
-            fail!(SYNTAX, "wrong number of parameters for prepared statement");
-        }
-        self.refresh_names(types).await?;
-        let names = self.context.update_names();
-        let mut binder = Binder::new(&names, &self.context.environment);
-        let bind = |(it, ty): (&ast::Expr, &Type)| {
-            let typed = binder.over_table(&Default::default(), it)?;
-            binder.assign(typed, &Column::new("parameter", *ty, -1))
-        };
-        let exprs = arguments.iter().zip(types).map(bind).collect::<Result<Vec<_>>>()?;
-        self.context.evaluate(&exprs, &[]).await
     }
 }
 

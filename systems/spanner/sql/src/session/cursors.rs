@@ -202,7 +202,7 @@ impl Session {
         }
         for (name, statement) in self.statements.iter().filter(|it| !it.0.is_empty()) {
             let Some(origin) = &statement.origin else { continue };
-            let types = statement.compiled.parameters.iter().map(|it| Value::from(it.oid()));
+            let types = statement.compiled.parameter_oids().map(Value::from);
             rows.statements.push(vec![
                 name.into(),
                 Value::Text(origin.text.clone()),

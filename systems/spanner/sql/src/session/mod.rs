@@ -10,6 +10,7 @@ mod idle;
 mod listing;
 mod open_portals;
 mod output;
+mod parameters;
 mod portal;
 mod room;
 
@@ -31,7 +32,7 @@ use spanner_syntax::ast::{Definition, Statement};
 use spanner_values::{Error, Report, Result, Type, Value, error, fail};
 
 use crate::activity::Registration;
-use crate::catalog::{Class, FIRST_OID, Object};
+use crate::catalog::{Class, FIRST_OID};
 use crate::login::{INVALID_AUTHORIZATION, role_of_user};
 use crate::run::Context;
 use crate::settings::{REPLICATION_ROLE, Settings, Source};
@@ -164,17 +165,10 @@ impl Session {
             if types.iter().any(|oid| *oid >= FIRST_OID) {
                 self.context.transaction.revalidate().await?;
             }
-            let find = |oid: &u32| match oid {
-                0 => Ok(Type::Unknown),
-                _ => self
-                    .parameter_type(*oid)
-                    .filter(|it| *it != Type::Any)
-                    .ok_or_else(|| Error::unsupported(format!("the type with OID {oid}"))),
-            };
             // The sessions of a node share the plans of short texts.
             let is_own = !name.is_empty() && text.len() > MAX_SHARED_TEXT;
             let memory = is_own.then(|| self.reserve(PLAN_FACTOR * text.len())).transpose()?;
-            let prepared = self.cached(text, types.iter().map(find).collect::<Result<_>>()?)?;
+            let prepared = self.cached(text, self.types_with_oids(types)?)?;
             // The columns of `*` must be current, since the client is about to learn them.
             self.prepare(name, prepared, !name.is_empty() || text.contains('*')).await?;
             self.note_origin(name, text, false);
@@ -222,8 +216,9 @@ impl Session {
                     ty.parse(Type::decode_utf8(&bytes)?, environment)
                 }
             };
-            let values =
+            let mut values: Vec<_> =
                 values.iter().zip(types).zip(formats).map(decode).collect::<Result<_>>()?;
+            self.obey_domains(&described.compiled, &mut values).await?;
             let mut new = Portal::new(
                 described.prepared,
                 Arguments::Values(values, described.compiled.clone()),
@@ -244,7 +239,7 @@ impl Session {
     /// Returns the OIDs of a statement's parameters, and its columns if it returns rows.
     pub fn describe_statement(&mut self, name: &str) -> Result<(Vec<u32>, Option<Vec<Column>>)> {
         let result = self.statement(name).and_then(|it| {
-            let types = it.compiled.parameters.iter().map(|ty| ty.oid()).collect();
+            let types = it.compiled.parameter_oids().collect();
             Ok((types, self.columns(&it.compiled, &[])?))
         });
         self.settle(result)
@@ -415,17 +410,6 @@ impl Session {
         let columns = compiled.columns(formats);
         columns.iter().flatten().try_for_each(|column| self.encoding().check(&column.name))?;
         Ok(columns)
-    }
-
-    /// Returns the type with an OID. A domain stands for its base type.
-    fn parameter_type(&self, oid: u32) -> Option<Type> {
-        let catalog = &self.context.transaction.snapshot.catalog;
-        if let Some(domain) = catalog.object(oid).and_then(Object::domain) {
-            return Some(domain.base.ty());
-        }
-        // The OID of an array follows the even one of its elements.
-        let is_known = oid < FIRST_OID || catalog.object(oid & !1).is_some_and(Object::has_arrays);
-        if is_known { catalog.value_type(oid).ok()? } else { None }
     }
 
     /// Counts memory that outlasts a message, until the result is dropped.

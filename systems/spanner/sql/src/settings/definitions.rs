@@ -73,6 +73,7 @@ const OBEYED: &[Definition] = &[
     ("array_nulls", "on", Kind::Only),
     ("backslash_quote", "safe_encoding", Kind::Only),
     ("bytea_output", "hex", Kind::Style),
+    ("check_function_bodies", "on", Kind::Bool),
     ("client_min_messages", "notice", Kind::Word(SEVERITIES)),
     ("default_table_access_method", "heap", Kind::Only),
     ("default_tablespace", "", Kind::Only),
@@ -106,7 +107,6 @@ const OBEYED: &[Definition] = &[
 /// The settings that can change no result here. They tune PostgreSQL's planner and its memory,
 /// concern features that are refused, or allow less than a session always gets.
 const WITHOUT_EFFECT: &[Definition] = &[
-    ("check_function_bodies", "on", Kind::Bool),
     ("constraint_exclusion", "partition", Kind::Word(&["partition", "on", "off"])),
     ("cpu_index_tuple_cost", "0.005", Kind::Real),
     ("cpu_operator_cost", "0.0025", Kind::Real),

@@ -89,7 +89,7 @@ pub fn of_system<'a>() -> impl Iterator<Item = Class<'a>> {
         properties: &table.properties,
         relation: None,
         index: None,
-        type_oid: 0,
+        type_oid: row_type_oid(table.oid),
         own_columns: &table.columns,
     })
 }
@@ -113,7 +113,8 @@ impl Class<'_> {
 
     pub fn columns(&self, names: &Names) -> Cow<'_, [Column]> {
         if let Some((table, index)) = self.index {
-            let keys = index.keys.iter().map(|it| key_column(names, table, &it.0));
+            let keys =
+                (0..index.keys.len()).map(|place| indexed_column(names, table, index, place));
             let included = index.included.iter().map(|it| bare(&table.columns[*it]));
             return keys.chain(included).collect();
         } else if self.kind == "S" {
@@ -142,7 +143,16 @@ pub fn default(column: &Column) -> Option<&str> {
     if column.identity.is_some() || column.is_dropped { None } else { column.default.as_deref() }
 }
 
-/// Returns the name and the type of a key of an index.
+/// Returns a key of an index as a column, with the collation of the index.
+pub fn indexed_column(names: &Names, table: &Table, index: &Index, place: usize) -> Column {
+    let mut column = key_column(names, table, &index.keys[place].0);
+    if let (Some(name), Some(_)) = (index.collation(place), column.collation_name()) {
+        column.collation = Some(name.into());
+    }
+    column
+}
+
+/// Returns the name, the type and the own collation of a key of an index.
 pub fn key_column(names: &Names, table: &Table, key: &Key) -> Column {
     let text = match key {
         Key::Column(place) => return bare(&table.columns[*place]),
@@ -151,12 +161,16 @@ pub fn key_column(names: &Names, table: &Table, key: &Key) -> Column {
     let Some((expr, ty)) = bind(names, table, text) else {
         return Column::new("expr", Type::Unknown, -1);
     };
-    match expr {
+    let name = match expr {
         Expr::Call(it, _) if it.name.starts_with(char::is_alphabetic) => {
-            Column::new(it.name.trim_end_matches(spanner_values::Collation::ASCII_SUFFIX), ty, -1)
+            it.name.trim_end_matches(spanner_values::Collation::ASCII_SUFFIX)
         }
-        _ => Column::new("expr", ty, -1),
-    }
+        _ => "expr",
+    };
+    let names = names.stored();
+    let environment = neutral_environment(names.clone());
+    let collation = Binder::new(&names, &environment).key_collation(table, key);
+    Column { collation, ..Column::new(name, ty, -1) }
 }
 
 /// Binds a stored expression of a table.
@@ -168,5 +182,6 @@ pub fn bind(names: &Names, table: &Table, text: &str) -> Option<(Expr, Type)> {
 }
 
 fn bare(column: &Column) -> Column {
-    Column { domain: column.domain, ..Column::new(&column.name, column.ty(), column.modifier) }
+    let Column { domain, collation, .. } = column.clone();
+    Column { domain, collation, ..Column::new(&column.name, column.ty(), column.modifier) }
 }

@@ -3,10 +3,10 @@
 use spanner_values::{Row, Value};
 
 use super::{Names, classes};
-use crate::catalog::{Check, ForeignKey, Index, Object, Properties, Table, Timing};
+use crate::catalog::{Check, ForeignKey, Index, Object, Properties, Table, Timing, Trigger};
 
 pub struct Constraint<'a> {
-    /// One that an index enforces has that index's OID.
+    /// One that an index or a trigger enforces has the OID of that.
     pub oid: u32,
     pub name: &'a str,
     pub holder: Holder<'a>,
@@ -25,6 +25,7 @@ pub enum Rule<'a> {
     Key(&'a Index),
     Reference(&'a ForeignKey),
     Check(&'a Check),
+    Trigger(&'a Trigger),
 }
 
 pub fn all(names: &Names) -> impl Iterator<Item = Constraint<'_>> {
@@ -32,6 +33,8 @@ pub fn all(names: &Names) -> impl Iterator<Item = Constraint<'_>> {
         let keys = table.indexes.iter().filter(|it| it.is_constraint).map(Rule::Key);
         let references = table.foreign_keys.iter().map(Rule::Reference);
         let rules = keys.chain(references).chain(table.checks.iter().map(Rule::Check));
+        let triggers = table.triggers.iter().filter(|it| it.timing.is_some());
+        let rules = rules.chain(triggers.map(|it| Rule::Trigger(it)));
         rules.map(|rule| Constraint::new(Holder::Table(table), rule))
     });
     let of_domains = names.objects().flat_map(|object| {
@@ -64,6 +67,7 @@ impl<'a> Constraint<'a> {
             Rule::Key(_) => ("u", "UNIQUE"),
             Rule::Reference(_) => ("f", "FOREIGN KEY"),
             Rule::Check(_) => ("c", "CHECK"),
+            Rule::Trigger(_) => ("t", "TRIGGER"),
         }
     }
 
@@ -72,12 +76,13 @@ impl<'a> Constraint<'a> {
             Rule::Key(index) => index.timing,
             Rule::Reference(key) => key.timing,
             Rule::Check(_) => Timing::NotDeferrable,
+            Rule::Trigger(trigger) => trigger.timing.unwrap_or_default(),
         }
     }
 
     pub fn is_valid(&self) -> bool {
         match self.rule {
-            Rule::Key(_) => true,
+            Rule::Key(_) | Rule::Trigger(_) => true,
             Rule::Reference(key) => !key.is_not_valid,
             Rule::Check(check) => !check.is_not_valid,
         }
@@ -88,6 +93,7 @@ impl<'a> Constraint<'a> {
             Rule::Key(index) => index.constraint_comment.as_ref(),
             Rule::Reference(key) => key.comment.as_ref(),
             Rule::Check(check) => check.comment.as_ref(),
+            Rule::Trigger(_) => None,
         }
     }
 
@@ -96,6 +102,7 @@ impl<'a> Constraint<'a> {
         match self.rule {
             Rule::Key(index) => index.columns().unwrap_or_default(),
             Rule::Reference(key) => key.columns.clone(),
+            Rule::Trigger(_) => Vec::new(),
             Rule::Check(check) => {
                 let bound = self.table().and_then(|it| classes::bind(names, it, &check.text));
                 let mut distinct = Vec::new();
@@ -114,6 +121,7 @@ impl<'a> Constraint<'a> {
             Rule::Key(it) => (it.oid, &it.name),
             Rule::Reference(it) => (it.oid, &it.name),
             Rule::Check(it) => (it.oid, &it.name),
+            Rule::Trigger(it) => (it.oid, &it.name),
         };
         Constraint { oid, name, holder, rule }
     }
@@ -138,7 +146,7 @@ impl<'a> Constraint<'a> {
         let (index, parent) = match self.rule {
             Rule::Key(it) => (it.oid, it.inherited_from.filter(|oid| is_constraint(names, *oid))),
             Rule::Reference(it) => (it.parent_index, it.inherited_from),
-            Rule::Check(_) => (0, None),
+            Rule::Check(_) | Rule::Trigger(_) => (0, None),
         };
         row.extend(row![index, parent.unwrap_or(0)]);
         row.extend(match self.rule {
@@ -152,7 +160,7 @@ impl<'a> Constraint<'a> {
         let is_alone = !is_inherited && self.table().is_some_and(|it| !it.is_partitioned());
         row.extend(row![!is_inherited, i32::from(is_inherited)]);
         row.extend(match self.rule {
-            Rule::Key(_) => row![!is_inherited, own, Value::Null, Value::Null],
+            Rule::Key(_) | Rule::Trigger(_) => row![!is_inherited, own, Value::Null, Value::Null],
             Rule::Check(it) => row![false, own, Value::Null, &it.text],
             Rule::Reference(it) => row![is_alone, own, numbers(&it.parent_columns), Value::Null],
         });

@@ -3,7 +3,7 @@
 use spanner_values::{quote_literal, quote_name};
 
 use super::constraints::{Constraint, Holder, Rule, action_name};
-use super::{Names, pretty};
+use super::{Names, classes, pretty};
 use crate::bind::{show_expression, spell_view, with_column_names};
 use crate::catalog::{Index, Key, Table, Timing};
 
@@ -30,10 +30,14 @@ pub fn view_definition(names: &Names, oid: u32) -> Option<String> {
 
 /// Returns the statement that creates an index.
 pub fn index_definition(names: &Names, table: &Table, index: &Index, is_pretty: bool) -> String {
-    let keys = index.keys.iter().enumerate().map(|(place, (_, option))| {
+    let keys = index.keys.iter().enumerate().map(|(place, (key, option))| {
         let class = index.classes.get(place).and_then(Option::as_ref);
         let class = class.map_or(String::new(), |it| format!(" {it}"));
+        let collation = index.collation(place).filter(|it| {
+            classes::key_column(names, table, key).collation_name().is_some_and(|own| own != *it)
+        });
         index_column(names, table, index, place, is_pretty)
+            + &collation.map_or(String::new(), |it| format!(" COLLATE {}", quote_name(it)))
             + &class
             + ORDERS[usize::from(option & 3)]
     });
@@ -106,6 +110,7 @@ pub fn constraint_definition(names: &Names, it: &Constraint, is_pretty: bool) ->
             }
             text
         }
+        (Holder::Table(_), Rule::Trigger(_)) => it.kind().1.into(),
         (Holder::Domain(domain), Rule::Check(check)) => {
             let table = Table { columns: vec![domain.domain()?.base.clone()], ..Table::default() };
             let shown = expression(names, &table, &check.text, is_pretty);

@@ -64,6 +64,7 @@ pub fn rows(names: &Names) -> Vec<Row> {
             Kind::Domain(domain) => {
                 let own = (class::TYPE, object.oid, 0);
                 all.add(own, schema, NORMAL);
+                all.add((class::TYPE, object.oid + 1, 0), own, INTERNAL);
                 all.add_type(own, &domain.base);
                 all.add_names(own, domain.base.default.as_deref().unwrap_or_default());
                 let table = domain.as_table();
@@ -174,6 +175,12 @@ impl Dependencies<'_> {
             }
             match constraint.rule {
                 Rule::Key(_) => {}
+                Rule::Trigger(trigger) => {
+                    self.add(own, (class::TRIGGER, trigger.oid, 0), INTERNAL);
+                    if let Some(table) = constraint.table() {
+                        self.add(own, whole(table.oid), AUTOMATIC);
+                    }
+                }
                 Rule::Check(check) => {
                     self.add_names(own, &check.text);
                     if let Holder::Table(table) = constraint.holder {

@@ -67,6 +67,9 @@ pub fn call(
         ("pg_type_is_visible", _) if let Some(relation) = names.catalog.relation_of_type(oid) => {
             names.is_visible(relation.oid()).into()
         }
+        ("pg_type_is_visible", _) if let Some(table) = layout::with_row_type(oid) => {
+            (table.properties.schema == PG_CATALOG).into()
+        }
         // An array has the OID after that of its elements, which is even.
         ("pg_type_is_visible", _) => names.is_visible(oid & !1).into(),
         ("obj_description" | "shobj_description", [_, rest @ ..]) => {

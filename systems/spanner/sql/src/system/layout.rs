@@ -52,6 +52,11 @@ pub fn with_oid(oid: u32) -> Option<&'static SystemTable> {
     TABLES.iter().find(|table| table.oid == oid)
 }
 
+/// Returns the table whose rows, or arrays of them, have a type.
+pub fn with_row_type(oid: u32) -> Option<&'static SystemTable> {
+    TABLES.iter().find(|table| crate::catalog::row_type_oid(table.oid) == oid & !1)
+}
+
 impl PartialEq for SystemTable {
     fn eq(&self, other: &SystemTable) -> bool {
         self.oid == other.oid
@@ -59,6 +64,14 @@ impl PartialEq for SystemTable {
 }
 
 impl SystemTable {
+    /// Returns its name, with the schema if no search path has that.
+    pub fn visible_name(&self) -> String {
+        if self.properties.schema == PG_CATALOG {
+            return self.name.into();
+        }
+        format!("information_schema.{}", self.name)
+    }
+
     /// Adds the constant columns to the rows of its source, and then `tableoid`.
     pub(super) fn complete(&self, rows: Vec<Row>) -> Vec<Row> {
         let varying = self.constants.iter().filter(|it| it.is_none()).count();

@@ -8,7 +8,7 @@ use spanner_values::{
 
 use super::layout::{self, SystemTable};
 use super::types::{PROCEDURES, procedure};
-use crate::catalog::{Class, Namespace, PG_CATALOG, TRIGGER_TYPE, row_type_oid};
+use crate::catalog::{Class, Namespace, TRIGGER_TYPE, row_type_oid};
 
 /// The only built-in function with a known signature. Rails finds the types of arrays by it.
 const ARRAY_INPUT: &str = "array_in(cstring,oid,integer)";
@@ -62,6 +62,9 @@ impl Names for Namespace {
             (Type::Regtype, _) if oid == TRIGGER_TYPE => Some("trigger".into()),
             (Type::Regtype, Some(Class::Type(_))) => self.name_of(oid),
             (Type::Regtype, _) if let Some(name) = self.row_type_name(oid) => Some(name),
+            (Type::Regtype, _) if let Some(table) = layout::with_row_type(oid) => {
+                Some(table.visible_name() + if oid.is_multiple_of(2) { "" } else { "[]" })
+            }
             (Type::Regtype, _)
                 if let Some(element) = self.catalog.object(oid - 1)
                     && matches!(element.class(), Class::Type(_)) =>
@@ -72,8 +75,7 @@ impl Names for Namespace {
             (Type::Regtype, _) => Type::from_oid(oid).map(|ty| ty.to_string()),
             (Type::Regproc, _) => PROCEDURES.iter().find(|it| it.1 == oid).map(|it| it.0.into()),
             (Type::Regclass, None) => match layout::with_oid(oid) {
-                Some(table) if table.properties.schema == PG_CATALOG => Some(table.name.into()),
-                Some(table) => Some(format!("information_schema.{}", table.name)),
+                Some(table) => Some(table.visible_name()),
                 None => self.name_of(oid),
             },
             _ => None,
@@ -140,6 +142,12 @@ impl Namespace {
         {
             return Ok(ty.oid());
         }
+        let element = text.strip_suffix("[]");
+        if let Ok(name) = parse_name(element.unwrap_or(text))
+            && let Some(table) = layout::find(name.schema.as_deref(), &name.name)
+        {
+            return Ok(row_type_oid(table.oid) + u32::from(element.is_some()));
+        }
         let Some(user_type) = parse_user_type(text)? else { return Ok(parse_type(text)?.0.oid()) };
         if let Some((_, ty)) = self.find_citext(&user_type) {
             return Ok(ty.oid());
@@ -147,9 +155,7 @@ impl Namespace {
         let mut name = user_type.name;
         name.position = 0;
         match self.find_type(&name) {
-            Ok(found) if !user_type.is_array => Ok(found.oid),
-            Ok(found) if found.has_arrays() => Ok(found.oid + 1),
-            Ok(_) => Err(Error::unsupported("an array of a domain")),
+            Ok(found) => Ok(found.oid + u32::from(user_type.is_array)),
             Err(_) if let Ok(relation) = self.find_row_type(&name) => {
                 Ok(row_type_oid(relation.oid()) + u32::from(user_type.is_array))
             }
@@ -157,7 +163,7 @@ impl Namespace {
                 // In `pg_type`, an array has the name of its elements after an underscore.
                 let Some(element) = name.name.strip_prefix('_') else { return Err(error) };
                 name.name = element.into();
-                let found = self.find_type(&name).ok().filter(|it| it.has_arrays());
+                let found = self.find_type(&name).ok();
                 let of_rows = || self.find_row_type(&name).ok().map(|it| row_type_oid(it.oid()));
                 found.map(|it| it.oid).or_else(of_rows).map(|oid| oid + 1).ok_or(error)
             }

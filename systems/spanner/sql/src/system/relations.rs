@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use spanner_values::{Row, Value};
 
-use super::classes::{self, Class, default, key_column};
+use super::classes::{self, Class, default, indexed_column};
 use super::definitions::{index_definition, view_definition};
 use super::privileges::acl;
-use super::types::{HEAP, Storage, collation, column_collation, method_oid, operator_class};
+use super::types::{HEAP, Storage, column_collation, method_oid, operator_class};
 use super::{Names, partitions};
 use crate::catalog::{Column, Index, Key, Table, privilege};
 
@@ -202,13 +202,10 @@ fn index_row(names: &Names, table: &Table, index: &Index) -> Row {
                 texts.push(text.as_str());
             }
         }
-        let ty = key_column(names, table, key).ty();
+        let column = indexed_column(names, table, index, place);
         let class = index.classes.get(place).and_then(Option::as_deref);
-        collations.push(match key {
-            Key::Column(column) => column_collation(&table.columns[*column]).into(),
-            Key::Expression(_) => collation(ty).into(),
-        });
-        classes.push(operator_class(index.method, ty, class).into());
+        collations.push(column_collation(&column).into());
+        classes.push(operator_class(index.method, column.ty(), class).into());
         options.push(i32::from(*option).into());
     }
     numbers.extend(index.included.iter().map(|it| Value::from(it + 1)));

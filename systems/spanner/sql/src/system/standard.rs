@@ -276,6 +276,9 @@ fn type_facts(column: &Column) -> Row {
 /// Returns the whole names of a column's domain and of its type.
 fn type_names(names: &Names, column: &Column) -> Row {
     let own = |oid: u32, prefix: &str| {
+        if let Some(table) = super::layout::with_row_type(oid) {
+            return Some(path(names, &table.properties, &[prefix, table.name].concat()));
+        }
         let oid = names.catalog.relation_of_type(oid).map_or(oid, |it| it.oid());
         let (_, name) = names.catalog.place_of(oid)?;
         Some(path(names, names.catalog.properties(oid)?, &[prefix, name].concat()))
@@ -283,7 +286,9 @@ fn type_names(names: &Names, column: &Column) -> Row {
     let ty = match column.ty() {
         Type::Enum(oid) => own(oid, ""),
         Type::Record if let Some(oid) = column.domain => own(oid, ""),
-        Type::Array(Type::Record) if let Some(oid) = column.domain => own(oid - 1, "_"),
+        Type::Array(_) if let Some(oid) = column.domain.filter(|it| it % 2 == 1) => {
+            own(oid - 1, "_")
+        }
         Type::Array(Type::Enum(oid)) => own(*oid, "_"),
         ty if ty.scalar() == Type::Citext => names
             .extension(crate::catalog::CITEXT)
@@ -318,7 +323,8 @@ fn not_null_checks(names: &Names) -> impl Iterator<Item = (String, &Table, &Colu
 
 fn shown_constraints(names: &Names) -> impl Iterator<Item = (Constraint<'_>, &Table)> {
     let of_tables = constraints::all(names).filter_map(|it| it.table().map(|table| (it, table)));
-    of_tables.filter(|it| is_shown(names, &it.1.properties, Securable::Table))
+    let standard = of_tables.filter(|it| !matches!(it.0.rule, Rule::Trigger(_)));
+    standard.filter(|it| is_shown(names, &it.1.properties, Securable::Table))
 }
 
 fn shown_tables(names: &Names) -> impl Iterator<Item = Class<'_>> {

@@ -31,6 +31,7 @@ pub fn rows(names: &Names) -> Vec<Row> {
             it.function,
             i32::from(kind),
             it.state.to_string(),
+            if it.timing.is_some() { it.oid } else { 0 },
             it.timing.is_some_and(|it| it != Timing::NotDeferrable),
             it.timing == Some(Timing::InitiallyDeferred),
             it.arguments.len(),

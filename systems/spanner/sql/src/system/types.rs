@@ -7,6 +7,7 @@ use spanner_values::{Collation, Row, Type, Value};
 use super::Names;
 use super::classes::FIRST_DERIVED_OID;
 use super::definitions::expression;
+use super::layout::TABLES;
 use super::privileges::acl;
 use crate::catalog::{
     CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE, Table,
@@ -126,13 +127,17 @@ pub fn rows(names: &Names) -> Vec<Row> {
             Kind::Domain(it) => {
                 let domain = Some((object.oid, &it.base));
                 rows.push(type_row(names, &object.name, properties, it.base.ty(), domain));
+                let alignment = if Storage::of(it.base.ty()).alignment == "d" { "d" } else { "i" };
+                let element = (object.name.as_str(), object.oid);
+                rows.push(array_row(element, properties, alignment, column_collation(&it.base)));
             }
             _ => {}
         }
     }
     for relation in names.relations().filter(|it| !matches!(it, Relation::Sequence(_))) {
-        rows.extend(row_types(relation));
+        rows.extend(row_types(relation.identity(), relation.properties()));
     }
+    rows.extend(TABLES.iter().flat_map(|it| row_types((it.name, it.oid), &it.properties)));
     rows
 }
 
@@ -184,6 +189,9 @@ pub fn collations() -> Vec<Row> {
 
 pub fn column_collation(column: &Column) -> u32 {
     let name = column.collation.as_deref();
+    if name == Some(Collation::DEFAULT) {
+        return DEFAULT_COLLATION;
+    }
     let own = name.and_then(|name| {
         Collation::ASCII.into_iter().chain(Collation::all()).find(|it| it.name == name)
     });
@@ -234,23 +242,28 @@ fn class_input(ty: Type) -> Type {
 }
 
 /// Describes the type of a relation's rows, and that of their arrays.
-fn row_types(relation: &Relation) -> [Row; 2] {
-    let (name, class) = relation.identity();
-    let Properties { schema, owner, .. } = *relation.properties();
+fn row_types((name, class): (&str, u32), properties: &Properties) -> [Row; 2] {
     let oid = row_type_oid(class);
-    let describe = |oid: u32, name: &str, own: Row| {
-        let none = || Value::Null;
-        let rest = row!["d", "x", false, 0, -1, 0, none(), none(), none()];
-        [row![oid, name, schema, owner, -1, false], own, rest].concat()
-    };
-    [
-        describe(oid, name, row!["c", "C", false, class, 0, oid + 1, procedure("record_in")]),
-        describe(
-            oid + 1,
-            &format!("_{name}"),
-            row!["b", "A", false, 0, oid, 0, procedure("array_in")],
-        ),
-    ]
+    let own = row!["c", "C", false, class, 0, oid + 1, procedure("record_in"), "d"];
+    [derived_row((name, oid), properties, own, 0), array_row((name, oid), properties, "d", 0)]
+}
+
+/// Describes the arrays of a domain or of a relation's rows, given the type of their elements.
+fn array_row(
+    (name, oid): (&str, u32),
+    properties: &Properties,
+    alignment: &str,
+    collation: u32,
+) -> Row {
+    let own = row!["b", "A", false, 0, oid, 0, procedure("array_in"), alignment];
+    derived_row((&format!("_{name}"), oid + 1), properties, own, collation)
+}
+
+/// Describes a type that follows from another object. `own` goes from `typtype` to `typalign`.
+fn derived_row((name, oid): (&str, u32), properties: &Properties, own: Row, collation: u32) -> Row {
+    let none = || Value::Null;
+    let rest = row!["x", false, 0, -1, collation, none(), none(), none()];
+    [row![oid, name, properties.schema, properties.owner, -1, false], own, rest].concat()
 }
 
 /// Describes a type, or the domain over it that has an OID and a definition.
@@ -288,7 +301,7 @@ fn type_row(
         ty.is_preferred() && domain.is_none(),
         names.catalog.object(ty.oid()).and_then(|it| it.composite()).map_or(0, |it| it.class),
         related(ty.element()),
-        related(ty.array()),
+        domain.map_or(related(ty.array()), |it| it.0 + 1),
         input.unwrap_or(0),
         storage.alignment,
         storage.strategy,

@@ -14,7 +14,9 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../transcript.txt"),
     include_str!("../edges.txt"),
     include_str!("../documents.txt"),
+    include_str!("../discard.txt"),
     include_str!("../functions.txt"),
+    include_str!("../keys.txt"),
     include_str!("../check_options.txt"),
     include_str!("../corners.txt"),
     include_str!("../rejections.txt"),
@@ -31,6 +33,7 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../values/json_paths.txt"),
     include_str!("../values/json_records.txt"),
     include_str!("../values/libraries.txt"),
+    include_str!("../values/polymorphic.txt"),
     include_str!("../values/ranges.txt"),
     include_str!("../values/records.txt"),
 ];
@@ -132,7 +135,9 @@ fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
     let mut session = node(&map);
     for (text, answer) in [
         ("create table t (a text collate \"default\", n name)", "CREATE TABLE"),
-        ("create index on t (a collate \"C\")", "CREATE INDEX"),
+        ("create index on t (a collate \"C\")", "WARNING:  01000\nCREATE INDEX"),
+        ("create table f () with (fillfactor = 70)", "WARNING:  01000\nCREATE TABLE"),
+        ("select count(reloptions) from pg_class", "0"),
         ("create view v as select a collate \"C\", n::text from t", "CREATE VIEW"),
         ("create index on t (lower(a collate \"C\"))", "WARNING:  01000\nCREATE INDEX"),
         (
@@ -161,6 +166,21 @@ fn a_cluster_that_has_collations_keeps_obeying_them_during_an_upgrade() {
     assert_eq!(run(&mut session, "alter table t add b text collate \"C\""), "ALTER TABLE");
     run(&mut session, "insert into t values ('É', 'É')");
     assert_eq!(run(&mut session, "select lower(a), lower(b) from t"), "É|É");
+}
+
+#[test]
+fn a_composite_type_shows_that_the_old_nodes_obey_collations() {
+    let map = Arc::<TestMap>::default();
+    map.lacks_downgrade.store(true, SeqCst);
+    let mut session = node(&map);
+    for (text, answer) in [
+        ("create type pair as (a int)", "WARNING:  01000\nCREATE TYPE"),
+        ("create type other as (a int)", "CREATE TYPE"),
+        ("create table t as select 'É' collate \"C\" a", "SELECT 1"),
+        ("select lower(a) from t", "É"),
+    ] {
+        assert_eq!(run(&mut session, text), answer, "{text}");
+    }
 }
 
 /// Returns a chain of queries in WITH, each of which joins the one before it with some tables.

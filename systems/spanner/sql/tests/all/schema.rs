@@ -89,10 +89,15 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
 fn definitions_without_new_features_keep_the_first_format() {
     let (map, mut a, _) = two_nodes();
     let statements = "create table u (id serial primary key, k int references t check (k > 0), \
-        n int generated always as identity) with (fillfactor = 90); create index on u (k desc); \
+        n int generated always as identity); create index on u (k desc); \
         create view w as select * from public.u; alter table u owner to postgres; \
         truncate u restart identity; alter table log rename to renamed";
     assert!(!run(&mut a, statements).contains("ERROR"));
+    // Earlier releases accept these clauses, so they are stored only after the upgrade.
+    map.lacks_feed.store(true, SeqCst);
+    let ignored = "create table f (a text) with (fillfactor = 90); \
+        create index on f (a collate \"C\")";
+    assert!(!run(&mut node(&map), ignored).contains("ERROR"));
     assert!(stored_catalog(&map).iter().all(|(_, value)| value[0] == 1));
 }
 

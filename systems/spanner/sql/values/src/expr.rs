@@ -75,6 +75,8 @@ pub struct RoutineCall {
     pub arguments: Vec<RoutineArgument>,
     /// The type that `anyelement` stands for.
     pub element: Option<Type>,
+    /// The OID of that type, if it is a domain, the row of a table, or an array of those.
+    pub declared_element: Option<u32>,
     /// The columns that the caller expects, if the routine returns `record`.
     pub columns: Option<Arc<Shape>>,
     /// The collation of its arguments, if that has only the letters of ASCII.

@@ -171,10 +171,10 @@ impl Record {
         self.size
     }
 
-    /// Compares field by field, with NULL last. Fields of other types are never equal.
+    /// Compares field by field, with NULL last. Fields of other families are never equal.
     pub(crate) fn compare(&self, other: &Record) -> Ordering {
-        let own = self.types().map(Type::oid).zip(&self.fields);
-        own.cmp(other.types().map(Type::oid).zip(&other.fields))
+        let own = self.types().map(family).zip(&self.fields);
+        own.cmp(other.types().map(family).zip(&other.fields))
     }
 
     /// Returns the text format.
@@ -202,8 +202,8 @@ impl Value {
         }
     }
 
-    /// Fails if the comparison of two rows reaches fields of records whose types differ. Among
-    /// sorted rows, it does so for some neighbours if it does for any pair.
+    /// Fails if the comparison of two rows reaches fields of records that it cannot tell apart or
+    /// equate. Among sorted rows, it does so for some neighbours if it does for any pair.
     pub fn check_alike<'a>(pairs: impl IntoIterator<Item = (&'a Value, &'a Value)>) -> Result<()> {
         for (left, right) in pairs {
             check_pair(left, right)?;
@@ -219,6 +219,14 @@ impl Value {
 pub(crate) fn check_comparable(left: &Value, right: &Value) -> Result<()> {
     check_pair(left, right)?;
     let (Value::Record(left), Value::Record(right)) = (left, right) else { return Ok(()) };
+    let mut common = left.columns().zip(right.columns());
+    match common.find(|(a, b)| a.2.oid() != b.2.oid() || a.1 != b.1) {
+        Some((a, b)) if a.2.oid() != b.2.oid() => return Err(dissimilar(a.2, b.2)),
+        None if left.fields.len() != right.fields.len() => {
+            fail!(TYPE_MISMATCH, "cannot compare record types with different numbers of columns")
+        }
+        _ => {}
+    }
     if let Some(ty) = left.types().find(|ty| !ty.is_comparable()) {
         fail!(UNDEFINED_FUNCTION, "could not identify a comparison function for type {ty}");
     }
@@ -246,25 +254,40 @@ fn check_pair(left: &Value, right: &Value) -> Result<()> {
         }
         (Value::Record(a), Value::Record(b)) => {
             for ((_, left, own), (_, right, other)) in a.columns().zip(b.columns()) {
-                if own.oid() != other.oid() {
-                    fail!(
-                        TYPE_MISMATCH,
-                        "cannot compare dissimilar column types {own} and {other}"
-                    );
+                if family(own) != family(other) {
+                    return if may_be_equal(own, other) {
+                        Err(dissimilar(own, other))
+                    } else {
+                        Ok(())
+                    };
                 } else if left != right {
                     return check_pair(left, right);
                 }
-            }
-            if a.fields.len() != b.fields.len() {
-                fail!(
-                    TYPE_MISMATCH,
-                    "cannot compare record types with different numbers of columns"
-                );
             }
             Ok(())
         }
         _ => Ok(()),
     }
+}
+
+/// Returns the OID of one type for all whose values compare with each other as they are.
+fn family(ty: Type) -> u32 {
+    match ty {
+        Type::Int2 | Type::Int4 => Type::Int8.oid(),
+        Type::Varchar | Type::Name => Type::Text.oid(),
+        _ => ty.oid(),
+    }
+}
+
+/// Returns whether a conversion could make values of two families equal.
+fn may_be_equal(a: Type, b: Type) -> bool {
+    a.category().0 == b.category().0
+        || a.scalar().is_record() && b.scalar().is_record()
+        || [a, b].contains(&Type::Unknown)
+}
+
+fn dissimilar(a: Type, b: Type) -> Error {
+    error!(TYPE_MISMATCH, "cannot compare dissimilar column types {a} and {b}")
 }
 
 fn depth(value: &Value) -> u32 {

@@ -79,3 +79,45 @@ fn a_view_a_sequence_and_a_generated_column_can_be_copied() {
         assert_eq!(run(&mut session, &format!("copy {source} to stdout")), "COPY 1", "{source}");
     }
 }
+
+#[test]
+fn records_of_other_types_can_be_grouped_and_sorted_if_that_has_one_meaning() {
+    let mut session = node(&Arc::default());
+    for (rows, answer) in [
+        ("(row(2)), (row(1::bigint)), (row(1))", "(1)\n(2)"),
+        ("(row('b'::varchar)), (row('a'::text)), (row('b'::text))", "(a)\n(b)"),
+        ("(row(1, 2)), (row(1))", "(1)\n(1,2)"),
+        ("(row(1)), (row('1'::text))", "(1)\n(1)"),
+    ] {
+        let query = format!("select distinct r from (values {rows}) v (r) order by r");
+        assert_eq!(run(&mut session, &query), answer, "{rows}");
+    }
+}
+
+#[test]
+fn a_loop_that_advances_a_sequence_can_change_the_table_of_its_query() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create sequence s; create table t (a int); insert into t values (1), (2)");
+    let each = "execute format('alter table t add c%s int', r.n)";
+    let body = format!("for r in select nextval('s') n from t loop {each}; end loop");
+    assert_eq!(run(&mut session, &format!("do $$ declare r record; begin {body}; end $$")), "DO");
+    assert_eq!(run(&mut session, "select count(c1), count(c2) from t"), "0|0");
+}
+
+#[test]
+fn triggers_do_not_make_a_statement_fail_that_ends_without_orphans() {
+    let mut session = node(&Arc::default());
+    for (text, answer) in [
+        ("create table p (id int primary key); insert into p values (1), (2)", "INSERT 0 2"),
+        ("create table c (a int references p on update cascade on delete cascade)", "TABLE"),
+        ("insert into c values (1), (2)", "INSERT 0 2"),
+        ("create function f() returns trigger language plpgsql as 'begin return null; end'", "ION"),
+        ("create trigger f after update or delete on p for each row execute function f()", "GER"),
+        ("update p set id = id + 1; select string_agg(a::text, '' order by a) from c", "23"),
+        ("alter table c add b int references p; update c set b = 5 - a", "UPDATE 2"),
+        ("delete from p", "DELETE 2"),
+    ] {
+        let found = run(&mut session, text);
+        assert!(found.ends_with(answer), "{text}: {found}");
+    }
+}

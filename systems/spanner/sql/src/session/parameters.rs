@@ -1,0 +1,97 @@
+//! The types of a statement's parameters, and the arguments of EXECUTE.
+
+use spanner_syntax::ast;
+use spanner_values::{Error, Result, Type, Value, fail};
+
+use super::Session;
+use super::compile::Compiled;
+use crate::bind::{Binder, DeclaredParameters};
+use crate::catalog::{Column, FIRST_OID, Object};
+
+impl Session {
+    /// Returns the types that a client has named by their OIDs.
+    pub(super) fn types_with_oids(&self, oids: &[u32]) -> Result<(Vec<Type>, DeclaredParameters)> {
+        let catalog = &self.context.transaction.snapshot.catalog;
+        let mut types = Vec::new();
+        let mut declared = DeclaredParameters::new();
+        for (place, &oid) in oids.iter().enumerate() {
+            // The OID of an array follows the even one of its elements.
+            let is_plain =
+                oid < FIRST_OID || catalog.object(oid & !1).is_some_and(Object::has_arrays);
+            let rows = catalog.relation_of_type(oid).map(|it| it.oid());
+            let ty = match rows.or(catalog.domain_oid(Some(oid))) {
+                Some(holder) if oid.is_multiple_of(2) => {
+                    declared.insert(place, oid);
+                    Some(catalog.declared(holder, None)?.ty)
+                }
+                _ if oid == 0 => Some(Type::Unknown),
+                _ if is_plain => catalog.value_type(oid).ok().flatten(),
+                _ => None,
+            };
+            match ty {
+                Some(Type::Any) | None => {
+                    return Err(Error::unsupported(format!("the type with OID {oid}")));
+                }
+                Some(ty) => types.push(ty),
+            }
+        }
+        Ok((types, declared))
+    }
+
+    /// Returns the types that PREPARE has named.
+    pub(super) async fn types_of(
+        &mut self,
+        casts: &[ast::Expr],
+    ) -> Result<(Vec<Type>, DeclaredParameters)> {
+        self.context.transaction.revalidate().await?;
+        let names = self.context.update_names();
+        let mut binder = Binder::new(&names, &self.context.environment);
+        let mut types = Vec::new();
+        let mut declared = DeclaredParameters::new();
+        for (place, cast) in casts.iter().enumerate() {
+            let typed = binder.over_table(&Default::default(), cast)?;
+            types.push(typed.ty);
+            declared.extend(typed.declared.map(|oid| (place, oid)));
+        }
+        Ok((types, declared))
+    }
+
+    pub(super) async fn argument_values(
+        &mut self,
+        arguments: &[ast::Expr],
+        compiled: &Compiled,
+    ) -> Result<Vec<Value>> {
+        let types = &compiled.parameters;
+        if arguments.len() != types.len() {
+            fail!(SYNTAX, "wrong number of parameters for prepared statement");
+        }
+        self.refresh_names(types).await?;
+        let names = self.context.update_names();
+        let mut binder = Binder::new(&names, &self.context.environment);
+        let bind = |(it, ty): (&ast::Expr, &Type)| {
+            let typed = binder.over_table(&Default::default(), it)?;
+            binder.assign(typed, &Column::new("parameter", *ty, -1))
+        };
+        let exprs = arguments.iter().zip(types).map(bind).collect::<Result<Vec<_>>>()?;
+        let mut values = self.context.evaluate(&exprs, &[]).await?;
+        self.obey_domains(compiled, &mut values).await.map(|()| values)
+    }
+
+    /// Fits the values of parameters to their domains, and checks them.
+    pub(super) async fn obey_domains(
+        &mut self,
+        compiled: &Compiled,
+        values: &mut [Value],
+    ) -> Result<()> {
+        for (&place, &oid) in &compiled.declared_parameters {
+            self.context.transaction.revalidate().await?;
+            let catalog = &self.context.transaction.snapshot.catalog;
+            if catalog.domain_oid(Some(oid)).is_some() {
+                let domain = catalog.declared(oid, None)?;
+                let value = std::mem::take(&mut values[place]);
+                values[place] = Box::pin(self.context.coerce(value, domain.ty, &domain)).await?;
+            }
+        }
+        Ok(())
+    }
+}
