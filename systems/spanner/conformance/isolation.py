@@ -39,6 +39,33 @@ ROWS = """
     DELETE FROM seats; DELETE FROM jobs; INSERT INTO jobs VALUES (1, 1), (2, 2), (3, 3);
     DELETE FROM late; DELETE FROM t; INSERT INTO t VALUES (1, 10, 1), (2, 20, 2), (3, 30, 3)"""
 STORIES = [
+    (WEAK, """a BEGIN
+        a LOCK seats IN ACCESS SHARE MODE
+        b CREATE INDEX seat_numbers ON seats (n)
+        b& TRUNCATE seats
+        a COMMIT
+        b
+        b DROP INDEX seat_numbers
+        a BEGIN
+        a LOCK seats IN ROW EXCLUSIVE MODE
+        b& CREATE INDEX seat_numbers ON seats (n)
+        a COMMIT
+        b
+        b DROP INDEX seat_numbers
+        b BEGIN
+        b ALTER TABLE seats ADD note text
+        a BEGIN
+        a LOCK seats IN ACCESS SHARE MODE NOWAIT
+        a ROLLBACK
+        b ROLLBACK"""),
+    (COMMITTED, """a BEGIN
+        a INSERT INTO t VALUES (4, 0, 4)
+        b BEGIN
+        b& INSERT INTO t VALUES (4, 1, 4) ON CONFLICT DO NOTHING
+        a COMMIT
+        b
+        c SELECT k FROM t WHERE k = 4 FOR UPDATE NOWAIT
+        b COMMIT"""),
     (COMMITTED, """a BEGIN
         a DELETE FROM t WHERE k = 1
         b& INSERT INTO t VALUES (1, 0, 7) ON CONFLICT DO NOTHING

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use spanner_syntax::ast::{Alteration, CommitAction, Name, ObjectKind, RoleName};
+use spanner_syntax::ast::{Alteration, CommitAction, Constraint, Name, ObjectKind, RoleName};
 use spanner_values::{Error, Result, fail};
 
 use super::constraint::undefined_constraint;
@@ -46,6 +46,9 @@ impl Context {
             self.check_conversions(table, &ordered)?;
             if table.oid == own && !alterations.iter().all(changes_only_name) {
                 self.check_nothing_pending(table.oid, "ALTER TABLE").await?;
+            }
+            if table.oid == own {
+                self.exclude_table_locks(table.oid, alterations.iter().all(admits_readers)).await?;
             }
         }
         for alteration in ordered {
@@ -284,4 +287,21 @@ fn changes_only_name(alteration: &Alteration) -> bool {
             | Alteration::RenameConstraint(..)
             | Alteration::SetSchema(_)
     )
+}
+
+/// Returns whether PostgreSQL makes a change under a lock that does not block queries.
+fn admits_readers(alteration: &Alteration) -> bool {
+    use Alteration::{AddConstraint, Attach, SetParameters, SetTriggers, ValidateConstraint};
+    match alteration {
+        AddConstraint(_, constraint) => is_foreign_key(constraint),
+        ValidateConstraint(_) | SetParameters(_) | SetTriggers(..) | Attach(..) => true,
+        _ => false,
+    }
+}
+
+fn is_foreign_key(constraint: &Constraint) -> bool {
+    match constraint {
+        Constraint::Deferrable(inner, _) | Constraint::NotValid(inner) => is_foreign_key(inner),
+        _ => matches!(constraint, Constraint::Foreign { .. }),
+    }
 }

@@ -69,6 +69,7 @@ impl Context {
         {
             return Ok(());
         }
+        self.exclude_table_locks(table.oid, true).await?;
         self.add_index(table.oid, new, Purpose::Plain, is_only).await?;
         let method = find_method(new.method.as_deref())?;
         if !method.has_entries() {

@@ -300,6 +300,7 @@ impl Context {
     /// Keeps other writers from a table, because the commit would discard what they write after
     /// this statement has returned. A single statement needs only the locks of its commit.
     async fn lock_table(&mut self, table: u32) -> Result<()> {
+        self.exclude_table_locks(table, false).await?;
         if self.is_single {
             return Ok(());
         }

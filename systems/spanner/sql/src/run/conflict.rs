@@ -146,7 +146,7 @@ impl Context {
             let latest = if updates {
                 transaction.get_all(&keys, Access::Latest).await?
             } else {
-                transaction.get_after_removals(&keys).await?
+                transaction.get_settled(&keys).await?
             };
             for (key, value) in keys.iter().zip(latest) {
                 match value {

@@ -147,13 +147,27 @@ impl Context {
         Ok(())
     }
 
+    /// Keeps LOCK TABLE from a table whose definition changes, in the modes that exclude the change.
+    /// A change that lets readers go on counts as SHARE, and any other as ACCESS EXCLUSIVE.
+    pub async fn exclude_table_locks(&mut self, table: u32, admits_readers: bool) -> Result<()> {
+        let catalog = self.transaction.committed_catalog();
+        if catalog.table(table).map_or(true, |it| catalog.is_temporary(&it.properties)) {
+            return Ok(());
+        }
+        let mut modes = prefix_span(&LockSpace::Table.key(&table.to_be_bytes()));
+        if admits_readers {
+            modes.start = mode_area(table, TableLock::RowExclusive);
+            modes.end = Some(mode_area(table, TableLock::Share));
+        }
+        self.transaction.mark_before_explicit_lock().await?;
+        self.transaction.lock_names(modes, Lock::Shared, true).await.map(drop)
+    }
+
     /// Locks a table. Each mode has an area of keys. A holder locks one key in its own area, and
     /// shares the areas of the weaker modes that it excludes.
     async fn lock_in_mode(&mut self, table: u32, mode: TableLock, waits: bool) -> Result<bool> {
         use TableLock::*;
-        let area = |mode: TableLock| {
-            LockSpace::Table.key(&[&table.to_be_bytes()[..], &[mode as u8]].concat())
-        };
+        let area = |mode| mode_area(table, mode);
         let (weakest_excluded, row_lock) = match mode {
             Share | ShareRowExclusive => (RowExclusive, Some(Lock::Shared)),
             Exclusive => (RowShare, Some(Lock::Exclusive)),
@@ -305,6 +319,11 @@ impl Context {
             }
         })
     }
+}
+
+/// Returns the prefix of the keys that the holders of a table in a mode lock.
+fn mode_area(table: u32, mode: TableLock) -> Bytes {
+    LockSpace::Table.key(&[&table.to_be_bytes()[..], &[mode as u8]].concat())
 }
 
 fn has_lock(plan: &Plan) -> bool {

@@ -68,27 +68,33 @@ pub fn removal_lock(key: &[u8]) -> Bytes {
 }
 
 impl Transaction {
-    /// Waits for the transactions that are removing some unique keys, and returns the latest values
-    /// of those. It keeps no lock.
-    pub async fn get_after_removals(&mut self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>> {
+    /// Waits for the transactions that are adding or removing some unique keys, and returns the
+    /// latest values of those. It keeps no lock.
+    pub async fn get_settled(&mut self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>> {
         let pairs = Vec::from_iter(keys.iter().flat_map(|key| [removal_lock(key), key.clone()]));
         let outcomes = self.lock_all(&pairs, Access::Peeked(Lock::Shared)).await?;
-        let mut removals = Vec::new();
-        let mut values = Vec::new();
-        for (pair, outcome) in pairs.chunks(2).zip(outcomes.chunks(2)) {
+        let free_value = |outcome: &[Locked]| match outcome {
+            [Locked::Found(_), Locked::Found(value)] => Some(value.clone()),
+            _ => None,
+        };
+        if let Some(values) = outcomes.chunks(2).map(free_value).collect() {
+            return Ok(values);
+        }
+        let values = self.get_all(keys, Access::Latest).await?;
+        let mut awaited = Vec::new();
+        for ((pair, outcome), value) in pairs.chunks(2).zip(outcomes.chunks(2)).zip(&values) {
             match outcome {
-                [Locked::Busy, _] => removals.push(pair[0].clone()),
-                [_, Locked::Found(value)] => values.push(value.clone()),
+                [Locked::Busy, _] => awaited.push(pair[0].clone()),
+                [_, Locked::Busy] if value.is_none() => awaited.push(pair[1].clone()),
                 _ => {}
             }
         }
-        if values.len() == keys.len() {
+        if awaited.is_empty() {
             return Ok(values);
-        } else if !removals.is_empty() {
-            let mark = self.mark_locks();
-            self.get_all(&removals, Lock::Shared).await?;
-            Box::pin(self.release_locks(mark)).await;
         }
+        let mark = self.mark_locks();
+        self.get_all(&awaited, Lock::Shared).await?;
+        Box::pin(self.release_locks(mark)).await;
         self.get_all(keys, Access::Latest).await
     }
 
