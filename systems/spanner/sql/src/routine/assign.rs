@@ -119,11 +119,17 @@ impl Context {
         row: Option<Row>,
         from: &Arc<RowType>,
     ) -> Result<()> {
+        let is_missing = row.is_none();
         let row = row.unwrap_or_else(|| vec![Value::Null; from.fields.len()]);
         if let [Target { slot, field: None, subscript: None }] = *targets
             && activation.types[slot].ty.is_record()
         {
             let value = match activation.instance.types[slot].row.clone() {
+                // As in PostgreSQL, no domain rejects the NULL of a missing row or an outer join.
+                Some(to) if is_missing => {
+                    Record::value(&to.shape, vec![Value::Null; to.fields.len()])?
+                }
+                Some(to) if has_same_types(from, &to) => Record::value(&to.shape, row)?,
                 Some(to) => self.coerce_row(row, from, &to).await?,
                 None => {
                     activation.types[slot] = Declared::record(from.clone());
@@ -204,6 +210,11 @@ impl Context {
         }
         Ok(())
     }
+}
+
+fn has_same_types(from: &RowType, to: &RowType) -> bool {
+    let types = |it: &Declared| (it.ty, it.modifier, it.domain);
+    from.fields.iter().map(types).eq(to.fields.iter().map(types))
 }
 
 /// Returns an array with another element at a subscript. NULLs fill a gap before it.
