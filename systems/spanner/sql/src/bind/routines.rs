@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use spanner_syntax::ast::{self, Expr as Syntax};
+use spanner_syntax::ast::{self, Expr as Syntax, Name};
 use spanner_values::{
-    Coercion, Error, Expr, Result, RoutineArgument, RoutineCall, Type, Value, Volatility, error,
-    fail, overloads, quote_name,
+    Coercion, Error, Expr, Function, Result, RoutineArgument, RoutineCall, Type, Value, Volatility,
+    code, error, fail, is_in_postgres, overloads, quote_name,
 };
 
 use super::declared::declared_array;
@@ -13,7 +13,8 @@ use super::expression::fields_of;
 use super::types::choose;
 use super::{Binder, Field, Typed};
 use crate::catalog::{
-    Direction, Object, Routine, TRIGGER_TYPE, Table, is_collatable, is_polymorphic, privilege,
+    Direction, Object, PG_CATALOG, Routine, TRIGGER_TYPE, Table, is_collatable, is_polymorphic,
+    privilege,
 };
 use crate::plan::Plan;
 
@@ -55,6 +56,25 @@ impl Binder<'_> {
             fail!(WRONG_OBJECT, "{name} is not an aggregate function");
         }
         Ok(Some(typed))
+    }
+
+    /// Binds `table.name` as `name(table.*)`, if a function of a user takes the table's row.
+    pub(super) fn computed_column(&mut self, table: &str, name: Name) -> Result<Option<Field>> {
+        if self.names.find_routines(&name)?.is_empty() {
+            return Ok(None);
+        }
+        let arguments = vec![Syntax::Star(Some(table.into()), 0..0)];
+        let call = ast::Call { name, arguments, ..ast::Call::default() };
+        let typed = match self.routine_call(&call) {
+            Ok(Some(typed)) => typed,
+            Err(error) if error.code != code::UNDEFINED_FUNCTION => return Err(error),
+            _ => return Ok(None),
+        };
+        let is_set = matches!(&typed.expr, Expr::Routine(it, _) if it.returns_set);
+        if is_set || self.literals.is_some() || self.is_verbatim {
+            return Err(Error::unsupported("a function in the form of a column here"));
+        }
+        Ok(Some(Field::new(&call.name.name, typed).derived(self.derivation)))
     }
 
     /// Plans CALL. It returns one row if the procedure has outputs.
@@ -104,7 +124,10 @@ impl Binder<'_> {
     ) -> Result<Option<(Typed, bool)>> {
         let names = self.names.clone();
         let all = names.find_routines(&call.name)?;
-        if all.is_empty() || matches!(call.arguments[..], [Syntax::Star(None, _)]) {
+        // With this path, a new function can hide a built-in one.
+        self.has_user_types |= names.scope.path.contains(&PG_CATALOG);
+        let is_star = matches!(call.arguments[..], [Syntax::Star(None, _)]);
+        if all.is_empty() || is_star || call.is_syntax && !is_call {
             return Ok(None);
         }
         let given = self.written_arguments(&call.arguments)?;
@@ -132,9 +155,9 @@ impl Binder<'_> {
         let name = &call.name.name;
         let may_be_built_in = call.name.schema.is_none()
             && !is_call
-            && !overloads(name).is_empty()
+            && (!overloads(name).is_empty() || is_in_postgres(name))
             && self.is_of_extension(&call.name).is_ok();
-        if may_be_built_in && prefers_built_in(name, &types, candidates.first(), &given) {
+        if may_be_built_in && self.prefers_built_in(name, candidates.first(), &given) {
             return Ok(None);
         }
         let noun = if is_call { "procedure" } else { "function" };
@@ -148,6 +171,30 @@ impl Binder<'_> {
             _ => error!(AMBIGUOUS_FUNCTION, "{noun} {name}({list}) is not unique"),
         };
         Err(error.with_hint("You might need to add explicit type casts.").at(call.name.position))
+    }
+
+    /// Returns whether a call means a built-in function rather than the best one of a user.
+    fn prefers_built_in(&self, name: &str, best: Option<&Candidate>, given: &[Written]) -> bool {
+        let Some(best) = best else { return true };
+        let types = Vec::from_iter(given.iter().map(|it| it.value.ty));
+        if types == [Type::Unknown] && given[0].name.is_none() && Type::from_name(name).is_some() {
+            // It is a cast of a literal.
+            return true;
+        }
+        let Ok((function, wanted, _)) = choose(name, &types) else { return false };
+        if given.iter().any(|it| it.name.is_some() || it.is_variadic) {
+            return false;
+        } else if self.names.scope.is_stored {
+            // A stored text has the schema of each routine whose name is also built in.
+            return true;
+        }
+        let built_in = built_in_parameters(function, wanted);
+        let own = best.parameters();
+        if own == built_in {
+            let schemas = [PG_CATALOG, best.object.properties.schema];
+            return self.names.search_order().find(|it| schemas.contains(it)) == Some(PG_CATALOG);
+        }
+        fitness(given, &built_in) >= fitness(given, &own)
     }
 
     fn written_arguments(&mut self, arguments: &[Syntax]) -> Result<Vec<Written>> {
@@ -342,12 +389,42 @@ impl Candidate<'_> {
         }
     }
 
-    /// Counts the arguments that pass a test with the types of their parameters. A polymorphic
-    /// parameter passes none.
-    fn count(&self, given: &[Written], test: impl Fn(&Typed, Type) -> bool) -> usize {
-        let all = given.iter().zip(&self.types).zip(self.declared());
-        all.filter(|((it, ty), oid)| !is_polymorphic(*oid) && test(&it.value, **ty)).count()
+    /// Returns the type of each argument's parameter, unless that is polymorphic.
+    fn parameters(&self) -> Vec<Option<Type>> {
+        let all = self.types.iter().zip(self.declared());
+        all.map(|(ty, oid)| if is_polymorphic(oid) { None } else { Some(*ty) }).collect()
     }
+}
+
+/// Returns the same as [`Candidate::parameters`] for a built-in function.
+fn built_in_parameters(function: &Function, types: Vec<Type>) -> Vec<Option<Type>> {
+    // These get texts from the binder, but take any type.
+    let first_printed = match function.name {
+        "concat" => 0,
+        "concat_ws" | "format" => 1,
+        _ => usize::MAX,
+    };
+    let parameter = |(place, ty): (usize, Type)| {
+        let declared = function.arguments.get(place).or(function.arguments.last())?;
+        let is_open = matches!(declared.scalar(), Type::Any | Type::ANY_ENUM);
+        if is_open || place >= first_printed { None } else { Some(ty) }
+    };
+    types.into_iter().enumerate().map(parameter).collect()
+}
+
+/// Counts the arguments that pass each test of a choice among overloads, in the order of the tests
+/// (section 10.3 of PostgreSQL's manual). A polymorphic parameter passes none.
+fn fitness(given: &[Written], parameters: &[Option<Type>]) -> [usize; 4] {
+    let tests: [fn(&Typed, Type) -> bool; 4] = [
+        is_exact,
+        |it, ty| it.ty == ty || ty.is_preferred() && it.ty.category() == ty.category(),
+        |it, ty| it.ty == Type::Unknown && ty.is_string(),
+        |it, ty| it.ty == Type::Unknown && ty.is_preferred(),
+    ];
+    tests.map(|test| {
+        let pairs = given.iter().zip(parameters);
+        pairs.filter(|(it, ty)| ty.is_some_and(|ty| test(&it.value, ty))).count()
+    })
 }
 
 /// Returns the place of each argument's parameter, and whether a variadic one takes single values.
@@ -384,19 +461,19 @@ fn is_exact(value: &Typed, ty: Type) -> bool {
 
 /// Keeps the candidates that fit the arguments best.
 fn keep_best(all: &mut Vec<Candidate>, given: &[Written]) {
-    let keep = |all: &mut Vec<Candidate>, test: &dyn Fn(&Typed, Type) -> bool| {
-        let best = all.iter().map(|it| it.count(given, test)).max();
-        all.retain(|it| Some(it.count(given, test)) == best);
+    let keep = |all: &mut Vec<Candidate>, tests: usize| {
+        let score = |it: &Candidate| fitness(given, &it.parameters())[..tests].to_vec();
+        let best = all.iter().map(score).max();
+        all.retain(|it| Some(score(it)) == best);
     };
-    keep(all, &is_exact);
-    keep(all, &|it, ty| it.ty == ty || ty.is_preferred() && it.ty.category() == ty.category());
-    keep(all, &|it, ty| it.ty == Type::Unknown && ty.is_string());
+    // The fourth test applies only within one category.
+    keep(all, 3);
     let categories = |it: &Candidate| {
         let unknown = given.iter().zip(&it.types).filter(|it| it.0.value.ty == Type::Unknown);
         Vec::from_iter(unknown.map(|it| it.1.category()))
     };
     if all.iter().all(|it| categories(it) == categories(&all[0])) {
-        keep(all, &|it, ty| it.ty == Type::Unknown && ty.is_preferred());
+        keep(all, 4);
     }
     // The last step assumes that the unknown arguments have the one type of the known ones.
     let mut known = given.iter().map(|it| it.value.ty).filter(|it| *it != Type::Unknown);
@@ -409,18 +486,4 @@ fn keep_best(all: &mut Vec<Candidate>, given: &[Written]) {
             all.retain(accepts);
         }
     }
-}
-
-/// Returns whether a built-in function fits at least as well as the best one of a user.
-fn prefers_built_in(
-    name: &str,
-    types: &[Type],
-    best: Option<&Candidate>,
-    given: &[Written],
-) -> bool {
-    let Some(best) = best else { return true };
-    let Ok((_, wanted, _)) = choose(name, types) else { return false };
-    let is_plain = given.iter().all(|it| it.name.is_none() && !it.is_variadic);
-    let exact = types.iter().zip(&wanted).filter(|(own, wanted)| own == wanted).count();
-    is_plain && exact >= best.count(given, is_exact)
 }

@@ -127,7 +127,7 @@ impl Binder<'_> {
         let found =
             self.variables.as_mut().and_then(|it| Some((it.find(table, name)?, it.preference)));
         let (variable, preference) = match found {
-            None => return self.table_column(table, name, position),
+            None => return self.column_or_call(table, name, position),
             Some((Ok(variable), Preference::Variable)) => return Ok(variable),
             Some(found) => found,
         };
@@ -138,6 +138,16 @@ impl Binder<'_> {
             }
             Err(error) if error.code != code::AMBIGUOUS_COLUMN => variable,
             column => column,
+        }
+    }
+
+    fn column_or_call(&mut self, table: Option<&str>, name: &str, position: u32) -> Result<Field> {
+        match (self.table_column(table, name, position), table) {
+            (Err(error), Some(table)) if error.code == code::UNDEFINED_COLUMN => {
+                let name = ast::Name { name: name.into(), position, ..ast::Name::default() };
+                self.computed_column(table, name)?.ok_or(error)
+            }
+            (column, _) => column,
         }
     }
 

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{Definition, RoutineDefinition};
-use spanner_values::{Error, Expr, Result, Type, Volatility, fail};
+use spanner_values::{Error, Expr, Result, Type, Volatility, fail, overloads};
 
 use crate::bind::{Binder, StoredText, condition_columns, condition_reads, neutral_environment};
 use crate::catalog::{Catalog, Column, FIRST_OID, Kind, Namespace, Object, Table, Trigger};
@@ -133,6 +133,18 @@ impl Context {
             }
             None => Ok(()),
         }
+    }
+
+    /// Makes all nodes plan their statements again, if a routine with a new name may take over
+    /// calls of a built-in function. A plan without routines learns of that only from a fence.
+    pub(super) fn fence_built_in_calls(&mut self, name: &str) -> Result<()> {
+        if !overloads(name).is_empty() {
+            let names = self.namespace();
+            for table in names.tables().filter(|it| !names.catalog.is_temporary(&it.properties)) {
+                self.edit_table(table.oid, |_| {})?;
+            }
+        }
+        Ok(())
     }
 
     /// Fails if a routine with a new name or definition takes over a call in a view, or breaks it.

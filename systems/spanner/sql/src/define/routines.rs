@@ -71,6 +71,7 @@ impl Context {
             }
             Some(_) => return Err(duplicate(name)),
             None => {
+                self.fence_built_in_calls(name)?;
                 self.add_object(name, self.new_properties(schema), Kind::Routine(routine.into()))
             }
         };
@@ -256,6 +257,7 @@ impl Context {
             properties.schema = schema;
         });
         self.respell_references(&before, Some(&object.name))?;
+        self.fence_built_in_calls(name)?;
         self.refuse_captured_calls(&before, name, object.oid)
     }
 

@@ -24,6 +24,10 @@ pub(crate) const WITHOUT_PARENTHESES: &str = "current_timestamp current_date cur
     localtimestamp localtime current_user session_user user current_role current_catalog \
     current_schema";
 
+/// The keywords that look like functions, and that name a user's only in quotes.
+const CALL_KEYWORDS: [&str; 7] =
+    ["coalesce", "extract", "greatest", "least", "nullif", "position", "trim"];
+
 impl Parser<'_> {
     pub fn expr(&mut self) -> Result<Expr> {
         self.above(0)
@@ -430,6 +434,7 @@ impl Parser<'_> {
         }
         let start = self.tokens[self.next].1.start;
         let is_function = self.is("left (") || self.is("right (");
+        let is_syntax = CALL_KEYWORDS.iter().any(|it| self.is(it));
         let mut parts = vec![if is_function { self.label()? } else { self.identifier()? }];
         while parts.len() < 3 && self.eat(".") {
             if self.eat("*") {
@@ -443,7 +448,9 @@ impl Parser<'_> {
             return Err(self.refuse("a name with a database"));
         } else if self.is("(") {
             let name = Name { schema, name, position, is_only: false };
-            return Ok(Expr::Call(self.call(name)?.into()));
+            let mut call = self.call(name)?;
+            call.is_syntax = call.name.schema.is_none() && (is_syntax || call.is_syntax);
+            return Ok(Expr::Call(call.into()));
         }
         let qualifier = match (parts.pop(), schema) {
             (Some(schema), Some(table)) => {
@@ -459,7 +466,7 @@ impl Parser<'_> {
         self.expect("(")?;
         if !self.is(")") {
             call.is_distinct = self.choose(&[("distinct", true), ("all", false)]).unwrap_or(false);
-            call.arguments = self.arguments(&mut call.name.name)?;
+            call.arguments = self.arguments(&mut call)?;
             call.order = self.order_by()?;
         }
         self.expect(")")?;
@@ -475,8 +482,8 @@ impl Parser<'_> {
     }
 
     /// Parses arguments, which keywords separate in some functions.
-    fn arguments(&mut self, name: &mut String) -> Result<Vec<Expr>> {
-        match name.as_str() {
+    fn arguments(&mut self, call: &mut Call) -> Result<Vec<Expr>> {
+        match call.name.name.as_str() {
             "extract" if self.is_at(1, "from") => {
                 let unit = Expr::String(self.option_value()?);
                 Ok(vec![unit, self.expect("from").and_then(|()| self.expr())?])
@@ -490,12 +497,13 @@ impl Parser<'_> {
             }
             "trim" => {
                 let sides = [("leading", "ltrim"), ("trailing", "rtrim"), ("both", "btrim")];
-                *name = self.choose(&sides).unwrap_or("btrim").into();
+                call.name.name = self.choose(&sides).unwrap_or("btrim").into();
                 let first = if self.is("from") { Vec::new() } else { self.exprs()? };
                 Ok(self.after("from", Self::exprs)?.into_iter().flatten().chain(first).collect())
             }
             "substring" => {
                 let mut arguments = self.exprs()?;
+                call.is_syntax = !self.is(")");
                 let (start, count) =
                     (self.after("from", Self::expr)?, self.after("for", Self::expr)?);
                 arguments.extend(start.or(count.as_ref().map(|_| Expr::Number("1".into()))));
@@ -504,6 +512,7 @@ impl Parser<'_> {
             "overlay" => {
                 let mut arguments = self.exprs()?;
                 if self.eat("placing") {
+                    call.is_syntax = true;
                     arguments.push(self.expr()?);
                     arguments.push(self.expect("from").and_then(|()| self.expr())?);
                     arguments.extend(self.after("for", Self::expr)?);
@@ -538,8 +547,6 @@ impl Parser<'_> {
 }
 
 fn call(name: &str, arguments: Vec<Expr>) -> Expr {
-    Expr::Call(
-        Call { name: Name { name: name.into(), ..Name::default() }, arguments, ..Call::default() }
-            .into(),
-    )
+    let name = Name { name: name.into(), ..Name::default() };
+    Expr::Call(Call { name, arguments, is_syntax: true, ..Call::default() }.into())
 }

@@ -305,3 +305,17 @@ fn damaged_definitions_cause_no_panic_and_no_internal_error() {
         }
     });
 }
+
+#[test]
+fn a_new_overload_of_a_built_in_function_applies_at_once_on_all_nodes() {
+    let map = Arc::default();
+    let (mut first, mut second) = (node(&map), node(&map));
+    run(&mut first, "create table t (a varchar); insert into t values ('A')");
+    assert_eq!(run(&mut second, "select lower(a) from t"), "a");
+    run(&mut first, "create function lower(varchar) returns text return 'own'");
+    assert_eq!(run(&mut second, "select lower(a) from t"), "own");
+    run(&mut second, "set search_path = public, pg_catalog");
+    assert_eq!(run(&mut second, "select upper('a')"), "A");
+    run(&mut first, "create function upper(text) returns text return 'own'");
+    assert_eq!(run(&mut second, "select upper('a')"), "own");
+}

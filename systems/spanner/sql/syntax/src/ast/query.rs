@@ -66,6 +66,8 @@ pub struct Call {
     pub window: Option<Window>,
     /// In FROM, the columns that its alias defines.
     pub columns: Vec<super::routine::ColumnDefinition>,
+    /// Whether it stands for a form of the grammar, such as TRIM, which no user can overload.
+    pub is_syntax: bool,
 }
 
 #[derive(Clone, Debug)]
