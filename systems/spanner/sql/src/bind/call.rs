@@ -256,8 +256,10 @@ impl Binder<'_> {
     ) -> Result<(&'static Function, Vec<Expr>, Type, Option<u32>)> {
         let is_star = matches!(call.arguments[..], [ast::Expr::Star(None, _)]);
         let arguments = if is_star { Vec::new() } else { self.exprs(&call.arguments)? };
-        let (function, types, result) =
-            choose(&call.name.name, &arguments.iter().map(|it| it.ty).collect::<Vec<_>>())?;
+        let given = Vec::from_iter(arguments.iter().map(|it| it.ty));
+        let is_matrix = matches!(given[..], [Type::Array(_)]) && self.matrix_calls.contains(call);
+        let name = if is_matrix { "array_agg/arrays" } else { &call.name.name };
+        let (function, types, result) = choose(name, &given)?;
         let declared = declared_result(function, &arguments);
         Ok((function, self.inputs(function, arguments, types)?, result, declared))
     }
@@ -304,7 +306,11 @@ impl Binder<'_> {
             .position(|it| may_share && *it == aggregate)
             .unwrap_or(level.aggregates.len());
         level.aggregates.extend((index == level.aggregates.len()).then_some(aggregate));
-        Ok(Typed::new(Expr::Column(level.used.len() + index), result).declared_as(declared))
+        let mut expr = Expr::Column(level.used.len() + index);
+        if function.name == "array_agg/arrays" {
+            expr = Expr::Call(&overloads("array/matrix")[0], vec![expr]);
+        }
+        Ok(Typed::new(expr, result).declared_as(declared))
     }
 }
 

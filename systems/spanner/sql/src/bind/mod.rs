@@ -22,6 +22,7 @@ mod grouping;
 mod json_records;
 mod literals;
 mod locks;
+mod matrices;
 mod merge;
 mod planning;
 mod query;
@@ -47,6 +48,7 @@ pub use conditions::{condition_columns, condition_reads};
 pub use derivation::without_collate;
 pub use family::{Family, Member};
 pub use literals::{Literals, check_stored_constant, neutral_environment};
+pub use matrices::MatrixCalls;
 pub use renaming::{with_column_names, with_renamed_column, without_old_name};
 pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
@@ -176,6 +178,7 @@ pub struct Binder<'a> {
     pub has_system_table: bool,
     /// Whether casts and arrays of constants stay as written, for a text that clients will see.
     pub is_verbatim: bool,
+    pub matrix_calls: MatrixCalls,
     /// Whether COLLATE stays in expressions, because they are to be printed.
     pub keeps_collate: bool,
     /// The collation of the current node's inputs so far.
@@ -233,6 +236,7 @@ impl<'a> Binder<'a> {
             spelling: None,
             has_system_table: false,
             is_verbatim: false,
+            matrix_calls: MatrixCalls::default(),
             keeps_collate: false,
             derivation: Derivation::None,
             last_record: Vec::new(),

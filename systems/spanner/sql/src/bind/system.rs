@@ -1,7 +1,7 @@
 //! The system's tables in FROM, and the column `tableoid`.
 
 use spanner_syntax::ast::Alias;
-use spanner_values::{Error, Expr, Result, Type, overloads};
+use spanner_values::{Error, Expr, Result, Type, fail, overloads};
 
 use super::from::stored_fields;
 use super::{Binder, Field, Typed};
@@ -20,6 +20,8 @@ impl Binder<'_> {
             && ["pg_cursors", "pg_prepared_statements"].contains(&table.name)
         {
             return Err(Error::unsupported(format!("{} inside a routine", table.name)));
+        } else if table.is_secret() && !self.names.is_superuser(self.role) {
+            fail!(PRIVILEGE, "permission denied for table {}", table.name);
         }
         self.reads_catalog = true;
         self.has_system_table = true;

@@ -8,7 +8,12 @@ use super::{Binder, Typed};
 use crate::catalog::{Declared, Kind};
 
 /// The functions of each extension, and whether they work.
-const EXTENSION_FUNCTIONS: [(&str, &str, bool); 4] = [
+const EXTENSION_FUNCTIONS: [(&str, &str, bool); 5] = [
+    (
+        "pg_trgm",
+        "set_limit show_limit show_trgm similarity strict_word_similarity word_similarity",
+        false,
+    ),
     (
         "uuid-ossp",
         "uuid_generate_v3 uuid_generate_v4 uuid_generate_v5 uuid_nil uuid_ns_dns uuid_ns_oid \

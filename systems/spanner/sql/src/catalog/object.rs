@@ -5,6 +5,7 @@ use spanner_values::Enumeration;
 
 use super::citext::CITEXT;
 use super::composite::Composite;
+use super::relation::Method;
 use super::relation::{Check, Column, Table};
 use super::rights::{EVERYONE, PUBLIC, Properties, SUPERUSER, Securable};
 use super::routine::Routine;
@@ -22,12 +23,24 @@ pub const WRITE_ALL_DATA: u32 = 6182;
 pub const READ_ALL_STATS: u32 = 3375;
 pub const SIGNAL_BACKEND: u32 = 4200;
 
+/// The extension of trigrams. Spanner has only its operator classes, whose indexes have no entries.
+pub const TRIGRAMS: &str = "pg_trgm";
+
+/// Its operator classes, with their access methods.
+pub const TRIGRAM_CLASSES: [(Method, &str); 2] =
+    [(Method::Gin, "gin_trgm_ops"), (Method::Gist, "gist_trgm_ops")];
+
 /// Each extension with its version and its description.
-pub const EXTENSIONS: [(&str, &str, &str); 3] = [
+pub const EXTENSIONS: [(&str, &str, &str); 4] = [
     (CITEXT, "1.6", "data type for case-insensitive character strings"),
+    (TRIGRAMS, "1.6", "text similarity measurement and index searching based on trigrams"),
     ("pgcrypto", "1.3", "cryptographic functions"),
     ("uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"),
 ];
+
+pub fn is_trigram_class(name: &str) -> bool {
+    TRIGRAM_CLASSES.iter().any(|it| it.1 == name)
+}
 
 /// An object. The OID of a type is even, and its arrays have the next one.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use spanner_values::{Collation, Error, Expr, Result, Type, Volatility, code, fai
 
 use super::decoded;
 use super::inheritance::index_in;
-use super::methods::{check_class, find_method, set_parameters};
+use super::methods::{check_class, find_class, find_method, set_parameters};
 use crate::bind::{Typed, without_collate};
 use crate::catalog::{Index, Key, Method, Relation, Table, Timing, index_prefix};
 use crate::run::Context;
@@ -285,6 +285,7 @@ impl Context {
             let expr = without_collate(expr);
             check_immutable(&expr)?;
             let class = new.classes.get(place).and_then(Option::as_deref);
+            let class = class.map(|it| find_class(&self.namespace(), it)).transpose()?;
             index.classes.push(check_class(method, ty, class)?);
             let stored = match expr {
                 Expr::Column(column) => Key::Column(column),

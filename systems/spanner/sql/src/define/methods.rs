@@ -2,10 +2,10 @@
 //!
 //! Every index orders text by code points, so each class of a B-tree has the order of its type.
 
-use spanner_syntax::ast::StorageParameters;
+use spanner_syntax::ast::{SCHEMA_SEPARATOR, StorageParameters};
 use spanner_values::{Error, Result, Type, fail, parse_bool};
 
-use crate::catalog::Method;
+use crate::catalog::{Method, Namespace, TRIGRAM_CLASSES, TRIGRAMS, is_trigram_class};
 
 const TABLE_PARAMETERS: &str = "\
     autovacuum_analyze_scale_factor autovacuum_analyze_threshold autovacuum_enabled \
@@ -24,6 +24,23 @@ pub fn find_method(name: Option<&str>) -> Result<Method> {
         None if name == "spgist" => Err(Error::unsupported("the access method spgist")),
         None => fail!(UNDEFINED_OBJECT, "access method \"{name}\" does not exist"),
     }
+}
+
+/// Returns the name of an operator class without its schema. Fails if that schema lacks it.
+pub fn find_class<'a>(names: &Namespace, written: &'a str) -> Result<&'a str> {
+    let (schema, name) = match written.split_once(SCHEMA_SEPARATOR) {
+        Some((schema, name)) => (Some(names.find_schema(schema)?.oid), name),
+        None => (None, written),
+    };
+    let home = names.extension(TRIGRAMS).map(|it| it.properties.schema);
+    let exists = match schema {
+        Some(_) => is_trigram_class(name) && schema == home,
+        None => !is_trigram_class(name) || names.search_order().any(|it| Some(it) == home),
+    };
+    if !exists {
+        fail!(UNDEFINED_OBJECT, "operator class \"{name}\" does not exist");
+    }
+    Ok(name)
 }
 
 /// Checks the operator class of a key. Returns it, unless it is the default of its type.
@@ -50,6 +67,13 @@ pub fn check_class(method: Method, ty: Type, class: Option<&str>) -> Result<Opti
         (Method::Btree | Method::Hash, "bpchar_pattern_ops") => ty == Type::Bpchar,
         (Method::Gin, "jsonb_path_ops") => ty == Type::Jsonb,
         (Method::Gist, "inet_ops") => matches!(ty, Type::Inet | Type::Cidr),
+        _ if TRIGRAM_CLASSES.contains(&(method, class)) => {
+            matches!(ty, Type::Text | Type::Varchar | Type::Citext)
+        }
+        _ if is_trigram_class(class) => {
+            let method = method.name();
+            fail!(UNDEFINED_OBJECT, "operator class \"{class}\" does not exist for {method}")
+        }
         _ => return Err(Error::unsupported(format!("the operator class {class} for {ty}"))),
     };
     if !fits {

@@ -5,6 +5,7 @@ use spanner_values::{Result, code};
 
 use super::Context;
 use crate::statistics::sample_table;
+use crate::system;
 
 impl Context {
     /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
@@ -14,7 +15,12 @@ impl Context {
         let catalog = &visible.catalog;
         let mut tables = Vec::new();
         for name in names {
-            tables.extend(catalog.family(visible.find(name)?.1));
+            match visible.find(name) {
+                Ok((_, oid)) => tables.extend(catalog.family(oid)),
+                // A system table has no stored rows.
+                Err(_) if system::find(name.schema.as_deref(), &name.name).is_some() => {}
+                Err(error) => return Err(error),
+            }
         }
         if names.is_empty() {
             tables.extend(visible.tables().cloned());

@@ -10,6 +10,7 @@ mod common_changes;
 mod conflict;
 mod deferred;
 mod explain;
+mod exported_snapshot;
 mod foreign;
 mod frames;
 mod group;
@@ -421,6 +422,7 @@ impl Context {
             ("txid_current" | "pg_current_xact_id", _) => {
                 Box::pin(self.transaction_id()).await?.into()
             }
+            ("pg_export_snapshot", _) => self.export_snapshot()?,
             ("clock_timestamp", _) => self.clock().into(),
             ("statement_timestamp", _) => self.statement_start.into(),
             ("pg_sleep", [seconds]) => {

@@ -10,7 +10,7 @@ use super::copy_in::{check_copy_source, without_generated_columns};
 use super::portal::{Arguments, Portal};
 use super::{Session, check_count};
 use crate::Column;
-use crate::bind::{Binder, Field, Work, plan, text_field};
+use crate::bind::{Binder, Field, MatrixCalls, Work, plan, text_field};
 use crate::catalog::{Catalog, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
@@ -299,6 +299,7 @@ impl Session {
             }
             Some(statement) => {
                 check_copy_source(&binder.names, statement)?;
+                binder.matrix_calls = MatrixCalls::of(statement);
                 let copy = without_generated_columns(&binder.names, statement);
                 plan(binder, copy.as_ref().unwrap_or(statement))?
             }

@@ -163,6 +163,7 @@ const WITHOUT_EFFECT: &[Definition] = &[
     ("synchronous_commit", "on", Kind::Word(COMMIT_LEVELS)),
     ("temp_buffers", "8MB", Kind::Integer(Unit::Page, 100, i32::MAX / 2)),
     ("transaction_deferrable", "off", Kind::Bool),
+    ("vacuum_cost_delay", "0", Kind::Integer(Unit::Millisecond, 0, 100)),
     ("work_mem", "4MB", Kind::Integer(Unit::Kilobyte, 64, i32::MAX)),
     ("xmlbinary", "base64", Kind::Word(&["base64", "hex"])),
     ("xmloption", "content", Kind::Word(&["content", "document"])),

@@ -5,7 +5,7 @@ use spanner_values::{quote_literal, quote_name};
 use super::constraints::{Constraint, Holder, Rule, action_name};
 use super::{Names, pretty};
 use crate::bind::{show_expression, spell_view, with_column_names};
-use crate::catalog::{Index, Key, Table, Timing};
+use crate::catalog::{Index, Key, TRIGRAMS, Table, Timing, is_trigram_class};
 
 /// The order of a key, by its bits in `indoption`.
 const ORDERS: [&str; 4] = ["", " DESC NULLS LAST", " NULLS FIRST", " DESC"];
@@ -32,7 +32,7 @@ pub fn view_definition(names: &Names, oid: u32) -> Option<String> {
 pub fn index_definition(names: &Names, table: &Table, index: &Index, is_pretty: bool) -> String {
     let keys = index.keys.iter().enumerate().map(|(place, (_, option))| {
         let class = index.classes.get(place).and_then(Option::as_ref);
-        let class = class.map_or(String::new(), |it| format!(" {it}"));
+        let class = class.map_or(String::new(), |it| format!(" {}", class_name(names, it)));
         index_column(names, table, index, place, is_pretty)
             + &class
             + ORDERS[usize::from(option & 3)]
@@ -141,4 +141,14 @@ fn option(entry: &str) -> String {
 
 fn list(table: &Table, places: &[usize]) -> String {
     Vec::from_iter(places.iter().map(|it| quote_name(&table.columns[*it].name))).join(", ")
+}
+
+/// Returns the name of an operator class, with its schema if it needs that.
+fn class_name(names: &Names, name: &str) -> String {
+    match names.extension(TRIGRAMS).map(|it| it.properties.schema) {
+        Some(schema) if is_trigram_class(name) && names.search_order().all(|it| it != schema) => {
+            format!("{}.{name}", quote_name(names.catalog.object_name(schema)))
+        }
+        _ => name.into(),
+    }
 }

@@ -9,11 +9,12 @@ use spanner_values::Row;
 use super::constraints::{self, Holder, Rule};
 use super::layout::class;
 use super::objects::class_of;
+use super::types::operator_class;
 use super::{Names, classes, triggers};
 use crate::bind::{Binder, StoredText, neutral_environment};
 use crate::catalog::{
-    CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, Table, View,
-    row_type_oid,
+    CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, TRIGRAM_CLASSES,
+    TRIGRAMS, Table, View, row_type_oid,
 };
 use crate::routine::analyze_body;
 
@@ -76,6 +77,11 @@ pub fn rows(names: &Names) -> Vec<Row> {
                 all.add(own, schema, NORMAL);
                 if object.name == CITEXT {
                     all.add((class::TYPE, spanner_values::Type::Citext.oid(), 0), own, MEMBER);
+                } else if object.name == TRIGRAMS {
+                    for (method, name) in TRIGRAM_CLASSES {
+                        let oid = operator_class(method, spanner_values::Type::Text, Some(name));
+                        all.add((class::OPERATOR_CLASS, oid, 0), own, MEMBER);
+                    }
                 }
             }
             _ => {}

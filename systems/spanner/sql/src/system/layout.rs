@@ -16,6 +16,7 @@ pub mod class {
     pub const DEFAULT: u32 = 2604;
     pub const CONSTRAINT: u32 = 2606;
     pub const SCHEMA: u32 = 2615;
+    pub const OPERATOR_CLASS: u32 = 2616;
     pub const RULE: u32 = 2618;
     pub const TRIGGER: u32 = 2620;
     pub const EXTENSION: u32 = 3079;
@@ -59,6 +60,11 @@ impl PartialEq for SystemTable {
 }
 
 impl SystemTable {
+    /// Returns whether only a superuser may read it, because it has the verifiers of passwords.
+    pub fn is_secret(&self) -> bool {
+        self.oid == class::ROLE
+    }
+
     /// Adds the constant columns to the rows of its source, and then `tableoid`.
     pub(super) fn complete(&self, rows: Vec<Row>) -> Vec<Row> {
         let varying = self.constants.iter().filter(|it| it.is_none()).count();

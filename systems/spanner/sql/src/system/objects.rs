@@ -63,6 +63,25 @@ pub fn roles(names: &Names) -> Vec<Row> {
     rows.collect()
 }
 
+pub fn roles_with_verifiers(names: &Names) -> Vec<Row> {
+    let rows = all_roles(names).map(|(object, it)| {
+        row![
+            object.oid,
+            &object.name,
+            it.is_superuser,
+            it.inherits,
+            it.creates_roles,
+            it.creates_databases,
+            it.logs_in,
+            it.replicates,
+            it.bypasses_policies,
+            it.verifier.as_ref(),
+            it.valid_until,
+        ]
+    });
+    rows.collect()
+}
+
 pub fn users(names: &Names) -> Vec<Row> {
     let rows = all_roles(names).filter(|it| it.1.logs_in).map(|(object, it)| {
         row![

@@ -58,8 +58,8 @@ pub fn has_privilege(
     {
         return Ok(Value::Null);
     }
-    let is_system =
-        kind == Securable::Table && layout::with_oid(find_relation(names, object)?).is_some();
+    let is_public = kind == Securable::Table
+        && layout::with_oid(find_relation(names, object)?).is_some_and(|it| !it.is_secret());
     let mut is_allowed = false;
     for word in wanted {
         let bare = word.strip_suffix(" with grant option").unwrap_or(word);
@@ -69,7 +69,7 @@ pub fn has_privilege(
         let (letter, _) = found.ok_or_else(|| unknown_privilege(word))?;
         is_allowed |= if bare == word {
             names.allows(role, properties, kind, *letter)
-                || is_system && *letter == privilege::SELECT
+                || is_public && *letter == privilege::SELECT
         } else {
             names.has_rights_of(role, properties.owner)
         };

@@ -9,8 +9,8 @@ use super::classes::FIRST_DERIVED_OID;
 use super::definitions::expression;
 use super::privileges::acl;
 use crate::catalog::{
-    CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE, Table,
-    row_type_oid,
+    CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE,
+    TRIGRAM_CLASSES, TRIGRAMS, Table, is_trigram_class, row_type_oid,
 };
 
 /// The access method of tables.
@@ -56,6 +56,9 @@ static OPERATOR_CLASSES: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
     }
     for (method, name, input) in NAMED_CLASSES {
         add(method, name.into(), input, false);
+    }
+    for (method, name) in TRIGRAM_CLASSES {
+        add(method, name.into(), Type::Text, false);
     }
     all
 });
@@ -161,10 +164,16 @@ pub fn access_methods() -> Vec<Row> {
     [&[row![HEAP, "heap", procedure("heap_tableam_handler"), "t"]], &of_indexes[..]].concat()
 }
 
-pub fn operator_classes() -> Vec<Row> {
-    let all = OPERATOR_CLASSES.iter();
-    all.map(|it| row![it.oid, method_oid(it.method), &it.name, it.input.oid(), it.is_default])
-        .collect()
+pub fn operator_classes(names: &Names) -> Vec<Row> {
+    let describe = |it: &OperatorClass| {
+        let schema = if is_trigram_class(&it.name) {
+            names.extension(TRIGRAMS)?.properties.schema
+        } else {
+            PG_CATALOG
+        };
+        Some(row![it.oid, method_oid(it.method), &it.name, schema, it.input.oid(), it.is_default])
+    };
+    OPERATOR_CLASSES.iter().filter_map(describe).collect()
 }
 
 pub fn collations() -> Vec<Row> {

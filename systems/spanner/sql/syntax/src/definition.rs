@@ -257,13 +257,17 @@ impl Parser<'_> {
         self.enclosed(|it| it.list(|it| Ok(it.index_key()?.0)))
     }
 
-    /// Returns a key with its operator class.
+    /// Returns a key with its operator class, whose schema may precede [`SCHEMA_SEPARATOR`].
     fn index_key(&mut self) -> Result<(Order, Option<String>)> {
         let expr = self.expr()?;
         let mut class = None;
         if self.is_identifier() && !self.is("nulls") {
             self.eat("pg_catalog .");
-            class = Some(self.identifier()?);
+            let mut name = self.identifier()?;
+            if self.eat(".") {
+                name = format!("{name}{SCHEMA_SEPARATOR}{}", self.identifier()?);
+            }
+            class = Some(name);
             if self.is(".") || self.is("(") {
                 return Err(self.refuse("this operator class"));
             }

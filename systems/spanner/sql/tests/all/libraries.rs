@@ -74,3 +74,18 @@ fn a_subquery_that_could_give_each_column_another_row_is_refused() {
     let update = "update t set (a, b) = (select r, r + t.a from random() r)";
     assert_eq!(run(&mut session, update), "ERROR:  0A000");
 }
+
+#[test]
+fn the_workers_of_a_dump_share_its_snapshot() {
+    let map = Arc::default();
+    let (mut leader, mut worker, mut writer) = (node(&map), node(&map), node(&map));
+    run(&mut writer, "create table t (a int); insert into t values (1)");
+    run(&mut leader, "set datestyle = 'SQL, DMY'");
+    run(&mut leader, "begin isolation level repeatable read, read only");
+    let name = run(&mut leader, "select pg_export_snapshot()");
+    run(&mut writer, "insert into t values (2)");
+    run(&mut worker, "begin isolation level repeatable read, read only");
+    assert_eq!(run(&mut worker, &format!("set transaction snapshot '{name}'")), "SET");
+    assert_eq!(run(&mut worker, "select * from t"), "1");
+    assert_eq!(run(&mut leader, "select * from t"), "1");
+}

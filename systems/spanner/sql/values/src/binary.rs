@@ -145,20 +145,28 @@ impl Type {
             Value::Array(_) if let Type::Range(scalar) = self => {
                 range::write_binary(*scalar, value, environment, out);
             }
-            Value::Array(elements) => {
-                let element = self.element().unwrap_or(Type::Text);
-                let (has_any, has_null) = (!elements.is_empty(), elements.contains(&Value::Null));
-                let (count, first) = (elements.len() as u32, self.lower_bound() as u32);
-                let head = [has_any.into(), has_null.into(), element.oid(), count, first];
-                out.extend(
-                    head.iter().take(if has_any { 5 } else { 3 }).flat_map(|it| it.to_be_bytes()),
-                );
-                elements
-                    .iter()
-                    .for_each(|value| element.write_field(value, true, environment, out));
-            }
+            Value::Array(elements) => self.write_array(elements, environment, out),
             _ => self.write_bytes(value, environment, out),
         }
+    }
+
+    /// Appends an array. If its items are arrays, they are the rows of two dimensions.
+    fn write_array(self, items: &[Value], environment: &Environment, out: &mut Vec<u8>) {
+        let element = self.element().unwrap_or(Type::Text);
+        let lengths = match items.first() {
+            None => vec![],
+            Some(Value::Array(row)) => vec![items.len(), row.len()],
+            Some(_) => vec![items.len()],
+        };
+        let values = items.iter().flat_map(|item| match item {
+            Value::Array(row) => row,
+            _ => std::slice::from_ref(item),
+        });
+        let has_null = values.clone().any(Value::is_null);
+        let head = [lengths.len() as u32, has_null.into(), element.oid()];
+        let bounds = lengths.iter().flat_map(|length| [*length as u32, self.lower_bound() as u32]);
+        out.extend(head.into_iter().chain(bounds).flat_map(u32::to_be_bytes));
+        values.for_each(|value| element.write_field(value, true, environment, out));
     }
 
     fn write_bytes(self, value: &Value, environment: &Environment, out: &mut Vec<u8>) {

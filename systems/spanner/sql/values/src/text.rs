@@ -129,6 +129,7 @@ impl Type {
                 let element = self.element().unwrap_or(Type::Text);
                 let texts = elements.iter().map(|value| match value {
                     Value::Null => "NULL".into(),
+                    Value::Array(_) => self.output(value, environment),
                     _ => quote_element(element.output(value, environment)),
                 });
                 let texts: Vec<String> = texts.collect();

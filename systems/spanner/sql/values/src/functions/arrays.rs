@@ -29,6 +29,9 @@ pub(super) fn add(all: &mut Registry) {
         "int2vector int4 int4: _int2, oidvector int4 int4: _oid",
         Body::Missing,
     );
+    all.add("array/matrix", "_anyelement: _anyelement", |a, _| {
+        check_matrix(a[0].elements()).map(|()| a[0].clone())
+    });
     all.add("cardinality", "_anyelement: int4", |a, _| Ok(a[0].elements().len().into()));
     all.add("array_length array_upper", "_anyelement int4: int4", |a, _| Ok(length(a).into()));
     all.add("array_upper", "int2vector int4: int4", |a, _| Ok(length(a).map(|it| it - 1).into()));
@@ -248,4 +251,18 @@ fn series(
         last.as_ref().ok().map(&next)
     });
     Ok(Box::new(all.take_while(move |it| it.as_ref().map_or(true, &is_within))))
+}
+
+/// Fails unless some arrays can be the rows of an array of two dimensions.
+fn check_matrix(rows: &[Value]) -> Result<()> {
+    for row in rows {
+        if row.is_null() {
+            fail!(NULL_NOT_ALLOWED, "cannot accumulate null arrays");
+        } else if row.elements().len() != rows[0].elements().len() {
+            fail!(ARRAY_SUBSCRIPT, "cannot accumulate arrays of different dimensionality");
+        } else if row.elements().is_empty() {
+            fail!(ARRAY_SUBSCRIPT, "cannot accumulate empty arrays");
+        }
+    }
+    Ok(())
 }

@@ -12,7 +12,7 @@ const OVERLOADS: &[(&str, &str)] = &[
     ("~~ !~~", "bytea bytea: bool"),
     ("+ -", "_aclitem aclitem: _aclitem"),
     ("@>", "_aclitem aclitem: bool"),
-    ("@@", "text text: bool"),
+    ("@@ %", "text text: bool"),
     ("bit", "bit int4 bool: bit"),
     ("age", "xid: int4"),
     ("array_agg", "_anyelement: _anyelement"),

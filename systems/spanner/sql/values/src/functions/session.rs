@@ -16,6 +16,7 @@ const SESSION: &[(&str, &str)] = &[
     ("set_config", "text text bool: text volatile nullable"),
     ("version", ": text"),
     ("pg_backend_pid", ": int4"),
+    ("pg_export_snapshot", ": text volatile"),
     ("txid_current", ": int8"),
     ("pg_current_xact_id", ": xid8"),
     (
@@ -66,6 +67,7 @@ fn add_aggregates(all: &mut Registry) {
         ("bit_xor", integers, BitXor),
         ("regr_count", "float8 float8: int8", Pairs(Regression::Count)),
         ("array_agg", "any: _anyelement", Collect),
+        ("array_agg/arrays", "_anyelement: _anyelement", Collect),
         ("mode", "any: any", Mode),
         ("percentile_disc", "any float8: any, any _float8: _anyelement", Percentile(false)),
         ("percentile_cont", "float8 float8: float8, float8 _float8: _float8", Percentile(true)),
