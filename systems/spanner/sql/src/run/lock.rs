@@ -147,7 +147,7 @@ impl Context {
         Ok(())
     }
 
-    /// Keeps LOCK TABLE from a table whose definition changes, in the modes that exclude the change.
+    /// Keeps LOCK TABLE from a table that is being changed, in the modes that exclude the change.
     /// A change that lets readers go on counts as SHARE, and any other as ACCESS EXCLUSIVE.
     pub async fn exclude_table_locks(&mut self, table: u32, admits_readers: bool) -> Result<()> {
         let catalog = self.transaction.committed_catalog();
