@@ -22,6 +22,7 @@ mod grouping;
 mod json_records;
 mod literals;
 mod locks;
+mod matrices;
 mod merge;
 mod planning;
 mod query;
@@ -44,9 +45,11 @@ use std::sync::Arc;
 pub use change::{Action, Change, Conflict, Merge};
 pub use common_changes::CommonChange;
 pub use conditions::{condition_columns, condition_reads};
+pub use declared::DeclaredParameters;
 pub use derivation::without_collate;
 pub use family::{Family, Member};
 pub use literals::{Literals, check_stored_constant, neutral_environment};
+pub use matrices::MatrixCalls;
 pub use renaming::{with_column_names, with_renamed_column, without_old_name};
 pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
@@ -158,6 +161,8 @@ pub struct Binder<'a> {
     pub environment: &'a Environment,
     /// The types of the parameters, as far as they are known.
     pub parameters: Vec<Type>,
+    /// The parameters of a statement whose types are domains or the rows of relations.
+    pub declared_parameters: DeclaredParameters,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
     pub changes: common_changes::CommonChanges,
@@ -176,6 +181,7 @@ pub struct Binder<'a> {
     pub has_system_table: bool,
     /// Whether casts and arrays of constants stay as written, for a text that clients will see.
     pub is_verbatim: bool,
+    pub matrix_calls: MatrixCalls,
     /// Whether COLLATE stays in expressions, because they are to be printed.
     pub keeps_collate: bool,
     /// The collation of the current node's inputs so far.
@@ -220,6 +226,7 @@ impl<'a> Binder<'a> {
             has_user_types: false,
             environment,
             parameters: Vec::new(),
+            declared_parameters: DeclaredParameters::new(),
             subqueries: Vec::new(),
             slots: 0,
             changes: Default::default(),
@@ -233,6 +240,7 @@ impl<'a> Binder<'a> {
             spelling: None,
             has_system_table: false,
             is_verbatim: false,
+            matrix_calls: MatrixCalls::default(),
             keeps_collate: false,
             derivation: Derivation::None,
             last_record: Vec::new(),
@@ -270,20 +278,28 @@ impl<'a> Binder<'a> {
 
     /// Binds an expression of a table's definition, over a row of that table.
     pub fn over_table(&mut self, table: &Table, expr: &ast::Expr) -> Result<Typed> {
+        self.derived_over_table(table, expr).map(|(typed, _)| typed)
+    }
+
+    fn derived_over_table(
+        &mut self,
+        table: &Table,
+        expr: &ast::Expr,
+    ) -> Result<(Typed, Derivation)> {
         let is_nested = std::mem::replace(&mut self.is_over_table, true);
-        let typed = self.within(|binder| {
+        let bound = self.within(|binder| {
             binder
                 .add_table(table, &ast::Alias { name: table.name.clone(), columns: Vec::new() })?;
-            binder.expr(expr)
+            binder.apart(|it| it.expr(expr))
         });
         self.is_over_table = is_nested;
-        let typed = typed?;
+        let (typed, derivation) = bound?;
         if !self.subqueries.is_empty()
             && typed.expr.contains(&mut |it| matches!(it, Expr::Subquery(..)))
         {
             fail!(UNSUPPORTED, "cannot use subquery in the definition of a table");
         }
-        Ok(typed)
+        Ok((typed, derivation))
     }
 
     /// Binds the stored text of such an expression.

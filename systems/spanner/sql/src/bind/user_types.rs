@@ -8,7 +8,12 @@ use super::{Binder, Typed};
 use crate::catalog::{Declared, Kind};
 
 /// The functions of each extension, and whether they work.
-const EXTENSION_FUNCTIONS: [(&str, &str, bool); 4] = [
+const EXTENSION_FUNCTIONS: [(&str, &str, bool); 5] = [
+    (
+        "pg_trgm",
+        "set_limit show_limit show_trgm similarity strict_word_similarity word_similarity",
+        false,
+    ),
     (
         "uuid-ossp",
         "uuid_generate_v3 uuid_generate_v4 uuid_generate_v5 uuid_nil uuid_ns_dns uuid_ns_oid \
@@ -79,6 +84,9 @@ impl Binder<'_> {
                     // It stays NULL where an outer join has found no row.
                     return Ok(typed);
                 } else if typed.ty == ty || typed.ty == Type::Unknown {
+                    if let (Expr::Parameter(place), Type::Unknown) = (&typed.expr, typed.ty) {
+                        self.declared_parameters.extend(row_type.map(|oid| (*place, oid)));
+                    }
                     return Ok(Typed::new(self.convert(typed, ty)?, ty).declared_as(row_type));
                 } else if !matches!(typed.expr, Expr::Record(..)) {
                     return Err(Error::unsupported("this cast to the type of a table"));

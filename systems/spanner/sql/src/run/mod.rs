@@ -10,6 +10,7 @@ mod common_changes;
 mod conflict;
 mod deferred;
 mod explain;
+mod exported_snapshot;
 mod foreign;
 mod frames;
 mod group;
@@ -23,6 +24,7 @@ mod merge;
 mod names;
 mod operator;
 mod partitions;
+mod queue;
 mod record_keys;
 mod rows;
 mod scan;
@@ -58,8 +60,9 @@ use spanner_values::{
 pub use self::suspension::Suspensions;
 use crate::Task;
 use crate::catalog::{Catalog, Namespace};
+use crate::define::OldNodes;
 use crate::plan::Subquery;
-use crate::routine::{Routines, TriggerQueue};
+use crate::routine::{Routines, StatementTriggers};
 use crate::settings::{Settings, is_identity};
 use crate::store::{Budget, Command, Transaction, is_true_of};
 use crate::system::SessionRows;
@@ -92,8 +95,8 @@ pub struct Context {
     pub may_restart: bool,
     /// Whether the statement has failed only in order to do so.
     pub must_restart: bool,
-    /// Whether the running definition leaves out the collations that a node might misread.
-    pub ignores_collations: bool,
+    /// The nodes that the running definition must respect.
+    pub old_nodes: OldNodes,
     pub deferred: Deferred,
     pub advisory: Advisory,
     pub channels: channels::Channels,
@@ -118,7 +121,7 @@ pub struct Frame {
     /// The state of the transaction's writes that its scans see, unless that is the latest.
     pub view: Option<Command>,
     pub suspension: Option<suspension::Suspension>,
-    pub triggers: TriggerQueue,
+    pub triggers: StatementTriggers,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
     pub session: SessionRows,
@@ -146,7 +149,7 @@ impl Frame {
             calls_volatile_routine: false,
             view: None,
             suspension: None,
-            triggers: TriggerQueue::default(),
+            triggers: StatementTriggers::default(),
             listed: None,
             session: SessionRows::default(),
             has_missed_row: false,
@@ -189,7 +192,7 @@ impl Context {
             is_single: false,
             may_restart: false,
             must_restart: false,
-            ignores_collations: false,
+            old_nodes: OldNodes::None,
             deferred: Deferred::default(),
             advisory: Advisory::default(),
             sequences: Sequences::default(),
@@ -421,6 +424,7 @@ impl Context {
             ("txid_current" | "pg_current_xact_id", _) => {
                 Box::pin(self.transaction_id()).await?.into()
             }
+            ("pg_export_snapshot", _) => self.export_snapshot()?,
             ("clock_timestamp", _) => self.clock().into(),
             ("statement_timestamp", _) => self.statement_start.into(),
             ("pg_sleep", [seconds]) => {

@@ -73,6 +73,7 @@ const OBEYED: &[Definition] = &[
     ("array_nulls", "on", Kind::Only),
     ("backslash_quote", "safe_encoding", Kind::Only),
     ("bytea_output", "hex", Kind::Style),
+    ("check_function_bodies", "on", Kind::Bool),
     ("client_min_messages", "notice", Kind::Word(SEVERITIES)),
     ("default_table_access_method", "heap", Kind::Only),
     ("default_tablespace", "", Kind::Only),
@@ -106,7 +107,6 @@ const OBEYED: &[Definition] = &[
 /// The settings that can change no result here. They tune PostgreSQL's planner and its memory,
 /// concern features that are refused, or allow less than a session always gets.
 const WITHOUT_EFFECT: &[Definition] = &[
-    ("check_function_bodies", "on", Kind::Bool),
     ("constraint_exclusion", "partition", Kind::Word(&["partition", "on", "off"])),
     ("cpu_index_tuple_cost", "0.005", Kind::Real),
     ("cpu_operator_cost", "0.0025", Kind::Real),
@@ -163,6 +163,7 @@ const WITHOUT_EFFECT: &[Definition] = &[
     ("synchronous_commit", "on", Kind::Word(COMMIT_LEVELS)),
     ("temp_buffers", "8MB", Kind::Integer(Unit::Page, 100, i32::MAX / 2)),
     ("transaction_deferrable", "off", Kind::Bool),
+    ("vacuum_cost_delay", "0", Kind::Integer(Unit::Millisecond, 0, 100)),
     ("work_mem", "4MB", Kind::Integer(Unit::Kilobyte, 64, i32::MAX)),
     ("xmlbinary", "base64", Kind::Word(&["base64", "hex"])),
     ("xmloption", "content", Kind::Word(&["content", "document"])),

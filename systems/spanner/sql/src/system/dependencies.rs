@@ -9,11 +9,12 @@ use spanner_values::Row;
 use super::constraints::{self, Holder, Rule};
 use super::layout::class;
 use super::objects::class_of;
+use super::types::operator_class;
 use super::{Names, classes, triggers};
 use crate::bind::{Binder, StoredText, neutral_environment};
 use crate::catalog::{
-    CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, Table, View,
-    row_type_oid,
+    CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, TRIGRAM_CLASSES,
+    TRIGRAMS, Table, View, row_type_oid,
 };
 use crate::routine::analyze_body;
 
@@ -64,6 +65,7 @@ pub fn rows(names: &Names) -> Vec<Row> {
             Kind::Domain(domain) => {
                 let own = (class::TYPE, object.oid, 0);
                 all.add(own, schema, NORMAL);
+                all.add((class::TYPE, object.oid + 1, 0), own, INTERNAL);
                 all.add_type(own, &domain.base);
                 all.add_names(own, domain.base.default.as_deref().unwrap_or_default());
                 let table = domain.as_table();
@@ -76,6 +78,11 @@ pub fn rows(names: &Names) -> Vec<Row> {
                 all.add(own, schema, NORMAL);
                 if object.name == CITEXT {
                     all.add((class::TYPE, spanner_values::Type::Citext.oid(), 0), own, MEMBER);
+                } else if object.name == TRIGRAMS {
+                    for (method, name) in TRIGRAM_CLASSES {
+                        let oid = operator_class(method, spanner_values::Type::Text, Some(name));
+                        all.add((class::OPERATOR_CLASS, oid, 0), own, MEMBER);
+                    }
                 }
             }
             _ => {}
@@ -174,6 +181,12 @@ impl Dependencies<'_> {
             }
             match constraint.rule {
                 Rule::Key(_) => {}
+                Rule::Trigger(trigger) => {
+                    self.add(own, (class::TRIGGER, trigger.oid, 0), INTERNAL);
+                    if let Some(table) = constraint.table() {
+                        self.add(own, whole(table.oid), AUTOMATIC);
+                    }
+                }
                 Rule::Check(check) => {
                     self.add_names(own, &check.text);
                     if let Holder::Table(table) = constraint.holder {

@@ -16,6 +16,7 @@ pub mod class {
     pub const DEFAULT: u32 = 2604;
     pub const CONSTRAINT: u32 = 2606;
     pub const SCHEMA: u32 = 2615;
+    pub const OPERATOR_CLASS: u32 = 2616;
     pub const RULE: u32 = 2618;
     pub const TRIGGER: u32 = 2620;
     pub const EXTENSION: u32 = 3079;
@@ -52,6 +53,11 @@ pub fn with_oid(oid: u32) -> Option<&'static SystemTable> {
     TABLES.iter().find(|table| table.oid == oid)
 }
 
+/// Returns the table whose rows, or arrays of them, have a type.
+pub fn with_row_type(oid: u32) -> Option<&'static SystemTable> {
+    TABLES.iter().find(|table| crate::catalog::row_type_oid(table.oid) == oid & !1)
+}
+
 impl PartialEq for SystemTable {
     fn eq(&self, other: &SystemTable) -> bool {
         self.oid == other.oid
@@ -59,6 +65,19 @@ impl PartialEq for SystemTable {
 }
 
 impl SystemTable {
+    /// Returns its name, with the schema if no search path has that.
+    pub fn visible_name(&self) -> String {
+        if self.properties.schema == PG_CATALOG {
+            return self.name.into();
+        }
+        format!("information_schema.{}", self.name)
+    }
+
+    /// Returns whether only a superuser may read it, because it has the verifiers of passwords.
+    pub fn is_secret(&self) -> bool {
+        self.oid == class::ROLE
+    }
+
     /// Adds the constant columns to the rows of its source, and then `tableoid`.
     pub(super) fn complete(&self, rows: Vec<Row>) -> Vec<Row> {
         let varying = self.constants.iter().filter(|it| it.is_none()).count();

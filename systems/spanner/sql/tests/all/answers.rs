@@ -14,7 +14,9 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../transcript.txt"),
     include_str!("../edges.txt"),
     include_str!("../documents.txt"),
+    include_str!("../discard.txt"),
     include_str!("../functions.txt"),
+    include_str!("../keys.txt"),
     include_str!("../check_options.txt"),
     include_str!("../corners.txt"),
     include_str!("../rejections.txt"),
@@ -31,8 +33,12 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../values/json_paths.txt"),
     include_str!("../values/json_records.txt"),
     include_str!("../values/libraries.txt"),
+    include_str!("../values/matrices.txt"),
+    include_str!("../values/overloads.txt"),
+    include_str!("../values/polymorphic.txt"),
     include_str!("../values/ranges.txt"),
     include_str!("../values/records.txt"),
+    include_str!("../values/tools.txt"),
 ];
 
 fn statements() -> impl Iterator<Item = &'static str> {
@@ -78,11 +84,19 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select to_json(c) from (values (1)) v left join c on false",
         "alter table t add check (to_json(t) is not null)",
         "select (array[1])[1][1]",
+        "select cardinality(array_agg(array[b])) from t",
+        "select * from (select array_agg(array[b]) from t) s",
+        "select array_agg(array[b]) x from t order by x",
+        "select array_agg(array[b]) from t union select array[1]",
+        "create view v as select array_agg(array[b]) from t",
         "select (array[7, 8]::oidvector)[1]",
         "select date 'J2451187'",
         "set time zone 'UTC+0200'",
         "select timestamp '2024-07-01 12:00' at time zone '+0530'",
         "select timestamptz 'Mon Jul 01 2024 12:00:00 GMT+0200'",
+        "create extension pg_trgm; select similarity('a', 'b')",
+        "select 'a'::text % 'b'",
+        "select pg_export_snapshot()",
         "select ctid from t",
         "select relfilenode from pg_class",
         "select idx_scan from pg_stat_user_indexes",
@@ -132,7 +146,9 @@ fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
     let mut session = node(&map);
     for (text, answer) in [
         ("create table t (a text collate \"default\", n name)", "CREATE TABLE"),
-        ("create index on t (a collate \"C\")", "CREATE INDEX"),
+        ("create index on t (a collate \"C\")", "WARNING:  01000\nCREATE INDEX"),
+        ("create table f () with (fillfactor = 70)", "WARNING:  01000\nCREATE TABLE"),
+        ("select count(reloptions) from pg_class", "0"),
         ("create view v as select a collate \"C\", n::text from t", "CREATE VIEW"),
         ("create index on t (lower(a collate \"C\"))", "WARNING:  01000\nCREATE INDEX"),
         (
@@ -161,6 +177,21 @@ fn a_cluster_that_has_collations_keeps_obeying_them_during_an_upgrade() {
     assert_eq!(run(&mut session, "alter table t add b text collate \"C\""), "ALTER TABLE");
     run(&mut session, "insert into t values ('É', 'É')");
     assert_eq!(run(&mut session, "select lower(a), lower(b) from t"), "É|É");
+}
+
+#[test]
+fn a_composite_type_shows_that_the_old_nodes_obey_collations() {
+    let map = Arc::<TestMap>::default();
+    map.lacks_downgrade.store(true, SeqCst);
+    let mut session = node(&map);
+    for (text, answer) in [
+        ("create type pair as (a int)", "WARNING:  01000\nCREATE TYPE"),
+        ("create type other as (a int)", "CREATE TYPE"),
+        ("create table t as select 'É' collate \"C\" a", "SELECT 1"),
+        ("select lower(a) from t", "É"),
+    ] {
+        assert_eq!(run(&mut session, text), answer, "{text}");
+    }
 }
 
 /// Returns a chain of queries in WITH, each of which joins the one before it with some tables.
