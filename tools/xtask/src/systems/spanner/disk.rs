@@ -17,10 +17,10 @@ const MEMORY_MIB: u64 = 256;
 const USUAL_DATA_MIB: u64 = 3072;
 
 /// The bytes that an account counts in the size of a node's replicas.
-const ACCOUNT_BYTES: u64 = 130;
+const ACCOUNT_BYTES: u64 = 304;
 
 /// The accounts in one transaction of the load.
-const BATCH_ROWS: u64 = 25_000;
+const BATCH_ROWS: u64 = 20_000;
 
 /// Memory, restarts and rates with data on disk.
 pub const DISK: Benchmark = Benchmark {
@@ -94,6 +94,7 @@ fn create_tables(round: &Round, port: u16) -> Result<u64> {
     let bytes = round.size.mib.unwrap_or(USUAL_DATA_MIB) << 20;
     let scale = bytes.div_ceil(ACCOUNT_BYTES * ROWS_PER_SCALE);
     pgbench(port, "--initialize --quiet --init-steps=dtp")?.read()?;
+    query(port, "ALTER TABLE pgbench_accounts DROP filler, ADD filler text")?;
     let branches = format!("SELECT n, 0 FROM generate_series(1, {scale}) n");
     query(port, &format!("INSERT INTO pgbench_branches {branches}"))?;
     let tellers = format!("SELECT n, (n - 1) / 10 + 1, 0 FROM generate_series(1, 10 * {scale}) n");
@@ -101,15 +102,14 @@ fn create_tables(round: &Round, port: u16) -> Result<u64> {
     Ok(scale * ROWS_PER_SCALE)
 }
 
-/// Adds accounts, and returns the seconds that this takes. pgbench's own would be mostly blanks,
-/// which no real data compresses like.
+/// Adds accounts with 256 bytes of text, and returns the seconds that this takes.
 fn load(port: u16, accounts: std::ops::Range<u64>) -> Result<f64> {
     let began = Instant::now();
     for first in accounts.clone().step_by(BATCH_ROWS as usize) {
         let last = accounts.end.min(first + BATCH_ROWS);
         let insert = format!(
             "INSERT INTO pgbench_accounts SELECT n, (n - 1) / {ROWS_PER_SCALE} + 1, 0, \
-             md5(n::text) FROM generate_series({first} + 1, {last}) n"
+             repeat(md5(n::text), 8) FROM generate_series({first} + 1, {last}) n"
         );
         query(port, &insert)?;
     }
