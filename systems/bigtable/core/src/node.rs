@@ -295,7 +295,11 @@ impl Served for Node {
                 server.map_or(0, |it| it.tablets.len() as u64),
             ),
             ("memtable_bytes", "The bytes of its memtables.", server.map_or(0, |it| it.used_bytes)),
-            ("cache_bytes", "The bytes in its block cache.", server.map_or(0, |it| it.cache.bytes)),
+            (
+                "cache_bytes",
+                "The bytes in its block cache.",
+                server.map_or(0, |it| it.cache.bytes()),
+            ),
             ("rows_read", "The rows that it has returned.", counters.rows_read),
             ("rows_written", "The rows that it has changed.", counters.rows_written),
             ("written_bytes", "The bytes of those changes.", counters.written_bytes),

@@ -7,8 +7,9 @@ use core::cmp::Reverse;
 
 use bigtable_rows::{Aggregator, Change, FamilyId, Schema, Sketch, StoredCell};
 use bytes::Bytes;
+use lsm::table::{Decoder, put_bytes, put_number};
 
-use super::{Cursor, Damaged, put_bytes, put_number};
+use super::Damaged;
 
 const AGGREGATORS: [Aggregator; 3] = [Aggregator::Sum, Aggregator::Min, Aggregator::Max];
 
@@ -94,9 +95,9 @@ impl<'a> Folded<'a> {
         let (mut folded, mut edits) = (Folded::default(), Vec::new());
         let mut verdict: Option<(Column<'a>, bool)> = None;
         for source in strings {
-            let mut cursor = Cursor(source);
-            while !cursor.0.is_empty() {
-                let edit = Edit::take(&mut cursor)?;
+            let mut decoder = Decoder(source);
+            while !decoder.0.is_empty() {
+                let edit = Edit::take(&mut decoder).ok_or(Damaged)?;
                 if let Edit::Write(column, ..) | Edit::DeleteColumn(column, ..) = edit {
                     let known = verdict.filter(|(last, _)| *last == column);
                     verdict = known.or_else(|| Some((column, is_wanted(column.0, column.1))));
@@ -267,25 +268,25 @@ impl<'a> Edit<'a> {
         }
     }
 
-    fn take(cursor: &mut Cursor<'a>) -> Result<Edit<'a>, Damaged> {
-        let tag = cursor.number()?;
+    fn take(decoder: &mut Decoder<'a>) -> Option<Edit<'a>> {
+        let tag = decoder.number()?;
         if tag == 0 {
-            return Ok(Edit::DeleteRow);
+            return Some(Edit::DeleteRow);
         }
-        let family = FamilyId::try_from(cursor.number()?).map_err(|_| Damaged)?;
+        let family = FamilyId::try_from(decoder.number()?).ok()?;
         if tag == 1 {
-            return Ok(Edit::DeleteFamily(family));
+            return Some(Edit::DeleteFamily(family));
         }
-        let (column, timestamp) = ((family, cursor.bytes()?), cursor.number()? as i64);
-        Ok(match tag {
-            2 => Edit::DeleteColumn(column, timestamp, cursor.number()? as i64),
-            3 => Edit::Write(column, timestamp, Value::Plain(cursor.bytes()?)),
+        let (column, timestamp) = ((family, decoder.bytes()?), decoder.number()? as i64);
+        Some(match tag {
+            2 => Edit::DeleteColumn(column, timestamp, decoder.number()? as i64),
+            3 => Edit::Write(column, timestamp, Value::Plain(decoder.bytes()?)),
             4..7 => {
-                let value = Value::Input(AGGREGATORS[tag as usize - 4], cursor.number()? as i64);
+                let value = Value::Input(AGGREGATORS[tag as usize - 4], decoder.number()? as i64);
                 Edit::Write(column, timestamp, value)
             }
-            7 => Edit::Write(column, timestamp, Value::Sketch(cursor.bytes()?)),
-            _ => return Err(Damaged),
+            7 => Edit::Write(column, timestamp, Value::Sketch(decoder.bytes()?)),
+            _ => return None,
         })
     }
 }

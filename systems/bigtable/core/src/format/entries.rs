@@ -7,8 +7,9 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use lsm::table::{Decoder, put_bytes, put_number};
 
-use super::{Cursor, Damaged, put_bytes, put_number, unseal};
+use super::{Damaged, unseal};
 
 /// A change to one table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,18 +47,18 @@ pub fn join(records: Vec<Bytes>, from: u64) -> Result<Vec<u8>, Damaged> {
 
 /// Visits the items of the whole entries of a stream, each with its entry's place in the stream.
 pub fn visit<'a>(stream: &'a [u8], mut visit: impl FnMut(u64, Item<'a>)) {
-    let (mut cursor, mut items) = (Cursor(stream), Vec::new());
+    let (mut decoder, mut items) = (Decoder(stream), Vec::new());
     let mut place = 0;
-    while take(&mut cursor, &mut items).is_ok() {
+    while take(&mut decoder, &mut items).is_some() {
         items.drain(..).for_each(|item| visit(place, item));
-        place = (stream.len() - cursor.0.len()) as u64;
+        place = (stream.len() - decoder.0.len()) as u64;
     }
 }
 
-fn take<'a>(cursor: &mut Cursor<'a>, items: &mut Vec<Item<'a>>) -> Result<(), Damaged> {
-    for _ in 0..cursor.number()? {
-        let (tag, first, second) = (cursor.number()?, cursor.bytes()?, cursor.bytes()?);
+fn take<'a>(decoder: &mut Decoder<'a>, items: &mut Vec<Item<'a>>) -> Option<()> {
+    for _ in 0..decoder.number()? {
+        let (tag, first, second) = (decoder.number()?, decoder.bytes()?, decoder.bytes()?);
         items.push(if tag & 1 == 0 { Item::Row } else { Item::Drop }(tag >> 1, first, second));
     }
-    Ok(())
+    Some(())
 }

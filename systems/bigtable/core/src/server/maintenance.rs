@@ -77,7 +77,7 @@ impl Server {
         let compaction = self.tablets.get_mut(id).and_then(|tablet| tablet.compaction(number));
         if let Some((file, blocks)) = compaction.and_then(|it| it.merged(merger, cx)) {
             for (offset, block) in blocks {
-                self.cache.insert((file, offset), block, cx.settings.cache_bytes);
+                self.cache.insert((file, offset), block.0, cx.settings.cache_bytes);
             }
         }
         self.maintain(cx);

@@ -1,6 +1,5 @@
 //! The tablet server of one session. A node that loses its lock drops it and starts another.
 
-mod cache;
 mod loading;
 mod maintenance;
 mod operations;
@@ -14,24 +13,28 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::mem;
 
+use lsm::table::Cache;
 use model::{Moment, NodeId};
 
 use crate::context::{Context, RETRY_TICKS};
-use crate::descriptor::{Folder, Session, Table, TableId, TabletId};
+use crate::descriptor::{FileId, Folder, Session, Table, TableId, TabletId};
 use crate::interface::Reply;
 use crate::locks::server_key;
 use crate::log::{Log, Replay};
 use crate::message::{Heartbeat, Message, Order, Ticket};
-use cache::{BlockId, Cache};
 use requests::Pending;
 use tablet::{State, Tablet};
+
+/// A file, and the offset of a block in it.
+type BlockId = (FileId, u64);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Server {
     pub session: Session,
     pub log: Log,
     pub tablets: BTreeMap<TabletId, Tablet>,
-    pub cache: Cache,
+    /// The block cache (§6).
+    pub cache: Cache<FileId>,
     pub is_draining: bool,
     pub tables: BTreeMap<TableId, Table>,
     schemas_version: u64,

@@ -11,8 +11,9 @@ use core::slice;
 
 use bigtable_rows::{ByteRange, Error, Matcher, Row, Schema};
 use bytes::Bytes;
+use lsm::table::Cache;
 
-use super::cache::{BlockId, Cache};
+use super::BlockId;
 use super::tablet::Tablet;
 use crate::descriptor::{File, FileId};
 use crate::format::Damaged;
@@ -43,7 +44,7 @@ impl From<Damaged> for Stop {
 
 /// One attempt's access to blocks.
 pub struct Reader<'a> {
-    pub cache: &'a mut Cache,
+    pub cache: &'a Cache<FileId>,
     /// The blocks that earlier attempts have waited for. The cache may have evicted them.
     pub pinned: &'a [(BlockId, Block)],
     pub counters: &'a mut Counters,
@@ -224,7 +225,9 @@ impl Reader<'_> {
         if let Some((_, block)) = self.pinned.iter().find(|(pinned, _)| *pinned == id) {
             return Some(block.clone());
         }
-        self.cache.get(id).inspect(|_| self.counters.cache_hits += 1)
+        let block = self.cache.get(id)?;
+        self.counters.cache_hits += 1;
+        Some(Block(block.clone()))
     }
 
     fn index(&mut self, file: &File) -> Result<Block, Stop> {

@@ -9,10 +9,9 @@ use bigtable_rows::{Code, Error, Request};
 use bytes::Bytes;
 use model::{Moment, NodeId};
 
-use super::Server;
-use super::cache::BlockId;
 use super::operations::Attempt;
 use super::reader::Stop;
+use super::{BlockId, Server};
 use crate::context::{Context, Outcome, Purpose, explain};
 use crate::descriptor::{FileId, Folder, TableId};
 use crate::format::Damaged;
@@ -78,7 +77,7 @@ impl Server {
                         pending.pinned.push((id, block.clone()));
                         ready.push(pending);
                     }
-                    self.cache.insert(id, block, cx.settings.cache_bytes);
+                    self.cache.insert(id, block.0, cx.settings.cache_bytes);
                 }
                 Ok(Err(Damaged)) => {
                     let text = format!("The SSTable {} cannot be read: {Damaged}.", path());

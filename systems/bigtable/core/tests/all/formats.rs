@@ -90,6 +90,21 @@ fn the_kept_database_of_each_version_is_served() {
     }
 }
 
+#[test]
+fn the_rows_of_a_kept_sstable_are_written_as_the_same_bytes() {
+    let (.., files): Sample =
+        postcard::from_bytes(include_bytes!("../samples/v2.database")).unwrap();
+    let tables = Vec::from_iter(files.iter().filter(|(path, _)| path.contains("sstables/")));
+    assert!(tables.len() > 1);
+    for (path, pieces) in tables {
+        let mut builder = sstable::Builder::default();
+        for (key, edits) in sstable::rows_of(&pieces[0].0).unwrap() {
+            builder.add(&key, &edits, tiny().block_bytes);
+        }
+        assert_eq!(builder.finish().unwrap().bytes, pieces[0].0, "{path}");
+    }
+}
+
 fn table(rows: u32) -> sstable::Built {
     let mut builder = sstable::Builder::default();
     (0..rows).for_each(|row| builder.add(&(2 * row).to_be_bytes(), &[row as u8; 50], 200));
