@@ -70,6 +70,7 @@ impl Compaction {
             schema,
             micros: cx.micros,
             keeps_deletions,
+            cuts_rows: !cx.view.has_older_server,
             block_bytes: cx.settings.block_bytes,
             file_bytes: cx.settings.file_bytes.max(1),
             large_row_bytes: cx.settings.row_bytes.div_ceil(LARGE_ROWS).max(1),

@@ -55,6 +55,8 @@ pub struct Effects {
     pub jobs: BTreeMap<JobId, (Moment, Purpose)>,
     pub work: VecDeque<Work>,
     pub counters: Counters,
+    /// The parts of wide rows that reads have sought in SSTables. Heartbeats do not carry it.
+    pub seeks: u64,
     /// The last compactions, the latest first.
     pub compactions: VecDeque<Compacted>,
     /// The time before which each warning is not repeated.

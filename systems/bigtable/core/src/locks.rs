@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::context::{Context, Outcome, Purpose, RETRY_TICKS};
 use crate::descriptor::Session;
+use crate::format::VERSION;
 use crate::job::{Done, Fault, Job, Key, LeaseId};
 use crate::overview::Member;
 use crate::settings::Description;
@@ -32,9 +33,12 @@ pub struct View {
     pub servers: BTreeMap<Session, Holder>,
     /// The master's session, and the revision of its lock.
     pub master: Option<(Session, u64)>,
+    /// Whether some server cannot read the newest version of SSTables.
+    pub has_older_server: bool,
 }
 
-/// The value of a server's lock.
+/// The value of a server's lock. One byte follows it: the newest version of files that the server
+/// reads. A server of version 2 neither writes nor notices that byte.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Holder {
     pub node: NodeId,
@@ -95,7 +99,8 @@ impl View {
         for key in keys {
             if key.name == MASTER {
                 view.master = Some((postcard::from_bytes(&key.value).unwrap_or(0), key.revision));
-            } else if let Ok(holder) = postcard::from_bytes(&key.value) {
+            } else if let Ok((holder, rest)) = postcard::take_from_bytes(&key.value) {
+                view.has_older_server |= rest.first().is_none_or(|version| *version < VERSION);
                 view.servers.insert(key.revision, holder);
             }
         }
@@ -158,7 +163,7 @@ impl Locks {
             }
             (Some(lease), None) if cx.view.session_of(cx.me).is_none() => {
                 let description = self.description.clone();
-                (server_key(cx.me), encode(&Holder { node: cx.me, lease, description }))
+                (server_key(cx.me), encode(&(Holder { node: cx.me, lease, description }, VERSION)))
             }
             (_, Some(session)) if cx.view.master.is_none() => (MASTER.into(), encode(&session)),
             _ => return,

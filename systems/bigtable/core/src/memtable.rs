@@ -1,6 +1,10 @@
 //! The recent writes of a tablet, sorted in memory (§5.3).
+//!
+//! A wide row is a small log-structured tree of its own. Its latest edits are whole strings, and the
+//! earlier ones are in layers of parts, each more than twice as large as the next.
 
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -9,6 +13,7 @@ use bytes::Bytes;
 
 use crate::descriptor::clip_ranges;
 use crate::format::edits::Folded;
+use crate::format::parts::{EDIT_BYTES, Parts};
 
 /// The memory of a write beside its bytes: a slot in the tree, and three allocations.
 const WRITE_COST: u64 = 200;
@@ -29,10 +34,14 @@ pub struct Memtable {
     pub bytes: u64,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Entry {
-    /// The strings of edits, the oldest first.
+    /// The earlier edits of a wide row, the oldest layer first, each with the number of its edits.
+    pub layers: Vec<(Arc<Parts>, usize)>,
+    /// The strings of edits after those, the oldest first.
     pub strings: Vec<Bytes>,
+    /// The edits in the strings that [`Entry::tidy`] has counted.
+    edits: usize,
     /// The bytes of all strings but the first.
     tail_bytes: usize,
     /// The end in the log of the last write. A response that shows the row waits for that.
@@ -49,7 +58,7 @@ impl Memtable {
         self.bytes += (key.len() + edits.len()) as u64 + WRITE_COST;
         // The key is copied, so that it does not keep its whole request in memory.
         let entry = self.rows.entry(Bytes::copy_from_slice(key));
-        let entry = entry.or_insert(Entry { strings: Vec::new(), tail_bytes: 0, logged_at });
+        let entry = entry.or_default();
         match entry.strings.is_empty() {
             true => entry.strings.reserve_exact(1),
             false => entry.tail_bytes += edits.len(),
@@ -74,7 +83,7 @@ impl Memtable {
         let after = ByteRange { start: key.clone(), end: None };
         let (rows, dropped) = (self.rows.split_off(key), clip_ranges(&self.dropped, &after));
         let size = |(key, entry): (&Bytes, &Entry)| {
-            (key.len() + entry.strings[0].len() + entry.tail_bytes) as u64 + WRITE_COST
+            (key.len() + entry.all_strings().map(Bytes::len).sum::<usize>()) as u64 + WRITE_COST
         };
         let mut second = Memtable { bytes: rows.iter().map(size).sum(), rows, dropped, ..*self };
         self.dropped = clip_ranges(&self.dropped, &ByteRange::new(Bytes::new(), key.clone()));
@@ -87,16 +96,47 @@ impl Memtable {
 }
 
 impl Entry {
-    /// Folds the strings when the later ones have grown to half of the first. A write then costs
-    /// constant time on average, and a counter does not slow down as it is incremented.
-    pub fn tidy(&mut self, schema: &Schema, now: i64) {
-        if self.strings.len() < MIN_FOLDED || 2 * self.tail_bytes < self.strings[0].len() {
+    /// Returns the strings of its layers and then the others, the oldest first.
+    pub fn all_strings(&self) -> impl DoubleEndedIterator<Item = &Bytes> {
+        self.layers.iter().flat_map(|(parts, _)| parts.strings()).chain(&self.strings)
+    }
+
+    /// Counts the edits of a write, and folds the strings if that is due.
+    ///
+    /// It is due when the later strings have grown to half of the first, so a counter does not slow
+    /// down as it is incremented. It is also due when they have as many edits as a part can, so a
+    /// read decodes few edits that it does not need. A write costs logarithmic time on average.
+    pub fn tidy(&mut self, edits: usize, (schema, now): (&Schema, i64), part_bytes: u64) {
+        self.edits += edits;
+        let part_edits = (part_bytes as usize / EDIT_BYTES).max(2);
+        let has_grown =
+            self.strings.len() >= MIN_FOLDED && 2 * self.tail_bytes >= self.strings[0].len();
+        if !has_grown && self.edits < part_edits {
             return;
         }
-        let Ok(mut folded) = Folded::new(self.strings.iter().rev(), |_, _| true) else { return };
-        let mut string = Vec::new();
+        let (mut kept, mut merged_edits) = (self.layers.len(), self.edits);
+        while self.edits >= part_edits && kept > 0 && self.layers[kept - 1].1 <= 2 * merged_edits {
+            kept -= 1;
+            merged_edits += self.layers[kept].1;
+        }
+        let merged = self.layers[kept..].iter().flat_map(|(parts, _)| parts.strings());
+        let Ok(mut folded) = Folded::new(merged.chain(&self.strings).rev(), |_, _| true) else {
+            return;
+        };
         folded.collect_garbage(schema, now);
-        folded.encode(true, &mut string);
-        (self.strings, self.tail_bytes) = (vec![string.into_boxed_slice().into()], 0);
+        let count = folded.count_edits(true);
+        if self.edits >= part_edits && 2 * count > part_edits {
+            let parts = Arc::new(Parts::new(&folded, true, part_bytes));
+            self.layers.splice(kept.., [(parts, count)]);
+            self.strings.clear();
+            self.edits = 0;
+        } else {
+            let mut string = Vec::new();
+            folded.encode(true, &mut string);
+            self.layers.truncate(kept);
+            self.strings = vec![string.into_boxed_slice().into()];
+            self.edits = count;
+        }
+        self.tail_bytes = 0;
     }
 }

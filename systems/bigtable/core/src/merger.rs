@@ -2,7 +2,6 @@
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
-use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::{Bound, Range};
 
@@ -12,14 +11,16 @@ use bytes::Bytes;
 use crate::descriptor::{File, Run};
 use crate::format::Damaged;
 use crate::format::edits::Folded;
+use crate::format::parts::{EDIT_BYTES, Parts};
 use crate::format::sstable::{self, Block, Builder, Built};
 use crate::memtable::Memtable;
 
 /// The rows that a source takes from its memtable at once.
 const BATCH: usize = 256;
 
-/// The bytes that a cell counts beside its own. A read or a compaction needs that much for it.
-const CELL_BYTES: usize = 64;
+/// The blocks from which a row is cut into parts. With blocks of 32 KiB, a narrower row has at most
+/// 128 KiB or 2,048 cells.
+const WIDE_BLOCKS: u64 = 4;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Merger {
@@ -28,6 +29,8 @@ pub struct Merger {
     pub schema: Schema,
     pub micros: i64,
     pub keeps_deletions: bool,
+    /// Whether every server can read a row in parts.
+    pub cuts_rows: bool,
     pub block_bytes: u64,
     pub file_bytes: u64,
     /// The size from which a row gets a file of its own, so that METADATA knows its size.
@@ -86,15 +89,17 @@ impl Source {
     fn refill(&mut self) -> Result<bool, Damaged> {
         if let Some((memtable, last)) = self.memtable.as_mut().filter(|_| self.rows.is_empty()) {
             let rest = memtable.rows.range::<[u8], _>((Bound::Excluded(&**last), Bound::Unbounded));
-            self.rows.extend(rest.take(BATCH).map(|(key, it)| (key.clone(), it.strings.clone())));
+            self.rows.extend(
+                rest.take(BATCH)
+                    .map(|(key, it)| (key.clone(), it.all_strings().cloned().collect())),
+            );
             self.rows.back().into_iter().for_each(|(key, _)| *last = key.clone());
         }
         while self.rows.is_empty() {
             let (bytes, index, blocks, range) = &mut self.open;
-            if let Some(number) = blocks.next() {
-                let block = Block::within(bytes, index.place(number)?)?;
-                let rows = block.rows(range).map(|number| block.shared(number));
-                self.rows.extend(rows.map(|(key, edits)| (key, vec![edits])));
+            if blocks.start < blocks.end {
+                let add = |key, strings| self.rows.push_back((key, strings));
+                sstable::take_rows(bytes, index, blocks, range, add)?;
                 continue;
             }
             self.open = Default::default();
@@ -137,19 +142,30 @@ impl Merger {
             let mut folded = Folded::new(&strings, |id, _| schema.family_by_id(id).is_some())?;
             folded.collect_garbage(schema, self.micros);
             folded.encode(self.keeps_deletions, &mut edits);
-            let size = (edits.len() + CELL_BYTES * folded.count()) as u64;
+            let size = (edits.len() + EDIT_BYTES * folded.count()) as u64;
             if size >= self.large_row_bytes {
-                (self.output, self.large_row) = (self.builder.finish(), Some(size));
-                self.builder.add(&key, &edits, self.block_bytes);
+                self.output = self.builder.finish();
+                self.large_row = Some(size);
+                self.add(&key, &folded, &mut edits);
                 return Ok(State::Ready);
             }
-            if !edits.is_empty() {
-                self.builder.add(&key, &edits, self.block_bytes);
-            }
+            self.add(&key, &folded, &mut edits);
             strings.clear();
             edits.clear();
         }
         self.output = self.builder.finish();
         Ok(State::Ready)
+    }
+
+    /// Adds a row with these edits to the open file, in parts if it is wide.
+    fn add(&mut self, key: &[u8], folded: &Folded<'_>, edits: &mut Vec<u8>) {
+        let size = edits.len() + EDIT_BYTES * folded.count_edits(self.keeps_deletions);
+        if self.cuts_rows && size as u64 >= WIDE_BLOCKS * self.block_bytes {
+            // The parts are another copy of the row, so this one frees its memory first.
+            *edits = Vec::new();
+            self.builder.add_parts(key, Parts::new(folded, self.keeps_deletions, self.block_bytes));
+        } else if !edits.is_empty() {
+            self.builder.add(key, edits, self.block_bytes);
+        }
     }
 }

@@ -310,6 +310,7 @@ impl Served for Node {
             ("cache_hits", "The blocks that it has found in the cache.", counters.cache_hits),
             ("cache_misses", "The reads from GFS for requests.", counters.cache_misses),
             ("bloom_skips", "The SSTables that Bloom filters have spared.", counters.bloom_skips),
+            ("row_seeks", "The parts of wide rows that reads have sought.", self.effects.seeks),
             ("stalled_writes", "The writes that waited for a compaction.", counters.stalled_writes),
             ("lost_locks", "The times that it has lost its lock.", counters.lost_locks),
         ];

@@ -53,6 +53,7 @@ impl System for Bigtable {
         "cache_hits",
         "cache_misses",
         "bloom_skips",
+        "row_seeks",
         "stalled_writes",
         "lost_locks",
     ];
@@ -62,6 +63,7 @@ impl System for Bigtable {
     const SHARED_PORT: Option<(u16, u16)> = Some((8088, 8188));
     const FORMATS: &[(&str, u64)] = &[
         ("tablet format", bigtable::FORMAT),
+        ("SSTable format", bigtable::format::VERSION as u64),
         ("identity format", Identity::FORMAT),
         ("backup format", backup::FORMAT.version),
     ];

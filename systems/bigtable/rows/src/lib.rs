@@ -6,7 +6,7 @@
 //! A store needs three functions. [`Schema::resolve`] turns mutations into [`Change`]s, which it
 //! can log without a read. [`Schema::assemble`] turns the cells that it holds into a [`Row`].
 //! [`Scan`] filters rows and collects them in a [`Page`]. [`Tables`] is the simplest such store,
-//! and the reference for all others.
+//! and the reference for all others. With a [`Selection`], a store can skip cells of a wide row.
 #![no_std]
 extern crate alloc;
 
@@ -28,7 +28,7 @@ mod tables;
 pub use error::{Code, Error};
 pub use filter::Filter;
 pub use gc::GcRule;
-pub use matcher::Matcher;
+pub use matcher::{Matcher, Position, Selection};
 pub use mutation::{Change, Mutation, RowMutation, Rule, WriteTime};
 pub use range::{ByteRange, RowSet, TimeRange, successor};
 pub use read::{Page, Read, Scan};

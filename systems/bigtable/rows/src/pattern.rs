@@ -13,8 +13,8 @@ use regex_automata::meta::Regex;
 use regex_automata::nfa::thompson::WhichCaptures;
 use regex_syntax::hir::{Class, ClassBytes, ClassBytesRange, Hir, HirKind, Look, Repetition};
 
-use crate::Error;
 use crate::row::Short;
+use crate::{ByteRange, Error};
 
 /// The largest count in `a{n,m}`, as in RE2.
 const REPETITIONS: u32 = 1_000;
@@ -36,8 +36,9 @@ const OTHER_CASES: [(u8, char); 7] = [
 pub(crate) enum Pattern {
     /// Clients select a family or a column by an expression without operators.
     Literal(Box<[u8]>),
-    /// An automaton, and about how many of its states can be active at once.
-    Automaton(Regex, usize),
+    /// An automaton, about how many of its states can be active at once, and a range that contains
+    /// all matches.
+    Automaton(Regex, usize, ByteRange),
 }
 
 impl Pattern {
@@ -66,13 +67,21 @@ impl Pattern {
         let built = Regex::builder().configure(config).build_from_hir(&whole);
         let regex = built.map_err(|_| refuse("makes the filter too large"))?;
         *memory = memory.saturating_sub(regex.memory_usage());
-        Ok(Pattern::Automaton(regex, width(&whole)))
+        Ok(Pattern::Automaton(regex, width(&whole), ByteRange::prefix(prefix(&whole))))
     }
 
     pub fn matches(&self, text: &[u8]) -> bool {
         match self {
             Pattern::Literal(literal) => **literal == *text,
-            Pattern::Automaton(regex, _) => regex.is_match(text),
+            Pattern::Automaton(regex, ..) => regex.is_match(text),
+        }
+    }
+
+    /// Returns a range that contains all matches.
+    pub fn range(&self) -> ByteRange {
+        match self {
+            Pattern::Literal(literal) => ByteRange::single(literal),
+            Pattern::Automaton(.., range) => range.clone(),
         }
     }
 
@@ -81,8 +90,17 @@ impl Pattern {
     pub fn steps(&self, text: &[u8]) -> usize {
         match self {
             Pattern::Literal(_) => 0,
-            Pattern::Automaton(_, width) => 4 + text.len().saturating_mul(*width) / 8,
+            Pattern::Automaton(_, width, _) => 4 + text.len().saturating_mul(*width) / 8,
         }
+    }
+}
+
+/// Returns the literal with which a sequence begins, apart from assertions.
+fn prefix(sequence: &Hir) -> &[u8] {
+    let HirKind::Concat(parts) = sequence.kind() else { return &[] };
+    match parts.iter().map(Hir::kind).find(|kind| !matches!(kind, HirKind::Look(_))) {
+        Some(HirKind::Literal(literal)) => &literal.0,
+        _ => &[],
     }
 }
 

@@ -1,22 +1,24 @@
 //! The edits of one row. The log, memtables and SSTables all hold a row as a string of edits, so
 //! the row itself is the result of all its strings, from the oldest to the newest.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet, btree_map};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
+use core::iter;
 
-use bigtable_rows::{Aggregator, Change, FamilyId, Schema, Sketch, StoredCell};
+use bigtable_rows::{Aggregator, Change, FamilyId, Position, Schema, Sketch, StoredCell};
 use bytes::Bytes;
 use lsm::table::{Decoder, put_bytes, put_number};
 
 use super::Damaged;
+use super::parts::{Place, Start, place_of};
 
 const AGGREGATORS: [Aggregator; 3] = [Aggregator::Sum, Aggregator::Min, Aggregator::Max];
 
 type Column<'a> = (FamilyId, &'a [u8]);
 
 #[derive(Clone, Copy)]
-enum Value<'a> {
+pub(super) enum Value<'a> {
     Plain(&'a [u8]),
     /// An input of an aggregate family, which has no plain values.
     Input(Aggregator, i64),
@@ -27,7 +29,7 @@ enum Value<'a> {
 }
 
 #[derive(Clone, Copy)]
-enum Edit<'a> {
+pub(super) enum Edit<'a> {
     Write(Column<'a>, i64, Value<'a>),
     /// Deletes the timestamps from the first to the last.
     DeleteColumn(Column<'a>, i64, i64),
@@ -54,6 +56,15 @@ pub struct Folded<'a> {
     versions: Vec<Version<'a>>,
     /// The sketches of the cells that had several.
     unions: Vec<Bytes>,
+}
+
+/// What a read must know of a string before it seeks.
+#[derive(Default)]
+pub(crate) struct Outline {
+    /// The number of its edits.
+    pub edits: usize,
+    pub deletes_row: bool,
+    pub deleted_families: BTreeSet<FamilyId>,
 }
 
 /// Returns the string of these changes.
@@ -92,20 +103,46 @@ impl<'a> Folded<'a> {
         strings: impl IntoIterator<Item = &'a Bytes>,
         mut is_wanted: impl FnMut(FamilyId, &[u8]) -> bool,
     ) -> Result<Folded<'a>, Damaged> {
-        let (mut folded, mut edits) = (Folded::default(), Vec::new());
         let mut verdict: Option<(Column<'a>, bool)> = None;
+        Folded::fold(strings, |column, _| match verdict {
+            Some((last, is_kept)) if last == column => is_kept,
+            _ => verdict.insert((column, is_wanted(column.0, column.1))).1,
+        })
+    }
+
+    /// Folds the cells of one family from a start on, and before an end.
+    pub(crate) fn within(
+        strings: impl IntoIterator<Item = &'a Bytes>,
+        start: &Start,
+        end: Option<&Position>,
+    ) -> Result<Folded<'a>, Damaged> {
+        let start = place_of(start);
+        let end = end.map(|end| (start.0, &*end.qualifier, end.timestamp));
+        Folded::fold(strings, |(family, qualifier), (oldest, newest)| {
+            family == start.0
+                && start <= (family, qualifier, Reverse(oldest))
+                && end.is_none_or(|end| (family, qualifier, Reverse(newest)) < end)
+        })
+    }
+
+    /// Folds strings. An edit of a column counts if it and its range of timestamps pass a test.
+    fn fold(
+        strings: impl IntoIterator<Item = &'a Bytes>,
+        mut is_wanted: impl FnMut(Column<'a>, (i64, i64)) -> bool,
+    ) -> Result<Folded<'a>, Damaged> {
+        let (mut folded, mut edits) = (Folded::default(), Vec::new());
         for source in strings {
             let mut decoder = Decoder(source);
             while !decoder.0.is_empty() {
                 let edit = Edit::take(&mut decoder).ok_or(Damaged)?;
-                if let Edit::Write(column, ..) | Edit::DeleteColumn(column, ..) = edit {
-                    let known = verdict.filter(|(last, _)| *last == column);
-                    verdict = known.or_else(|| Some((column, is_wanted(column.0, column.1))));
-                    if verdict.is_some_and(|(_, is_wanted)| !is_wanted) {
-                        continue;
-                    }
+                let is_kept = match edit {
+                    Edit::Write(column, timestamp, _) => is_wanted(column, (timestamp, timestamp)),
+                    Edit::DeleteColumn(column, first, last) => is_wanted(column, (first, last)),
+                    Edit::DeleteFamily(_) | Edit::DeleteRow => true,
+                };
+                if is_kept {
+                    edits.push(edit);
                 }
-                edits.push(edit);
             }
             edits.drain(..).rev().for_each(|edit| folded.add_older(edit, source));
             if folded.deletes_row {
@@ -169,21 +206,61 @@ impl<'a> Folded<'a> {
 
     /// Appends one string with the same effect. Deletions are needless if nothing is older.
     pub fn encode(&self, keeps_deletions: bool, out: &mut Vec<u8>) {
-        if keeps_deletions && self.deletes_row {
+        if keeps_deletions {
+            self.encode_head(out);
+        }
+        for ((column, first), last) in self.kept_ranges(keeps_deletions) {
+            Edit::DeleteColumn(*column, *first, *last).put(out);
+        }
+        self.versions.iter().for_each(|version| self.write_of(version).put(out));
+    }
+
+    /// Returns the number of its cells and of the deleted ranges that it encodes.
+    pub(crate) fn count_edits(&self, keeps_deletions: bool) -> usize {
+        self.count() + self.kept_ranges(keeps_deletions).len()
+    }
+
+    /// Appends the deletion of the row, or those of families.
+    pub(super) fn encode_head(&self, out: &mut Vec<u8>) {
+        if self.deletes_row {
             Edit::DeleteRow.put(out);
-        } else if keeps_deletions {
+        } else {
             self.families.iter().for_each(|family| Edit::DeleteFamily(*family).put(out));
-            for ((column, first), last) in &self.ranges {
-                Edit::DeleteColumn(*column, *first, *last).put(out);
-            }
         }
-        for version in &self.versions {
-            let value = match version.value {
-                Value::Union(index) => Value::Sketch(&self.unions[index]),
-                value => value,
-            };
-            Edit::Write(version.column, version.timestamp, value).put(out);
-        }
+    }
+
+    /// Returns the cells and the deleted ranges by place. A range precedes the cells within it.
+    pub(super) fn sorted_edits(
+        &self,
+        keeps_deletions: bool,
+    ) -> impl Iterator<Item = (Place<'_>, Edit<'_>)> {
+        let ranges = self.kept_ranges(keeps_deletions).map(|((column, first), last)| {
+            ((column.0, column.1, Reverse(*last)), Edit::DeleteColumn(*column, *first, *last))
+        });
+        let mut ranges = Vec::from_iter(ranges);
+        ranges.sort_by_key(|(place, _)| *place);
+        let writes = self
+            .versions
+            .iter()
+            .map(|it| ((it.column.0, it.column.1, Reverse(it.timestamp)), self.write_of(it)));
+        let (mut ranges, mut writes) = (ranges.into_iter().peekable(), writes.peekable());
+        iter::from_fn(move || match (ranges.peek(), writes.peek()) {
+            (Some(range), Some(write)) if write.0 < range.0 => writes.next(),
+            (Some(_), _) => ranges.next(),
+            (None, _) => writes.next(),
+        })
+    }
+
+    fn kept_ranges(&self, keeps_deletions: bool) -> btree_map::Iter<'_, (Column<'a>, i64), i64> {
+        if keeps_deletions && !self.deletes_row { self.ranges.iter() } else { Default::default() }
+    }
+
+    fn write_of(&self, version: &Version<'a>) -> Edit<'_> {
+        let value = match version.value {
+            Value::Union(index) => Value::Sketch(&self.unions[index]),
+            value => value,
+        };
+        Edit::Write(version.column, version.timestamp, value)
     }
 
     /// Gives the newest sketch of each cell the union of all, which is encoded only once.
@@ -233,8 +310,31 @@ impl<'a> Folded<'a> {
     }
 }
 
+impl Outline {
+    pub fn of(string: &[u8]) -> Result<Outline, Damaged> {
+        let (mut outline, mut decoder) = (Outline::default(), Decoder(string));
+        while !decoder.0.is_empty() {
+            outline.edits += 1;
+            match Edit::take(&mut decoder).ok_or(Damaged)? {
+                Edit::DeleteRow => outline.deletes_row = true,
+                Edit::DeleteFamily(family) => _ = outline.deleted_families.insert(family),
+                Edit::Write(..) | Edit::DeleteColumn(..) => {}
+            }
+        }
+        Ok(outline)
+    }
+}
+
 impl<'a> Edit<'a> {
-    fn put(self, out: &mut Vec<u8>) {
+    /// Returns the bytes of the value that it writes, unless that is a number.
+    pub fn value_bytes(self) -> usize {
+        match self {
+            Edit::Write(.., Value::Plain(bytes) | Value::Sketch(bytes)) => bytes.len(),
+            _ => 0,
+        }
+    }
+
+    pub fn put(self, out: &mut Vec<u8>) {
         let mut head = |tag: u8, (family, qualifier): Column<'_>, timestamp: i64| {
             out.push(tag);
             put_number(out, family.into());

@@ -4,6 +4,7 @@
 
 pub mod edits;
 pub mod entries;
+pub(crate) mod parts;
 pub mod sstable;
 
 use alloc::vec::Vec;
@@ -12,10 +13,15 @@ use bytes::Bytes;
 pub use lsm::table::Damaged;
 use lsm::table::Seal;
 
-/// The version of everything that this crate stores. Version 1 has no sketches.
-pub const VERSION: u8 = 2;
+/// The newest version of what this crate stores. Version 1 has no sketches. Version 3 is that of
+/// an SSTable with a row in parts.
+pub const VERSION: u8 = 3;
 
-const SEAL: Seal = Seal::new(VERSION, 0);
+/// The seal of an SSTable with a row in parts. A server of version 2 refuses its index.
+const NEWEST_SEAL: Seal = Seal::new(VERSION, 0);
+
+/// The seal of everything else, which a server of version 2 can share.
+const SEAL: Seal = Seal::new(2, 0);
 
 /// Appends sealed content. It is compressed if that saves an eighth.
 pub fn seal(position: u64, content: &[u8], out: &mut Vec<u8>) {
@@ -24,7 +30,7 @@ pub fn seal(position: u64, content: &[u8], out: &mut Vec<u8>) {
 
 /// Returns the position and a copy of the content of sealed bytes.
 pub fn unseal(sealed: &[u8]) -> Result<(u64, Bytes), Damaged> {
-    SEAL.open(sealed)
+    NEWEST_SEAL.open(sealed)
 }
 
 /// Passes any bytes to every decoder, also behind a valid checksum. For fuzzing: it never panics.
@@ -38,10 +44,12 @@ pub fn decode_all(bytes: &[u8]) {
     if let Ok(block) = sstable::Block::open(0, &sealed) {
         let all = bigtable_rows::ByteRange::default();
         block.blocks(&all).for_each(|number| _ = (block.place(number), block.shared(number)));
-        block.may_contain(&bytes);
+        block.blocks(&all).for_each(|number| _ = (block.head(number), block.parts_of(number)));
+        _ = (block.may_contain(&bytes), block.part());
     }
     if let Ok(folded) = edits::Folded::new([&bytes], |_, _| true) {
         folded.encode(true, &mut Vec::new());
+        parts::Parts::new(&folded, true, 8);
         folded.into_cells().for_each(drop);
     }
 }

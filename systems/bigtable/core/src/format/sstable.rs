@@ -1,5 +1,9 @@
 //! SSTables (§4), in the format of [`lsm::table`]. A pair is a row's key and its edits.
+//!
+//! A wide row has a block for each of its parts, with one pair. The index then repeats the row's
+//! key, and the note of each entry says where its part starts. Other entries have no note.
 
+use alloc::vec;
 use alloc::vec::Vec;
 use core::mem;
 use core::ops::Range;
@@ -9,7 +13,8 @@ use bytes::Bytes;
 pub use lsm::table::FOOTER_BYTES;
 use lsm::table::{self, BlockBuilder, TableWriter};
 
-use super::{Damaged, SEAL};
+use super::parts::{Note, Parts, Place, place_of};
+use super::{Damaged, NEWEST_SEAL, SEAL};
 
 /// A block whose structure is valid.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -19,7 +24,8 @@ pub struct Block(pub(crate) table::Block);
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Builder {
     open: BlockBuilder,
-    blocks: Vec<table::Block>,
+    /// The blocks so far, each with its note.
+    blocks: Vec<(table::Block, Vec<u8>)>,
     plain_bytes: u64,
 }
 
@@ -45,17 +51,49 @@ pub fn index_of(file: &[u8]) -> Result<Block, Damaged> {
 /// Returns all rows of a whole SSTable, each as its key and its edits.
 pub fn rows_of(file: &[u8]) -> Result<Vec<(Bytes, Bytes)>, Damaged> {
     let (index, mut rows) = (index_of(file)?, Vec::new());
-    for number in index.blocks(&ByteRange::default()) {
-        let block = Block::within(file, index.place(number)?)?;
-        rows.extend((0..block.0.count()).map(|number| block.shared(number)));
+    let all = ByteRange::default();
+    let mut numbers = index.blocks(&all);
+    while !numbers.is_empty() {
+        take_rows(file, &index, &mut numbers, &all, |key, strings| {
+            rows.push((key, strings.concat().into()));
+        })?;
     }
     Ok(rows)
+}
+
+/// Takes the first of some blocks of a whole file, or all that belong to one wide row. Visits their
+/// rows within a range, each with its strings from the oldest on.
+pub(crate) fn take_rows(
+    file: &[u8],
+    index: &Block,
+    numbers: &mut Range<usize>,
+    range: &ByteRange,
+    mut visit: impl FnMut(Bytes, Vec<Bytes>),
+) -> Result<(), Damaged> {
+    let Some(number) = numbers.next() else { return Ok(()) };
+    let open = |number| Block::within(file, index.place(number)?);
+    let Some((key, parts)) = index.parts_of(number)? else {
+        let block = open(number)?;
+        for (key, edits) in block.rows(range).map(|number| block.shared(number)) {
+            visit(key, vec![edits]);
+        }
+        return Ok(());
+    };
+    numbers.start = parts.end;
+    if range.contains(&key) {
+        let mut strings = vec![index.head(parts.start)?];
+        for number in parts {
+            strings.push(open(number)?.part()?);
+        }
+        visit(key, strings);
+    }
+    Ok(())
 }
 
 impl Block {
     /// Opens the sealed block that was read from this offset.
     pub fn open(offset: u64, sealed: &[u8]) -> Result<Block, Damaged> {
-        table::Block::open(SEAL, offset, sealed).map(Block)
+        table::Block::open(NEWEST_SEAL, offset, sealed).map(Block)
     }
 
     /// Opens the block at a place of a whole file.
@@ -88,7 +126,10 @@ impl Block {
     /// Returns the numbers of an index's blocks that may have keys in a range.
     pub fn blocks(&self, range: &ByteRange) -> Range<usize> {
         let Range { start, end } = self.rows(range);
-        let last = if range.single_key().is_some() { start } else { end };
+        let last = match range.single_key() {
+            Some(key) if start < end => self.end_of_key(start, key) - 1,
+            _ => end,
+        };
         start.max(1)..(last.max(1) + 1).min(self.0.count())
     }
 
@@ -100,6 +141,48 @@ impl Block {
     /// Returns false if an index's Bloom filter shows that the file lacks a row.
     pub fn may_contain(&self, key: &[u8]) -> bool {
         self.0.may_contain(key)
+    }
+
+    /// Returns the key and all blocks of a wide row, if one of an index's blocks is a part of it.
+    pub(crate) fn parts_of(&self, number: usize) -> Result<Option<(Bytes, Range<usize>)>, Damaged> {
+        if !self.is_part(number) {
+            return Ok(None);
+        }
+        let (key, _) = self.shared(number);
+        let numbers = self.0.count_before(&key).max(1)..self.end_of_key(number, &key);
+        if numbers.contains(&number) { Ok(Some((key, numbers))) } else { Err(Damaged) }
+    }
+
+    /// Returns whether one of an index's blocks is a part of a wide row.
+    pub(crate) fn is_part(&self, number: usize) -> bool {
+        self.0.entry(number).is_ok_and(|(_, note)| !note.is_empty())
+    }
+
+    /// Returns the one of a wide row's blocks in an index that reaches a place.
+    pub(crate) fn part_at(&self, numbers: Range<usize>, place: Place<'_>) -> usize {
+        let has_begun = |number| self.note(number).is_ok_and(|note| note.start <= place);
+        self.0.partition_point(numbers.start + 1..numbers.end, has_begun) - 1
+    }
+
+    /// Returns an index's note on a part.
+    pub(crate) fn note(&self, number: usize) -> Result<Note<'_>, Damaged> {
+        Note::decode(self.0.entry(number)?.1)
+    }
+
+    /// Returns the head of a wide row, from an index's note on its first part.
+    pub(crate) fn head(&self, number: usize) -> Result<Bytes, Damaged> {
+        Ok(self.0.bytes().slice_ref(self.note(number)?.head))
+    }
+
+    /// Returns the edits of a block that is a part.
+    pub(crate) fn part(&self) -> Result<Bytes, Damaged> {
+        if self.0.count() == 1 { Ok(self.shared(0).1) } else { Err(Damaged) }
+    }
+
+    /// Returns the number of the first pair from `first` on that has another key.
+    fn end_of_key(&self, first: usize, key: &[u8]) -> usize {
+        let has_key = |number| self.0.pair(number).0 == key;
+        self.0.partition_point(first + 1..self.0.count(), has_key)
     }
 }
 
@@ -116,6 +199,18 @@ impl Builder {
         }
     }
 
+    /// Adds a wide row.
+    pub(crate) fn add_parts(&mut self, key: &[u8], parts: Parts) {
+        self.end_block();
+        let mut head = &*parts.head;
+        for (start, edits) in parts.list {
+            let note = Note { start: place_of(&start), head: mem::take(&mut head) }.encode();
+            self.open.add(key, &[&edits]);
+            self.plain_bytes += (2 * key.len() + edits.len() + note.len()) as u64;
+            self.blocks.push((self.open.end(), note));
+        }
+    }
+
     /// Returns the bytes so far, before compression.
     pub fn size(&self) -> u64 {
         self.plain_bytes
@@ -125,16 +220,19 @@ impl Builder {
     pub fn finish(&mut self) -> Option<Built> {
         self.end_block();
         let Builder { blocks, .. } = mem::take(self);
-        let start = Bytes::copy_from_slice(blocks.first()?.pair(0).0);
-        let rows = ByteRange::new(start, successor(last_key(blocks.last()?)));
+        let start = Bytes::copy_from_slice(blocks.first()?.0.pair(0).0);
+        let rows = ByteRange::new(start, successor(last_key(&blocks.last()?.0)));
         // The file gets its memory once: each growth would copy it to new pages. A row takes less
         // than two bytes of the Bloom filter.
-        let room = |it: &table::Block| it.bytes().len() + last_key(it).len() + 2 * it.count() + 64;
+        let room = |(block, note): &(table::Block, Vec<u8>)| {
+            block.bytes().len() + last_key(block).len() + note.len() + 2 * block.count() + 64
+        };
         let mut file = Vec::with_capacity(blocks.iter().map(room).sum::<usize>() + 64);
-        let mut writer = TableWriter::new(SEAL);
+        let has_parts = blocks.iter().any(|(_, note)| !note.is_empty());
+        let mut writer = TableWriter::new(if has_parts { NEWEST_SEAL } else { SEAL });
         let mut placed = Vec::with_capacity(blocks.len() + 1);
-        for block in blocks {
-            placed.push((writer.add(&block, &[], &mut file), Block(block)));
+        for (block, note) in blocks {
+            placed.push((writer.add(&block, &note, &mut file), Block(block)));
         }
         let (place, index) = writer.finish(&mut file);
         placed.push((place.start, Block(index)));
@@ -143,7 +241,7 @@ impl Builder {
 
     fn end_block(&mut self) {
         if self.open.size() > 0 {
-            self.blocks.push(self.open.end());
+            self.blocks.push((self.open.end(), Vec::new()));
         }
     }
 }

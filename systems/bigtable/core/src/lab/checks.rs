@@ -49,6 +49,10 @@ impl Protocol for Computer {
             seen: |_, it| has_counted(it, |it| it.stalled_writes),
         },
         Mark {
+            name: "a read seeks in a wide row",
+            seen: |_, it| it.node.as_ref().is_some_and(|node| node.effects.seeks > 0),
+        },
+        Mark {
             name: "a merging compaction ends",
             seen: |_, it| has_counted(it, |it| it.merging_compactions),
         },

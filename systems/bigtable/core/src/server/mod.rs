@@ -7,6 +7,7 @@ mod reader;
 mod requests;
 mod row_limit;
 pub mod tablet;
+mod wide_row;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};

@@ -1,16 +1,17 @@
 //! Executes requests on tablets.
 
+use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use bigtable_rows::{
-    ByteRange, Change, Code, Error, Matcher, Page, Read, Request, Response, Row, RowMutation, Scan,
-    Schema, limits,
+    ByteRange, Change, Code, Error, Filter, Matcher, Page, Read, Request, Response, Row,
+    RowMutation, Rule, Scan, Schema, limits,
 };
 use bytes::Bytes;
 
 use super::Server;
-use super::reader::{Reader, Rows, Stop};
+use super::reader::{Need, Reader, Rows, Stop};
 use super::requests::Pending;
 use crate::context::Context;
 use crate::descriptor::{FileId, Place, TableId, TabletId};
@@ -41,7 +42,8 @@ impl Attempt<'_> {
             Request::ReadRows(read) => self.read(read, cx).map(Response::Page),
             Request::MutateRows { entries, .. } => Ok(Response::Mutated(self.mutate(entries, cx))),
             Request::CheckAndMutateRow { key, predicate, if_matched, otherwise, .. } => {
-                let (id, row) = self.row(key, Some(&predicate.compile()?), cx)?;
+                let (id, row) =
+                    self.row(key, Need::Verdict(&predicate.compile()?, now as u64), cx)?;
                 let schema = self.server.schema(table)?;
                 let (is_matched, changes) =
                     schema.check_and_mutate(row, predicate, if_matched, otherwise, now)?;
@@ -49,7 +51,9 @@ impl Attempt<'_> {
                 Ok(Response::Matched(is_matched))
             }
             Request::ReadModifyWriteRow { key, rules, .. } => {
-                let (id, row) = self.row(key, None, cx)?;
+                let matcher = newest_cells(rules);
+                let need = matcher.as_ref().map_or(Need::All, |matcher| Need::Output(matcher, 0));
+                let (id, row) = self.row(key, need, cx)?;
                 let (row, changes) =
                     self.server.schema(table)?.read_modify_write(&row, rules, now)?;
                 limits::check(row.size(), MAX_ROW_BYTES, "bytes in the new cells")?;
@@ -88,13 +92,13 @@ impl Attempt<'_> {
     fn row(
         &mut self,
         key: &Bytes,
-        matcher: Option<&Matcher>,
+        need: Need<'_>,
         cx: &mut Context<'_>,
     ) -> Result<(TabletId, Row), Stop> {
         let id = self.server.find(self.pending.table, &Place::At(key.clone()))?;
         let range = ByteRange::single(key);
         let row = self.with_reader(&id, (false, 0), cx, |tablet, schema, reader| {
-            Rows::new(tablet, &range, reader).next(reader, schema, matcher)
+            Rows::new(tablet, &range, reader).next(reader, schema, need)
         })?;
         self.server.count(&id, key);
         Ok((id, row.unwrap_or_else(|| Row { key: key.clone(), cells: Vec::new() })))
@@ -125,7 +129,7 @@ impl Attempt<'_> {
                     }
                     let mut rows = Rows::new(tablet, &range, reader);
                     loop {
-                        match rows.next(reader, schema, Some(scan.matcher())) {
+                        match rows.next(reader, schema, Need::Output(scan.matcher(), read.seed)) {
                             Ok(Some(row)) => {
                                 last_row = Some(row.key.clone());
                                 if !scan.push(row)? {
@@ -166,11 +170,21 @@ impl Attempt<'_> {
         let Server { tablets, tables, cache, .. } = &mut *self.server;
         let schema = &tables.get(&id.0).ok_or_else(not_here)?.schema;
         let (pinned, counters) = (&self.pending.pinned, &mut cx.effects.counters);
-        let missing = Vec::new();
-        let mut reader =
-            Reader { cache, pinned, counters, is_reversed, read_ahead, missing, seen: 0 };
+        let mut reader = Reader {
+            cache,
+            pinned,
+            counters,
+            is_reversed,
+            read_ahead,
+            block_bytes: cx.settings.block_bytes,
+            seeks: 0,
+            missing: Vec::new(),
+            seen: 0,
+        };
         let result = read(&tablets[id], (schema, cx.micros), &mut reader);
-        (self.missing, self.seen) = (reader.missing, reader.seen);
+        self.missing = reader.missing;
+        self.seen = reader.seen;
+        cx.effects.seeks += reader.seeks;
         result
     }
 }
@@ -211,7 +225,8 @@ impl Server {
         memtable.first.get_or_insert(self.log.end());
         self.log.append(&[Item::Row(id.0, key, &edits)]);
         let before = memtable.bytes;
-        memtable.add(key, edits, self.log.end()).tidy(&table.schema, cx.micros);
+        let entry = memtable.add(key, edits, self.log.end());
+        entry.tidy(changes.len(), (&table.schema, cx.micros), cx.settings.block_bytes);
         self.used_bytes += memtable.bytes - before;
         Ok(())
     }
@@ -233,6 +248,17 @@ impl Server {
         self.used_bytes += tablet.memtable.bytes - before;
         Ok(rest)
     }
+}
+
+/// Returns the filter for the cells that rules read, unless they are too many for one.
+fn newest_cells(rules: &[Rule]) -> Option<Matcher> {
+    let columns = rules.iter().map(|rule| {
+        let (Rule::Append { family, qualifier, .. } | Rule::Increment { family, qualifier, .. }) =
+            rule;
+        Filter::ColumnRange(family.clone(), ByteRange::single(qualifier))
+    });
+    let columns = Filter::Interleave(columns.collect());
+    Filter::Chain(vec![columns, Filter::CellsPerColumnLimit(1)]).compile().ok()
 }
 
 fn not_here() -> Error {

@@ -3,18 +3,19 @@
 //! A read never waits. If the cache lacks a block, the read names it and stops, and the server
 //! tries again when the block has arrived. So each row is read at one moment.
 
-use alloc::collections::btree_map;
+use alloc::collections::{BTreeMap, btree_map};
 use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
-use core::slice;
+use core::{iter, slice};
 
-use bigtable_rows::{ByteRange, Error, Matcher, Row, Schema};
+use bigtable_rows::{ByteRange, Error, Matcher, Row, Schema, Selection};
 use bytes::Bytes;
 use lsm::table::Cache;
 
 use super::BlockId;
 use super::tablet::Tablet;
+use super::wide_row::{self, Piece, StoredParts};
 use crate::descriptor::{File, FileId};
 use crate::format::Damaged;
 use crate::format::edits::Folded;
@@ -46,15 +47,29 @@ impl From<Damaged> for Stop {
 pub struct Reader<'a> {
     pub cache: &'a Cache<FileId>,
     /// The blocks that earlier attempts have waited for. The cache may have evicted them.
-    pub pinned: &'a [(BlockId, Block)],
+    pub pinned: &'a BTreeMap<BlockId, Block>,
     pub counters: &'a mut Counters,
     pub is_reversed: bool,
     /// The bytes to read beyond a block that is missing.
     pub read_ahead: u64,
+    /// The size of a block before compression.
+    pub block_bytes: u64,
+    /// The parts of wide rows that it has sought in SSTables.
+    pub seeks: u64,
     /// Lists of adjacent blocks to read. The attempt needs the first block of each.
     pub missing: Vec<(FileId, Vec<Range<u64>>)>,
     /// The end in the log of the newest write that it has seen.
     pub seen: u64,
+}
+
+/// The cells that a request needs of each row.
+#[derive(Clone, Copy)]
+pub enum Need<'a> {
+    All,
+    /// The cells that decide the output of a filter with this seed.
+    Output(&'a Matcher, u64),
+    /// The cells that decide whether a filter with this seed has any output.
+    Verdict(&'a Matcher, u64),
 }
 
 /// The rows of a range, from all layers of a tablet.
@@ -62,6 +77,7 @@ pub struct Rows<'a> {
     /// The newest layer is first.
     layers: Vec<Layer<'a>>,
     range: &'a ByteRange,
+    pieces: Vec<Piece<'a>>,
     strings: Vec<Bytes>,
 }
 
@@ -74,7 +90,7 @@ struct Layer<'a> {
 enum Head<'a> {
     Unknown,
     InMemory(&'a Bytes, &'a Entry),
-    InBlock(Bytes, Bytes),
+    InRun(Bytes, Piece<'a>),
     End,
 }
 
@@ -119,15 +135,15 @@ impl<'a> Rows<'a> {
                 break;
             }
         }
-        Rows { layers, range, strings: Vec::new() }
+        Rows { layers, range, pieces: Vec::new(), strings: Vec::new() }
     }
 
-    /// Returns the next row, which may have no cells. It has only the columns that a filter needs.
+    /// Returns the next row, which may have no cells. It may lack cells that are not needed.
     pub fn next(
         &mut self,
         reader: &mut Reader<'_>,
         (schema, now): (&Schema, i64),
-        matcher: Option<&Matcher>,
+        need: Need<'_>,
     ) -> Result<Option<Row>, Stop> {
         // Every layer is asked, so that all missing blocks are read at once.
         let mut result = Ok(());
@@ -140,27 +156,70 @@ impl<'a> Rows<'a> {
             return Ok(None);
         };
         let mut is_dropped = false;
-        self.strings.clear();
+        self.pieces.clear();
         for layer in &mut self.layers {
             if layer.key() == Some(&key) {
                 match core::mem::replace(&mut layer.head, Head::Unknown) {
                     Head::InMemory(_, entry) if !is_dropped => {
                         reader.seen = reader.seen.max(entry.logged_at);
-                        self.strings.extend(entry.strings.iter().rev().cloned());
+                        self.pieces.extend(entry.strings.iter().rev().cloned().map(Piece::Whole));
+                        let layers = entry.layers.iter().rev();
+                        self.pieces.extend(layers.map(|(parts, _)| Piece::InMemory(parts)));
                     }
-                    Head::InBlock(_, edits) if !is_dropped => self.strings.push(edits),
+                    Head::InRun(_, piece) if !is_dropped => self.pieces.push(piece),
                     _ => {}
                 }
             }
             is_dropped |= layer.dropped.iter().any(|range| range.contains(&key));
         }
+        self.assemble(key, reader, (schema, now), need).map(Some)
+    }
+
+    /// Returns the row that consists of the pieces.
+    fn assemble(
+        &mut self,
+        key: Bytes,
+        reader: &mut Reader<'_>,
+        (schema, now): (&Schema, i64),
+        need: Need<'_>,
+    ) -> Result<Row, Stop> {
+        if self.pieces.iter().any(|piece| !matches!(piece, Piece::Whole(_))) {
+            let selection = need.select(&key);
+            if let Some(row) = wide_row::select(&mut self.pieces, selection, (schema, now), reader)?
+            {
+                return Ok(row);
+            }
+        }
+        self.strings.clear();
+        let mut result = Ok(());
+        for piece in self.pieces.drain(..) {
+            result = result.and(piece.load(&mut self.strings, reader));
+        }
+        result?;
         let folded = Folded::new(&self.strings, |family, qualifier| {
             let needs = |it: &Matcher| {
                 schema.family_by_id(family).is_some_and(|(name, _)| it.needs(name, qualifier))
             };
-            matcher.is_none_or(needs)
+            need.matcher().is_none_or(needs)
         })?;
-        Ok(Some(schema.assemble(key, folded.into_cells(), now)))
+        Ok(schema.assemble(key, folded.into_cells(), now))
+    }
+}
+
+impl<'a> Need<'a> {
+    fn matcher(self) -> Option<&'a Matcher> {
+        match self {
+            Need::All => None,
+            Need::Output(matcher, _) | Need::Verdict(matcher, _) => Some(matcher),
+        }
+    }
+
+    fn select(self, key: &Bytes) -> Option<Selection<'a>> {
+        match self {
+            Need::All => None,
+            Need::Output(matcher, seed) => Some(matcher.select(key.clone(), seed)),
+            Need::Verdict(matcher, seed) => Some(matcher.select(key.clone(), seed).for_predicate()),
+        }
     }
 }
 
@@ -168,7 +227,7 @@ impl Layer<'_> {
     fn key(&self) -> Option<&Bytes> {
         match &self.head {
             Head::InMemory(key, _) => Some(key),
-            Head::InBlock(key, _) => Some(key),
+            Head::InRun(key, _) => Some(key),
             Head::Unknown | Head::End => None,
         }
     }
@@ -180,7 +239,7 @@ impl Layer<'_> {
             }
             Source::Row(row) => row.take().map_or(Head::End, |it| Head::InMemory(it.0, it.1)),
             Source::Run(cursor) => {
-                cursor.next(range, reader)?.map_or(Head::End, |it| Head::InBlock(it.0, it.1))
+                cursor.next(range, reader)?.map_or(Head::End, |it| Head::InRun(it.0, it.1))
             }
         };
         Ok(())
@@ -192,15 +251,33 @@ impl RunCursor<'_> {
         &mut self,
         range: &ByteRange,
         reader: &mut Reader<'_>,
-    ) -> Result<Option<(Bytes, Bytes)>, Stop> {
+    ) -> Result<Option<(Bytes, Piece<'static>)>, Stop> {
         loop {
             if let Some(number) = reader.step(&mut self.block.1) {
-                return Ok(Some(self.block.0.shared(number)));
+                let (key, edits) = self.block.0.shared(number);
+                return Ok(Some((key, Piece::Whole(edits))));
             }
             if let Some((id, rows, index, blocks)) = &mut self.file
                 && let Some(number) = reader.step(blocks)
             {
-                let block = reader.block(*id, index, number, blocks.clone())?;
+                if let Some((key, parts)) = index.parts_of(number)? {
+                    let mut scan_end = parts.end;
+                    if reader.is_reversed {
+                        blocks.end = parts.start;
+                    } else {
+                        blocks.start = parts.end;
+                        scan_end = scan_end.max(blocks.end);
+                    }
+                    if !rows.contains(&key) {
+                        continue;
+                    }
+                    let parts = StoredParts::new(*id, index.clone(), parts, scan_end);
+                    return Ok(Some((key, Piece::InFile(parts))));
+                }
+                let (mut rest, is_reversed) = (blocks.clone(), reader.is_reversed);
+                let later =
+                    iter::from_fn(|| if is_reversed { rest.next_back() } else { rest.next() });
+                let block = reader.block(*id, index, number, later, reader.read_ahead)?;
                 self.block = (block.clone(), block.rows(rows));
                 continue;
             }
@@ -222,7 +299,7 @@ impl Reader<'_> {
     }
 
     fn find(&mut self, id: BlockId) -> Option<Block> {
-        if let Some((_, block)) = self.pinned.iter().find(|(pinned, _)| *pinned == id) {
+        if let Some(block) = self.pinned.get(&id) {
             return Some(block.clone());
         }
         let block = self.cache.get(id)?;
@@ -238,22 +315,25 @@ impl Reader<'_> {
         })
     }
 
-    /// Returns a block of a file. If it is missing, some of the `later` ones are read with it.
-    fn block(
+    /// Returns a block of a file. If it is missing, `ahead` bytes of `later` ones are read with it.
+    pub fn block(
         &mut self,
         file: FileId,
         index: &Block,
         number: usize,
-        mut later: Range<usize>,
+        later: impl Iterator<Item = usize>,
+        ahead: u64,
     ) -> Result<Block, Stop> {
         let place = index.place(number)?;
         if let Some(block) = self.find((file, place.start)) {
             return Ok(block);
         }
-        let (mut places, mut spare) = (vec![place], self.read_ahead);
-        while let Some(number) = self.step(&mut later) {
+        let (mut places, mut spare) = (vec![place], ahead);
+        for number in later {
             let place = index.place(number)?;
-            if place.end - place.start > spare || self.cache.contains((file, place.start)) {
+            // A row of which the cache has every other part would take a request for each.
+            let is_needless = self.cache.contains((file, place.start)) && !index.is_part(number);
+            if place.end - place.start > spare || is_needless {
                 break;
             }
             spare -= place.end - place.start;

@@ -1,5 +1,6 @@
 //! Takes requests, and lets them wait for blocks, for room in the memtables, and for the log.
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
@@ -29,9 +30,9 @@ pub struct Pending {
     pub request: Request,
     /// The row at which `DropRowRange` goes on.
     pub from: Bytes,
-    /// The blocks that it has waited for. Each attempt has one more, so the request ends however
-    /// small the cache is.
-    pub pinned: Vec<(BlockId, Block)>,
+    /// The blocks that it has waited for, and those read ahead with them. Each attempt has more, so
+    /// the request ends however small the cache is.
+    pub pinned: BTreeMap<BlockId, Block>,
     deadline: Moment,
 }
 
@@ -44,7 +45,7 @@ impl Server {
     ) {
         // The client still waits at this deadline, so it learns that nothing has happened.
         let deadline = cx.now + cx.settings.patience / 2;
-        let pending = Pending { client, table, request, from, pinned: Vec::new(), deadline };
+        let pending = Pending { client, table, request, from, pinned: BTreeMap::new(), deadline };
         if !self.stalled.is_empty() && !pending.request.is_read_only() {
             cx.effects.counters.stalled_writes += 1;
             return self.stalled.push_back(pending);
@@ -66,16 +67,16 @@ impl Server {
             outcome => Err(explain(outcome)),
         };
         let start = places.iter().map(|place| place.start).min().unwrap_or(0);
-        let mut ready = Vec::new();
+        let mut ready: Vec<Pending> = Vec::new();
         for place in places {
             let id = (file, place.start);
             let waiting = self.reading.remove(&id).unwrap_or_default();
             let within = (place.start - start) as usize..(place.end - start) as usize;
             match bytes.as_ref().map(|it| Block::open(id.1, it.get(within).unwrap_or_default())) {
                 Ok(Ok(block)) => {
-                    for mut pending in waiting {
-                        pending.pinned.push((id, block.clone()));
-                        ready.push(pending);
+                    ready.extend(waiting);
+                    for pending in &mut ready {
+                        pending.pinned.insert(id, block.clone());
                     }
                     self.cache.insert(id, block.0, cx.settings.cache_bytes);
                 }

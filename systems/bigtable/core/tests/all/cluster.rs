@@ -15,6 +15,8 @@ pub struct Cluster {
     /// Every packet so far.
     pub packets: Vec<(NodeId, NodeId, Packet)>,
     pub warnings: Vec<String>,
+    /// The length of each read of an SSTable so far.
+    pub reads: Vec<u64>,
     pub nodes: BTreeMap<NodeId, Node>,
     /// The node whose jobs for the lock service are lost.
     pub isolated: Option<NodeId>,
@@ -65,6 +67,7 @@ impl Cluster {
             now: Moment::ZERO,
             packets,
             warnings,
+            reads: Vec::new(),
             nodes: all,
             isolated: None,
             lost: None,
@@ -293,6 +296,11 @@ impl Cluster {
         ) = (&job, &mut self.crash)
         {
             *changes = changes.saturating_sub(1);
+        }
+        if let Job::Read { path, length, .. } = &job
+            && path.starts_with("sstables/")
+        {
+            self.reads.push(*length);
         }
         let outcome = self.services.execute(job.clone(), 0, false);
         if let (Job::KeepAlive(lease), _) | (_, &Ok(Done::Lease(lease))) = (job, &outcome) {

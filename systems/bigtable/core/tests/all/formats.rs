@@ -6,8 +6,8 @@ use bigtable::format::{VERSION, decode_all, edits, sstable};
 use bigtable::lab::Services;
 use bigtable::{Call, Done, Job};
 use bigtable_rows::{
-    Aggregator, Change, FamilyChange, GcRule, Mutation, Read, Request, RowMutation, RowSet, Sketch,
-    TimeRange,
+    Aggregator, Change, FamilyChange, Filter, GcRule, Mutation, Read, Request, RowMutation, RowSet,
+    Sketch, TimeRange,
 };
 use bytes::Bytes;
 use model::Random;
@@ -26,8 +26,12 @@ fn write_sample() -> Sample {
         aggregator: Some(Aggregator::Sum),
     };
     let aggregator = Some(Aggregator::UniqueCount);
-    let changes =
-        vec![sum, FamilyChange::Create { name: "u".into(), gc: GcRule::Never, aggregator }];
+    let create = |name: &str, aggregator| FamilyChange::Create {
+        name: name.into(),
+        gc: GcRule::Never,
+        aggregator,
+    };
+    let changes = vec![sum, create("u", aggregator), create("w", None)];
     cluster.request(Request::ModifyFamilies { table: "t".into(), changes }).unwrap();
     for (input, round) in (1..).zip(["a", "b"]) {
         let add =
@@ -54,6 +58,12 @@ fn write_sample() -> Sample {
                 prefix: format!("{round}1").into(),
             })
             .unwrap();
+        let cells = (0..20).map(|column| Mutation::set("w", format!("{round}{column}"), 0, round));
+        let mut mutations = vec![Mutation::DeleteFromFamily { family: "f".into() }];
+        mutations.extend(cells.chain([Mutation::set("w", round, 0, vec![b'y'; 300])]));
+        mutations.push(Mutation::delete("w", "a7", TimeRange::default()));
+        let entries = vec![RowMutation { key: "wide".into(), mutations }];
+        cluster.request(Request::MutateRows { table: "t".into(), entries }).unwrap();
         if round == "a" {
             cluster.call(Call::Compact { table: "t".into() });
             cluster.call(Call::Split { table: "t".into(), row: "a05".into() });
@@ -78,10 +88,21 @@ fn the_kept_database_of_each_version_is_served() {
     (1..=2).for_each(|input| sketch.add(input));
     for (version, (revision, value, files)) in kept.chain([(VERSION, write_sample())]) {
         let mut services = Services::default();
+        let has_version =
+            |pieces: &[(Bytes, bool)]| pieces.iter().any(|it| it.0.first() == Some(&version));
+        assert!(files.iter().any(|(_, pieces)| has_version(pieces)));
         services.files.extend(files);
         let put = Job::Swap { conditions: vec![], key: "root".into(), value, lease: None };
         (0..revision).for_each(|_| _ = services.execute(put.clone(), 0, false));
-        let rows = Cluster::new(2, tiny(), services).read(Read::new("t", RowSet::all())).unwrap();
+        let mut cluster = Cluster::new(2, tiny(), services);
+        let mut rows = cluster.read(Read::new("t", RowSet::all())).unwrap();
+        if version >= 3 {
+            assert_eq!(rows.pop().unwrap().cells.len(), 41);
+            for (column, value) in [("a13", &b"a"[..]), ("a", &[b'y'; 300]), ("b", &[b'y'; 300])] {
+                let read = Read::row("t", b"wide", Filter::column("w", column.as_bytes()));
+                assert_eq!(cluster.read(read).unwrap()[0].cells[0].value, value);
+            }
+        }
         let keys = Vec::from_iter(rows.iter().map(|row| row.key.escape_ascii().to_string()));
         assert_eq!(keys.join(" "), "a00 a04 a05 a06 a07 a08 a09 b00 b04 b05 b06 b07 b08 b09");
         assert!(rows.iter().all(|row| row.cells[0].value == [b'x'; 90][..]));

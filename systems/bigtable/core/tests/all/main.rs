@@ -9,5 +9,6 @@ mod locks;
 mod partitions;
 mod reference;
 mod servers;
+mod wide_rows;
 
 pinned::tests!(bigtable::lab::entries());

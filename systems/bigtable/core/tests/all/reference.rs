@@ -3,7 +3,7 @@
 use bigtable::{Call, Settings};
 use bigtable_rows::{
     Aggregator, ByteRange, FamilyChange, Filter, GcRule, Mutation, Read, Request, RowMutation,
-    Schema, Tables, TimeRange,
+    RowSet, Rule, Schema, Tables, TimeRange,
 };
 use bytes::Bytes;
 use model::{NodeId, Random};
@@ -41,7 +41,7 @@ fn read(random: &mut Random) -> Read {
         1 => ByteRange { start: key(random), end: None },
         _ => ByteRange::single(&key(random)),
     });
-    let read = Read::new("t", bigtable_rows::RowSet::from_iter(ranges));
+    let read = Read::new("t", RowSet::from_iter(ranges));
     let filter = if random.chance(1, 3) { Filter::column("f", &[1]) } else { Filter::PassAll };
     let limit = if random.chance(1, 3) { 1 + random.below(9) } else { u64::MAX };
     Read { filter, limit, is_reversed: random.chance(1, 2), ..read }
@@ -119,4 +119,102 @@ fn every_response_is_that_of_the_reference_model() {
         }
     }
     assert!(!totals.contains(&0), "splits, merges, recoveries, merging compactions: {totals:?}");
+}
+
+/// A timestamp after every clock of the test, so that a rule keeps that of its cell.
+const FUTURE: i64 = 1_000_000_000_000_000;
+
+fn wide_column(random: &mut Random) -> (&'static str, Vec<u8>) {
+    let qualifier = ["", "a", "a\0", "ab", "abc", "b"][random.below(6) as usize];
+    (["f", "g", "two", "sum"][random.below(4) as usize], qualifier.into())
+}
+
+fn wide_times(random: &mut Random) -> TimeRange {
+    let start = FUTURE + random.below(12) as i64 * 1_000;
+    TimeRange::new(start, start + (1 + random.below(8)) as i64 * 1_000)
+}
+
+fn wide_mutation(random: &mut Random) -> Mutation {
+    let ((family, qualifier), time) = (wide_column(random), wide_times(random));
+    match (random.below(400), family) {
+        (0, _) => Mutation::DeleteFromRow,
+        (1..5, _) => Mutation::DeleteFromFamily { family: family.into() },
+        (5..50, "f" | "g" | "sum") => Mutation::delete(family, qualifier, time),
+        (input, "sum") => Mutation::AddToCell {
+            family: family.into(),
+            qualifier: qualifier.into(),
+            timestamp: time.start,
+            input: input as i64,
+        },
+        (50..70, _) => Mutation::set(family, qualifier, time.start, vec![random.bits() as u8; 300]),
+        _ => Mutation::set(family, qualifier, time.start, random.below(9).to_string()),
+    }
+}
+
+fn wide_filter(random: &mut Random, depth: u64) -> Filter {
+    let ((family, qualifier), count) = (wide_column(random), 1 + random.below(3) as u32);
+    let kind = random.below(if depth == 0 { 9 } else { 20 });
+    let mut nested = || wide_filter(random, depth - 1);
+    match kind {
+        0 => Filter::column(family, &qualifier),
+        1 => Filter::ColumnRange(family.into(), ByteRange { start: qualifier.into(), end: None }),
+        2 => Filter::QualifierRegex("ab.*".into()),
+        3 | 4 => Filter::TimeRange(wide_times(random)),
+        5 => Filter::CellsPerColumnLimit(count),
+        6 => Filter::CellsPerRowLimit(count * count),
+        7 => Filter::CellsPerRowOffset(count),
+        8 => Filter::ValueRegex("[0-4]".into()),
+        9 => Filter::PassAll,
+        10..16 => Filter::Chain(vec![nested(), nested()]),
+        16..19 => Filter::Interleave(vec![nested(), nested()]),
+        _ => Filter::condition(nested(), nested(), nested()),
+    }
+}
+
+fn wide_request(random: &mut Random, model: &mut Tables) -> Request {
+    let (table, key) = ("t".into(), Bytes::from(["a", "b", "c"][random.below(3) as usize]));
+    let mutations = (0..=random.below(20)).map(|_| wide_mutation(random)).collect();
+    let newest = Read::row("t", &key, Filter::column("f", b"ab"));
+    let has_cell = !all_pages(newest, |request| model.execute(&request, 0)).unwrap().is_empty();
+    match random.below(6) {
+        0 => Request::CheckAndMutateRow {
+            table,
+            key,
+            predicate: wide_filter(random, 2),
+            if_matched: mutations,
+            otherwise: Vec::new(),
+        },
+        1 if has_cell => {
+            let rule =
+                Rule::Append { family: "f".into(), qualifier: "ab".into(), suffix: "+".into() };
+            Request::ReadModifyWriteRow { table, key, rules: vec![rule] }
+        }
+        _ => Request::MutateRows { table, entries: vec![RowMutation { key, mutations }] },
+    }
+}
+
+#[test]
+fn every_response_for_wide_rows_is_that_of_the_reference_model() {
+    for seed in 0..budget::quick_or_long(3, 90) {
+        let (random, mut model) = (&mut Random::new(seed), Tables::default());
+        let block_bytes = [100, 290, 1_000][seed as usize % 3];
+        let settings = Settings { block_bytes, split_bytes: 12_000, ..tiny() };
+        let mut cluster = Cluster::new(1, settings, Default::default());
+        let creation = creation(random);
+        assert_eq!(cluster.request(creation.clone()), model.execute(&creation, 0));
+        for step in 0..200 {
+            let request = wide_request(random, &mut model);
+            let expected = model.execute(&request, 0);
+            assert_eq!(cluster.request(request), expected, "seed {seed}, step {step}");
+            let rows = match random.below(4) {
+                0 => ByteRange::default(),
+                1 => ByteRange::new("a\0", "c"),
+                _ => ByteRange::single(b"b"),
+            };
+            let (filter, is_reversed) = (wide_filter(random, 2), random.chance(1, 2));
+            let read = Read { filter, is_reversed, ..Read::new("t", rows) };
+            let expected = all_pages(read.clone(), |request| model.execute(&request, 0));
+            assert_eq!(cluster.read(read.clone()), expected, "seed {seed}, step {step}: {read:?}");
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! Filters, above all those that Google's emulator lacks.
 
 use bigtable_rows::Filter::{self, *};
-use bigtable_rows::{Cell, Code, Read, Request, Row, RowSet, Scan};
+use bigtable_rows::{Cell, Code, Position, Read, Request, Row, RowSet, Scan, Selection, TimeRange};
 use model::Random;
 
 /// Returns a row from cells such as `AB2x`: family, qualifier, timestamp and value.
@@ -89,7 +89,7 @@ fn a_filter_cannot_multiply_cells_without_bound() {
 }
 
 fn random_filter(random: &mut Random, depth: u64) -> Filter {
-    let kind = random.below(if depth == 0 { 8 } else { 13 });
+    let kind = random.below(if depth == 0 { 14 } else { 24 });
     let mut nested = || random_filter(random, depth - 1);
     match kind {
         0 => Filter::family("A"),
@@ -100,8 +100,14 @@ fn random_filter(random: &mut Random, depth: u64) -> Filter {
         5 => CellsPerColumnLimit(1),
         6 => ValueRegex("x".into()),
         7 => Sink,
-        8..=10 => Chain(vec![nested(), nested()]),
-        11 => Interleave(vec![nested(), nested()]),
+        8 => Filter::TimeRange(TimeRange::new(2, 3)),
+        9 => CellsPerColumnLimit(2),
+        10 => FamilyRegex("B|C".into()),
+        11 => QualifierRegex("^b.*".into()),
+        12 => StripValue,
+        13 => RowSample(1 << 31),
+        14..=19 => Chain(vec![nested(), nested()]),
+        20..=22 => Interleave(vec![nested(), nested()]),
         _ => Filter::condition(nested(), nested(), nested()),
     }
 }
@@ -119,6 +125,49 @@ fn a_column_that_is_not_needed_does_not_change_the_output() {
         assert_eq!(output(&filter, part), output(&filter, whole), "{filter:?}");
     }
     assert!(skipped > 1_000);
+}
+
+/// Returns the cells of a row at which a selection arrives.
+fn select(mut selection: Selection<'_>, whole: &Row) -> Row {
+    for cells in whole.cells.chunk_by(|a, b| a.family == b.family) {
+        let family = &cells[0].family;
+        let mut next = selection.seek(family, &Position::column("".into()));
+        for cell in cells {
+            let position = Position::new(cell.qualifier.clone(), cell.timestamp);
+            if next.as_ref().is_some_and(|next| *next <= position) {
+                next = selection.seek(family, &position);
+            }
+            if next == Some(position) {
+                selection.push(cell.clone());
+            }
+        }
+    }
+    selection.finish()
+}
+
+#[test]
+fn a_cell_that_is_not_selected_does_not_change_the_output() {
+    let (mut random, mut skipped) = (Random::new(1), 0);
+    let whole = row("Aa3y Aa2x Aa1y Ab2y Ab1x Ba3x Ba2y Ba1x Bb3y Bb2x Bc1x Ca2y Cb2x");
+    for _ in 0..10_000 {
+        let filter = random_filter(&mut random, 3);
+        let Ok(matcher) = filter.compile() else { continue };
+        let expected = output(&filter, whole.clone());
+        let part = select(matcher.select(whole.key.clone(), 0), &whole);
+        skipped += whole.cells.len() - part.cells.len();
+        assert_eq!(output(&filter, part), expected, "{filter:?}");
+        let part = select(matcher.select(whole.key.clone(), 0).for_predicate(), &whole);
+        assert_eq!(output(&filter, part).is_empty(), expected.is_empty(), "{filter:?}");
+    }
+    assert!(skipped > 30_000, "{skipped}");
+}
+
+#[test]
+fn a_selection_stops_counting_if_a_filter_multiplies_cells() {
+    let mut filters = vec![Interleave(vec![PassAll; 1_100]); 3];
+    filters.push(CellsPerRowLimit(1));
+    let (matcher, whole) = (Chain(filters).compile().unwrap(), row("Aa2x Aa1x"));
+    assert_eq!(select(matcher.select(whole.key.clone(), 0), &whole), whole);
 }
 
 #[test]

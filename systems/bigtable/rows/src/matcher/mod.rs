@@ -1,5 +1,7 @@
 //! Validates and applies filters. The rules are those of Google's `data.proto`.
 
+mod selection;
+
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
@@ -7,6 +9,7 @@ use bytes::Bytes;
 
 use crate::pattern::Pattern;
 use crate::{ByteRange, Cell, Code, Error, Filter, Name, Row, TimeRange, limits};
+pub use selection::{Position, Selection};
 
 /// The steps of copying a cell and dropping the copy, which changes four reference counts twice.
 const COPY_STEPS: usize = 8;
