@@ -123,7 +123,10 @@ impl Entry {
         let Ok(mut folded) = Folded::new(merged.chain(&self.strings).rev(), |_, _| true) else {
             return;
         };
-        folded.collect_garbage(schema, now);
+        // The first few versions of a row stay until a compaction, however small parts are.
+        if has_grown || merged_edits >= MIN_FOLDED {
+            folded.collect_garbage(schema, now);
+        }
         let count = folded.count_edits(true);
         if self.edits >= part_edits && 2 * count > part_edits {
             let parts = Arc::new(Parts::new(&folded, true, part_bytes));
