@@ -100,7 +100,7 @@ impl Saving<'_> {
         let mut has_more = true;
         while has_more {
             check_interrupt()?;
-            let page = pages::next(self.client, &read).await.map_err(io::Error::other)?;
+            let page = pages::next(self.client, &schema, &read).await.map_err(io::Error::other)?;
             has_more = read.advance(&page);
             self.rows += page.rows.len();
             Entry::Rows(page.rows).write(self.output)?;

@@ -4,7 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bigtable::RESTORE_QUALIFIER;
 use bigtable_api::{MemoryStore, Options, Server, Store};
-use bigtable_rows::{Code, Error, Filter, Mutation, Request, Response, RowMutation, TimeRange};
+use bigtable_rows::{
+    Code, Error, FamilyChange, Filter, GcRule, Mutation, Request, Response, RowMutation, TimeRange,
+};
 use tokio::net::TcpListener;
 
 use crate::support::{Caller, TABLE, run, values};
@@ -22,7 +24,7 @@ impl Store for NarrowStore {
     async fn execute(&self, request: Request) -> Result<Response, Error> {
         if let Request::ReadRows(read) = &request
             && let Filter::Chain(filters) = &read.filter
-            && matches!(filters[0], Filter::CellsPerRowOffset(1..))
+            && matches!(filters[0], Filter::Interleave(_))
             && !self.has_deleted.swap(true, Ordering::SeqCst)
         {
             let deletion = Mutation::delete("f", "0", TimeRange::default());
@@ -82,6 +84,12 @@ fn rows_that_are_too_large_for_a_read_are_saved_as_of_one_moment_and_restored() 
         let cells = (0..30).map(|it| Mutation::set("f", (it / 3).to_string(), it * 1_000, "v"));
         source.execute(mutate(key, cells.collect())).unwrap();
     }
+    let later = FamilyChange::Create { name: "z".into(), gc: GcRule::Never, aggregator: None };
+    source.execute(Request::ModifyFamilies { table: TABLE.into(), changes: vec![later] }).unwrap();
+    // The longest qualifier does not fit into a filter twice.
+    let cells =
+        (0..30).map(|it| Mutation::set("z", vec![b'q'; (it / 15) << 14], it as i64 * 1_000, "v"));
+    source.execute(mutate("row004", cells.collect())).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("backup").display().to_string();
     assert!(run(&["backup", &file, "--from", &serve(store)]).unwrap().contains("Rows: 5."));
