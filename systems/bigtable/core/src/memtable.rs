@@ -1,7 +1,7 @@
 //! The recent writes of a tablet, sorted in memory (§5.3).
 //!
-//! A wide row is a small log-structured tree of its own. Its latest edits are whole strings, and the
-//! earlier ones are in layers of parts, each more than twice as large as the next.
+//! A wide row is a small log-structured tree of its own. Its latest edits are whole strings, and
+//! the earlier ones are in layers of parts, each more than twice as large as the next.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
