@@ -295,7 +295,11 @@ impl Served for Node {
                 server.map_or(0, |it| it.tablets.len() as u64),
             ),
             ("memtable_bytes", "The bytes of its memtables.", server.map_or(0, |it| it.used_bytes)),
-            ("cache_bytes", "The bytes in its block cache.", server.map_or(0, |it| it.cache.bytes)),
+            (
+                "cache_bytes",
+                "The bytes in its block cache.",
+                server.map_or(0, |it| it.cache.bytes()),
+            ),
             ("rows_read", "The rows that it has returned.", counters.rows_read),
             ("rows_written", "The rows that it has changed.", counters.rows_written),
             ("written_bytes", "The bytes of those changes.", counters.written_bytes),
@@ -306,6 +310,7 @@ impl Served for Node {
             ("cache_hits", "The blocks that it has found in the cache.", counters.cache_hits),
             ("cache_misses", "The reads from GFS for requests.", counters.cache_misses),
             ("bloom_skips", "The SSTables that Bloom filters have spared.", counters.bloom_skips),
+            ("row_seeks", "The parts of wide rows that reads have sought.", self.effects.seeks),
             ("stalled_writes", "The writes that waited for a compaction.", counters.stalled_writes),
             ("lost_locks", "The times that it has lost its lock.", counters.lost_locks),
         ];
