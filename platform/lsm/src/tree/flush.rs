@@ -100,7 +100,7 @@ impl Flush {
         self.is_whole = true;
     }
 
-    /// Writes the file, and makes it durable. Also returns its index with the offset, for the cache.
+    /// Writes the file, and makes it durable. Also returns its index with the offset.
     ///
     /// # Errors
     /// Fails if the disk does. A part of the file may be left.

@@ -32,6 +32,8 @@ pub struct Batches {
     pub(crate) routes: usize,
     /// The idle replicas that a tick visits.
     pub(crate) visits: usize,
+    /// The layers that a flush merges: the memtable and some files.
+    pub(crate) layers: usize,
 }
 
 impl Batches {
@@ -47,12 +49,14 @@ impl Batches {
         routes: 16,
         // A round over a thousand takes 3 s, so idle ranges cost the same however many there are.
         visits: 16,
+        layers: usize::MAX,
     };
 
     /// Returns the served sizes, but none above a limit.
     #[cfg(feature = "lab")]
     pub(crate) fn at_most(limit: usize) -> Batches {
-        let Batches { named_pieces, pieces, reads, confirmations, routes, visits } = Self::SERVED;
+        let Batches { named_pieces, pieces, reads, confirmations, routes, visits, layers } =
+            Self::SERVED;
         Batches {
             named_pieces: named_pieces.min(limit),
             pieces: pieces.min(limit),
@@ -60,6 +64,7 @@ impl Batches {
             confirmations: confirmations.min(limit),
             routes: routes.min(limit),
             visits: visits.min(limit),
+            layers: layers.min(limit),
         }
     }
 }

@@ -101,7 +101,7 @@ impl Family<Server> for Databases {
             9..13 => Action::Advise(key, Advice::MoveTo(member)),
             13..17 => Action::Advise(key, Advice::LeadAt(member)),
             17..21 => Action::Salvage,
-            21..24 if lab.own.rot => Action::Rot(random.bits() as u16),
+            21..24 if lab.own.rot && founders(lab) > 1 => Action::Rot(random.bits() as u16),
             share if share + lab.own.disturbances >= 100 => {
                 Action::Disturb(Disturbance::draw(random))
             }
@@ -153,7 +153,7 @@ parameters! {
         lease: Duration = Duration::from_secs(1) => [Duration::from_millis(400)],
         /// The time for which an old version stays readable.
         retention: Duration = Duration::from_secs(2) => [Duration::from_secs(1)],
-        /// The most pieces, requests, routes or replicas in any batch or window.
+        /// The most pieces, requests, routes, replicas or layers in any batch or window.
         batch: usize = 64 => [1, 2],
     }
 }
@@ -190,7 +190,7 @@ impl Exhibit for Server {
             ("unknown-as-aborted", 40),
             ("no-wounds", 10),
             ("torn-reads", 100),
-            ("drops-removals", 60),
+            ("drops-removals", 150),
         ],
         sizes: &[3, 5],
         sound: 7,

@@ -2,6 +2,7 @@
 //! `samples/v1.sql` has the statements that made them.
 
 use std::fs;
+use std::path::Path;
 
 use synod_spanner::protocol::backend::VERSION;
 use testkit::{Running, free_ports};
@@ -11,13 +12,37 @@ use crate::{PROGRAM, cluster, expect_output};
 
 pub const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples");
 
-/// The folder has a checkpoint, and a log with the last statements after it.
+/// Each directory has a checkpoint, and a log with the last statements after it.
 #[test]
 fn the_folder_of_format_1_is_served() {
-    let (data, port) = (tempfile::tempdir().unwrap(), free_ports(1));
-    for entry in fs::read_dir(format!("{SAMPLES}/v1")).unwrap().flatten() {
-        fs::copy(entry.path(), data.path().join(entry.file_name())).unwrap();
+    serve_copy("v1");
+}
+
+#[test]
+fn the_directory_of_format_2_is_served() {
+    serve_copy("v2");
+}
+
+/// Its checkpoint names files that a flush in its log has replaced.
+#[test]
+fn the_directory_of_format_3_is_served() {
+    serve_copy("v3");
+}
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().flatten() {
+        let target = to.join(entry.file_name());
+        match entry.path().is_dir() {
+            true => copy(&entry.path(), &target),
+            false => _ = fs::copy(entry.path(), target).unwrap(),
+        }
     }
+}
+
+fn serve_copy(sample: &str) {
+    let (data, port) = (tempfile::tempdir().unwrap(), free_ports(1));
+    copy(&Path::new(SAMPLES).join(sample), data.path());
     let (clients, data) = (format!("127.0.0.1:{port}"), data.path().display());
     let words =
         format!("serve --with-parent --data={data} --listen={clients}/127.0.0.1:{}", port + 1);

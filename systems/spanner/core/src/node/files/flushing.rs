@@ -211,8 +211,9 @@ impl Node {
         let newest_first = tree.files().iter().rev();
         let sound =
             newest_first.take_while(|it| !self.store.damaged.contains_key(&it.id())).count();
-        let block_bytes = self.local.settings.block_bytes;
-        let mut flush = tree.flush(wanted.min(sound), range.retention(), block_bytes);
+        let settings = &self.local.settings;
+        let merged = wanted.min(sound).min(settings.batches.layers - 1);
+        let mut flush = tree.flush(merged, range.retention(), settings.block_bytes);
         if self.local.mutant == Some(Mutant::DropsRemovals) {
             flush.pretend_to_be_whole();
         }
