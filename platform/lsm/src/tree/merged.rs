@@ -12,9 +12,13 @@ use super::version::Version;
 
 /// Versions in their order. After an error it is of no further use.
 pub(super) trait Cursor<'a> {
-    fn next(&mut self) -> Result<Option<Version<'a>>, Missing>;
+    /// Returns the current version, unless it has ended.
+    fn head(&self) -> Option<&Version<'a>>;
 
-    /// Moves to a position after the last version that it has returned.
+    /// Moves to the next version.
+    fn advance(&mut self) -> Result<(), Missing>;
+
+    /// Moves to a position after the current version.
     fn seek(&mut self, to: Position<'_>) -> Result<(), Missing>;
 }
 
@@ -24,9 +28,6 @@ pub(super) struct Merged<'a, 'r> {
     layers: Vec<Layer<'a>>,
     /// The next version of each layer that has one, with the layer's index, in ascending order.
     heads: Vec<(Version<'a>, usize)>,
-    /// Whether the first head was returned. It moves on only when the next is needed, so no
-    /// missing block holds back the version before it.
-    is_taken: bool,
     reader: &'r mut Reader<'a>,
 }
 
@@ -59,22 +60,21 @@ impl<'a, 'r> Merged<'a, 'r> {
             heads.extend(layer.next(reader)?.map(|version| (version, index)));
         }
         heads.sort_unstable_by_key(|(version, index)| (version.position(), *index));
-        Ok(Merged { layers, heads, is_taken: false, reader })
+        Ok(Merged { layers, heads, reader })
     }
 
     /// Replaces the first head by the next version of its layer.
     #[inline]
-    fn advance(&mut self) -> Result<(), Missing> {
-        let index = self.heads[0].1;
-        let Some(version) = self.layers[index].next(self.reader)? else {
+    fn replace_head(&mut self) -> Result<(), Missing> {
+        let (head, index) = &mut self.heads[0];
+        let Some(version) = self.layers[*index].next(self.reader)? else {
             self.heads.remove(0);
             return Ok(());
         };
-        self.heads[0].0 = version;
-        let own = (version.position(), index);
+        *head = version;
+        let order = |(version, index): &(Version<'a>, usize)| (version.position(), *index);
         for later in 1..self.heads.len() {
-            let (other, its_index) = &self.heads[later];
-            if own < (other.position(), *its_index) {
+            if order(&self.heads[later - 1]) < order(&self.heads[later]) {
                 break;
             }
             self.heads.swap(later - 1, later);
@@ -85,23 +85,23 @@ impl<'a, 'r> Merged<'a, 'r> {
 
 impl<'a> Cursor<'a> for Merged<'a, '_> {
     #[inline]
-    fn next(&mut self) -> Result<Option<Version<'a>>, Missing> {
-        if self.is_taken {
-            let Position { name, revision } = self.heads[0].0.position();
-            self.advance()?;
-            let is_copy =
-                |(it, _): &(Version<'_>, _)| it.revision() == revision && it.key() == name;
-            while self.layers.len() > 1 && self.heads.first().is_some_and(is_copy) {
-                self.advance()?;
-            }
+    fn head(&self) -> Option<&Version<'a>> {
+        self.heads.first().map(|(version, _)| version)
+    }
+
+    #[inline]
+    fn advance(&mut self) -> Result<(), Missing> {
+        let Position { name, revision } = self.heads[0].0.position();
+        let has_rivals = self.heads.len() > 1;
+        self.replace_head()?;
+        let is_copy = |other: &Version<'_>| other.revision() == revision && other.key() == name;
+        while has_rivals && self.head().is_some_and(is_copy) {
+            self.replace_head()?;
         }
-        let head = self.heads.first().map(|(version, _)| *version);
-        self.is_taken = head.is_some();
-        Ok(head)
+        Ok(())
     }
 
     fn seek(&mut self, to: Position<'_>) -> Result<(), Missing> {
-        self.is_taken = false;
         while let Some((version, index)) = self.heads.first()
             && version.position() < to
         {
@@ -109,7 +109,7 @@ impl<'a> Cursor<'a> for Merged<'a, '_> {
                 Layer::Memtable(cursor, _) => cursor.seek(to),
                 Layer::File(cursor) => cursor.seek(to, self.reader)?,
             }
-            self.advance()?;
+            self.replace_head()?;
         }
         Ok(())
     }
@@ -125,18 +125,39 @@ impl<'a> Layer<'a> {
     }
 }
 
-/// The cursor of a tree that is only a memtable, and the key before which it ends.
-pub(super) struct Single<'a>(pub MemtableCursor<'a>, pub Option<&'a [u8]>);
+/// The cursor of a tree that is only a memtable.
+pub(super) struct Single<'a> {
+    rest: MemtableCursor<'a>,
+    end: Option<&'a [u8]>,
+    head: Option<Version<'a>>,
+}
+
+impl<'a> Single<'a> {
+    /// Opens a memtable for the versions from a position on and before a key.
+    #[inline]
+    pub fn open(memtable: &'a Memtable, from: Position<'_>, end: Option<&'a [u8]>) -> Self {
+        let mut rest = memtable.cursor(from);
+        let head = next_before(&mut rest, end);
+        Single { rest, end, head }
+    }
+}
 
 impl<'a> Cursor<'a> for Single<'a> {
     #[inline]
-    fn next(&mut self) -> Result<Option<Version<'a>>, Missing> {
-        Ok(next_before(&mut self.0, self.1))
+    fn head(&self) -> Option<&Version<'a>> {
+        self.head.as_ref()
     }
 
-    fn seek(&mut self, to: Position<'_>) -> Result<(), Missing> {
-        self.0.seek(to);
+    #[inline]
+    fn advance(&mut self) -> Result<(), Missing> {
+        self.head = next_before(&mut self.rest, self.end);
         Ok(())
+    }
+
+    #[inline]
+    fn seek(&mut self, to: Position<'_>) -> Result<(), Missing> {
+        self.rest.seek(to);
+        self.advance()
     }
 }
 

@@ -42,10 +42,10 @@ impl Tree {
         (start, end): (&[u8], Option<&'a [u8]>),
         revision: i64,
         reader: &mut Reader<'a>,
-        visit: impl FnMut(&'a [u8], Option<Version<'a>>) -> ControlFlow<()>,
+        visit: impl FnMut(&'a [u8], Option<&Version<'a>>) -> ControlFlow<()>,
     ) -> Result<(), Missing> {
         if self.is_only_memtable() {
-            let cursor = Single(self.memtable().cursor(before(start)), end);
+            let cursor = Single::open(self.memtable(), before(start), end);
             return visit_keys(cursor, revision, visit);
         }
         visit_keys(self.merged(before(start), end, reader)?, revision, visit)
@@ -63,9 +63,9 @@ impl Tree {
         mut visit: impl FnMut(Version<'a>) -> ControlFlow<()>,
     ) -> Result<(), Missing> {
         let mut cursor = self.merged(from, end, reader)?;
-        while let Some(version) = cursor.next()?
-            && visit(version).is_continue()
-        {}
+        while cursor.head().is_some_and(|version| visit(*version).is_continue()) {
+            cursor.advance()?;
+        }
         Ok(())
     }
 
@@ -101,27 +101,24 @@ impl Tree {
 fn visit_keys<'a>(
     mut cursor: impl Cursor<'a>,
     revision: i64,
-    mut visit: impl FnMut(&'a [u8], Option<Version<'a>>) -> ControlFlow<()>,
+    mut visit: impl FnMut(&'a [u8], Option<&Version<'a>>) -> ControlFlow<()>,
 ) -> Result<(), Missing> {
     // Neighbours mostly differ in their last byte, which spares the call of `memcmp`.
     let has_key = |it: &Version<'_>, key: &[u8]| it.key().last() == key.last() && it.key() == key;
-    let mut next = cursor.next()?;
-    while let Some(latest) = next {
+    while let Some(latest) = cursor.head() {
         let key = latest.key();
-        let mut found = next;
+        let mut is_found = true;
         if latest.revision() > revision {
             cursor.seek(Position { name: key, revision })?;
-            next = cursor.next()?;
-            found = next.filter(|version| has_key(version, key));
+            is_found = cursor.head().is_some_and(|version| has_key(version, key));
         }
-        if visit(key, found).is_break() {
+        if visit(key, if is_found { cursor.head() } else { None }).is_break() {
             break;
         }
-        if found.is_some() {
-            next = cursor.next()?;
-            if next.is_some_and(|version| has_key(&version, key)) {
+        if is_found {
+            cursor.advance()?;
+            if cursor.head().is_some_and(|version| has_key(version, key)) {
                 cursor.seek(after(key))?;
-                next = cursor.next()?;
             }
         }
     }

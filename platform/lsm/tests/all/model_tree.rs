@@ -209,7 +209,7 @@ impl Pair {
     ) -> Result<Vec<Row>, Missing> {
         let mut rows = Vec::new();
         self.tree.visit_keys((&keys.start, keys.end.as_deref()), at, reader, |_, version| {
-            rows.extend(self.row(version, at));
+            rows.extend(self.row(version.copied(), at));
             ControlFlow::Continue(())
         })?;
         Ok(rows)
@@ -229,7 +229,7 @@ impl Pair {
             assert!(rest.contains(tail));
             let mut step = Vec::new();
             self.tree.visit_keys((tail, end), at, reader, |_, version| {
-                step.extend(self.row(version, at));
+                step.extend(self.row(version.copied(), at));
                 ControlFlow::Continue(())
             })?;
             rows.splice(..0, step);

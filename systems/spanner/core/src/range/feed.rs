@@ -29,7 +29,7 @@ impl Range {
         let mut keys = Vec::new();
         let within = (&*span.start, scan.span.end.as_deref());
         self.versions.visit_keys(within, revision_of(at), reader, |key, latest| {
-            keys.push((key, latest.is_some_and(|it| time_of(&it) > since)));
+            keys.push((key, latest.is_some_and(|it| time_of(it) > since)));
             match keys.len() < budget.versions() {
                 true => ControlFlow::Continue(()),
                 false => ControlFlow::Break(()),

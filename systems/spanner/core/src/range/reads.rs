@@ -27,6 +27,9 @@ const LONG_SCAN: u32 = 64;
 #[derive(Clone, Copy)]
 pub struct Scanner(for<'a> fn(&'a Range, Scanning<'a, '_>) -> Result<Seen, Missing>);
 
+/// A key, and its latest version up to some time.
+type KeyAt<'a> = (&'a [u8], Option<Entry<'a>>);
+
 /// One page of a scan.
 pub(super) struct Scanning<'a, 'b> {
     pub scan: &'a Scan,
@@ -206,21 +209,27 @@ impl Range {
         let end = if span.end == self.head.span.end { None } else { scan.span.end.as_deref() };
         let limit = scan.limit.max(1) as usize;
         let keys = (&*span.start, end);
-        let result = self.versions.visit_keys(keys, revision_of(*at), reader, |key, entry| {
-            if let Some(entry) = &entry {
-                newest = newest.max(time_of(entry));
-                if let Some(value) = self.visible_value(entry, *at)
-                    && keeps(entry, value)
-                {
-                    budget.bytes = budget.bytes.saturating_sub(key.len() + value.len());
-                    rows.push((entry.share(entry.key()), entry.share(value)));
+        let result = self.versions.visit_keys(
+            keys,
+            revision_of(*at),
+            reader,
+            #[inline(always)]
+            |key, entry| {
+                if let Some(entry) = entry {
+                    newest = newest.max(time_of(entry));
+                    if let Some(value) = self.visible_value(entry, *at)
+                        && keeps(entry, value)
+                    {
+                        budget.bytes = budget.bytes.saturating_sub(key.len() + value.len());
+                        rows.push((entry.share(entry.key()), entry.share(value)));
+                    }
                 }
-            }
-            budget.spend(None);
-            last = Some(key);
-            is_full = rows.len() >= limit || budget.is_spent();
-            if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        });
+                budget.spend(None);
+                last = Some(key);
+                is_full = rows.len() >= limit || budget.is_spent();
+                if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            },
+        );
         let passed = match (result, last) {
             (Err(missing), None) => return Err(missing),
             (result, Some(last)) if is_full || result.is_err() => between(&span.start, last),
@@ -286,12 +295,12 @@ impl Range {
         count: usize,
         at: Timestamp,
         reader: &mut Reader<'a>,
-    ) -> Result<Vec<(&'a [u8], Option<Entry<'a>>)>, Missing> {
+    ) -> Result<Vec<KeyAt<'a>>, Missing> {
         let rest = Span { start: start.clone(), end: end.map(Bytes::copy_from_slice) };
         let mut keys = Vec::new();
         if let Some(tail) = self.versions.tail_of(&bounds_of(&rest), count, reader)? {
             self.versions.visit_keys((tail, end), revision_of(at), reader, |key, entry| {
-                keys.push((key, entry));
+                keys.push((key, entry.copied()));
                 ControlFlow::Continue(())
             })?;
         }
