@@ -158,6 +158,8 @@ pub struct Binder<'a> {
     /// The origins of the fields that the text reads.
     pub read_columns: BTreeSet<(u32, i16)>,
     pub has_user_types: bool,
+    /// Whether a new function of a user could take over one of its calls.
+    pub has_open_call: bool,
     pub environment: &'a Environment,
     /// The types of the parameters, as far as they are known.
     pub parameters: Vec<Type>,
@@ -224,6 +226,7 @@ impl<'a> Binder<'a> {
             checks_views: !names.scope.is_stored,
             read_columns: BTreeSet::new(),
             has_user_types: false,
+            has_open_call: false,
             environment,
             parameters: Vec::new(),
             declared_parameters: DeclaredParameters::new(),

@@ -126,6 +126,8 @@ impl Binder<'_> {
         // With this path, a new function can hide a built-in one.
         self.has_user_types |= names.scope.path.contains(&PG_CATALOG);
         let is_star = matches!(call.arguments[..], [Syntax::Star(None, _)]);
+        self.has_open_call |=
+            call.name.schema.is_none() && !call.is_syntax && !names.scope.is_stored;
         if all.is_empty() || is_star || call.is_syntax && !is_call {
             return Ok(None);
         }

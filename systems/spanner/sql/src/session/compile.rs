@@ -51,6 +51,8 @@ pub struct Compiled {
     styles: Styles,
     /// Whether it names an enum or a label, whose changes no fence may show.
     pub has_user_types: bool,
+    /// Whether a new function could take over a call, and no table's fence would show that.
+    pub has_unfenced_call: bool,
     /// The context in which its literals were read, if they depend on it.
     literal_context: Option<LiteralContext>,
     pub takes_locks: bool,
@@ -121,6 +123,10 @@ impl Compiled {
         self.parameters.iter().enumerate().map(oid)
     }
 
+    fn names_no_object(&self) -> bool {
+        self.relations.is_empty() && !self.has_user_types
+    }
+
     pub fn types(&self) -> Vec<Type> {
         self.fields.iter().flatten().map(|it| it.value.ty).collect()
     }
@@ -187,8 +193,8 @@ impl Session {
     ) -> Result<Described> {
         self.open(&prepared)?;
         let compiled = match self.compile(&prepared) {
-            Ok(compiled) if compiled.relations.is_empty() && !compiled.has_user_types => compiled,
-            Ok(compiled) if !must_be_current => {
+            Ok(compiled) if compiled.names_no_object() && !compiled.has_unfenced_call => compiled,
+            Ok(compiled) if !must_be_current || compiled.names_no_object() => {
                 self.context.transaction.revalidate().await?;
                 let catalog = &self.context.transaction.snapshot.catalog;
                 if Arc::ptr_eq(&compiled.catalog, catalog) {
@@ -276,11 +282,15 @@ impl Session {
         let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
         let is_row_by_row = binder.is_row_by_row();
         let settle = |ty: &Type| if *ty == Type::Unknown { Type::Text } else { *ty };
+        let has_fence = |it: &Relation| {
+            matches!(it, Relation::Table(_)) && !names.catalog.is_temporary(it.properties())
+        };
         let compiled = Arc::new(Compiled {
             catalog: names.catalog.clone(),
             scope: names.scope.clone(),
             styles: environment.styles,
             has_user_types: binder.has_user_types,
+            has_unfenced_call: binder.has_open_call && !binder.relations.iter().any(has_fence),
             relations: binder.relations,
             reads_catalog: binder.reads_catalog || binder.parameters.contains(&Type::Regclass),
             has_system_table: binder.has_system_table,

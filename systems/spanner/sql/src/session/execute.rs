@@ -271,6 +271,7 @@ impl Session {
     async fn current_plan(&mut self, portal: &Portal, is_single: bool) -> Result<Arc<Compiled>> {
         let compiled = self.compile_portal(portal)?;
         let needs_lease = compiled.has_user_types
+            || compiled.has_unfenced_call
             || !compiled.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);

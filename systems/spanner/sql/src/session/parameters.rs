@@ -1,7 +1,7 @@
 //! The types of a statement's parameters, and the arguments of EXECUTE.
 
 use spanner_syntax::ast;
-use spanner_values::{Error, Result, Type, Value, fail};
+use spanner_values::{Error, Expr, Result, Type, Value, fail};
 
 use super::Session;
 use super::compile::Compiled;
@@ -66,6 +66,21 @@ impl Session {
             fail!(SYNTAX, "wrong number of parameters for prepared statement");
         }
         self.refresh_names(types).await?;
+        let (mut exprs, has_open_call) = self.bind_arguments(arguments, types)?;
+        if has_open_call {
+            self.context.transaction.revalidate().await?;
+            exprs = self.bind_arguments(arguments, types)?.0;
+        }
+        let mut values = self.context.evaluate(&exprs, &[]).await?;
+        self.obey_domains(compiled, &mut values).await.map(|()| values)
+    }
+
+    /// Returns the arguments of EXECUTE, and whether a new function could take over a call in them.
+    fn bind_arguments(
+        &mut self,
+        arguments: &[ast::Expr],
+        types: &[Type],
+    ) -> Result<(Vec<Expr>, bool)> {
         let names = self.context.update_names();
         let mut binder = Binder::new(&names, &self.context.environment);
         let bind = |(it, ty): (&ast::Expr, &Type)| {
@@ -73,8 +88,7 @@ impl Session {
             binder.assign(typed, &Column::new("parameter", *ty, -1))
         };
         let exprs = arguments.iter().zip(types).map(bind).collect::<Result<Vec<_>>>()?;
-        let mut values = self.context.evaluate(&exprs, &[]).await?;
-        self.obey_domains(compiled, &mut values).await.map(|()| values)
+        Ok((exprs, binder.has_open_call))
     }
 
     /// Fits the values of parameters to their domains, and checks them.
