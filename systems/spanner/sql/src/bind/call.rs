@@ -82,6 +82,12 @@ impl Binder<'_> {
             _ => self.exprs(&call.arguments)?,
         };
         self.reads_catalog |= crate::system::reads_catalog(name);
+        if let ([only], None, Some(ty)) = (&arguments[..], &call.name.schema, Type::from_name(name))
+            && (only.ty == Type::Unknown || overloads(name).is_empty())
+        {
+            // It is a cast.
+            self.names.refuse_hidden_types(&[ty])?;
+        }
         let count = arguments.len();
         if let Some(first @ Typed { ty: Type::Unknown, .. }) = arguments.first_mut()
             && let Some((.., ty)) = ASSUMED_TYPES.iter().find(|it| (it.0, it.1) == (name, count))

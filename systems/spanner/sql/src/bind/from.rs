@@ -10,11 +10,10 @@ use super::declared::declared_in;
 use super::variables::record_field;
 use super::{Binder, Field, Typed};
 use crate::catalog::{
-    Column, Declared, Derivation, Element, INFORMATION_SCHEMA, Relation, RowType, Sequence, Table,
-    View, is_polymorphic, privilege, row_type_oid,
+    Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, View,
+    is_polymorphic, privilege, row_type_oid,
 };
 use crate::plan::{Plan, RowLock, Source, Tree};
-use crate::system;
 
 /// The most tables of one FROM clause. The planner's work grows with their cube.
 const MAX_TABLES: usize = 100;
@@ -297,6 +296,11 @@ impl Binder<'_> {
                 return Err(Error::unsupported("this name without its schema in a view"));
             }
             return self.system_table(table, alias);
+        } else if let Some(table) = self.standard_table(name) {
+            if self.literals.is_some() {
+                return Err(Error::unsupported("this name without its schema in a view"));
+            }
+            return self.system_table(table, alias);
         }
         let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
             it == "pg_catalog" || it == "information_schema"
@@ -310,18 +314,7 @@ impl Binder<'_> {
             Err(_) if is_system => {
                 Err(Error::unsupported(format!("the system table {}", name.name)))
             }
-            Err(error) => match system::find(Some("information_schema"), &name.name) {
-                Some(table)
-                    if name.schema.is_none()
-                        && self.names.scope.path.contains(&INFORMATION_SCHEMA) =>
-                {
-                    if self.literals.is_some() {
-                        return Err(Error::unsupported("this name without its schema in a view"));
-                    }
-                    self.system_table(table, alias)
-                }
-                _ => Err(error),
-            },
+            Err(error) => Err(error),
         }
     }
 

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::Name;
-use spanner_values::{Error, Result, error, fail, quote_name};
+use spanner_values::{Error, Result, Type, error, fail, quote_name};
 
 use super::object::{ALL_DATABASES, Class, FIRST_DATABASE, Object, PG_CATALOG};
 use super::relation::{ForeignKey, Index, Relation, Sequence, Table, View};
@@ -124,6 +124,24 @@ impl Namespace {
         }
         let error = error!(UNDEFINED_OBJECT, "type \"{}\" does not exist", written(name));
         Err(if name.position > 0 { error.at(name.position) } else { error })
+    }
+
+    /// Fails if a type or a table that is earlier in the path has the name of a built-in type.
+    pub fn refuse_hidden_types(&self, types: &[Type]) -> Result<()> {
+        for schema in self.search_order().take_while(|it| *it != PG_CATALOG) {
+            let is_taken = |name: &String| {
+                let relation = self.catalog.lookup(schema, name);
+                self.catalog.object_named(Class::Type(schema), name).is_some()
+                    || relation.is_some_and(|(it, own)| {
+                        it.oid() == own && !matches!(it, Relation::Sequence(_))
+                    })
+            };
+            if let Some(name) = types.iter().map(|it| it.name()).find(is_taken) {
+                let what = format!("a type that hides the built-in type {name}");
+                return Err(Error::unsupported(what).with_hint("Write its schema before it."));
+            }
+        }
+        Ok(())
     }
 
     pub fn extension(&self, name: &str) -> Option<&Object> {

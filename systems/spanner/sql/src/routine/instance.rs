@@ -263,6 +263,7 @@ fn add_declared_types(
     types: &mut Vec<Declared>,
     collation: Option<&str>,
 ) -> Result<()> {
+    names.refuse_hidden_types(&program.bare_types)?;
     for variable in &program.variables[types.len()..] {
         let mut declared = match &variable.ty {
             None => Declared::of(Type::Unknown),

@@ -61,6 +61,7 @@ impl Context {
         }
         let fragment = &instance.program.fragments[id];
         let statement = fragment.statement.as_ref().map_err(Clone::clone)?;
+        self.current_names().refuse_hidden_types(&fragment.bare_types)?;
         let plan = self.nested_plan(statement, activation.variables(Some(fragment)))?;
         *lock(&instance.plans[id]) = Some(plan.clone());
         Ok(plan)

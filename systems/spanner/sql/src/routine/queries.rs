@@ -123,12 +123,13 @@ impl Context {
             types.push(ty);
         }
         let locate = |error| in_statement(error, &text);
-        let statements = spanner_syntax::parse(&text).map_err(locate)?;
+        let statements = spanner_syntax::parse_with_types(&text).map_err(locate)?;
         let mut variables = activation.variables(None);
         variables.types = types.iter().copied().map(Declared::of).collect();
         variables.parameters = types.len();
         let mut outcome = Outcome::empty(self);
-        for (statement, number) in statements.iter().zip(1..) {
+        for ((statement, bare_types), number) in statements.iter().zip(1..) {
+            self.current_names().refuse_hidden_types(bare_types).map_err(locate)?;
             // Unlike a written query, a computed one always runs to its end.
             let wanted = match wanted {
                 _ if number < statements.len() => Wanted::Nothing,

@@ -11,7 +11,7 @@ use super::portal::{Arguments, Portal};
 use super::{Session, check_count};
 use crate::Column;
 use crate::bind::{Binder, DeclaredParameters, Field, MatrixCalls, Work, plan, text_field};
-use crate::catalog::{Catalog, Relation, Scope};
+use crate::catalog::{Catalog, PG_CATALOG, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
 use crate::statistics::PlanBasis;
@@ -23,9 +23,14 @@ pub const MAX_SHARED_TEXT: usize = 2048;
 /// The most plans of one statement. Each database, role and search path needs its own.
 const MAX_PLANS: usize = 4;
 
+/// A statement, and the built-in types that it names without a schema.
+type Parsed = (Statement, Vec<Type>);
+
 /// A parsed statement. The sessions of a node may share it.
 pub struct Prepared {
     pub(super) statement: Option<Statement>,
+    /// The built-in types that it names without a schema.
+    pub(super) bare_types: Vec<Type>,
     declared: Vec<Type>,
     declared_oids: DeclaredParameters,
     /// Its plans for different scopes and styles, from the newest to the oldest.
@@ -84,16 +89,24 @@ impl LiteralContext {
 }
 
 impl Prepared {
-    pub(super) fn new(statement: Option<Statement>, declared: Vec<Type>) -> Arc<Prepared> {
-        Prepared::with_oids(statement, declared, DeclaredParameters::new())
+    pub(super) fn new(parsed: Option<Parsed>, declared: Vec<Type>) -> Arc<Prepared> {
+        Prepared::with_oids(parsed, declared, DeclaredParameters::new())
     }
 
     pub(super) fn with_oids(
-        statement: Option<Statement>,
+        parsed: Option<Parsed>,
         declared: Vec<Type>,
         declared_oids: DeclaredParameters,
     ) -> Arc<Prepared> {
-        Arc::new(Prepared { statement, declared, declared_oids, plans: Mutex::default() })
+        let (statement, bare_types) = parsed.unzip();
+        let bare_types = bare_types.unwrap_or_default();
+        Arc::new(Prepared {
+            statement,
+            bare_types,
+            declared,
+            declared_oids,
+            plans: Mutex::default(),
+        })
     }
 }
 
@@ -143,7 +156,7 @@ impl Session {
         if let Some(Some(found)) = key.as_ref().and_then(|key| self.database.template(key)) {
             return Ok(found);
         }
-        let mut statements = spanner_syntax::parse(text)?;
+        let mut statements = spanner_syntax::parse_with_types(text)?;
         if statements.len() > 1 {
             fail!(SYNTAX, "cannot insert multiple commands into a prepared statement");
         }
@@ -157,7 +170,8 @@ impl Session {
     pub(super) fn templated(&mut self, text: &str) -> Option<Portal> {
         let template = spanner_syntax::template(text)?;
         let prepared = self.database.template(&template.text).unwrap_or_else(|| {
-            let statements = spanner_syntax::parse(&template.text).ok().filter(|it| it.len() == 1);
+            let statements =
+                spanner_syntax::parse_with_types(&template.text).ok().filter(|it| it.len() == 1);
             let prepared = statements.map(|mut it| {
                 Prepared::new(it.pop(), template.literals.iter().map(|it| it.0).collect())
             });
@@ -220,6 +234,15 @@ impl Session {
         Ok(Described { prepared, compiled, memory: None, origin: None })
     }
 
+    /// Fails if the name of one of these built-in types means the type of a user.
+    pub(super) async fn refuse_hidden_types(&mut self, types: &[Type]) -> Result<()> {
+        if self.context.update_names().scope.path.contains(&PG_CATALOG) {
+            self.context.transaction.revalidate().await?;
+            self.context.update_names();
+        }
+        self.context.names.refuse_hidden_types(types)
+    }
+
     /// Reads the current catalog if values of these types are names in it.
     pub(super) async fn refresh_names(&mut self, types: &[Type]) -> Result<()> {
         let mut elements = types.iter().map(|ty| ty.element().unwrap_or(*ty));
@@ -243,7 +266,8 @@ impl Session {
             return Ok(compiled);
         }
         let oids = told.declared_parameters.clone();
-        let typed = Prepared::with_oids(prepared.statement.clone(), told.parameters.clone(), oids);
+        let parsed = prepared.statement.clone().map(|it| (it, prepared.bare_types.clone()));
+        let typed = Prepared::with_oids(parsed, told.parameters.clone(), oids);
         // If the old types no longer fit, the client is told to prepare the statement again.
         Ok(self.compile_in(&typed, told.literal_context.as_ref()).unwrap_or(compiled))
     }

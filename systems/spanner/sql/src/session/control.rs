@@ -533,7 +533,8 @@ impl Session {
                     }
                     _ => fail!(INTERNAL, "only PREPARE keeps its text"),
                 };
-                let prepared = Prepared::with_oids(Some((**statement).clone()), types, oids);
+                let parsed = ((**statement).clone(), outer.prepared.bare_types.clone());
+                let prepared = Prepared::with_oids(Some(parsed), types, oids);
                 self.prepare(name, prepared, true).await?;
                 self.note_origin(name, text, true);
                 Some("PREPARE".into())

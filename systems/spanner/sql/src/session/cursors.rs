@@ -233,7 +233,8 @@ impl Session {
     ) -> Result<Portal> {
         loop {
             let (types, values) = outer.parameters();
-            let prepared = Prepared::new(Some(Statement::Query(query.clone().into())), types);
+            let statement = Statement::Query(query.clone().into());
+            let prepared = Prepared::new(Some((statement, Vec::new())), types);
             let described = self.describe(prepared, true).await?;
             if described.compiled.parameters.len() > values.len() {
                 fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", values.len() + 1);

@@ -73,6 +73,9 @@ impl Session {
     ) -> Result<Option<String>> {
         let prepared = portal.prepared.clone();
         self.open(&prepared)?;
+        if !prepared.bare_types.is_empty() && portal.progress() == 0 {
+            Box::pin(self.refuse_hidden_types(&prepared.bare_types)).await?;
+        }
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {

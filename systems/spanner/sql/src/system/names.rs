@@ -1,7 +1,7 @@
 //! The names that `regclass` and the other aliases of `oid` stand for.
 
 use spanner_syntax::ast::Name;
-use spanner_syntax::{parse_name, parse_signature, parse_type, parse_user_type};
+use spanner_syntax::{parse_bare_types, parse_name, parse_signature, parse_type, parse_user_type};
 use spanner_values::{
     Enumeration, Error, Names, Result, Type, code, fail, is_in_postgres, overloads, quote_name,
 };
@@ -148,7 +148,10 @@ impl Namespace {
         {
             return Ok(row_type_oid(table.oid) + u32::from(element.is_some()));
         }
-        let Some(user_type) = parse_user_type(text)? else { return Ok(parse_type(text)?.0.oid()) };
+        let Some(user_type) = parse_user_type(text)? else {
+            self.refuse_hidden_types(&parse_bare_types(text)?)?;
+            return Ok(parse_type(text)?.0.oid());
+        };
         if let Some((_, ty)) = self.find_citext(&user_type) {
             return Ok(ty.oid());
         }

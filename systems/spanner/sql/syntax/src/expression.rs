@@ -393,6 +393,7 @@ impl Parser<'_> {
             return Ok(Some(Expr::UserCast(literal.into(), ty)));
         }
         if has_string {
+            let known_types = self.bare_types.len();
             match (self.type_name(), self.peek().clone()) {
                 (Ok((ty, modifier)), Token::String(text)) => {
                     let modifier = if is_near { -1 } else { modifier };
@@ -406,7 +407,10 @@ impl Parser<'_> {
                     return Ok(Some(Expr::Cast(literal.into(), (ty, modifier))));
                 }
                 (Err(error), _) if is_near || is_interval => return Err(error),
-                _ => self.next = start,
+                _ => {
+                    self.next = start;
+                    self.bare_types.truncate(known_types);
+                }
             }
         }
         Ok(None)

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use spanner_values::{Error, Result, error, fail, is_reserved};
+use spanner_values::{Error, Result, Type, error, fail, is_reserved};
 
 use crate::ast::{Expr, Name, Signature, Statement, TypeName, UserType};
 use crate::lexer::{Lexer, Token};
@@ -29,11 +29,17 @@ const UNSUPPORTED: &str = "\
 
 /// Parses statements that are separated by semicolons.
 pub fn parse(text: &str) -> Result<Vec<Statement>> {
+    Ok(parse_with_types(text)?.into_iter().map(|it| it.0).collect())
+}
+
+/// Parses statements. Returns with each the built-in types that it names without a schema. The
+/// parser cannot know whether a search path hides those.
+pub fn parse_with_types(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
     whole(text, |parser| {
         let mut statements = Vec::new();
         while *parser.peek() != Token::End {
             if !parser.eat(";") {
-                statements.push(parser.statement()?);
+                statements.push(parser.statement_with_types()?);
                 if !parser.is(";") {
                     break;
                 }
@@ -64,6 +70,11 @@ pub fn parse_signature(text: &str) -> Result<Signature> {
 /// Parses the name of a type.
 pub fn parse_type(text: &str) -> Result<TypeName> {
     whole(text, Parser::type_name)
+}
+
+/// Parses the name of a built-in type. Returns the same list as [`parse_with_types`].
+pub fn parse_bare_types(text: &str) -> Result<Vec<Type>> {
+    whole(text, |parser| parser.type_name().map(|_| std::mem::take(&mut parser.bare_types)))
 }
 
 /// Parses the name of a type. Returns `None` if that is built in.
@@ -102,6 +113,8 @@ pub(crate) struct Parser<'a> {
     /// Each token with its bytes and its position. The last is [`Token::End`].
     pub tokens: Vec<(Token<'a>, Range<usize>, u32)>,
     pub next: usize,
+    /// The built-in types whose names so far have had no schema, and were no keywords.
+    pub bare_types: Vec<Type>,
     depth: usize,
     /// The greatest depth within the part that is being parsed.
     deepest: usize,
@@ -109,7 +122,11 @@ pub(crate) struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     pub fn new(text: &'a str, tokens: Vec<(Token<'a>, Range<usize>, u32)>) -> Self {
-        Parser { text, tokens, next: 0, depth: 0, deepest: 0 }
+        Parser { text, tokens, next: 0, bare_types: Vec::new(), depth: 0, deepest: 0 }
+    }
+
+    pub fn statement_with_types(&mut self) -> Result<(Statement, Vec<Type>)> {
+        Ok((self.statement()?, std::mem::take(&mut self.bare_types)))
     }
 
     /// Parses all tokens as one thing.

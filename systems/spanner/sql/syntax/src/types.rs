@@ -30,6 +30,9 @@ const KEYWORDS: &[(&str, Type)] = &[
     ("bit", Type::Bit),
 ];
 
+/// The names in `pg_type` that are keywords too, so no search path changes their meaning.
+const FIXED_NAMES: [&str; 5] = ["interval", "numeric", "time", "timestamp", "varchar"];
+
 /// PostgreSQL's limit.
 const MAX_BITS: i64 = 83_886_080;
 
@@ -148,13 +151,17 @@ impl Parser<'_> {
     }
 
     fn named_type(&mut self) -> Result<Type> {
-        self.eat("pg_catalog .");
+        let is_fixed = self.eat("pg_catalog .") || FIXED_NAMES.iter().any(|it| self.is(it));
         let name = self.identifier()?;
         if is_missing(&name) {
             return Err(Error::unsupported(format!("the type {name}")));
         }
-        Type::from_name(&name)
-            .ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))
+        let ty = Type::from_name(&name)
+            .ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))?;
+        if !is_fixed && !self.bare_types.contains(&ty) {
+            self.bare_types.push(ty);
+        }
+        Ok(ty)
     }
 }
 

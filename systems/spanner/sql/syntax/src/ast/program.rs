@@ -1,6 +1,6 @@
 //! The body of a routine. Its variables are numbered slots, and its pieces of SQL are numbered too.
 
-use spanner_values::Result;
+use spanner_values::{Result, Type};
 
 use super::routine::DataType;
 use super::statement::Statement;
@@ -17,6 +17,8 @@ pub struct Program {
     /// The statements of PL/pgSQL. A body in SQL has only fragments, which run in order.
     pub steps: Vec<Step>,
     pub preference: Preference,
+    /// The built-in types that its declarations name without a schema.
+    pub bare_types: Vec<Type>,
 }
 
 /// The meaning of a name that both a variable and a column have.
@@ -56,6 +58,8 @@ pub struct Binding {
 pub struct Fragment {
     /// An error other than one of syntax counts only when the fragment runs.
     pub statement: Result<Statement>,
+    /// The built-in types that it names without a schema.
+    pub bare_types: Vec<Type>,
     pub text: String,
     /// The last binding that it sees.
     pub scope: Option<usize>,

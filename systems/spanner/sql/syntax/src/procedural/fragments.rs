@@ -122,17 +122,19 @@ impl<'a> Body<'_, 'a> {
     }
 
     fn parse_fragment(&mut self, tokens: Result<Tokens<'a>>, text: String) -> Result<FragmentId> {
-        let statement = tokens.and_then(|mut tokens| {
+        let parsed = tokens.and_then(|mut tokens| {
             let (_, bytes, position) = self.sql.tokens[self.sql.next].clone();
             tokens.push((Token::End, bytes.start..bytes.start, position));
-            Parser::new(self.sql.text, tokens).finish(Parser::statement)
+            Parser::new(self.sql.text, tokens).finish(Parser::statement_with_types)
         });
-        if let Err(error) = &statement
-            && error.code == code::SYNTAX
-        {
-            return Err(error.clone());
-        }
-        self.program.fragments.push(Fragment { statement, text, scope: self.scope });
+        let (statement, bare_types) = match parsed {
+            Err(error) if error.code == code::SYNTAX => return Err(error),
+            Err(error) => (Err(error), Vec::new()),
+            // The names in such a body keep the meaning that they had at its creation.
+            Ok((statement, _)) if self.heading.is_standard => (Ok(statement), Vec::new()),
+            Ok((statement, types)) => (Ok(statement), types),
+        };
+        self.program.fragments.push(Fragment { statement, bare_types, text, scope: self.scope });
         Ok(self.program.fragments.len() - 1)
     }
 }

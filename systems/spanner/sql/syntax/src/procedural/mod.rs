@@ -54,6 +54,7 @@ pub fn parse_procedural(text: &str, heading: &Heading) -> Result<Program> {
         let action = Action::Block(body.block(label)?);
         body.sql.eat(";");
         body.program.steps.push(Step { line, action });
+        body.program.bare_types = std::mem::take(&mut body.sql.bare_types);
         Ok(body.program)
     })
 }
