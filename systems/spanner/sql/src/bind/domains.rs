@@ -9,12 +9,26 @@ use crate::catalog::{Column, Object};
 impl Binder<'_> {
     pub(super) fn domain_cast(&mut self, inner: &ast::Expr, object: &Object) -> Result<Typed> {
         let base = &object.domain().expect("The caller has found a domain.").base;
+        if let ast::Expr::Parameter(place) = *inner
+            && self.parameters.get(place).is_none_or(|it| *it == Type::Unknown)
+        {
+            self.declared_parameters.insert(place, object.oid);
+        }
         let cast = ast::Expr::Cast(inner.clone().into(), (base.ty(), base.modifier));
         let value = self.expr(&cast)?;
         if base.collation.is_some() {
             self.derivation = base.derivation();
         }
         self.checked_by_domain(value, object)
+    }
+
+    /// Gives a parameter without a type the domain that its place asks for.
+    pub(super) fn infer_domain(&mut self, value: &Typed, wanted: Option<u32>) {
+        if let (Expr::Parameter(place), Type::Unknown) = (&value.expr, value.ty)
+            && let Some(domain) = self.catalog.domain_oid(wanted)
+        {
+            self.declared_parameters.insert(*place, domain);
+        }
     }
 
     /// Returns a value of a domain's base type that fails unless it obeys the domain's constraints.

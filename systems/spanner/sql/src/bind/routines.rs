@@ -282,6 +282,10 @@ impl Binder<'_> {
             self.names.check_object(object, privilege::EXECUTE)?;
         }
         let declared_element = chosen.declared_element(&given);
+        for (oid, written) in chosen.declared().into_iter().zip(&given) {
+            let wanted = if oid == Type::Any.oid() { declared_element } else { Some(oid) };
+            self.infer_domain(&written.value, wanted);
+        }
         let (arguments, mut exprs) = self.converted_arguments(chosen, given)?;
         let volatility = routine.declared_volatility();
         self.note_routine(volatility);

@@ -94,6 +94,7 @@ impl Binder<'_> {
             );
             return Err(error.with_hint("You will need to rewrite or cast the expression."));
         }
+        self.infer_domain(&typed, column.domain);
         let expr = self.convert(typed, ty)?;
         Ok(if column.modifier < 0 {
             expr

@@ -84,6 +84,11 @@ impl Context {
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
             set_collations(&mut columns, bound.fields.iter().map(|it| it.collation))?;
             binder.check_result_collations(&bound.fields)?;
+            let mut elements = bound.fields.iter().map(|it| it.value.declared_element());
+            if elements.any(|it| binder.catalog.domain_oid(it).is_some()) {
+                let error = Error::unsupported("a column with an array of a domain");
+                return Err(error.with_hint("Cast it to an array of the base type."));
+            }
             domains = Vec::from_iter(
                 bound.fields.iter().map(|it| binder.catalog.domain_oid(it.value.declared)),
             );

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use spanner_syntax::ast::program::Target;
+use spanner_syntax::ast::program::{FragmentId, Target};
 use spanner_values::{
     Coercion, Error, MAX_VALUE_BYTES, Record, Result, Row, Type, Value, cast, error, fail, fit,
 };
@@ -44,6 +44,37 @@ impl Context {
         Ok(fitted)
     }
 
+    /// Checks a NULL for `anyelement`, which [`Self::coerce`] admits. It needs no check if it has
+    /// the domain already, as that of an outer join does.
+    pub(super) async fn check_null(
+        &mut self,
+        value: &Value,
+        from: Option<u32>,
+        to: &Declared,
+    ) -> Result<()> {
+        match to.domain {
+            Some(domain) if to.is_polymorphic && value.is_null() && from != to.domain => {
+                Box::pin(self.check_domain(domain, value)).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Does the same for the value of an expression.
+    pub(super) async fn check_null_of(
+        &mut self,
+        activation: &Activation,
+        (value, id): (&Value, Option<FragmentId>),
+        to: &Declared,
+    ) -> Result<()> {
+        if !to.is_polymorphic || !value.is_null() {
+            return Ok(());
+        }
+        let plan = id.map(|id| self.fragment_plan(activation, id)).transpose()?;
+        let from = plan.and_then(|it| it.row_type.as_ref()?.fields.first()?.domain);
+        self.check_null(value, from, to).await
+    }
+
     /// Makes a record from values by their places. Missing ones are NULL.
     pub(super) fn coerce_row<'a>(
         &'a mut self,
@@ -55,9 +86,9 @@ impl Context {
             let mut given = values.into_iter().zip(&from.fields);
             let mut fields = Vec::with_capacity(to.fields.len());
             for field in &to.fields {
-                let (value, ty) =
-                    given.next().map_or((Value::Null, field.ty), |it| (it.0, it.1.ty));
-                fields.push(self.coerce(value, ty, field).await?);
+                let (value, own) = given.next().unwrap_or((Value::Null, field));
+                self.check_null(&value, own.domain, field).await?;
+                fields.push(self.coerce(value, own.ty, field).await?);
             }
             Record::value(&to.shape, fields)
         })
@@ -138,10 +169,15 @@ impl Context {
             };
             return activation.store(slot, value);
         }
-        let mut given = row.into_iter().zip(from.fields.iter().map(|it| it.ty));
+        let mut given = row.into_iter().zip(&from.fields);
+        let absent = Declared::of(Type::Text);
         for target in targets {
-            self.assign(activation, target, given.next().unwrap_or((Value::Null, Type::Text)))
-                .await?;
+            let (value, own) = given.next().unwrap_or((Value::Null, &absent));
+            if target.subscript.is_none() {
+                let domain = if is_missing { None } else { own.domain };
+                self.check_null(&value, domain, &activation.types[target.slot]).await?;
+            }
+            self.assign(activation, target, (value, own.ty)).await?;
         }
         Ok(())
     }

@@ -48,6 +48,7 @@ impl Context {
             let value: Value = match (form, &to.row) {
                 (Form::Value, _) => {
                     check_record(&row[0], activation)?;
+                    self.check_null(&row[0], from.fields[0].domain, &to).await?;
                     self.coerce(row.remove(0), from.fields[0].ty, &to).await?
                 }
                 (Form::Fields, Some(fields)) => self.coerce_row(row, &from, fields).await?,

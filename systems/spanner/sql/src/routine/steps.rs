@@ -72,6 +72,10 @@ impl Context {
             Action::Block(block) => Box::pin(self.block(activation, block)),
             Action::Assign(target, id) => onward(async move {
                 let value = self.value_of(activation, *id).await?;
+                if target.subscript.is_none() {
+                    let to = &activation.types[target.slot];
+                    self.check_null_of(activation, (&value.0, Some(*id)), to).await?;
+                }
                 self.assign(activation, target, value).await
             }),
             Action::Choose { subject, branches, otherwise } => {
@@ -134,6 +138,7 @@ impl Context {
                 Some(id) => self.value_of(activation, id).await?,
                 None => (Value::Null, Type::Unknown),
             };
+            self.check_null_of(activation, (&value, first), &activation.types[slot]).await?;
             self.assign_slot(activation, slot, value, ty).await?;
         }
         let flow = if block.catches.is_empty() {
@@ -205,6 +210,9 @@ impl Context {
             }
             _ => {}
         }
+        if id.is_some() {
+            self.check_null_of(activation, (&value, id), &to).await?;
+        }
         let value = self.coerce(value, from, &to).await?;
         activation.add_result(value)
     }
@@ -220,7 +228,10 @@ impl Context {
         for mut row in outcome.rows {
             let value = match &to.row {
                 Some(to) => self.coerce_row(row, from, to).await?,
-                None => self.coerce(row.remove(0), to.ty, &to).await?,
+                None => {
+                    self.check_null(&row[0], from.fields[0].domain, &to).await?;
+                    self.coerce(row.remove(0), to.ty, &to).await?
+                }
             };
             activation.add_result(value)?;
             self.tick(1).await?;

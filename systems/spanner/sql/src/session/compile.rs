@@ -136,6 +136,16 @@ impl Compiled {
         self.parameters.iter().enumerate().map(oid)
     }
 
+    /// Returns the declared type of the elements of each column. It is empty if none has one.
+    pub fn elements(&self) -> Vec<Option<u32>> {
+        let fields = match &self.work {
+            Work::CopyOut(_, fields) => fields,
+            _ => self.fields.as_deref().unwrap_or_default(),
+        };
+        let all = fields.iter().map(|it| it.value.declared_element());
+        if all.clone().any(|it| it.is_some()) { all.collect() } else { Vec::new() }
+    }
+
     fn names_no_object(&self) -> bool {
         self.relations.is_empty() && !self.has_user_types
     }

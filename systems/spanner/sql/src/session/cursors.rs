@@ -149,6 +149,7 @@ impl Session {
         output: Option<&mut Output<'_>>,
     ) -> Result<usize> {
         let types = portal.described().map(|it| it.types()).unwrap_or_default();
+        let elements = portal.described().map(|it| it.elements()).unwrap_or_default();
         let Some(stored) = &mut portal.stored else { return Ok(0) };
         let Movement { first, last, target } = stored.movement(direction);
         let is_backward = target < stored.position
@@ -163,6 +164,7 @@ impl Session {
         }
         let count = (last - first + 1).max(0);
         let Some(output) = output else { return Ok(count as usize) };
+        output.elements = elements;
         for step in 0..count {
             let number = if is_backward { last - step } else { first + step };
             let row = &stored.rows[(number - stored.skipped - 1) as usize];

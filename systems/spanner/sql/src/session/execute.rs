@@ -326,6 +326,7 @@ impl Session {
         let reads = self.context.transaction.reads;
         let mark = self.context.transaction.buffer.mark();
         output.describe(&compiled)?;
+        output.elements = compiled.elements();
         let running = self.start(statement, &compiled, output, is_single).await?;
         let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
         portal.running = Some(Box::new(running));
@@ -460,6 +461,9 @@ impl Session {
         output: &mut Output<'_>,
     ) -> Result<Option<String>> {
         let compiled = portal.described().cloned();
+        if let Some(compiled) = &compiled {
+            output.elements = compiled.elements();
+        }
         let Some(running) = &mut portal.running else { return Ok(Some(String::new())) };
         let (context, mut count) = (&mut self.context, 0);
         if let Some(frame) = running.frame.take() {

@@ -22,6 +22,8 @@ pub struct Output<'a> {
     columns: Option<Vec<Column>>,
     copy_response: Option<Message<'static>>,
     pub is_copy: bool,
+    /// For each column that is an array, the declared type of its elements.
+    pub elements: Vec<Option<u32>>,
     pub bytes: Vec<u8>,
     pub ends: Vec<usize>,
     /// Whether the client has seen anything of this execution.
@@ -42,6 +44,7 @@ impl<'a> Output<'a> {
             columns: None,
             copy_response: None,
             is_copy: false,
+            elements: Vec::new(),
             bytes,
             ends,
             has_sent: false,
@@ -86,6 +89,9 @@ impl<'a> Output<'a> {
             let is_binary = formats.get(index) == Some(&true);
             let start = self.bytes.len();
             ty.write_field(value, is_binary, environment, &mut self.bytes);
+            if is_binary && let Some(Some(oid)) = self.elements.get(index) {
+                Type::name_elements(&mut self.bytes[start..], *oid);
+            }
             if self.encoding.converts() && !value.is_null() {
                 let field = self.bytes.split_off(start);
                 let field =

@@ -10,7 +10,18 @@ use crate::{
 /// The binary format of a `jsonb` or a `jsonpath` is this byte and then the text.
 const JSONB_VERSION: u8 = 1;
 
+/// The offset of the elements' type in an array. Its length and two words come before that.
+const ELEMENT_OFFSET: usize = 12;
+
 impl Type {
+    /// Names a domain as the type of the elements in a binary array from [`Self::write_field`].
+    pub fn name_elements(field: &mut [u8], oid: u32) {
+        // NULL has only a length.
+        if let Some(word) = field.get_mut(ELEMENT_OFFSET..ELEMENT_OFFSET + size_of::<u32>()) {
+            word.copy_from_slice(&oid.to_be_bytes());
+        }
+    }
+
     /// Checks that bytes are UTF-8 without a zero byte.
     pub fn decode_utf8(bytes: &[u8]) -> Result<&str> {
         let bad = match str::from_utf8(bytes) {
@@ -134,8 +145,14 @@ impl Type {
                     _ => &[],
                 };
                 for (place, (_, field, ty)) in record.columns().enumerate() {
-                    out.extend(declared.get(place).copied().unwrap_or(ty.oid()).to_be_bytes());
+                    let oid = declared.get(place).copied().unwrap_or(ty.oid());
+                    out.extend(oid.to_be_bytes());
+                    let start = out.len();
                     ty.write_field(field, true, environment, out);
+                    // The OID of an array of a domain follows the even one of that domain.
+                    if oid != ty.oid() && !oid.is_multiple_of(2) {
+                        Type::name_elements(&mut out[start..], oid - 1);
+                    }
                 }
             }
             Value::Jsonb(_) => {
