@@ -158,6 +158,11 @@ impl NameUse {
             if is_hidden { catalog.qualified_name(self.oid)? } else { names.name_of(self.oid)? };
         if self.needs_alias && own != self.name.name {
             new = format!("{new} {old}");
+            // No `*` can follow an alias, and it has no effect.
+            let next = end + token_length(&text[end..]);
+            if text[end..next].ends_with('*') {
+                return Some((start..next, new));
+            }
         }
         Some((start..end, new))
     }

@@ -17,6 +17,11 @@ use crate::catalog::{
 };
 use crate::plan::Plan;
 
+/// The built-in functions that can take a row as their only argument.
+const ROW_FUNCTIONS: &str = "array_agg concat count json_agg json_build_array jsonb_agg \
+    jsonb_build_array num_nonnulls num_nulls pg_column_size pg_typeof quote_literal quote_nullable \
+    row_to_json to_json to_jsonb";
+
 /// An argument as it is written.
 struct Written {
     name: Option<String>,
@@ -60,6 +65,9 @@ impl Binder<'_> {
     /// Binds `table.name` as `name(table.*)`, if a function of a user takes the table's row.
     pub(super) fn computed_column(&mut self, table: &str, name: Name) -> Result<Option<Field>> {
         if self.names.find_routines(&name)?.is_empty() {
+            if ROW_FUNCTIONS.split(' ').any(|it| it == name.name) {
+                return Err(Error::unsupported("a built-in function in the form of a column"));
+            }
             return Ok(None);
         }
         let arguments = vec![Syntax::Star(Some(table.into()), 0..0)];

@@ -367,7 +367,13 @@ fn undefined(name: &str, types: &[Type]) -> Error {
             || spanner_values::is_in_postgres(name)
             || is_type()
     };
-    if spanner_values::overloads(name).is_empty() && comparison(name).is_none() && is_foreign() {
+    let is_missing = match (name, types) {
+        ("_pg_expandarray", [only]) => only.element().is_some(),
+        _ => {
+            spanner_values::overloads(name).is_empty() && comparison(name).is_none() && is_foreign()
+        }
+    };
+    if is_missing {
         return Error::unsupported(signature(name, types));
     }
     let error = error!(UNDEFINED_FUNCTION, "{} does not exist", signature(name, types));

@@ -6,7 +6,9 @@ use spanner_syntax::ast::{
     self, Alteration, NewRoutine, ParameterMode, RoutineDefinition, RoutineGrant, RoutineKind,
     RoutineOption, Signature,
 };
-use spanner_values::{Coercion, Environment, Error, Result, Type, Volatility, code, fail};
+use spanner_values::{
+    Coercion, Environment, Error, Result, Type, Volatility, code, fail, is_in_postgres, overloads,
+};
 
 use super::grants::Target;
 use crate::catalog::{
@@ -288,7 +290,15 @@ impl Context {
         let names = self.namespace();
         let mut objects = Vec::new();
         for signature in &grant.signatures {
-            objects.push(self.named_routine(grant.kind, signature)?);
+            let ast::Name { schema, name, .. } = &signature.name;
+            let may_be_built_in = schema.as_ref().is_none_or(|it| it == "pg_catalog")
+                && (!overloads(name).is_empty() || is_in_postgres(name));
+            match self.named_routine(grant.kind, signature) {
+                Err(error) if may_be_built_in && error.code == code::UNDEFINED_FUNCTION => {
+                    return Err(Error::unsupported("a grant on a built-in function"));
+                }
+                found => objects.push(found?),
+            }
         }
         for name in &grant.schemas {
             let schema = names.find_schema(name)?;

@@ -275,10 +275,14 @@ impl<'a> Parser<'a> {
         self.rest_of_name(first, position)
     }
 
-    /// Parses the name of a table, which may follow ONLY.
+    /// Parses the name of a table, which may follow ONLY. A `*` after it says the opposite.
     pub fn table_name(&mut self) -> Result<Name> {
         let is_only = self.eat("only");
-        Ok(Name { is_only, ..self.name()? })
+        let name = self.name()?;
+        if !is_only {
+            self.eat("*");
+        }
+        Ok(Name { is_only, ..name })
     }
 
     pub fn rest_of_name(&mut self, first: String, position: u32) -> Result<Name> {
