@@ -8,6 +8,7 @@ mod definitions;
 mod isolation;
 mod libraries;
 mod listings;
+mod names;
 mod notifications;
 mod plans;
 mod routines;
