@@ -11,7 +11,7 @@ use super::portal::{Arguments, Portal};
 use super::{Session, check_count};
 use crate::Column;
 use crate::bind::{Binder, DeclaredParameters, Field, MatrixCalls, Work, plan, text_field};
-use crate::catalog::{Catalog, Relation, Scope};
+use crate::catalog::{Catalog, PG_CATALOG, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
 use crate::statistics::PlanBasis;
@@ -23,9 +23,14 @@ pub const MAX_SHARED_TEXT: usize = 2048;
 /// The most plans of one statement. Each database, role and search path needs its own.
 const MAX_PLANS: usize = 4;
 
+/// A statement, and the built-in types that it names without a schema.
+type Parsed = (Statement, Vec<Type>);
+
 /// A parsed statement. The sessions of a node may share it.
 pub struct Prepared {
     pub(super) statement: Option<Statement>,
+    /// The built-in types that it names without a schema.
+    pub(super) bare_types: Vec<Type>,
     declared: Vec<Type>,
     declared_oids: DeclaredParameters,
     /// Its plans for different scopes and styles, from the newest to the oldest.
@@ -51,6 +56,8 @@ pub struct Compiled {
     styles: Styles,
     /// Whether it names an enum or a label, whose changes no fence may show.
     pub has_user_types: bool,
+    /// Whether a new function could take over a call, and no table's fence would show that.
+    pub has_unfenced_call: bool,
     /// The context in which its literals were read, if they depend on it.
     literal_context: Option<LiteralContext>,
     pub takes_locks: bool,
@@ -82,16 +89,24 @@ impl LiteralContext {
 }
 
 impl Prepared {
-    pub(super) fn new(statement: Option<Statement>, declared: Vec<Type>) -> Arc<Prepared> {
-        Prepared::with_oids(statement, declared, DeclaredParameters::new())
+    pub(super) fn new(parsed: Option<Parsed>, declared: Vec<Type>) -> Arc<Prepared> {
+        Prepared::with_oids(parsed, declared, DeclaredParameters::new())
     }
 
     pub(super) fn with_oids(
-        statement: Option<Statement>,
+        parsed: Option<Parsed>,
         declared: Vec<Type>,
         declared_oids: DeclaredParameters,
     ) -> Arc<Prepared> {
-        Arc::new(Prepared { statement, declared, declared_oids, plans: Mutex::default() })
+        let (statement, bare_types) = parsed.unzip();
+        let bare_types = bare_types.unwrap_or_default();
+        Arc::new(Prepared {
+            statement,
+            bare_types,
+            declared,
+            declared_oids,
+            plans: Mutex::default(),
+        })
     }
 }
 
@@ -121,6 +136,20 @@ impl Compiled {
         self.parameters.iter().enumerate().map(oid)
     }
 
+    /// Returns the declared type of the elements of each column. It is empty if none has one.
+    pub fn elements(&self) -> Vec<Option<u32>> {
+        let fields = match &self.work {
+            Work::CopyOut(_, fields) => fields,
+            _ => self.fields.as_deref().unwrap_or_default(),
+        };
+        let all = fields.iter().map(|it| it.value.declared_element());
+        if all.clone().any(|it| it.is_some()) { all.collect() } else { Vec::new() }
+    }
+
+    fn names_no_object(&self) -> bool {
+        self.relations.is_empty() && !self.has_user_types
+    }
+
     pub fn types(&self) -> Vec<Type> {
         self.fields.iter().flatten().map(|it| it.value.ty).collect()
     }
@@ -137,7 +166,7 @@ impl Session {
         if let Some(Some(found)) = key.as_ref().and_then(|key| self.database.template(key)) {
             return Ok(found);
         }
-        let mut statements = spanner_syntax::parse(text)?;
+        let mut statements = spanner_syntax::parse_with_types(text)?;
         if statements.len() > 1 {
             fail!(SYNTAX, "cannot insert multiple commands into a prepared statement");
         }
@@ -151,7 +180,8 @@ impl Session {
     pub(super) fn templated(&mut self, text: &str) -> Option<Portal> {
         let template = spanner_syntax::template(text)?;
         let prepared = self.database.template(&template.text).unwrap_or_else(|| {
-            let statements = spanner_syntax::parse(&template.text).ok().filter(|it| it.len() == 1);
+            let statements =
+                spanner_syntax::parse_with_types(&template.text).ok().filter(|it| it.len() == 1);
             let prepared = statements.map(|mut it| {
                 Prepared::new(it.pop(), template.literals.iter().map(|it| it.0).collect())
             });
@@ -187,8 +217,8 @@ impl Session {
     ) -> Result<Described> {
         self.open(&prepared)?;
         let compiled = match self.compile(&prepared) {
-            Ok(compiled) if compiled.relations.is_empty() && !compiled.has_user_types => compiled,
-            Ok(compiled) if !must_be_current => {
+            Ok(compiled) if compiled.names_no_object() && !compiled.has_unfenced_call => compiled,
+            Ok(compiled) if !must_be_current || compiled.names_no_object() => {
                 self.context.transaction.revalidate().await?;
                 let catalog = &self.context.transaction.snapshot.catalog;
                 if Arc::ptr_eq(&compiled.catalog, catalog) {
@@ -214,6 +244,15 @@ impl Session {
         Ok(Described { prepared, compiled, memory: None, origin: None })
     }
 
+    /// Fails if the name of one of these built-in types means the type of a user.
+    pub(super) async fn refuse_hidden_types(&mut self, types: &[Type]) -> Result<()> {
+        if self.context.update_names().scope.path.contains(&PG_CATALOG) {
+            self.context.transaction.revalidate().await?;
+            self.context.update_names();
+        }
+        self.context.names.refuse_hidden_types(types)
+    }
+
     /// Reads the current catalog if values of these types are names in it.
     pub(super) async fn refresh_names(&mut self, types: &[Type]) -> Result<()> {
         let mut elements = types.iter().map(|ty| ty.element().unwrap_or(*ty));
@@ -237,7 +276,8 @@ impl Session {
             return Ok(compiled);
         }
         let oids = told.declared_parameters.clone();
-        let typed = Prepared::with_oids(prepared.statement.clone(), told.parameters.clone(), oids);
+        let parsed = prepared.statement.clone().map(|it| (it, prepared.bare_types.clone()));
+        let typed = Prepared::with_oids(parsed, told.parameters.clone(), oids);
         // If the old types no longer fit, the client is told to prepare the statement again.
         Ok(self.compile_in(&typed, told.literal_context.as_ref()).unwrap_or(compiled))
     }
@@ -276,11 +316,15 @@ impl Session {
         let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
         let is_row_by_row = binder.is_row_by_row();
         let settle = |ty: &Type| if *ty == Type::Unknown { Type::Text } else { *ty };
+        let has_fence = |it: &Relation| {
+            matches!(it, Relation::Table(_)) && !names.catalog.is_temporary(it.properties())
+        };
         let compiled = Arc::new(Compiled {
             catalog: names.catalog.clone(),
             scope: names.scope.clone(),
             styles: environment.styles,
             has_user_types: binder.has_user_types,
+            has_unfenced_call: binder.has_open_call && !binder.relations.iter().any(has_fence),
             relations: binder.relations,
             reads_catalog: binder.reads_catalog || binder.parameters.contains(&Type::Regclass),
             has_system_table: binder.has_system_table,

@@ -73,6 +73,9 @@ impl Session {
     ) -> Result<Option<String>> {
         let prepared = portal.prepared.clone();
         self.open(&prepared)?;
+        if !prepared.bare_types.is_empty() && portal.progress() == 0 {
+            Box::pin(self.refuse_hidden_types(&prepared.bare_types)).await?;
+        }
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {
@@ -271,6 +274,7 @@ impl Session {
     async fn current_plan(&mut self, portal: &Portal, is_single: bool) -> Result<Arc<Compiled>> {
         let compiled = self.compile_portal(portal)?;
         let needs_lease = compiled.has_user_types
+            || compiled.has_unfenced_call
             || !compiled.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);
@@ -322,6 +326,7 @@ impl Session {
         let reads = self.context.transaction.reads;
         let mark = self.context.transaction.buffer.mark();
         output.describe(&compiled)?;
+        output.elements = compiled.elements();
         let running = self.start(statement, &compiled, output, is_single).await?;
         let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
         portal.running = Some(Box::new(running));
@@ -456,6 +461,9 @@ impl Session {
         output: &mut Output<'_>,
     ) -> Result<Option<String>> {
         let compiled = portal.described().cloned();
+        if let Some(compiled) = &compiled {
+            output.elements = compiled.elements();
+        }
         let Some(running) = &mut portal.running else { return Ok(Some(String::new())) };
         let (context, mut count) = (&mut self.context, 0);
         if let Some(frame) = running.frame.take() {
