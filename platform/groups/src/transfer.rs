@@ -20,7 +20,7 @@ use crate::machine::{Machine, Parent};
 /// The number of states that a node sends at a time.
 const MAX_OUTGOING: usize = 4;
 
-/// The number of states that a node begins to receive at a time. Each is in memory until it is whole.
+/// The number of states that a node receives at a time. Each is in memory until it is whole.
 const MAX_INCOMING: usize = 4;
 
 /// The number of election timeouts without progress after which a transfer is given up.

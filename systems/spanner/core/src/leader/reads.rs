@@ -43,10 +43,7 @@ impl Leader {
             let seen = match read_first(&reads.reads[place..], at, &mut budget, pins, cx) {
                 Ok(seen) => seen,
                 Err(_) if place > 0 && pins.len() >= MAX_PINS => break,
-                Err(fetches) => {
-                    let refusal = self.await_blocks(fetches, &mut parked.needs, cx);
-                    return refusal.map_or(Progress::Wait, refuse);
-                }
+                Err(fetches) => return self.await_read(fetches, parked, cx),
             };
             let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
             let mut lock = None;
@@ -92,6 +89,15 @@ impl Leader {
             }
         }
         Progress::Answer(Answer::Read(pages, latest, self.claim(reads, &cx.range.head.span)))
+    }
+
+    fn await_read(
+        &self,
+        fetches: Vec<Fetch>,
+        parked: &mut Parked,
+        cx: &mut Context<'_>,
+    ) -> Progress {
+        self.await_blocks(fetches, &mut parked.needs, cx).map_or(Progress::Wait, refuse)
     }
 
     /// Returns the time that must pass before a client learns that it has these locks.

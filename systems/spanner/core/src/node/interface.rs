@@ -139,7 +139,7 @@ pub enum Record {
     Trace(RangeId, Trace),
     /// The memtable of a replica is sealed for the flush to this file.
     Sealed(RangeId, FileId),
-    /// A flush has ended in all replicas with its seal. It has dropped all versions of these clears.
+    /// A flush has ended in all replicas with its seal. No version of these clears is left.
     Flushed(Flushed, Vec<(Bounds, i64)>),
 }
 

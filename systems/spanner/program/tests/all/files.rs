@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use testkit::{Cluster, wait_for};
 
 use crate::client::{Client, gauge, wait_until_ready};
-use crate::cluster;
+use crate::{cluster, expect_output};
 
 const SMALL: &[&str] = &["--data-memory-bytes=4194304", "--range-bytes=1000000"];
 
@@ -73,13 +73,25 @@ fn rows_in_files_survive_a_kill_and_leave_the_disk_with_their_table() {
 }
 
 #[test]
+fn the_directory_of_one_dead_node_gives_a_whole_backup() {
+    let mut old = cluster(1, SMALL);
+    fill(&old).rows("UPDATE t SET n = 1 WHERE id % 100 = 0");
+    old.kill_all();
+    let directory = tempfile::tempdir().unwrap();
+    let backup = directory.path().join("backup").display().to_string();
+    let data = format!("--data={}", old.node_data(0).display());
+    expect_output(&["backup", &backup, &data], true, "keys");
+    let new = cluster(1, SMALL);
+    expect_output(&["restore", &backup, "--into", &new.peer_endpoint(0)], true, "The cluster has");
+    assert_eq!(Client::new(&new.endpoint(0)).rows(SUMMARY), "3000|3072000|30");
+}
+
+#[test]
 fn damaged_files_are_replaced_from_other_replicas() {
     let mut cluster = cluster(3, SMALL);
     fill(&cluster);
     cluster.kill(1);
     data_files(&cluster, 1).iter().for_each(|path| fs::remove_file(path).unwrap());
-    let before = data_files(&cluster, 1);
-    assert!(before.is_empty());
     cluster.restart(1).unwrap();
     let port = cluster.base_port() + 10;
     wait_for("the repair", || {
@@ -94,9 +106,7 @@ fn damaged_files_are_replaced_from_other_replicas() {
 #[test]
 fn the_only_replica_refuses_a_damaged_row_and_serves_the_others() {
     let mut cluster = cluster(1, SMALL);
-    fill(&cluster).rows("SELECT 1");
-    let catalog_is_recent = "CREATE TABLE other (id int PRIMARY KEY)";
-    Client::new(&cluster.endpoint(0)).rows(catalog_is_recent);
+    fill(&cluster).rows("CREATE TABLE other (id int PRIMARY KEY)");
     cluster.kill(0);
     let largest = data_files(&cluster, 0).into_iter().max_by_key(|it| it.metadata().unwrap().len());
     let mut bytes = fs::read(largest.as_ref().unwrap()).unwrap();
@@ -106,6 +116,6 @@ fn the_only_replica_refuses_a_damaged_row_and_serves_the_others() {
     cluster.restart(0).unwrap();
     let mut client = Client::new(&cluster.endpoint(0));
     let responses = client.query(SUMMARY).responses();
-    assert!(responses.contains("E:"), "{responses}");
+    assert!(responses.ends_with("E:57P03 Z:I"), "{responses}");
     assert_eq!(client.rows("INSERT INTO other VALUES (1) RETURNING id"), "1");
 }

@@ -19,17 +19,32 @@ use crate::work::{Outcome, describe};
 /// The retry periods between two attempts at a repair.
 const REPAIR_RETRIES: Ticks = 4;
 
-/// The attempts after which reads fail instead of waiting for another leader.
-const PATIENT_ATTEMPTS: u64 = 3;
+/// The attempts after which the only replica takes a file for sound again.
+const LONE_ATTEMPTS: u64 = 30;
 
-/// The attempts after which a file counts as sound again, because the disk may have recovered.
-const MAX_ATTEMPTS: u64 = 30;
+/// The retry periods for which reads wait for another leader, before they fail. All replicas may
+/// have lost the same rows.
+const PATIENT_RETRIES: Ticks = 12;
 
 /// The repair of the replicas that have a damaged file.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Damage {
     attempts: u64,
     next_attempt: Ticks,
+    /// The first and the last tick of the latest series of failed reads.
+    failures: Option<(Ticks, Ticks)>,
+}
+
+impl Damage {
+    /// Notes a failed read, and returns whether reads have failed for longer than this.
+    fn outlasts(&mut self, patience: Ticks, now: Ticks) -> bool {
+        let first = match self.failures {
+            Some((first, last)) if now - last <= patience => first,
+            _ => now,
+        };
+        self.failures = Some((first, now));
+        now - first > patience
+    }
 }
 
 impl Node {
@@ -39,12 +54,16 @@ impl Node {
         let due = self.store.damaged.iter().filter(|(_, damage)| damage.next_attempt <= now);
         for (file, attempt) in Vec::from_iter(due.map(|(file, it)| (*file, it.attempts))) {
             let ranges = self.replicas_with(file);
-            if ranges.is_empty() || attempt == MAX_ATTEMPTS {
+            let has_peers = |id| self.groups.get(id).is_some_and(|it| it.members().len() > 1);
+            // Without another replica, the only hope is that the disk recovers.
+            let is_given_up = attempt >= LONE_ATTEMPTS && !ranges.iter().copied().any(has_peers);
+            if ranges.is_empty() || is_given_up {
                 self.store.damaged.remove(&file);
                 continue;
             }
-            let next_attempt = now + REPAIR_RETRIES * self.local.settings.retry;
-            self.store.damaged.insert(file, Damage { attempts: attempt + 1, next_attempt });
+            let damage = self.store.damaged.entry(file).or_default();
+            damage.attempts += 1;
+            damage.next_attempt = now + REPAIR_RETRIES * self.local.settings.retry;
             for id in ranges {
                 self.step_down(id, out);
                 self.groups.repair(id, attempt, out);
@@ -62,10 +81,11 @@ impl Node {
         if ranges.is_empty() || self.store.damaged.contains_key(&file) {
             return;
         }
-        self.store.damaged.insert(file, Damage { attempts: 0, next_attempt: self.local.now });
+        self.store.damaged.insert(file, Damage::default());
         let names = Vec::from_iter(ranges.iter().map(RangeId::to_string)).join(", ");
         let text = format!(
-            "The data of {names} is damaged on this node: {why}. Another replica replaces it. If              there is none, restore a backup."
+            "The data of {names} is damaged on this node: {why}. Another replica replaces it. If \
+             there is none, restore a backup."
         );
         out.indicate(Output::Warning { event: "damage".into(), text });
     }
@@ -79,12 +99,14 @@ impl Node {
             _ => unreachable!("A fetch has no other outcome."),
         };
         self.note_damage(file, &why, out);
-        let attempts = self.store.damaged.get(&file).map(|damage| damage.attempts);
+        let patience = PATIENT_RETRIES * self.local.settings.retry;
+        let damage = self.store.damaged.get_mut(&file);
+        let is_hopeless = damage.map(|damage| damage.outlasts(patience, self.local.now));
         for id in self.blocks.end_fetch(fetch) {
-            let failure = match attempts {
+            let failure = match is_hopeless {
                 // A flush has replaced the file.
                 None => None,
-                Some(..=PATIENT_ATTEMPTS) if self.step_down(id, out) => continue,
+                Some(false) if self.step_down(id, out) => continue,
                 Some(_) => Some(&*why),
             };
             self.with_leader(id, out, |leader, _| leader.miss_block(block, failure));
