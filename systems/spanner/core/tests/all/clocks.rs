@@ -27,7 +27,9 @@ fn first_failure(skew: &str, seed: u64, runs: u64) -> Option<(u64, Violation)> {
 
 #[test]
 fn a_reader_misses_a_commit_only_if_a_clock_is_outside_its_bound() {
-    let (seed, violation) = first_failure("50ms", 1, 10).unwrap();
+    // A node that notices the error stops serving instead.
+    let mut failures = (1..=30).filter_map(|seed| first_failure("50ms", seed, 1));
+    let (seed, violation) = failures.find(|it| !matches!(it.1, Violation::Liveness(_))).unwrap();
     assert!(matches!(violation, Violation::Safety(why) if why.contains("but began after")));
     assert_eq!(first_failure("20ms", seed, 1), None);
 }

@@ -374,15 +374,17 @@ impl Cluster {
         }
     }
 
-    /// Waits until no node has locks or decisions, and checks that equal slots have equal states.
+    /// Waits until no node has locks or decisions, and until equal slots have equal states. Each
+    /// replica drops old versions in its own time.
     pub fn settle(&mut self) {
         self.until("all nodes are idle", |it| {
             it.nodes.values().all(|host| host.process().is_idle())
         });
-        let mut states = BTreeMap::new();
-        for (id, slot, range) in self.nodes.values().flat_map(|host| host.process().replicas()) {
-            assert_eq!(*states.entry((id, slot)).or_insert(range), range);
-        }
+        self.until("replicas are equal", |it| {
+            let mut states = BTreeMap::new();
+            let mut replicas = it.nodes.values().flat_map(|host| host.process().replicas());
+            replicas.all(|(id, slot, range)| *states.entry((id, slot)).or_insert(range) == range)
+        });
     }
 
     fn recovered(&self, node: u16) -> Node {
