@@ -145,12 +145,12 @@ impl Session {
         let triggers = self.context.routines.deferred.mark();
         self.context.sequences.has_set = false;
         self.context.is_single = is_single;
-        let portals = self.portals.len();
+        let suspended = self.count_suspended_portals();
         for attempt in 1.. {
             self.context.may_restart = attempt <= MAX_RESTARTS;
             let error = match self.attempt(statement, portal, output, is_single).await {
-                // The client must learn that a definition has cost it a cursor.
-                Err(error) if self.portals.len() < portals => return Err(error),
+                // A definition has closed a cursor, or read rows for it that a retry would unlock.
+                Err(error) if self.count_suspended_portals() < suspended => return Err(error),
                 Err(error) if !output.has_sent && attempt < MAX_ATTEMPTS => error,
                 outcome => return outcome,
             };

@@ -42,6 +42,12 @@ impl Session {
         })
     }
 
+    /// Returns the number of portals that have yet to read some of their rows.
+    pub(super) fn count_suspended_portals(&self) -> usize {
+        let frames = self.portals.values().filter_map(|it| it.running.as_ref()?.frame.as_ref());
+        frames.filter(|frame| frame.suspension.is_some()).count()
+    }
+
     /// Runs a definition. If a portal stands in its way, it completes the portals and runs again.
     pub(super) async fn define(&mut self, statement: &Statement) -> Result<String> {
         let context = &mut self.context;
