@@ -31,6 +31,7 @@ mod registry;
 mod routes;
 mod settings;
 mod spans;
+mod stored;
 mod work;
 
 pub use gateway::Operation;
@@ -45,4 +46,5 @@ pub use range::{Range, Rows, Salvage};
 pub use registry::{Registry, RegistryCommand};
 pub use routes::Route;
 pub use settings::{Batches, MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE, Settings, Ticks};
+pub use stored::StoredNode;
 pub use work::{Directory, Disk, Work};

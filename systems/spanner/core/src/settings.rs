@@ -119,7 +119,7 @@ pub struct Settings {
     pub max_transaction_bytes: u64,
     /// The size of a node's replicas in bytes above which only removals commit.
     pub max_bytes: u64,
-    /// The memory in bytes for the data of a node that has a [`Directory`](crate::Directory).
+    /// The memory in bytes for the data of a [`StoredNode`](crate::StoredNode).
     pub memory_bytes: u64,
     /// The size of a block of its files before compression, in bytes.
     pub block_bytes: usize,

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use node::peers::Question;
 use node::{Config, Handle, Url};
-use spanner::Node;
+use spanner::{Node, StoredNode};
 use spanner_sql::{Database, Error, Limits};
 
 use crate::backup::slices::{self, Buffers};
@@ -43,7 +43,7 @@ pub struct Front {
 
 impl Front {
     /// Returns the front of a node that has started.
-    pub fn new(node: Handle<Node>, config: Config, limits: Limits) -> Front {
+    pub fn new(node: Handle<StoredNode>, config: Config, limits: Limits) -> Front {
         node.queue().leave_sampling_to_front();
         let ranges = Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config) });
         let database = Database::new(ranges.clone(), limits);

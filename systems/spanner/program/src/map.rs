@@ -6,7 +6,7 @@ use std::time::Duration;
 use model::{Moment, NodeId};
 use node::request_queue::RequestError;
 use node::{Handle, Url};
-use spanner::{Call, Node, Reply};
+use spanner::{Call, Reply, StoredNode};
 use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
 use spanner_sql::{Map, Task};
 use truetime::MachineTime;
@@ -25,7 +25,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The ranges, through the queue of the node's event loop.
 pub struct Ranges {
-    pub node: Handle<Node>,
+    pub node: Handle<StoredNode>,
     pub me: NodeId,
     pub asker: Asker,
 }
@@ -105,7 +105,7 @@ impl Map for Ranges {
 }
 
 /// Passes the time of this machine to a node, until the node stops.
-pub async fn pass_machine_time(node: Handle<Node>) {
+pub async fn pass_machine_time(node: Handle<StoredNode>) {
     let mut after = Moment::ZERO;
     while !node.queue().is_stopping() {
         // The node must assume that a reading is as old as the reply before it. So the second one

@@ -6,14 +6,14 @@ use std::fmt::Write;
 use node::Handle;
 use node::admin::Page;
 use node::admin::console::{self, escape};
-use spanner::{Call, Node, Overview, Reply, Route, Wait};
+use spanner::{Call, Overview, Reply, Route, StoredNode, Wait};
 use spanner_sql::Database;
 
 /// The ranges that the page lists: 32 GiB of the usual size.
 const SHOWN_RANGES: usize = 2000;
 
 /// Returns the page. Without a database, it shows no keys.
-pub fn page(node: Handle<Node>, database: Option<Database>) -> Page {
+pub fn page(node: Handle<StoredNode>, database: Option<Database>) -> Page {
     let render = move |_: &str| {
         let (node, database) = (node.clone(), database.clone());
         Box::pin(async move {

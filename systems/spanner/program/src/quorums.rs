@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use node::Handle;
 use node::health::Problem;
-use spanner::{Call, Node, Reply};
+use spanner::{Call, Reply, StoredNode};
 
 /// The time between two looks at the connections.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reports the ranges that this node cannot use, until it stops. It still serves the others.
-pub async fn watch(node: Handle<Node>) {
+pub async fn watch(node: Handle<StoredNode>) {
     while !node.queue().is_stopping() {
         tokio::time::sleep(INTERVAL).await;
         if let Some(count) = count_unreachable(&node).await {
@@ -20,7 +20,7 @@ pub async fn watch(node: Handle<Node>) {
     }
 }
 
-async fn count_unreachable(node: &Handle<Node>) -> Option<usize> {
+async fn count_unreachable(node: &Handle<StoredNode>) -> Option<usize> {
     let members = node.report().await?.members;
     let connected = node.status().connected();
     if members.iter().all(|member| connected.contains(&member.number)) {

@@ -14,7 +14,7 @@ use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
-use spanner::{Node, Registry, Settings};
+use spanner::{Node, Registry, Settings, StoredNode};
 use spanner_sql::{Error, Limits, RowFilters, review_recent_rows};
 use tokio::net::TcpStream;
 use truetime::Source;
@@ -77,14 +77,14 @@ impl System for Spanner {
         connection::serve(self, front, stream, None).await
     }
 
-    fn page(&self, node: &Handle<Node>, front: &Front) -> Option<Page> {
+    fn page(&self, node: &Handle<StoredNode>, front: &Front) -> Option<Page> {
         // This page has no login, so it shows no keys if clients need one.
         let is_open = self.access.logins().is_none();
         let database = if is_open { Some(front.database.clone()) } else { None };
         Some(page::page(node.clone(), database))
     }
 
-    fn full_page(&self, node: &Handle<Node>, front: &Front) -> Option<Page> {
+    fn full_page(&self, node: &Handle<StoredNode>, front: &Front) -> Option<Page> {
         Some(page::page(node.clone(), Some(front.database.clone())))
     }
 
@@ -125,10 +125,10 @@ impl Replication for Sharding {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
 
-    type Process = Node;
+    type Process = StoredNode;
     type State = Front;
 
-    fn process(&self, place: &Place, own: &Member, config: &Config) -> Node {
+    fn process(&self, place: &Place, own: &Member, config: &Config) -> StoredNode {
         let mut settings = self.0.clone();
         // A slow network needs longer elections in the ranges too, and calls that outlast them.
         if let Some(election) = config.timing.map(|timing| timing.election_timeout().start) {
@@ -138,16 +138,16 @@ impl Replication for Sharding {
         }
         let member = OverRaft::<Registry>::member(place, own, config);
         let node = Node::new::<RowFilters>(member, settings, !place.has_joined, None);
-        node.with_directory(disk::directory(config))
+        StoredNode::new(node, disk::directory(config))
     }
 
-    fn take_over(process: &mut Node, is_repeated: bool) -> Result<TakeoverReport, String> {
-        process.take_over_reviewed(is_repeated, |data| {
+    fn take_over(process: &mut StoredNode, is_repeated: bool) -> Result<TakeoverReport, String> {
+        process.node_mut().take_over_reviewed(is_repeated, |data| {
             review_recent_rows(data.recent_rows(), |span| data.rows(span))
         })
     }
 
-    fn state(&self, node: Handle<Node>, _: &Member, config: &Config) -> Front {
+    fn state(&self, node: Handle<StoredNode>, _: &Member, config: &Config) -> Front {
         tokio::spawn(crate::quorums::watch(node.clone()));
         if self.0.clock.source == Source::Machine {
             tokio::spawn(map::pass_machine_time(node.clone()));
@@ -163,7 +163,7 @@ impl Replication for Sharding {
         question.first() == Some(&CANCEL)
     }
 
-    async fn answer(question: &[u8], config: &Config, node: &Handle<Node>) -> Vec<u8> {
+    async fn answer(question: &[u8], config: &Config, node: &Handle<StoredNode>) -> Vec<u8> {
         answer_member_question::<Registry, _>(question, config, node).await
     }
 }

@@ -13,7 +13,7 @@ use groups::Machine;
 use lsm::table::Cache;
 use lsm::tree::{FileId, Missing, Pins, Position, Reader};
 use model::Out;
-use served::{Served, Work as _};
+use served::Work as _;
 use spanner_keys::Timestamp;
 
 use super::interface::{Record, Timer};
@@ -158,7 +158,7 @@ impl Server {
         let drive = &mut self.drive;
         loop {
             let ordered = drive.jobs.values().filter(|work| work.is_ordered()).count();
-            let Some(work) = node.take_work(drive.jobs.len() - ordered < READERS) else { return };
+            let Some(work) = node.next_work(drive.jobs.len() - ordered < READERS) else { return };
             drive.last_job += 1;
             if ordered == 0 || !work.is_ordered() {
                 out.set(Timer::Job(drive.last_job), Duration::ZERO..LONGEST_JOB);
@@ -184,7 +184,7 @@ impl Server {
         {
             out.set(Timer::Job(*next), Duration::ZERO..LONGEST_JOB);
         }
-        self.with_node(out, |node, out| _ = node.finish_work(work, out));
+        self.with_node(out, |node, out| node.end_work(work, out));
     }
 }
 

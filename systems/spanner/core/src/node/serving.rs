@@ -1,10 +1,9 @@
 //! What the platform needs to serve a node, and what the console shows.
 
-use model::{Moment, NodeId, Out};
+use model::{Moment, Never, NodeId};
 use served::{Progress, Report, Served};
 
 use super::{Call, Node, Overview, Record, Reply, Stage};
-use crate::work::Work;
 
 /// The waits for locks in an overview.
 const MAX_WAITS: usize = 1000;
@@ -12,7 +11,7 @@ const MAX_WAITS: usize = 1000;
 impl Served for Node {
     type Call = Call;
     type Reply = Reply;
-    type Work = Work;
+    type Work = Never;
 
     fn report(&self) -> Report {
         let (mut report, counts) = (self.member.report(), self.counts);
@@ -69,15 +68,6 @@ impl Served for Node {
         // Calls and ranges are independent, so none should wait for the batch of another.
         let size = self.checkpoint_bytes();
         Progress { committed: self.member.progress().committed, size, ..Progress::default() }
-    }
-
-    fn take_work(&mut self, has_idle_thread: bool) -> Option<Work> {
-        self.next_work(has_idle_thread)
-    }
-
-    fn finish_work(&mut self, work: Work, out: &mut Out<Node>) -> Option<Work> {
-        self.end_work(work, out);
-        None
     }
 
     fn check_recovered(&self) -> Result<(), alloc::string::String> {

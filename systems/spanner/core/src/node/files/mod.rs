@@ -50,8 +50,7 @@ pub(crate) struct Store {
 impl Node {
     /// Lets a node that has not recovered yet keep the data in files that exceeds
     /// [`Settings::memory_bytes`](crate::Settings::memory_bytes). Its owner must then run its work.
-    #[must_use]
-    pub fn with_directory(mut self, directory: Directory) -> Node {
+    pub(crate) fn with_directory(mut self, directory: Directory) -> Node {
         self.store.directory = Some(directory);
         self
     }
@@ -72,7 +71,7 @@ impl Node {
     }
 
     /// Returns the next job. One that only reads needs an idle thread.
-    pub(super) fn next_work(&mut self, has_idle_thread: bool) -> Option<Work> {
+    pub(crate) fn next_work(&mut self, has_idle_thread: bool) -> Option<Work> {
         let directory = self.store.directory.as_ref()?;
         let mut job = self.store.changes.pop_front();
         if job.is_none() && has_idle_thread {
@@ -84,7 +83,7 @@ impl Node {
     }
 
     /// Continues after a job.
-    pub(super) fn end_work(&mut self, work: Work, out: &mut Out<Node>) {
+    pub(crate) fn end_work(&mut self, work: Work, out: &mut Out<Node>) {
         let outcome = work.outcome.expect("Work comes back after it has run.");
         match (work.job, outcome) {
             (Job::Flush(flush), outcome) => self.end_flush(&flush, outcome, out),
