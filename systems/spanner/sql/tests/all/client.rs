@@ -37,6 +37,9 @@ pub struct TestMap {
     pub scan_refusal: Mutex<Option<Refusal>>,
     /// What happens while the next read waits for its locks.
     pub during_wait: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    /// If set, the first exclusive read after a shared scan of rows aborts. It holds whether
+    /// that scan has come.
+    pub aborts_after_scan: Mutex<Option<bool>>,
     /// What happens before the next read that only tries to lock.
     pub during_try: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
@@ -65,6 +68,15 @@ impl Map for TestMap {
             action.into_iter().for_each(|action| action());
             if let Some(refusal) = self.read_refusal.lock().unwrap().take() {
                 return Box::pin(async { Err(refusal) });
+            }
+        }
+        if let Request::Read { view: spanner_keys::View::Locked(_, lock), reads, .. } = &request {
+            let mut has_scanned = self.aborts_after_scan.lock().unwrap();
+            let is_shared = *lock == spanner_keys::Lock::Shared;
+            if is_shared && matches!(&reads[..], [spanner_keys::Read::Scan(it)] if it.limit > 1) {
+                *has_scanned = has_scanned.map(|_| true);
+            } else if !is_shared && has_scanned.take_if(|it| *it).is_some() {
+                return Box::pin(async { Err(Refusal::Aborted("it is wounded".into())) });
             }
         }
         if let Request::Read { view: spanner_keys::View::Tried(..), .. } = &request {

@@ -175,6 +175,16 @@ fn a_definition_that_has_lost_a_cursor_in_a_conflict_is_not_retried() {
 }
 
 #[test]
+fn a_definition_that_has_read_the_rows_of_a_cursor_is_not_retried_without_their_locks() {
+    let (map, mut a, _) = two_nodes();
+    run(&mut a, "begin isolation level serializable; declare c cursor for table t");
+    *map.aborts_after_scan.lock().unwrap() = Some(false);
+    let answer = run(&mut a, "alter table t add w int");
+    assert_eq!(*map.aborts_after_scan.lock().unwrap(), None);
+    assert_eq!(answer, "ERROR:  40001");
+}
+
+#[test]
 fn a_rollback_to_a_savepoint_gives_back_the_catalog() {
     for level in ["read committed", "repeatable read", "serializable"] {
         let (_, mut a, mut b) = two_nodes();
