@@ -1,4 +1,4 @@
-//! What a process needs whose machines keep their states in files.
+//! Support for machines that keep their states in files.
 //!
 //! Each replica decides by itself what it moves to files, so replicas agree only in their content.
 //! A command never reads a file. So recovery needs none, and a replica with a damaged file still

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::bounds::Bounds;
 use super::version::Version;
 
-/// What reads may still ask for.
+/// The rule for the versions that must stay.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub struct Retention {

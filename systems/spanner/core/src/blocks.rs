@@ -13,7 +13,7 @@ use crate::work::Job;
 /// The blocks that one attempt of a request asks for at most.
 pub const MAX_MISSES: usize = 64;
 
-/// What leaders and the gateway need to read files.
+/// The block cache and the fetches, which the leaders and the gateway share.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Blocks {
     pub cache: Cache<FileId>,

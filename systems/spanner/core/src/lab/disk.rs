@@ -154,7 +154,10 @@ pub(super) fn are_equal(
 impl Server {
     /// Begins the work that the node has.
     pub(super) fn begin_jobs(&mut self, out: &mut Out<Self>) {
-        let Some(node) = self.node.as_mut().filter(|_| !self.has_exited) else { return };
+        if self.has_exited {
+            return;
+        }
+        let Some(node) = self.node.as_mut() else { return };
         let drive = &mut self.drive;
         loop {
             let ordered = drive.jobs.values().filter(|work| work.is_ordered()).count();

@@ -1,4 +1,4 @@
-//! What each replica does by itself: it drops old versions, and moves the others to files.
+//! Each replica drops old versions by itself, and moves the others to files.
 //!
 //! The log raises only the horizon. So replicas differ in their garbage, and in the clears up to
 //! the horizon, each of which stays until its versions are gone. No command depends on either.

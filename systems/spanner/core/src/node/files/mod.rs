@@ -31,7 +31,7 @@ use crate::work::{Directory, Job, Outcome, Work, describe};
 use flushing::Flushing;
 use repair::Damage;
 
-/// What a node knows about its files.
+/// A node's files, and the state of the work on them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Store {
     pub directory: Option<Directory>,
