@@ -91,7 +91,7 @@ impl Runs {
         watch: Watch<'_, checker::Progress>,
     ) -> Result<checker::Report, String> {
         let instance = (self.make)(&check.settings, check.quick)?;
-        refuse_bandwidth(&instance, "an exploration already tries every delay")?;
+        refuse_links(&instance, "an exploration already tries every delay")?;
         let mut bounds = instance.bounds.clone();
         bounds.crashes = check.crashes.unwrap_or(bounds.crashes);
         bounds.timeouts = check.timeouts.or(bounds.timeouts);
@@ -282,7 +282,7 @@ impl Runs {
         seed: u64,
     ) -> Result<Box<dyn ProtocolNode>, String> {
         let instance = self.instance(settings)?;
-        refuse_bandwidth(&instance, "real processes use the links of this machine")?;
+        refuse_links(&instance, "real processes use the links of this machine")?;
         let nodes = instance.subject.nodes();
         if usize::from(node) >= nodes {
             return Err(format!("there is no node n{node}: the protocol has {nodes} nodes"));
@@ -330,12 +330,15 @@ impl Runs {
     }
 }
 
-/// Returns an error if links have a bandwidth, which only a simulation obeys.
-fn refuse_bandwidth(instance: &Instance, why: &str) -> Result<(), String> {
-    match instance.subject.equipment().bandwidth() {
-        Some(_) => Err(format!("{} is only for sim and trace: {why}", Equipment::BANDWIDTH)),
-        None => Ok(()),
-    }
+/// Returns an error if links have a bandwidth or a length, which only a simulation obeys.
+fn refuse_links(instance: &Instance, why: &str) -> Result<(), String> {
+    let equipment = instance.subject.equipment();
+    let name = match (equipment.bandwidth(), equipment.regions()) {
+        (Some(_), _) => Equipment::BANDWIDTH,
+        (None, Some(_)) => Equipment::REGIONS,
+        (None, None) => return Ok(()),
+    };
+    Err(format!("{name} is only for sim and trace: {why}"))
 }
 
 /// Explores an abstract specification.

@@ -5,6 +5,7 @@
 
 use crate::bandwidth::Bandwidth;
 use crate::failures::Failures;
+use crate::regions::Regions;
 
 /// One run in this many has partial syncs. They matter only where a node saves several frames at
 /// once, and a real disk usually syncs all of them together.
@@ -15,6 +16,7 @@ const PARTIAL_SYNC_RARITY: u64 = 16;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Equipment {
     bandwidth: Option<Bandwidth>,
+    regions: Option<Regions>,
     has_partial_syncs: bool,
     aims_faults: bool,
 }
@@ -22,6 +24,9 @@ pub struct Equipment {
 impl Equipment {
     /// The parameter for the rate of each link, such as `10Mbit/s`.
     pub const BANDWIDTH: &'static str = "link-bandwidth";
+
+    /// The parameter for the places of [`Regions`], such as `0/15/50`.
+    pub const REGIONS: &'static str = "link-regions";
 
     /// The parameter that lets a sync cover only the oldest of the waiting frames: `true` or
     /// `false`.
@@ -32,7 +37,7 @@ impl Equipment {
 
     /// Returns whether a parameter belongs to the equipment.
     pub fn has_parameter(name: &str) -> bool {
-        [Equipment::BANDWIDTH, Equipment::PARTIAL_SYNCS, Equipment::AIMED_FAULTS].contains(&name)
+        [Self::BANDWIDTH, Self::REGIONS, Self::PARTIAL_SYNCS, Self::AIMED_FAULTS].contains(&name)
     }
 
     /// Returns the equipment with those of the parameters that belong to it.
@@ -44,6 +49,8 @@ impl Equipment {
             let invalid = |_| format!("{name} takes true or false, not {value:?}");
             if name == Equipment::BANDWIDTH {
                 self.bandwidth = Some(value.parse().map_err(|why| format!("{name} {why}"))?);
+            } else if name == Equipment::REGIONS {
+                self.regions = Some(value.parse().map_err(|why| format!("{name} {why}"))?);
             } else if name == Equipment::PARTIAL_SYNCS {
                 self.has_partial_syncs = value.parse().map_err(invalid)?;
             } else if name == Equipment::AIMED_FAULTS {
@@ -56,15 +63,21 @@ impl Equipment {
     /// Returns the parameters that differ from their defaults.
     pub fn parameters(self) -> Vec<(String, String)> {
         let bandwidth = self.bandwidth.map(|rate| (Equipment::BANDWIDTH, rate.to_string()));
+        let regions = self.regions.map(|places| (Equipment::REGIONS, places.to_string()));
         let syncs = self.has_partial_syncs.then(|| (Equipment::PARTIAL_SYNCS, "true".to_string()));
         let aim = self.aims_faults.then(|| (Equipment::AIMED_FAULTS, "true".to_string()));
-        let changed = [bandwidth, syncs, aim].into_iter().flatten();
+        let changed = [bandwidth, regions, syncs, aim].into_iter().flatten();
         changed.map(|(name, value)| (name.to_string(), value)).collect()
     }
 
     /// Returns the rate of each link, if links have one.
     pub fn bandwidth(self) -> Option<Bandwidth> {
         self.bandwidth
+    }
+
+    /// Returns the regions, if the nodes are in several.
+    pub fn regions(self) -> Option<Regions> {
+        self.regions
     }
 
     /// Returns whether a sync may cover one frame without the next.
@@ -83,6 +96,7 @@ impl Equipment {
         let is_drawn = seed % PARTIAL_SYNC_RARITY == PARTIAL_SYNC_RARITY / 2;
         Equipment {
             bandwidth: None,
+            regions: None,
             has_partial_syncs: is_drawn && failures.recovery,
             aims_faults: may_aim && !seed.is_multiple_of(2),
         }

@@ -112,7 +112,10 @@ pub fn draw(subject: &AnySubject, seed: u64, options: &Options) -> Plan {
     let mut parameters = draw_parameters(subject, seed, options);
     // The system model can depend on the parameters.
     let failures = failures(&subject.with_parameters(&parameters), options);
-    let plan = Plan::draw(seed, subject.nodes(), &failures, &options.scale);
+    let mut plan = Plan::draw(seed, subject.nodes(), &failures, &options.scale);
+    if let Some(regions) = subject.equipment().regions() {
+        regions.add_loss(&failures, &options.scale, &mut plan);
+    }
     let equipment = Equipment::draw(seed, &failures, subject.aims_faults()).parameters();
     parameters.extend(equipment.into_iter().filter(|(name, _)| !options.fixed.contains(name)));
     Plan { parameters, ..plan }

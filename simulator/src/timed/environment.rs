@@ -147,7 +147,8 @@ impl Environment {
             let transmission = bandwidth.transmission(subject.message_size(&message));
             network.transmit((from, to), self.now, transmission)
         });
-        let mut arrivals = network.send((from, to), leaves, conditions, fault_counts);
+        let distance = subject.equipment().regions().map_or(0, |regions| regions.delay(from, to));
+        let mut arrivals = network.send((from, to), leaves + distance, conditions, fault_counts);
         if let Some(aim) = &mut self.aim
             && aim.delay(&message, conditions, &mut arrivals)
         {

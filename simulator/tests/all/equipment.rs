@@ -1,7 +1,7 @@
-//! Tests of links with a bandwidth, and of disks that sync one frame without the next.
+//! Tests of links with a bandwidth, of regions, and of disks that sync one frame without the next.
 
 use model::NodeId;
-use simulator::timed::{Conditions, MICROS, MILLIS, SECONDS, Simulation, Spread};
+use simulator::timed::{Conditions, Fault, MICROS, MILLIS, SECONDS, Simulation, Spread};
 use simulator::trace::{EventKind, Trace};
 use simulator::{AnySubject, AnyValue, Equipment, Options, Plan, draw, perform};
 
@@ -76,6 +76,36 @@ fn messages_wait_for_each_other_on_a_link_with_a_bandwidth() {
     // A message has two bytes and a header of 78, which take a millisecond at this rate.
     let expected = (6..14).map(|millis| millis * MILLIS + 100 * MICROS);
     assert_eq!(arrivals.map(|event| event.at).collect::<Vec<_>>(), expected.collect::<Vec<_>>());
+}
+
+#[test]
+fn messages_between_regions_travel_their_distance() {
+    let trace = store_eight(&toy_with(Equipment::REGIONS, "5/35"));
+    let is_store = |kind: &EventKind| matches!(kind, EventKind::Deliver { from: NodeId(0), .. });
+    let arrivals = trace.events.iter().filter(|event| is_store(&event.kind));
+    assert_eq!(arrivals.map(|event| event.at).collect::<Vec<_>>(), [35 * MILLIS + 100 * MICROS; 8]);
+    for text in ["5", "5/", "0/1.5", "0/1/2/3/4/5/6/7/8"] {
+        assert!(text.parse::<simulator::Regions>().is_err(), "{text}");
+    }
+}
+
+#[test]
+fn every_run_with_regions_loses_a_whole_one() {
+    let plain = AnySubject::from(Toy::new(6, Mutant::None));
+    let toy = plain.with_parameters(&[(Equipment::REGIONS.into(), "0/15/50".into())]);
+    for seed in 1..=20 {
+        let usual = draw(&plain, seed, &Options::default()).faults;
+        let mut lost = Vec::new();
+        for added in draw(&toy, seed, &Options::default()).faults {
+            match added.fault {
+                _ if usual.contains(&added) => {}
+                Fault::Crash { node, .. } => lost.push(node.0),
+                Fault::Partition { from, .. } => lost.extend(from.iter().map(|node| node.0)),
+                other => panic!("{other}"),
+            }
+        }
+        assert!(matches!(lost[..], [0, 3] | [1, 4] | [2, 5]), "{lost:?}");
+    }
 }
 
 #[test]
