@@ -1,5 +1,6 @@
 //! Runs other programs, in the foreground or in the background.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -136,11 +137,22 @@ impl Background {
 
     /// Returns the CPU time that the process has used.
     pub fn cpu_seconds(&self) -> Result<f64> {
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id()));
-        let stat = stat.context("CPU time is read from /proc, which only Linux has")?;
-        // The times in user and kernel mode are the 12th and 13th fields after the name.
-        let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(2);
-        Ok(fields.map(str::parse::<f64>).sum::<Result<f64, _>>()? * SECONDS_PER_TICK)
+        cpu_seconds(format!("/proc/{}", self.child.id()).as_ref())
+    }
+
+    /// Returns the CPU time that its running threads have used, by their names.
+    pub fn cpu_seconds_by_thread(&self) -> Result<BTreeMap<String, f64>> {
+        let mut times = BTreeMap::new();
+        for thread in std::fs::read_dir(format!("/proc/{}/task", self.child.id()))? {
+            let thread = thread?.path();
+            // A thread may end at any time.
+            if let Ok(name) = std::fs::read_to_string(thread.join("comm"))
+                && let Ok(seconds) = cpu_seconds(&thread)
+            {
+                *times.entry(name.trim_end().into()).or_default() += seconds;
+            }
+        }
+        Ok(times)
     }
 
     /// Sends SIGTERM, and returns the exit status.
@@ -179,6 +191,15 @@ impl Drop for Background {
 /// Returns the memory that any process has in use.
 pub fn resident_mib(pid: u64) -> Result<f64> {
     status_mib(pid, "VmRSS:")
+}
+
+/// Returns the CPU time of a process or a thread, given its directory below /proc.
+fn cpu_seconds(directory: &Path) -> Result<f64> {
+    let stat = std::fs::read_to_string(directory.join("stat"));
+    let stat = stat.context("CPU time is read from /proc, which only Linux has")?;
+    // The times in user and kernel mode are the 12th and 13th fields after the name.
+    let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(2);
+    Ok(fields.map(str::parse::<f64>).sum::<Result<f64, _>>()? * SECONDS_PER_TICK)
 }
 
 fn status_mib(pid: u64, label: &str) -> Result<f64> {

@@ -23,6 +23,7 @@ mod gateway;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod leader;
+mod locality;
 mod message;
 mod mutant;
 mod node;
@@ -36,6 +37,7 @@ mod work;
 
 pub use gateway::Operation;
 pub use groups::Settings as GroupSettings;
+pub use locality::Locality;
 pub use message::{Message, RangeId, TransactionId};
 pub use mutant::Mutant;
 pub use node::{

@@ -1,5 +1,6 @@
 //! The messages between nodes, and the names of transactions.
 
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::report::Name;
 use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
 
+use crate::locality::Locality;
 use crate::node::{Advice, Member};
 use crate::range::{RangeCommand, RangePart, Settled, Writes};
 use crate::routes::Route;
@@ -104,6 +106,10 @@ pub enum Message {
     Interrupt(RequestId, Refusal),
     /// Tells its own sender that the records are durable after which no replica has these files.
     Unlinked(Vec<FileId>),
+    /// Says where the sender is.
+    Locality(Box<Locality>),
+    /// A read of a past time, for a follower in the sender's region.
+    StaleRead(RangeId, RequestId, Arc<Reads>),
 }
 
 /// A request on the path of a search for a deadlock.
@@ -146,7 +152,13 @@ impl Status {
     /// The bit of a node that knows [`RangeRequest::Downgrade`].
     pub const KNOWS_DOWNGRADE: u64 = 1 << 61;
 
-    pub const FEATURES: u64 = Status::KNOWS_PATIENCE | Status::KNOWS_FEED | Status::KNOWS_DOWNGRADE;
+    /// The bit of a node that knows [`Message::Locality`] and [`Message::StaleRead`].
+    pub const KNOWS_LOCALITY: u64 = 1 << 57;
+
+    pub const FEATURES: u64 = Status::KNOWS_PATIENCE
+        | Status::KNOWS_FEED
+        | Status::KNOWS_DOWNGRADE
+        | Status::KNOWS_LOCALITY;
 
     pub fn bytes(&self) -> u64 {
         (self.mebibytes & !Status::FEATURES) << 20
@@ -251,7 +263,9 @@ impl Message {
         match self {
             Message::Member(message) => <Member as model::Protocol>::is_periodic(message),
             Message::Ranges(message) => message.is_periodic(),
-            Message::Clock(_) | Message::Routes(_) | Message::Status(_) => true,
+            Message::Clock(_) | Message::Routes(_) | Message::Status(_) | Message::Locality(_) => {
+                true
+            }
             _ => false,
         }
     }
@@ -307,6 +321,10 @@ impl Display for Message {
             }
             Message::Locate => f.write_str("Locate"),
             Message::Status(it) => write!(f, "Status leads {} of {}", it.leaders, it.replicas),
+            Message::Locality(locality) => write!(f, "Locality {locality}"),
+            Message::StaleRead(range, _, reads) => {
+                write!(f, "{range} Stale {}", RangeRequest::Read(reads.clone()))
+            }
             Message::Started => f.write_str("Started"),
             Message::Unlinked(files) => write!(f, "Unlinked {} files", files.len()),
             Message::Chase(path, holder) => write!(f, "Chase {holder} after {}", path.len()),

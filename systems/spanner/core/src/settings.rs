@@ -4,6 +4,8 @@ use core::time::Duration;
 
 pub use groups::Ticks;
 
+use crate::locality::Locality;
+
 /// The size of the largest key in bytes.
 pub const MAX_KEY: usize = 16 << 10;
 
@@ -69,7 +71,7 @@ impl Batches {
     }
 }
 
-/// The settings of a node. All nodes of a cluster should have the same.
+/// The settings of a node. All nodes of a cluster should have the same, but for the locality.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Settings {
     /// The settings of TrueTime.
@@ -79,6 +81,8 @@ pub struct Settings {
     pub groups: groups::Settings,
     /// The number of replicas of a range, if the cluster has that many members.
     pub replication: usize,
+    /// Where the node is. The replicas of a range keep apart, as far as localities allow.
+    pub locality: Option<Locality>,
     /// The length of a leader's lease. Writes wait at most that long after an election.
     pub lease: Duration,
     /// The time for which an old version stays readable.
@@ -133,6 +137,7 @@ impl Default for Settings {
             clock: truetime::Settings::USUAL,
             groups: groups::Settings::default(),
             replication: 3,
+            locality: None,
             lease: Duration::from_secs(2),
             retention: Duration::from_secs(60),
             retry: 10,

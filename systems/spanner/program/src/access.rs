@@ -1,7 +1,7 @@
 //! The flags that decide who may connect, and whether connections are encrypted.
 
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use commands::failure::Failure;
 use commands::file;
@@ -13,8 +13,8 @@ use node::tls::Credentials;
 use crate::scram::Verifier;
 use crate::users::Users;
 
-/// The flags.
-#[derive(clap::Args)]
+/// The flags. Their clones share the files that they have read.
+#[derive(Clone, clap::Args)]
 #[command(next_help_heading = "Access of clients")]
 pub struct Access {
     /// Clients log in with a password of this file, which the command `user` writes. Without it,
@@ -22,7 +22,7 @@ pub struct Access {
     #[arg(long, value_name = "FILE")]
     users_file: Option<PathBuf>,
     #[arg(skip)]
-    users: OnceLock<Reloading<Users>>,
+    users: Arc<OnceLock<Reloading<Users>>>,
     /// Encrypt the connections of clients with this certificate, in PEM, and refuse those that do
     /// not ask for TLS
     #[arg(long, value_name = "FILE", requires = "key_file")]
@@ -37,7 +37,7 @@ pub struct Access {
     #[arg(long, requires = "cert_file")]
     allow_plaintext: bool,
     #[arg(skip)]
-    acceptor: OnceLock<Acceptor>,
+    acceptor: Arc<OnceLock<Acceptor>>,
 }
 
 impl Access {

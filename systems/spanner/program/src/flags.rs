@@ -1,9 +1,11 @@
 //! The flags of a node.
 
+use std::thread;
 use std::time::Duration;
 
 use clap::{ValueEnum, value_parser};
-use spanner::{GroupSettings, Settings};
+use node::Address;
+use spanner::{GroupSettings, Locality, Settings};
 use spanner_sql::Limits;
 use truetime::{Drift, Source};
 
@@ -15,13 +17,26 @@ const MIN_MEMORY_BYTES: u64 = 4 << 20;
 /// The share of that memory which the log of one idle range may keep.
 const KEPT_LOG_DIVISOR: u64 = 1 << 14;
 
-/// The settings that only Spanner has. All nodes of a cluster should have the same.
-#[derive(clap::Args)]
+/// The length of the name of a region or a zone. Nodes send it to each other twice a second.
+const MAX_PLACE_BYTES: usize = 64;
+
+/// The settings that only Spanner has. All nodes of a cluster should have the same, but for their
+/// regions and zones.
+#[derive(Clone, clap::Args)]
 pub struct Spanner {
     /// How many nodes keep each range
     #[arg(long, value_name = "COUNT", default_value_t = usual().replication as u8,
         value_parser = value_parser!(u8).range(1..=9))]
     replicas: u8,
+    /// The region of this node. The replicas of a range spread over regions, then zones, then hosts
+    #[arg(long, value_name = "NAME", value_parser = parse_place)]
+    region: Option<String>,
+    /// The zone of this node within its region, such as a building or a rack
+    #[arg(long, value_name = "NAME", value_parser = parse_place)]
+    zone: Option<String>,
+    /// The region that has a replica of every range, and all leaders while it is up
+    #[arg(long, value_name = "NAME", value_parser = parse_place, requires = "region")]
+    pub preferred_region: Option<String>,
     /// The size above which a range splits
     #[arg(long, value_name = "BYTES", default_value_t = usual().split_bytes,
         value_parser = value_parser!(u64).range(4096..))]
@@ -67,6 +82,9 @@ pub struct Spanner {
     #[arg(long, value_name = "BYTES", default_value_t = 16 << 20,
         value_parser = value_parser!(u32).range(1024..=1 << 30))]
     pub max_message_bytes: u32,
+    /// The threads that serve clients and run their SQL [default: the number of cores]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=1024))]
+    client_threads: Option<u16>,
     /// The isolation level of a session that chooses none
     #[arg(long, value_name = "LEVEL", default_value = "serializable",
         value_parser = ["serializable", "repeatable read", "read committed"])]
@@ -113,6 +131,23 @@ impl Spanner {
         }
     }
 
+    /// Returns the locality of a node with these peer URLs.
+    pub fn locality(&self, peers: &[String]) -> Locality {
+        let address = peers.iter().find_map(|url| Address::from_url(url));
+        let mut locality = Locality::default();
+        locality.region = self.region.clone().unwrap_or_default();
+        locality.zone = self.zone.clone().unwrap_or_default();
+        locality.host = address.map(|it| it.host.to_ascii_lowercase()).unwrap_or_default();
+        locality.is_preferred = self.region.is_some() && self.region == self.preferred_region;
+        locality
+    }
+
+    /// Returns the number of threads for clients.
+    pub fn client_threads(&self) -> usize {
+        let cores = || thread::available_parallelism().map_or(1, usize::from);
+        self.client_threads.map_or_else(cores, usize::from)
+    }
+
     /// Returns the limits of the sessions.
     pub fn limits(&self) -> Limits {
         Limits {
@@ -127,6 +162,14 @@ impl Spanner {
 /// Returns a time in the ticks of the ranges.
 pub fn ticks(time: Duration) -> spanner::Ticks {
     time.as_millis().div_ceil(usual().groups.tick.as_millis()) as spanner::Ticks
+}
+
+fn parse_place(text: &str) -> Result<String, String> {
+    let name = text.trim();
+    if name.is_empty() || name.len() > MAX_PLACE_BYTES {
+        return Err(format!("a name has 1 to {MAX_PLACE_BYTES} bytes"));
+    }
+    Ok(name.to_lowercase())
 }
 
 fn seconds(ticks: spanner::Ticks) -> u64 {

@@ -1,11 +1,11 @@
 //! What the connections of a node share.
 
-use std::cell::Cell;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use node::peers::Question;
+use node::request_queue::lock;
 use node::{Config, Handle, Url};
 use spanner::{Node, StoredNode};
 use spanner_sql::{Database, Error, Limits};
@@ -38,7 +38,7 @@ pub struct Front {
     /// The long answers about sessions, which must not displace the steps of a backup.
     answers: Arc<Buffers>,
     config: Config,
-    warned_at: Cell<Option<Instant>>,
+    warned_at: Mutex<Option<Instant>>,
 }
 
 impl Front {
@@ -64,7 +64,7 @@ impl Front {
             buffers: Arc::default(),
             answers: Arc::default(),
             config,
-            warned_at: Cell::default(),
+            warned_at: Mutex::default(),
         }
     }
 
@@ -137,8 +137,9 @@ impl Front {
 
     /// Logs a failed login, unless another one was logged just now.
     pub fn log_failed_login(&self, remote: SocketAddr) {
-        if self.warned_at.get().is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-            self.warned_at.set(Some(Instant::now()));
+        let mut warned_at = lock(&self.warned_at);
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
             tracing::warn!(event = "login", "{remote} has given a wrong user or password");
         }
     }

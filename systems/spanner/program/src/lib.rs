@@ -20,6 +20,7 @@ mod quorums;
 pub mod scram;
 mod sessions;
 mod system;
+mod threads;
 mod users;
 
 use std::process::ExitCode;

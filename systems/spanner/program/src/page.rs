@@ -6,7 +6,7 @@ use std::fmt::Write;
 use node::Handle;
 use node::admin::Page;
 use node::admin::console::{self, escape};
-use spanner::{Call, Overview, Reply, Route, StoredNode, Wait};
+use spanner::{Call, Overview, Reply, StoredNode, Wait};
 use spanner_sql::Database;
 
 /// The ranges that the page lists: 32 GiB of the usual size.
@@ -23,9 +23,7 @@ pub fn page(node: Handle<StoredNode>, database: Option<Database>) -> Page {
                 None => "hidden".into(),
             };
             let content = match node.call(Call::Overview, 0).await {
-                Ok(Reply::Overview(it)) => {
-                    time(&it) + &waits(&it.waits, name) + &ranges(&it.ranges, name)
-                }
+                Ok(Reply::Overview(it)) => time(&it) + &waits(&it.waits, name) + &ranges(&it, name),
                 _ => "<p class='error'>The node does not answer.</p>".into(),
             };
             console::page(&format!(include_str!("page.html"), content = content), "")
@@ -64,7 +62,8 @@ fn waits(waits: &[Wait], name: impl Fn(&[u8]) -> String) -> String {
     html + "</table>"
 }
 
-fn ranges(ranges: &[Route], name: impl Fn(&[u8]) -> String) -> String {
+fn ranges(overview: &Overview, name: impl Fn(&[u8]) -> String) -> String {
+    let Overview { ranges, localities, .. } = overview;
     let nodes = BTreeSet::from_iter(ranges.iter().flat_map(|route| &route.replicas));
     let largest = ranges.iter().map(|route| route.bytes).max().unwrap_or_default();
     let busiest = ranges.iter().map(|route| route.load).max().unwrap_or_default();
@@ -73,7 +72,12 @@ fn ranges(ranges: &[Route], name: impl Fn(&[u8]) -> String) -> String {
          <div class='wide'><table><tr><th>range<th>first key",
         ranges.len()
     );
-    nodes.iter().for_each(|node| _ = write!(html, "<th class='replica'>{node}"));
+    for node in &nodes {
+        _ = write!(html, "<th class='replica'>{node}");
+        if let Some((_, locality)) = localities.iter().find(|(member, _)| member == *node) {
+            _ = write!(html, "<br><small>{}</small>", escape(&locality.to_string()));
+        }
+    }
     html += "<th class='number'>KiB<th><th class='number'>requests/s<th>";
     for route in ranges.iter().take(SHOWN_RANGES) {
         _ = write!(html, "<tr><td>{}<td class='value'>{}", route.range, name(&route.span.start));

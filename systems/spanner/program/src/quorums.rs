@@ -1,4 +1,5 @@
-//! Tells the probes of ranges without a majority. The members may still have theirs.
+//! Tells the probes of ranges without a majority, although the members may still have theirs. It
+//! also warns of a preferred region that no member is in.
 
 use std::time::Duration;
 
@@ -16,6 +17,24 @@ pub async fn watch(node: Handle<StoredNode>) {
         if let Some(count) = count_unreachable(&node).await {
             let why = format!("it reaches no majority of the replicas of {count} of the ranges");
             node.status().health().set("ranges", (count > 0).then_some(Problem::Impaired(why)));
+        }
+    }
+}
+
+/// Warns once if the places of all members are known, and none is the preferred region.
+pub async fn watch_preference(node: Handle<StoredNode>, region: String) {
+    while !node.queue().is_stopping() {
+        tokio::time::sleep(INTERVAL).await;
+        let Some(report) = node.report().await else { continue };
+        let Ok(Reply::Overview(overview)) = node.call(Call::Overview, 0).await else { continue };
+        if overview.localities.iter().any(|(_, locality)| locality.region == region) {
+            return;
+        }
+        if overview.localities.len() == report.members.len() {
+            return tracing::warn!(
+                event = "region",
+                "--preferred-region has no effect until a member has --region {region}"
+            );
         }
     }
 }

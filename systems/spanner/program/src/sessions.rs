@@ -1,9 +1,10 @@
 //! The sessions of a node, by the keys that cancel their statements.
 
-use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 
 use model::NodeId;
+use node::request_queue::lock;
 use spanner_sql::Canceller;
 
 use crate::protocol::CancelKey;
@@ -16,8 +17,13 @@ const COUNTER_BITS: u32 = 20;
 /// The open sessions.
 pub struct Sessions {
     me: NodeId,
-    counter: Cell<i32>,
-    open: RefCell<BTreeMap<i32, (i32, Option<Canceller>)>>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    counter: i32,
+    open: BTreeMap<i32, (i32, Option<Canceller>)>,
 }
 
 /// The entry of a session. Dropping it removes the entry.
@@ -29,15 +35,15 @@ pub struct Registration<'a> {
 impl Sessions {
     /// Returns the sessions of a node that starts.
     pub fn new(me: NodeId) -> Sessions {
-        Sessions { me, counter: Cell::new(0), open: RefCell::default() }
+        Sessions { me, state: Mutex::default() }
     }
 
     /// Returns a new key.
     pub fn register(&self) -> Registration<'_> {
-        let mut open = self.open.borrow_mut();
+        let State { counter, open } = &mut *lock(&self.state);
         let mut numbers = std::iter::repeat_with(|| {
-            self.counter.set(self.counter.get() % ((1 << COUNTER_BITS) - 1) + 1);
-            prefix(self.me) << COUNTER_BITS | self.counter.get()
+            *counter = *counter % ((1 << COUNTER_BITS) - 1) + 1;
+            prefix(self.me) << COUNTER_BITS | *counter
         });
         let session = numbers.find(|it| !open.contains_key(it)).expect("The numbers have no end.");
         let key = CancelKey { session, secret: i32::from_ne_bytes(random()) };
@@ -47,7 +53,7 @@ impl Sessions {
 
     /// Cancels the running statement of the session with this key, if there is one.
     pub fn cancel(&self, key: CancelKey) {
-        if let Some((secret, Some(canceller))) = self.open.borrow().get(&key.session)
+        if let Some((secret, Some(canceller))) = lock(&self.state).open.get(&key.session)
             && *secret == key.secret
         {
             canceller.cancel();
@@ -58,16 +64,14 @@ impl Sessions {
 impl Registration<'_> {
     /// Sets what the key cancels.
     pub fn attach(&mut self, canceller: Canceller) {
-        self.sessions
-            .open
-            .borrow_mut()
-            .insert(self.key.session, (self.key.secret, Some(canceller)));
+        let entry = (self.key.secret, Some(canceller));
+        lock(&self.sessions.state).open.insert(self.key.session, entry);
     }
 }
 
 impl Drop for Registration<'_> {
     fn drop(&mut self) {
-        self.sessions.open.borrow_mut().remove(&self.key.session);
+        lock(&self.sessions.state).open.remove(&self.key.session);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use commands::failure::Failure;
 use commands::system::{
@@ -14,18 +14,25 @@ use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
-use spanner::{Node, Registry, Settings, StoredNode};
-use spanner_sql::{Error, Limits, RowFilters, review_recent_rows};
+use spanner::{Node, Registry, StoredNode};
+use spanner_sql::{Error, RowFilters, review_recent_rows};
 use tokio::net::TcpStream;
-use truetime::Source;
 
 use crate::flags::{ClockSource, Spanner, ticks};
 use crate::front::{CANCEL, Front};
 use crate::protocol::backend;
+use crate::threads::Threads;
 use crate::{backup, client, connection, disk, machine_time, map, page};
 
 /// Ranges, each with a consensus group of its own, and SQL over them on every node.
-pub struct Sharding(Settings, Limits);
+pub struct Sharding(Arc<Spanner>);
+
+/// The front of a running node, and the threads that share it.
+pub struct Running {
+    flags: Arc<Spanner>,
+    front: Arc<Front>,
+    threads: Threads,
+}
 
 impl System for Spanner {
     const NAME: &str = "spanner";
@@ -70,22 +77,24 @@ impl System for Spanner {
     }
 
     fn replication(&self) -> Sharding {
-        Sharding(self.settings(), self.limits())
+        Sharding(Arc::new(self.clone()))
     }
 
-    async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
-        connection::serve(self, front, stream, None).await
+    async fn serve(&self, stream: TcpStream, running: &Running) -> io::Result<()> {
+        let (flags, front) = (running.flags.clone(), running.front.clone());
+        let serve = |stream| async move { connection::serve(&flags, &front, stream, None).await };
+        running.threads.run(stream, serve).await
     }
 
-    fn page(&self, node: &Handle<StoredNode>, front: &Front) -> Option<Page> {
+    fn page(&self, node: &Handle<StoredNode>, running: &Running) -> Option<Page> {
         // This page has no login, so it shows no keys if clients need one.
         let is_open = self.access.logins().is_none();
-        let database = if is_open { Some(front.database.clone()) } else { None };
+        let database = if is_open { Some(running.front.database.clone()) } else { None };
         Some(page::page(node.clone(), database))
     }
 
-    fn full_page(&self, node: &Handle<StoredNode>, front: &Front) -> Option<Page> {
-        Some(page::page(node.clone(), Some(front.database.clone())))
+    fn full_page(&self, node: &Handle<StoredNode>, running: &Running) -> Option<Page> {
+        Some(page::page(node.clone(), Some(running.front.database.clone())))
     }
 
     fn refusal(reason: &str) -> Vec<u8> {
@@ -95,8 +104,13 @@ impl System for Spanner {
     }
 
     /// Answers the request for TLS first, because libpq hides an error that comes in its place.
-    async fn refuse(&self, stream: TcpStream, reason: &str, front: &Front) -> Option<TcpStream> {
-        _ = connection::serve(self, front, stream, Some(refusal_error(reason))).await;
+    async fn refuse(
+        &self,
+        stream: TcpStream,
+        reason: &str,
+        running: &Running,
+    ) -> Option<TcpStream> {
+        _ = connection::serve(self, &running.front, stream, Some(refusal_error(reason))).await;
         None
     }
 
@@ -126,10 +140,11 @@ impl Replication for Sharding {
     const NEEDS_LEADER: bool = true;
 
     type Process = StoredNode;
-    type State = Front;
+    type State = Running;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> StoredNode {
-        let mut settings = self.0.clone();
+        let mut settings = self.0.settings();
+        settings.locality = Some(self.0.locality(&own.peers));
         // A slow network needs longer elections in the ranges too, and calls that outlast them.
         if let Some(election) = config.timing.map(|timing| timing.election_timeout().start) {
             settings.groups.election = settings.groups.election.max(ticks(election));
@@ -147,16 +162,21 @@ impl Replication for Sharding {
         })
     }
 
-    fn state(&self, node: Handle<StoredNode>, _: &Member, config: &Config) -> Front {
+    fn state(&self, node: Handle<StoredNode>, _: &Member, config: &Config) -> Running {
+        let flags = self.0.clone();
         tokio::spawn(crate::quorums::watch(node.clone()));
-        if self.0.clock.source == Source::Machine {
+        if let Some(region) = flags.preferred_region.clone() {
+            tokio::spawn(crate::quorums::watch_preference(node.clone(), region));
+        }
+        if flags.clock_source == ClockSource::Machine {
             tokio::spawn(map::pass_machine_time(node.clone()));
         }
-        Front::new(node, config.clone(), self.1)
+        let front = Arc::new(Front::new(node, config.clone(), flags.limits()));
+        Running { threads: Threads::start(flags.client_threads()), flags, front }
     }
 
-    fn adopt(question: Question, front: &Front) -> Option<Question> {
-        front.adopt(question)
+    fn adopt(question: Question, running: &Running) -> Option<Question> {
+        running.front.adopt(question)
     }
 
     fn is_routine(question: &[u8]) -> bool {

@@ -32,13 +32,14 @@ impl Default for Login {
 impl Login {
     /// Hides its temporary tables. Its node drops them once the transaction has committed.
     pub fn discard_temporary_schema(&self) {
-        let name = lock(&self.temporary).take();
-        lock(&self.discarded).extend(name);
+        let mut discarded = lock(&self.discarded);
+        discarded.extend(lock(&self.temporary).take());
     }
 
     /// Takes back all but this many of the transaction's calls of DISCARD.
     pub fn roll_back_discards(&self, kept: usize) {
-        let first = lock(&self.discarded).drain(kept..).next();
+        let mut discarded = lock(&self.discarded);
+        let first = discarded.drain(kept..).next();
         if first.is_some() {
             *lock(&self.temporary) = first;
         }
@@ -46,8 +47,9 @@ impl Login {
 
     /// Returns whether a temporary schema is its own, or becomes so in a rollback.
     pub fn needs_schema(&self, name: &str) -> bool {
-        lock(&self.temporary).as_deref() == Some(name)
-            || lock(&self.discarded).iter().any(|it| it == name)
+        // The session may run on another thread. It holds this lock while a name is in neither.
+        let discarded = lock(&self.discarded);
+        lock(&self.temporary).as_deref() == Some(name) || discarded.iter().any(|it| it == name)
     }
 }
 

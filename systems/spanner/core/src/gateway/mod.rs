@@ -437,8 +437,19 @@ impl Requests {
         places: Vec<usize>,
         cx: &mut Context<'_>,
     ) {
+        self.add(route, request, places, cx).send(cx);
+    }
+
+    /// Adds a request that counts as sent now.
+    fn add(
+        &mut self,
+        route: &Route,
+        request: RangeRequest,
+        places: Vec<usize>,
+        cx: &Context<'_>,
+    ) -> &mut Flight {
         self.last_number += 1;
-        let flight = self.flights.push_mut(Flight {
+        self.flights.push_mut(Flight {
             id: RequestId(cx.local.boot, self.task, self.last_number),
             range: route.range,
             leader: route.leader,
@@ -447,8 +458,7 @@ impl Requests {
             heard: cx.local.now,
             request,
             places,
-        });
-        flight.send(cx);
+        })
     }
 }
 

@@ -7,10 +7,11 @@ use core::mem;
 
 use bytes::Bytes;
 use lsm::tree::{Pins, Reader};
+use model::NodeId;
 use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
-use crate::message::{Answer, Attempt, Contender, RangeRequest, Reads};
+use crate::message::{Answer, Attempt, Contender, Message, RangeRequest, Reads};
 use crate::mutant::Mutant;
 use crate::range::Budget;
 use crate::routes::{Route, Routes};
@@ -28,6 +29,8 @@ pub(super) struct Reading {
     known: Timestamp,
     /// Whether the client has named the time.
     is_past: bool,
+    /// Whether a follower in this region has declined a read.
+    needs_leaders: bool,
     reads: Vec<Read>,
     pages: Vec<Page>,
     /// The places of the reads that are neither answered nor in flight.
@@ -67,6 +70,7 @@ impl Reading {
             now,
             known,
             is_past: view.time().is_some(),
+            needs_leaders: false,
             reads: Vec::new(),
             pages: Vec::new(),
             todo: VecDeque::new(),
@@ -90,6 +94,19 @@ impl Reading {
     /// Lets reads be sent again.
     pub fn take_back(&mut self, places: &[usize]) {
         places.iter().rev().for_each(|place| self.todo.push_front(*place));
+    }
+
+    /// Returns the follower that should get the reads of a range whose leader is in another region.
+    fn nearby_replica(&self, route: &Route, cx: &Context<'_>) -> Option<NodeId> {
+        let (me, localities) = (cx.local.me, &cx.local.localities);
+        let is_stale = self.is_past && self.locker.is_none() && self.attempt.is_none();
+        if !is_stale || self.needs_leaders || localities.share_region(me, route.leader)? {
+            return None;
+        }
+        let is_near = |node: &NodeId| {
+            localities.share_region(me, *node) == Some(true) && cx.groups.is_live(*node)
+        };
+        route.replicas.iter().copied().filter(is_near).min_by_key(|node| *node != me)
     }
 
     /// Serves the next read from this node's own replica, if that is recent enough (§4.1.3).
@@ -136,10 +153,13 @@ impl Gateway {
             && let Some(&first) = reading.todo.front()
         {
             let route = self.route(route_of(&reading.reads[first], &local.routes))?;
-            match reading.read_locally(route, &mut budget, cx) {
-                Some(Ok(())) => continue,
-                Some(Err(ending)) => return Some(ending),
-                None => {}
+            let nearby = reading.nearby_replica(route, cx);
+            if nearby.is_none() {
+                match reading.read_locally(route, &mut budget, cx) {
+                    Some(Ok(())) => continue,
+                    Some(Err(ending)) => return Some(ending),
+                    None => {}
+                }
             }
             let mut weight = 0;
             let fits = |place: &&usize| {
@@ -158,6 +178,12 @@ impl Gateway {
                 open.visit(route);
             }
             let reads = Arc::new(Reads { locker, at, now, known, reads });
+            if let Some(follower) = nearby {
+                let id = requests.add(route, RangeRequest::Read(reads.clone()), places, cx).id;
+                // Harmless to forget, as any request is. Only its repetitions go to the leader.
+                cx.out.send(follower, Message::StaleRead(route.range, id, reads));
+                continue;
+            }
             let request = match reading.attempt {
                 Some(attempt) => RangeRequest::Try(reads, attempt),
                 None => RangeRequest::Read(reads),
@@ -201,6 +227,7 @@ impl Gateway {
                 open.read_set.advance(newest);
             }
         }
+        reading.needs_leaders |= pages.is_empty();
         reading.take_back(flight.places.get(pages.len()..).unwrap_or_default());
         flight.places.iter().zip(pages).for_each(|(place, page)| reading.pages[*place] = page);
         reading.newest = reading.newest.max(newest);

@@ -148,6 +148,9 @@ impl Protocol for Server {
             if !node.is_idle() {
                 return Err(format!("{me} still has a call, a lock or a prepared transaction."));
             }
+            if node.misplaced_ranges() > 0 {
+                return Err(format!("{me} still leads a range that localities would move."));
+            }
             let is_used = |file| node.replicas().any(|it| it.2.file_ids().any(|id| id == file));
             if let Some(file) = server.drive.ids().find(|file| !is_used(*file)) {
                 return Err(format!("{me} still has the file {file}, which no replica needs."));

@@ -52,6 +52,9 @@ struct RunClients<'a> {
     operator: Operator,
     /// The servers that have not been told to rest. It is empty until faults heal.
     restless: NodeSet,
+    /// The transactions in progress, with their servers. They need the time of a majority, which
+    /// servers at rest no longer ask for.
+    running: BTreeMap<Id, NodeId>,
     history: History,
 }
 
@@ -74,6 +77,7 @@ impl Workload<Request, Response> for OperatedClients {
             askers: Vec::new(),
             operator: Operator::new(plan.nodes as u16, founders),
             restless: NodeSet::EMPTY,
+            running: BTreeMap::new(),
             history: History::default(),
         })
     }
@@ -87,7 +91,7 @@ impl Workload<Request, Response> for OperatedClients {
 
 impl Clients<Request, Response> for RunClients<'_> {
     fn next(&self) -> Option<u64> {
-        let rest = (!self.restless.is_empty()).then_some(0);
+        let rest = self.next_to_rest().map(|_| 0);
         let operation = self.operations.front().map(|operation| operation.at);
         let read = self.reactions.first_key_value().map(|((at, _), _)| *at);
         let time = (!self.askers.is_empty()).then_some(0);
@@ -98,6 +102,9 @@ impl Clients<Request, Response> for RunClients<'_> {
         let (node, request) = self.next_request(now, up)?;
         // The simulator shows clients no requests.
         self.history.observe(&InterfaceEvent::Request(node, request.clone()));
+        if matches!(request.action, Action::Run(_)) {
+            self.running.insert(request.id, node);
+        }
         self.add_read(request.id, RACING, now + 20 * MILLIS);
         Some((node, request))
     }
@@ -113,6 +120,7 @@ impl Clients<Request, Response> for RunClients<'_> {
                 self.operator.observe(now, id, has_succeeded);
             }
             InterfaceEvent::Indication(_, Response::Ended(id, outcome)) => {
+                self.running.remove(&id);
                 let is_done = matches!(outcome, Outcome::Done { .. });
                 self.operator.observe(now, id, is_done);
                 if is_done {
@@ -123,6 +131,7 @@ impl Clients<Request, Response> for RunClients<'_> {
                 self.askers.push((node, asked));
             }
             InterfaceEvent::Indication(_, Response::Leads(keys)) => self.react(&keys, now),
+            InterfaceEvent::Crash(node) => self.running.retain(|_, server| *server != node),
             _ => {}
         }
     }
@@ -179,6 +188,10 @@ impl RunClients<'_> {
         }
     }
 
+    fn next_to_rest(&self) -> Option<NodeId> {
+        if self.running.is_empty() { self.restless.iter().next() } else { None }
+    }
+
     fn server_of(&self, client: u16) -> NodeId {
         let members = &self.operator.members;
         self.operator.address_of(members.start + client % members.len() as u16)
@@ -211,7 +224,7 @@ impl RunClients<'_> {
         if self.operator.task().is_some() {
             return self.operator.act(now, up);
         }
-        let node = self.restless.iter().next()?;
+        let node = self.next_to_rest()?;
         self.restless.remove(node);
         Some((node, Request { id: 0, action: Action::Rest }))
     }

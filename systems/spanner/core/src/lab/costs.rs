@@ -145,7 +145,10 @@ fn run_clients(simulation: &mut Simulation<'_>, nodes: usize) -> u64 {
 }
 
 /// Runs until a response or until a time. At most one request may be in progress.
-fn next_response(simulation: &mut Simulation<'_>, until: u64) -> Option<(NodeId, Response)> {
+pub(super) fn next_response(
+    simulation: &mut Simulation<'_>,
+    until: u64,
+) -> Option<(NodeId, Response)> {
     while simulation.now() < until {
         simulation.run(until);
         assert_eq!(simulation.violation(), None);
@@ -156,7 +159,7 @@ fn next_response(simulation: &mut Simulation<'_>, until: u64) -> Option<(NodeId,
     None
 }
 
-fn responses(simulation: &mut Simulation<'_>) -> Vec<(NodeId, Response)> {
+pub(super) fn responses(simulation: &mut Simulation<'_>) -> Vec<(NodeId, Response)> {
     let response = |event: InterfaceEvent<AnyValue, AnyValue>| match event {
         InterfaceEvent::Indication(node, response) => Some((node, response.take())),
         _ => None,

@@ -16,7 +16,7 @@
 //! | a survivor of the others' loss has whole transactions | `survivors.rs` |
 //! | the state of a node justifies each of its messages | `audit.rs` |
 //! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
-//! | at rest, no lock and no stray replica is left | `checks.rs` |
+//! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
 
 mod audit;
@@ -33,6 +33,7 @@ mod invariants;
 mod monitor;
 mod opacity;
 mod operator;
+mod regions;
 mod replay;
 mod script;
 mod server;
@@ -49,12 +50,13 @@ use simulator::{Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
 use spanner_keys::Lock;
 use truetime::{Drift, Source};
 
-use crate::{Advice, Batches, Settings};
+use crate::{Advice, Batches, Locality, Settings};
 use clients::{BEGINNING, FOUNDING, OperatedClients};
 use deployment::Deployment;
 use disturbance::Disturbance;
 use interface::{Action, Request};
 use monitor::ExternalConsistency;
+pub use regions::measures as measure_regions;
 use script::{Change, KEYS, Key, Mode, Script, Step};
 pub use server::Server;
 
@@ -155,6 +157,8 @@ parameters! {
         retention: Duration = Duration::from_secs(2) => [Duration::from_secs(1)],
         /// The most pieces, requests, routes, replicas or layers in any batch or window.
         batch: usize = 64 => [1, 2],
+        /// The regions to which the servers are dealt out in turn. The first is preferred.
+        regions: u16 = 1 => [2, 3],
     }
 }
 
@@ -200,7 +204,8 @@ impl Exhibit for Server {
 
     fn process(lab: &Lab<Self>, address: NodeId) -> Self {
         let (servers, founders) = (lab.nodes as u16, founders(lab));
-        let (settings, mutant) = (settings(&lab.own), lab.mutant);
+        let settings = Settings { locality: locality(&lab.own, address), ..settings(&lab.own) };
+        let mutant = lab.mutant;
         let Tuning { bound, skew, .. } = lab.own;
         Server::new(Deployment { address, servers, founders, settings, mutant, bound, skew })
     }
@@ -214,6 +219,7 @@ impl Exhibit for Server {
             ("window_bytes", lab.own.window_bytes),
             ("memory_bytes", lab.own.memory_bytes),
             ("patience", lab.own.patience),
+            ("regions", lab.own.regions.into()),
             ("batch", lab.own.batch as u64),
         ];
         let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
@@ -252,12 +258,29 @@ impl Exhibit for Server {
     const THEORY_SIZES: &'static [usize] = &[3, 6, 12, 30];
 
     fn theory(nodes: usize) -> Vec<Measure> {
-        costs::measures(nodes)
+        let mut measures = costs::measures(nodes);
+        if nodes == regions::NODES {
+            measures.extend(measure_regions());
+        }
+        measures
     }
 }
 
 fn founders(lab: &Lab<Server>) -> u16 {
     lab.own.founders.min(lab.nodes as u16)
+}
+
+fn locality(tuning: &Tuning, server: NodeId) -> Option<Locality> {
+    if tuning.regions == 1 {
+        return None;
+    }
+    let region = server.0 % tuning.regions;
+    Some(Locality {
+        region: format!("region{region}"),
+        zone: String::new(),
+        host: server.to_string(),
+        is_preferred: region == 0,
+    })
 }
 
 fn settings(tuning: &Tuning) -> Settings {

@@ -10,7 +10,7 @@
 
 use alloc::vec::Vec;
 
-use model::Out;
+use model::{NodeId, Out};
 use spanner_keys::Timestamp;
 
 use super::{Node, Record};
@@ -58,17 +58,31 @@ impl Node {
     /// Asks the leader of a range that is behind to advance its `closed` time. A follower waits for
     /// a round, in which a leader that knows the same commits does so by itself.
     pub(super) fn close_if_behind(&self, id: RangeId, out: &mut Out<Node>) {
-        let Some(head) = self.groups.get(id).map(|group| &group.machine().head) else { return };
         let (leader, at) = match self.groups.claimant(id) {
             _ if self.leaders.contains_key(&id) => (self.local.me, self.closing.target),
             Some((leader, _)) => (leader, self.closing.previous),
             None => return,
         };
-        if at.is_some_and(|at| head.closed < at) && !head.is_frozen {
+        if let Some(at) = at {
+            self.ask_to_close(id, leader, at, out);
+        }
+    }
+
+    /// Asks a leader to advance `closed` to a time that has passed, unless this replica is there.
+    pub(super) fn ask_to_close(
+        &self,
+        id: RangeId,
+        leader: NodeId,
+        at: Timestamp,
+        out: &mut Out<Node>,
+    ) {
+        let Some(head) = self.groups.get(id).map(|group| &group.machine().head) else { return };
+        if head.closed < at && !head.is_frozen {
             // No commit has this name, so its second phase has no other effect.
             let commit = CommitId { gateway: leader, boot: 0, sequence: 0 };
+            let request = RangeRequest::Resolve(commit, Some(at), None);
             // Harmless to forget: any time that has passed may be closed.
-            out.send(leader, Message::Request(id, None, RangeRequest::Resolve(commit, at, None)));
+            out.send(leader, Message::Request(id, None, request));
         }
     }
 

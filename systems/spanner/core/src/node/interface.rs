@@ -15,6 +15,7 @@ use truetime::MachineTime;
 
 use super::Member;
 use crate::gateway::Operation;
+use crate::locality::Locality;
 use crate::message::{RangeId, TransactionId};
 use crate::range::{RangeCommand, RangePart, Trace};
 use crate::registry::RegistryCommand;
@@ -87,6 +88,8 @@ pub struct Overview {
     pub waits: Vec<Wait>,
     /// Half of the width of TrueTime's interval, unless the node has no time.
     pub epsilon: Option<Duration>,
+    /// The members whose places it knows.
+    pub localities: Vec<(NodeId, Locality)>,
 }
 
 /// A request that waits for a lock.

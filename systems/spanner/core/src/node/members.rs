@@ -61,6 +61,8 @@ impl Node {
                     let members = Vec::from_iter(peers.members.iter().map(|peer| peer.member));
                     self.groups.set_peers(&members);
                     self.statuses.retain(|node, _| members.contains(node));
+                    let me = self.local.me;
+                    self.local.localities.0.retain(|node, _| *node == me || members.contains(node));
                     out.indicate(Output::Peers(peers));
                 }
                 Output::Exit(reason) => {

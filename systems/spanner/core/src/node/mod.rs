@@ -4,6 +4,7 @@ mod closing;
 mod files;
 mod interface;
 mod members;
+mod nearby;
 mod placement;
 mod process;
 mod ranges;
@@ -24,6 +25,7 @@ use truetime::TrueTime;
 use crate::blocks::Blocks;
 use crate::gateway::{self, Gateway};
 use crate::leader::Leader;
+use crate::locality::Localities;
 use crate::message::{Message, RangeId, Status};
 use crate::mutant::Mutant;
 use crate::range::{Range, Scanner};
@@ -34,6 +36,7 @@ use closing::Closing;
 use files::Store;
 pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
 use members::Chores;
+use nearby::Nearby;
 
 /// A command in the cluster's own log.
 pub type Ordered = replica::Command<ReplicatedCommand<RegistryCommand>>;
@@ -58,6 +61,7 @@ pub struct Node {
     has_filled: bool,
     chores: Chores,
     closing: Closing,
+    nearby: Nearby,
     pub(crate) gateway: Gateway,
     pub(crate) leaders: BTreeMap<RangeId, Leader>,
     upkeep: Upkeep,
@@ -78,6 +82,7 @@ pub struct Local {
     pub mutant: Option<Mutant>,
     pub scanner: Scanner,
     pub routes: Routes,
+    pub localities: Localities,
 }
 
 /// What a node has done since its start.
@@ -155,6 +160,8 @@ impl Node {
         mutant: Option<Mutant>,
     ) -> Node {
         let (me, scanner, routes) = (member.id(), Scanner::new::<F>(), Routes::default());
+        let localities =
+            Localities(settings.locality.iter().map(|own| (me, own.clone())).collect());
         Node {
             member,
             time: TrueTime::new(me, settings.clock, is_founder, None),
@@ -162,11 +169,12 @@ impl Node {
             store: Store::default(),
             blocks: Blocks::default(),
             counts: Counts::default(),
-            local: Local { me, boot: 0, now: 0, settings, mutant, scanner, routes },
+            local: Local { me, boot: 0, now: 0, settings, mutant, scanner, routes, localities },
             stage: Stage::Starting,
             has_filled: false,
             chores: Chores::default(),
             closing: Closing::default(),
+            nearby: Nearby::default(),
             gateway: Gateway::default(),
             leaders: BTreeMap::new(),
             upkeep: Upkeep::default(),

@@ -1,6 +1,9 @@
 //! Where the replicas and the leader of a range are. Each leader decides that for its own range,
-//! from the counts that all nodes publish and from the gateways that use it. A move first adds a
-//! replica, and then removes one.
+//! from the counts and localities that all nodes publish, and from the gateways that use it. A move
+//! first adds a replica, and then removes one.
+//!
+//! Localities come before the balance. Each move for them lowers a range's [`Crowding`], and no
+//! move for the balance raises it, so the two never undo each other.
 
 use alloc::vec::Vec;
 
@@ -8,6 +11,7 @@ use groups::{Group, seat};
 use model::{NodeId, Out};
 
 use super::{Advice, Node};
+use crate::locality::Crowding;
 use crate::message::{RangeId, Status};
 use crate::range::Range;
 
@@ -86,6 +90,19 @@ impl Node {
         self.groups.from(RangeId(0)).filter(is_short).count() as u64
     }
 
+    /// Returns the number of the ranges that this node leads, and whose replicas or leader will
+    /// move because of localities.
+    pub(crate) fn misplaced_ranges(&self) -> u64 {
+        let is_misplaced = |id: &&RangeId| {
+            let voters = self.groups.get(**id).map(Group::steady_voters).unwrap_or_default();
+            let is_preferred = |node: &NodeId| self.local.localities.is_preferred(*node);
+            let has_better_leader =
+                !is_preferred(&self.local.me) && voters.iter().any(is_preferred);
+            has_better_leader || self.spreading_candidate(&voters).is_some()
+        };
+        self.leaders.keys().filter(is_misplaced).count() as u64
+    }
+
     pub(super) fn wanted_replicas(&self) -> usize {
         self.local.settings.replication.min(self.hosts().count()).max(1)
     }
@@ -98,13 +115,15 @@ impl Node {
         advice: Option<Advice>,
         slack: u64,
     ) -> Option<Step> {
-        let (me, settings) = (self.local.me, &self.local.settings);
+        let (me, localities) = (self.local.me, &self.local.localities);
         let successors = voters.iter().copied().filter(|node| {
             let is_current =
                 self.groups.get(id).is_some_and(|it| it.has_caught_up(*node, MAX_SUCCESSOR_LAG));
             *node != me && is_current && self.is_usable(*node)
         });
-        let successor = successors.clone().min_by_key(|node| self.status(*node).leaders);
+        let successor = successors
+            .clone()
+            .min_by_key(|node| (!localities.is_preferred(*node), self.status(*node).leaders));
         if self.status(me).is_stopping {
             return successor.map(Step::HandOver);
         }
@@ -121,27 +140,79 @@ impl Node {
                 Some(Step::Remove(victim))
             };
         }
-        let has_seat = |node: &NodeId| voters.iter().all(|voter| seat(*voter) != seat(*node));
-        let mut candidates = self.hosts().filter(|node| has_seat(node) && self.is_usable(*node));
         match advice {
-            Some(Advice::MoveTo(node)) => return candidates.find(|it| *it == node).map(Step::Add),
+            Some(Advice::MoveTo(node)) => {
+                return self.candidates(voters).find(|it| *it == node).map(Step::Add);
+            }
             Some(Advice::LeadAt(node)) => {
                 return successors.clone().find(|it| *it == node).map(Step::HandOver);
             }
             _ => {}
         }
-        let is_calm = settings.is_balancing && voters.iter().all(|node| self.is_usable(*node));
-        if let Some(candidate) = candidates.min_by_key(|node| self.status(*node).replicas) {
-            let most = voters.iter().map(|node| self.status(*node).replicas).max()?;
-            let is_uneven = most > self.status(candidate).replicas + slack;
-            if voters.len() < wanted
-                || voters.iter().any(|node| self.is_lost(*node))
-                || (is_calm && is_uneven && self.upkeep.moving.len() < MAX_MOVES)
-            {
-                return Some(Step::Add(candidate));
-            }
+        if let Some(candidate) = self.next_replica(voters, slack) {
+            return Some(Step::Add(candidate));
         }
-        self.better_leader(id, successors, slack).map(Step::HandOver)
+        let is_preferred = localities.is_preferred(me);
+        if !is_preferred && successor.is_some_and(|node| localities.is_preferred(node)) {
+            return successor.map(Step::HandOver);
+        }
+        // A node of unknown locality may be outside the preferred region, and give the range back.
+        let peers = successors.filter(|node| !is_preferred || localities.is_preferred(*node));
+        self.better_leader(id, peers, slack).map(Step::HandOver)
+    }
+
+    /// Returns the node that a range should get, for a repair, for localities or for the balance.
+    fn next_replica(&self, voters: &[NodeId], slack: u64) -> Option<NodeId> {
+        let sound = voters.iter().copied().filter(|node| !self.is_lost(*node));
+        if sound.clone().count() < self.wanted_replicas() {
+            let crowding = |node| self.local.localities.crowding(node, sound.clone());
+            let candidates = self.candidates(voters);
+            return candidates.min_by_key(|node| (crowding(*node), self.status(*node).replicas));
+        }
+        let is_calm = voters.iter().all(|node| self.is_usable(*node));
+        if !is_calm || self.upkeep.moving.len() >= MAX_MOVES {
+            return None;
+        }
+        self.spreading_candidate(voters).or_else(|| self.balancing_candidate(voters, slack))
+    }
+
+    /// Returns a node that is less crowded than some voter, in that voter's place.
+    fn spreading_candidate(&self, voters: &[NodeId]) -> Option<NodeId> {
+        if !voters.iter().all(|node| self.local.localities.knows(*node)) {
+            return None;
+        }
+        let victim = voters.iter().copied().max_by_key(|it| self.crowding(*it, *it, voters))?;
+        let crowding = |node| self.crowding(node, victim, voters);
+        let candidates = self.candidates(voters);
+        let best = candidates.min_by_key(|node| (crowding(*node), self.status(*node).replicas))?;
+        (crowding(best) < crowding(victim)).then_some(best)
+    }
+
+    /// Returns a node with fewer replicas than some voter, and no more crowded in its place.
+    fn balancing_candidate(&self, voters: &[NodeId], slack: u64) -> Option<NodeId> {
+        if !self.local.settings.is_balancing {
+            return None;
+        }
+        let replicas = |node: NodeId| self.status(node).replicas;
+        let relieves = |node: NodeId, voter: NodeId| {
+            replicas(voter) > replicas(node) + slack
+                && self.crowding(node, voter, voters) <= self.crowding(voter, voter, voters)
+        };
+        let useful =
+            self.candidates(voters).filter(|node| voters.iter().any(|it| relieves(*node, *it)));
+        useful.min_by_key(|node| replicas(*node))
+    }
+
+    /// Returns the members that could join these voters now.
+    fn candidates(&self, voters: &[NodeId]) -> impl Iterator<Item = NodeId> {
+        let has_seat = |node: &NodeId| voters.iter().all(|voter| seat(*voter) != seat(*node));
+        self.hosts().filter(move |node| has_seat(node) && self.is_usable(*node))
+    }
+
+    /// Returns the crowding that a node has in the place of a voter.
+    fn crowding(&self, node: NodeId, replaced: NodeId, voters: &[NodeId]) -> Crowding {
+        let others = voters.iter().copied().filter(|voter| *voter != replaced);
+        self.local.localities.crowding(node, others)
     }
 
     /// Returns the successor whose clients use a range most, or one that evens the leaders out.
@@ -170,11 +241,16 @@ impl Node {
     /// Returns the voter that a range needs least, unless the others would have no live majority.
     fn victim(&self, id: RangeId, voters: &[NodeId]) -> Option<NodeId> {
         let newcomer = self.leaders.get(&id)?.newcomer;
-        let victim = voters.iter().copied().max_by_key(|&node| {
+        // A retired member may go at any time, so the rest needs a majority without it.
+        let may_go = |node: &NodeId| {
+            let staying = voters.iter().filter(|it| *it != node && !self.is_retired(**it));
+            self.is_retired(*node) || 2 * staying.count() >= voters.len()
+        };
+        let victim = voters.iter().copied().filter(may_go).max_by_key(|&node| {
             let is_down = !self.groups.is_live(node);
             let is_other =
                 (Some(node) != newcomer, self.status(node).replicas, node != self.local.me);
-            (self.is_lost(node), is_down, is_other)
+            (self.is_lost(node), is_down, self.crowding(node, node, voters), is_other)
         })?;
         let live = voters.iter().filter(|node| **node != victim && self.groups.is_live(**node));
         (2 * live.count() >= voters.len()).then_some(victim)

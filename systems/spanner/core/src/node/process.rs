@@ -127,7 +127,11 @@ impl Process for Node {
             }
             Message::Routes(routes) => routes.into_iter().for_each(|route| self.learn(route)),
             Message::Locate => self.send_routes(from, out),
-            Message::Status(status) => _ = self.statuses.insert(from, status),
+            Message::Status(status) => self.take_status(from, status, out),
+            Message::Locality(locality) => _ = self.local.localities.0.insert(from, *locality),
+            Message::StaleRead(range, id, reads) => {
+                self.take_stale_read((from, id), range, reads, out);
+            }
             Message::Unlinked(files) if from == self.local.me => self.remove_files(files),
             Message::Started | Message::Unlinked(_) => {}
         }
@@ -244,6 +248,7 @@ impl Node {
         self.groups.tick(out);
         self.take_events(out);
         self.tick_ranges(out);
+        self.tick_nearby(out);
         self.do_chores(out);
         self.has_filled = self.has_filled || self.holds_its_share();
         if let Stage::Stopping(end) = self.stage

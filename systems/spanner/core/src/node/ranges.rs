@@ -1,5 +1,6 @@
 //! How a node runs its leaders, announces their routes, and deletes replicas that it does not need.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::mem;
 
@@ -198,8 +199,27 @@ impl Node {
             is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.is_stuck(),
         };
         let has_changed = self.statuses.insert(self.local.me, status) != Some(status);
-        if has_changed || self.local.now.is_multiple_of(self.local.settings.retry.max(1)) {
+        let is_due = self.local.now.is_multiple_of(self.local.settings.retry.max(1));
+        if is_due {
+            self.groups.peers().for_each(|peer| self.send_locality(peer, out));
+        }
+        if has_changed || is_due {
             self.broadcast(&Message::Status(status), out);
+        }
+    }
+
+    pub(super) fn take_status(&mut self, from: NodeId, status: Status, out: &mut Out<Node>) {
+        if self.statuses.insert(from, status).is_none() {
+            self.send_locality(from, out);
+        }
+    }
+
+    fn send_locality(&self, to: NodeId, out: &mut Out<Node>) {
+        if let Some(locality) = &self.local.settings.locality
+            && self.statuses.get(&to).is_some_and(|status| status.knows(Status::KNOWS_LOCALITY))
+        {
+            // Harmless to forget: it is repeated.
+            out.send(to, Message::Locality(Box::new(locality.clone())));
         }
     }
 }

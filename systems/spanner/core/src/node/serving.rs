@@ -22,6 +22,7 @@ impl Served for Node {
             ("replicas", "The replicas on this node.", self.groups.count() as u64),
             ("leaders", "The ranges that it leads.", self.leaders.len() as u64),
             ("ranges_short", "Its ranges that lack a leader or a voter.", self.short_ranges()),
+            ("ranges_misplaced", "Those that localities would move.", self.misplaced_ranges()),
             ("range_bytes", "The size of its replicas.", self.groups.size()),
             ("memtable_bytes", "The part of that in memory.", self.memtable_bytes()),
             ("file_bytes", "The size of its data files.", self.file_bytes()),
@@ -37,7 +38,11 @@ impl Served for Node {
                 "The sum of their waits for the clock.",
                 counts.commit_wait_micros,
             ),
-            ("local_reads", "Their reads that needed no leader.", counts.local_reads),
+            (
+                "local_reads",
+                "The reads that its replicas have served as followers.",
+                counts.local_reads,
+            ),
             ("lock_waits", "The requests that wait for locks here.", waits),
             ("wounds", "The transactions that older ones have aborted here.", counts.wounds),
             ("splits", "The splits that it has led.", counts.splits),
@@ -89,6 +94,7 @@ impl Node {
             ranges: self.local.routes.all().cloned().collect(),
             waits: waits.take(MAX_WAITS).collect(),
             epsilon: self.time.now(now).map(truetime::Interval::epsilon),
+            localities: self.local.localities.0.clone().into_iter().collect(),
         }
     }
 }

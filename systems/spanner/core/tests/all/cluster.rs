@@ -11,7 +11,7 @@ use replica::{
     MemberChange, MemberError, Membership, Replica, ReplicatedCommand, ReplicatedReply, Setup, seat,
 };
 use served::{Input, Output, Peer, Served};
-use spanner::{Call, Message, Mutant, Node, Record, Reply, Route, Settings, Timer};
+use spanner::{Call, Locality, Message, Mutant, Node, Record, Reply, Route, Settings, Timer};
 use spanner_keys::{
     Filters, Lock, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction, View,
     Write,
@@ -42,6 +42,7 @@ pub struct Cluster {
     last_id: u64,
     /// The time by which both clocks of a node are ahead.
     pub jumps: BTreeMap<u16, Duration>,
+    pub localities: BTreeMap<u16, Locality>,
 }
 
 pub struct World {
@@ -167,6 +168,7 @@ impl Cluster {
             out,
             last_id: 0,
             jumps: BTreeMap::new(),
+            localities: BTreeMap::new(),
         }
     }
 
@@ -403,8 +405,9 @@ impl Cluster {
             ..raft::Setup::new(seat(me), 0)
         };
         let member = Membership::new(setup, Replica::new(seat(me), members, Raft::new(order)));
-        let mut process =
-            Node::new::<Prefixes>(member, self.settings.clone(), is_founder, self.mutant);
+        let locality = self.localities.get(&node).cloned();
+        let settings = Settings { locality, ..self.settings.clone() };
+        let mut process = Node::new::<Prefixes>(member, settings, is_founder, self.mutant);
         self.disks.get(&node).into_iter().flatten().for_each(|it| process.recover(it.clone()));
         process
     }

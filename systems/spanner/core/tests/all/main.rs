@@ -8,6 +8,7 @@ mod map;
 mod members;
 mod ranges;
 mod reads;
+mod regions;
 mod savepoints;
 mod takeover;
 mod waits;

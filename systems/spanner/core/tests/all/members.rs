@@ -51,6 +51,19 @@ fn disks_are_replaced_in_turn_as_soon_as_each_new_node_is_ready() {
 }
 
 #[test]
+fn a_range_drops_no_silent_replica_in_favour_of_one_that_is_about_to_go() {
+    let mut cluster = Cluster::with(3, settings(), None, 1);
+    cluster.write(0, rows(5));
+    cluster.crash(2);
+    cluster.run_for(4000);
+    cluster.change(1, MemberChange::Remove(NodeId(0)));
+    cluster.run_for(2000);
+    cluster.crash(0);
+    cluster.start(2);
+    assert_eq!(count(&mut cluster, 1), 5);
+}
+
+#[test]
 fn no_joined_node_is_ready_before_it_has_its_replicas() {
     let mut cluster = Cluster::with(1, settings(), None, 1);
     cluster.hold("Part 0");

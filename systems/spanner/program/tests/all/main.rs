@@ -9,6 +9,7 @@ mod faults;
 mod files;
 mod full_disk;
 mod limits;
+mod localities;
 mod logins;
 mod messages;
 mod notifications;

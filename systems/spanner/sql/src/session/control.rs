@@ -65,6 +65,9 @@ impl Session {
             self.block = Block::Fresh;
             if let Some(time) = context.settings.read_timestamp() {
                 self.read_at(time);
+            } else if let Some(staleness) = context.settings.read_staleness() {
+                let now = self.database.map.now();
+                self.read_at(Timestamp(now.0.saturating_sub(staleness.as_micros() as u64)));
             }
         }
         // A transaction whose tables have changed keeps its catalog, and meets their fences.

@@ -97,6 +97,7 @@ const OBEYED: &[Definition] = &[
     ("search_path", "\"$user\", public", Kind::Path),
     ("server_version_num", "150000", Kind::Fixed),
     ("session_replication_role", "origin", Kind::Word(&["origin", "replica", "local"])),
+    ("spanner.read_staleness", "0", TIMEOUT),
     ("statement_timeout", "0", TIMEOUT),
     ("temp_tablespaces", "", Kind::Only),
     ("transaction_isolation", "serializable", Kind::Isolation),

@@ -78,6 +78,7 @@ struct Values {
     hides_notices: bool,
     is_replica: bool,
     read_timestamp: Option<Timestamp>,
+    read_staleness: Option<Duration>,
 }
 
 impl Settings {
@@ -256,6 +257,11 @@ impl Settings {
         self.current.read_timestamp
     }
 
+    /// Returns how far in the past new transactions read, unless they have a timestamp.
+    pub fn read_staleness(&self) -> Option<Duration> {
+        self.current.read_staleness
+    }
+
     pub fn set_read_timestamp(&mut self, time: Option<Timestamp>) {
         Arc::make_mut(&mut self.current).read_timestamp = time;
     }
@@ -333,6 +339,7 @@ impl Values {
             "search_path" => self.search_path = texts::parse_path(value)?.into(),
             "client_encoding" => self.encoding = Encoding::parse(value).unwrap_or_default(),
             "statement_timeout" => self.statement_timeout = time,
+            "spanner.read_staleness" => self.read_staleness = time,
             "lock_timeout" => self.lock_timeout = time,
             "default_transaction_isolation" => self.isolation = parse_isolation(key, &text)?,
             "idle_session_timeout" => self.idle_timeouts[0] = time,

@@ -122,6 +122,20 @@ fn a_read_timestamp_ends_with_a_rollback_or_a_reset() {
 }
 
 #[test]
+fn a_staleness_makes_new_transactions_read_the_past() {
+    let (map, mut a, mut b) = two_nodes();
+    map.step.store(100_000, SeqCst);
+    (0..100).for_each(|_| _ = run(&mut b, "select v from t where k = 1"));
+    map.step.store(1, SeqCst);
+    run(&mut b, "update t set v = 0 where k = 1");
+    run(&mut a, "set spanner.read_staleness = '2s'");
+    assert_eq!(run(&mut a, "select v from t where k = 1"), "1");
+    assert_eq!(run(&mut a, "delete from t"), "ERROR:  25006");
+    run(&mut a, "reset spanner.read_staleness");
+    assert_eq!(run(&mut a, "select v from t where k = 1"), "0");
+}
+
+#[test]
 fn a_statement_with_few_slow_rows_times_out() {
     let (map, mut a, _) = two_nodes();
     run(&mut a, "set statement_timeout = '10s'");

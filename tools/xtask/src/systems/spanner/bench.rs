@@ -104,7 +104,7 @@ fn ranges(round: &Round, contender: &Contender, samples: &mut Samples) -> Result
 const FIXED_RANGES: [&str; 2] = ["--range-bytes=1000000000000", "--range-load=1000000000"];
 
 /// Creates the tables, and returns the number of accounts.
-fn initialize(round: &Round, port: u16) -> Result<u64> {
+pub fn initialize(round: &Round, port: u16) -> Result<u64> {
     let scale = round.size.writes.div_ceil(ROWS_PER_SCALE);
     pgbench(port, &format!("--initialize --quiet --scale={scale}"))?.read()?;
     Ok(scale * ROWS_PER_SCALE)

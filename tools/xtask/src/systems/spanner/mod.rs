@@ -4,6 +4,7 @@ mod bench;
 mod checks;
 mod clients;
 mod cluster;
+mod cores;
 mod disk;
 mod postgres;
 mod queries;
@@ -21,7 +22,7 @@ pub const SYSTEM: System = System {
     suite: Some(suite::run),
     peer_name: "postgres",
     peer: || postgres::program("postgres"),
-    benchmarks: &[bench::RATES, queries::QUERIES, bench::RANGES, disk::DISK],
+    benchmarks: &[bench::RATES, queries::QUERIES, bench::RANGES, disk::DISK, cores::CORES],
     promises: &[],
     train: bench::train,
 };

@@ -126,5 +126,6 @@ impl Node {
         for range in self.blocks.end_fetch(fetch) {
             self.with_leader(range, out, |leader, _| leader.take_block(first, &needed));
         }
+        self.take_stale_block(first, &needed, out);
     }
 }
