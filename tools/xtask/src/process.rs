@@ -128,11 +128,7 @@ impl Background {
 
     /// Returns the most memory that the process has had since the last call, in MiB.
     pub fn take_peak_mib(&self) -> Result<f64> {
-        const RESET_PEAK: &str = "5";
-        let pid = self.child.id();
-        let peak = status_mib(pid.into(), "VmHWM:")?;
-        std::fs::write(format!("/proc/{pid}/clear_refs"), RESET_PEAK)?;
-        Ok(peak)
+        take_peak_mib(self.child.id().into())
     }
 
     /// Returns the CPU time that the process has used.
@@ -191,6 +187,14 @@ impl Drop for Background {
 /// Returns the memory that any process has in use.
 pub fn resident_mib(pid: u64) -> Result<f64> {
     status_mib(pid, "VmRSS:")
+}
+
+/// Returns the most memory that any process has had since the last call, in MiB.
+pub fn take_peak_mib(pid: u64) -> Result<f64> {
+    const RESET_PEAK: &str = "5";
+    let peak = status_mib(pid, "VmHWM:")?;
+    std::fs::write(format!("/proc/{pid}/clear_refs"), RESET_PEAK)?;
+    Ok(peak)
 }
 
 /// Returns the CPU time of a process or a thread, given its directory below /proc.

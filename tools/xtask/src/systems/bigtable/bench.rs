@@ -4,14 +4,14 @@
 
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::servers::{Servers, go_program};
 use crate::measure::{Benchmark, Contender, Round, Samples};
-use crate::process::{Run, command, resident_mib};
+use crate::process::{Run, command, take_peak_mib};
 
 /// The loads that follow the batched writes, which fill the table.
 const LOADS: [&str; 6] = [
@@ -23,6 +23,9 @@ const LOADS: [&str; 6] = [
     "random-writes",
 ];
 
+/// The memory of each server in the benchmark `large`.
+const LARGE_MEMORY_MIB: u64 = 256;
+
 /// All benchmarks.
 pub const ALL: &[Benchmark] = &[
     Benchmark {
@@ -33,7 +36,7 @@ pub const ALL: &[Benchmark] = &[
     },
     Benchmark {
         name: "large",
-        about: "the same on 960 MiB, which is ten times the memory limit of all servers",
+        about: "the same on 3 GiB with 256 MiB of memory a server, a backup, and a server's loss",
         has_peer: false,
         round: large,
     },
@@ -83,6 +86,22 @@ impl Load {
         let measure = |kind: &&str| Ok((kind.to_string(), self.run(&servers.addresses(), kind)?.0));
         ["batched-writes"].iter().chain(chosen).map(measure).collect()
     }
+
+    /// Kills a server during random writes, and returns the seconds of the longest one.
+    fn lose(&self, servers: &Servers, victim: usize) -> Result<f64> {
+        ensure!(servers.gauge("tablets")?[victim] > 0.0, "n{victim} has no tablets to lose");
+        let survivor = servers.address((victim + 1) % 3);
+        let pid = Pid::from_raw(servers.pids[victim].try_into()?).context("no such process")?;
+        let (_, longest) = thread::scope(|scope| {
+            let writes = scope.spawn(|| self.run(&survivor, "random-writes"));
+            thread::park_timeout(Duration::from_secs(1));
+            kill_process(pid, Signal::KILL)?;
+            writes.join().map_err(|_| anyhow!("the load has panicked"))?
+        })?;
+        // The scan fails if a row is lost.
+        self.run(&survivor, "scans")?;
+        Ok(longest)
+    }
 }
 
 fn start(contender: &Contender) -> Result<Servers> {
@@ -103,23 +122,34 @@ fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
 }
 
 fn large(round: &Round, samples: &mut Samples) -> Result<()> {
-    let load = Load::new(round, 960)?;
-    // A server takes no limit below 16 MiB.
-    let limit = (load.rows * 1_000 / 30).max(16 << 20);
+    let load = Load::new(round, 3072)?;
     for contender in &round.contenders {
-        let servers = Servers::up(&contender.program, 3, &format!("--memory-bytes={limit}"))?;
+        let flags = format!("--memory-bytes={}", LARGE_MEMORY_MIB << 20);
+        let servers = Servers::up(&contender.program, 3, &flags)?;
         let mut add =
             |point: &str, figure, value| samples.add(contender.name, point, figure, value);
+        let peak = |pids: &[u64]| {
+            pids.iter().try_fold(0.0, |most, pid| anyhow::Ok(take_peak_mib(*pid)?.max(most)))
+        };
         for (kind, rate) in load.rates(round, &servers, &LOADS)? {
             add(&kind, "rows/s", rate);
         }
+        add("all loads", "peak MiB of a server", peak(&servers.pids)?);
         let sum = |name| servers.gauge(name).map(|all| all.iter().sum::<f64>());
         let stored = sum("logged_bytes")? + sum("flushed_bytes")? + sum("compacted_bytes")?;
         add("write amplification", "bytes to GFS : written", stored / sum("written_bytes")?);
-        let resident = servers.pids.iter().map(|pid| resident_mib(*pid));
-        let most = resident.collect::<Result<Vec<_>>>()?.into_iter().fold(0.0, f64::max);
-        add("memory of a server", "MiB allowed", (limit as f64 / 1_048_576.0).round());
-        add("memory of a server", "MiB resident", most);
+        if round.size.includes("backup") {
+            let directory = tempfile::tempdir()?;
+            let began = Instant::now();
+            let words = format!("backup --endpoints {}", servers.addresses());
+            command(&contender.program, &words).arg(directory.path().join("backup")).read()?;
+            add("backup", "seconds", began.elapsed().as_secs_f64());
+            add("backup", "peak MiB of a server", peak(&servers.pids)?);
+        }
+        if round.size.includes("loss") {
+            add("loss of a server", "longest write, s", load.lose(&servers, 2)?);
+            add("loss of a server", "peak MiB of a server", peak(&servers.pids[..2])?);
+        }
     }
     Ok(())
 }
@@ -134,18 +164,7 @@ fn recovery(round: &Round, samples: &mut Samples) -> Result<()> {
         }
         let servers = start(contender)?;
         load.run(&servers.addresses(), "batched-writes")?;
-        ensure!(servers.gauge("tablets")?[victim] > 0.0, "n{victim} has no tablets to lose");
-        let survivor = servers.address((victim + 1) % 3);
-        let pid = Pid::from_raw(servers.pids[victim].try_into()?).context("no such process")?;
-        let (_, longest) = thread::scope(|scope| {
-            let writes = scope.spawn(|| load.run(&survivor, "random-writes"));
-            thread::park_timeout(Duration::from_secs(1));
-            kill_process(pid, Signal::KILL)?;
-            writes.join().map_err(|_| anyhow!("the load has panicked"))?
-        })?;
-        // The scan fails if a row is lost.
-        load.run(&survivor, "scans")?;
-        samples.add(contender.name, &point, "longest write, s", longest);
+        samples.add(contender.name, &point, "longest write, s", load.lose(&servers, victim)?);
     }
     Ok(())
 }
