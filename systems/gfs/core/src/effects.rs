@@ -8,6 +8,7 @@ use replica::Directory;
 
 use crate::chunk::ChunkId;
 use crate::disk::{Job, JobId};
+use crate::hosts;
 use crate::message::{Attempt, Bulk, Message, ToAgent, ToChunkserver, ToMaster};
 use crate::metadata::{Command, Metadata, Query};
 use crate::mutant::Mutant;
@@ -84,6 +85,11 @@ impl Context<'_> {
         let leaves =
             || members.get(server).is_none() || self.metadata.table.is_being_removed(server);
         self.metadata.is_draining(server) && (any_stays() || leaves())
+    }
+
+    /// Returns the host of a member.
+    pub fn host(&self, node: NodeId) -> Option<&str> {
+        self.members?.get(node).map(hosts::host)
     }
 
     /// Returns the attempt of this node with this number.

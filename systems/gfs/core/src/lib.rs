@@ -32,6 +32,7 @@ mod chunkserver;
 pub mod departure;
 pub mod disk;
 mod effects;
+mod hosts;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod master;

@@ -13,6 +13,7 @@ use model::NodeId;
 use crate::chunk::{ChunkId, Version};
 use crate::chunkserver::Chunkserver;
 use crate::effects::Context;
+use crate::hosts::separates;
 use crate::message::{Attempt, Holders, ToAgent, ToMaster};
 use crate::metadata::Chunk;
 use crate::settings::Ticks;
@@ -80,12 +81,13 @@ impl Readiness {
         self.question = Some(Question { asked: cx.now, chunks, next });
     }
 
-    /// Passes the chunks that other nodes hold often enough, and those that none can repair.
+    /// Passes the chunks that other nodes hold often enough, those that none can repair, and those
+    /// of which this host has its one replica.
     pub fn answer(&mut self, answer: ToAgent, cx: &Context<'_>) {
         let (Some(question), ToAgent::Located(all)) = (self.question.take(), answer) else {
             return;
         };
-        let staying = staying(cx).len();
+        let staying = staying(cx);
         // The master may still count the replicas of this node's lost disk.
         let is_other = |node: &&NodeId| {
             **node != cx.me && cx.members.is_some_and(|it| it.get(**node).is_some())
@@ -94,7 +96,12 @@ impl Readiness {
             let Some(chunk) = cx.metadata.table.chunk(*id) else { return false };
             let sound = holders.sound.iter().filter(is_other).count();
             let silent = holders.silent.iter().filter(is_other).count();
-            sound + silent > 0 && sound < usize::from(chunk.replication).min(staying)
+            let wanted = usize::from(chunk.replication).min(staying.len());
+            let is_neighbour =
+                |node: &NodeId| staying.contains(node) && cx.host(*node) == cx.host(cx.me);
+            let is_on_host = holders.sound.iter().filter(is_other).any(is_neighbour)
+                && separates(wanted, staying.iter().filter_map(|node| cx.host(*node)));
+            sound + silent > 0 && sound < wanted && !is_on_host
         };
         let first = question.chunks.into_iter().zip(all).find(awaits_repair);
         self.continue_at(first.map(|(id, _)| id).or(question.next));

@@ -1,5 +1,6 @@
 //! The flags of a node.
 
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use clap::value_parser;
@@ -15,6 +16,10 @@ pub struct Gfs {
     #[arg(long, value_name = "NAME", default_value_t = Settings::default().rack,
         value_parser = rack)]
     pub rack: String,
+    /// A directory for replicas, on a disk of its own. Can be repeated. The data directory then
+    /// takes no new ones, and the loss of a disk costs only its replicas
+    #[arg(long, value_name = "DIR")]
+    pub disk: Vec<PathBuf>,
     /// The silence after which the replicas of a node are copied to others. A restart should take
     /// less. The flag of the leader counts
     #[arg(long, value_name = "SECONDS", default_value_t = 60,
@@ -24,7 +29,7 @@ pub struct Gfs {
     /// [default: an hour]
     #[arg(long, value_name = "SECONDS")]
     pub scrub_pause: Option<u32>,
-    /// The free bytes of the disk that chunks leave for the log and for other programs. Bigtable
+    /// The free bytes of each disk that chunks leave for the log and for other programs. Bigtable
     /// may take half of them for its deletions and recoveries
     #[arg(long, value_name = "BYTES", default_value_t = Settings::default().reserve)]
     pub reserved_bytes: u64,
@@ -34,6 +39,7 @@ pub struct Gfs {
 
 /// The flags that decide what the process of a node does.
 pub struct Tuning {
+    pub disks: Vec<PathBuf>,
     settings: Settings,
     repair_delay: Duration,
     scrub_pause: Option<Duration>,
@@ -47,6 +53,7 @@ impl Gfs {
         // this.
         let base = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() << 20;
         Tuning {
+            disks: self.disk.clone(),
             settings: Settings { rack, base, reserve, ..Settings::default() },
             repair_delay: seconds(self.repair_delay),
             scrub_pause: self.scrub_pause.map(seconds),

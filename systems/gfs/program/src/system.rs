@@ -46,11 +46,18 @@ impl System for Gfs {
     }
 
     fn setting_warnings(&self) -> Vec<String> {
-        Vec::from_iter(self.access.warning())
+        let missing = self.disk.iter().filter(|disk| !disk.is_dir());
+        let missing = missing.map(|it| format!("--disk {} is no directory", it.display()));
+        missing.chain(self.access.warning()).collect()
     }
 
     /// Believes the names of users, unless they can log in. `chaos` also scrubs all the time.
     fn surround(&self, _: &Path, base_port: Option<u16>) -> Result<Surroundings, Failure> {
+        if !self.disk.is_empty() {
+            return Err(Failure::new(
+                "all nodes would get the same --disk: start them with `serve`",
+            ));
+        }
         let flags = [
             (!self.access.has_logins(), "--trust-user-name"),
             (base_port.is_none() && self.scrub_pause.is_none(), "--scrub-pause=0"),
@@ -133,9 +140,10 @@ impl Replication for Tuning {
     }
 
     fn state(&self, node: Handle<Process>, _: &Member, config: &Config) -> FileSystem {
-        let files = FileSystem::start(node, config);
+        let reserve = self.settings(None).reserve;
+        let files = FileSystem::start(node, config, &self.disks, reserve);
         tokio::spawn(files.clone().upgrade());
-        tokio::spawn(files.clone().watch_room(self.settings(None).reserve));
+        tokio::spawn(files.clone().watch_room(reserve));
         files
     }
 

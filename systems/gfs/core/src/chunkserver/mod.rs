@@ -221,15 +221,10 @@ impl Chunkserver {
                 let text = format!("cannot list the replicas, so this node stores none: {why}");
                 cx.emit(Effect::Warn("disk", text));
             }
-            (Work::Measure, Ok(Done::Measured(Space { capacity, free }))) => {
-                let space = Space { capacity, free: free.saturating_sub(cx.settings.reserve) };
-                if space.free == 0 && (self.space.free > 0 || self.space.capacity == 0) {
-                    let text = "the disk has only its reserve left, so this node takes no writes";
-                    cx.emit(Effect::Warn("full", text.into()));
-                }
-                self.space = space;
-                self.reserve = (free - space.free).saturating_sub(cx.settings.reserve / 2);
-                self.is_measuring = false;
+            (Work::Measure, Ok(Done::Measured(space))) => self.finish_measure(space, cx),
+            (Work::Measure, Ok(Done::Lost(chunks, space))) => {
+                self.lose(&chunks, cx);
+                self.finish_measure(space, cx);
             }
             (Work::Measure, _) => {
                 self.note_used(u64::MAX);
@@ -255,6 +250,31 @@ impl Chunkserver {
 
     pub fn copy_count(&self) -> usize {
         self.copies.len()
+    }
+
+    fn finish_measure(&mut self, Space { capacity, free }: Space, cx: &mut Context<'_>) {
+        let space = Space { capacity, free: free.saturating_sub(cx.settings.reserve) };
+        if space.free == 0 && (self.space.free > 0 || self.space.capacity == 0) {
+            let text = "the disk has only its reserve left, so this node takes no writes";
+            cx.emit(Effect::Warn("full", text.into()));
+        }
+        self.space = space;
+        self.reserve = (free - space.free).saturating_sub(cx.settings.reserve / 2);
+        self.is_measuring = false;
+    }
+
+    /// Marks the replicas of a failed disk as damaged. The master hears of one page at once, and
+    /// finds the others in its reports.
+    fn lose(&mut self, chunks: &[ChunkId], cx: &mut Context<'_>) {
+        for (index, chunk) in chunks.iter().enumerate() {
+            let Some(replica) = self.replicas.get_mut(chunk) else { continue };
+            self.damages += u64::from(!replica.is_damaged);
+            replica.is_damaged = true;
+            self.end_lease(*chunk, Refusal::Damaged, cx);
+            if index < cx.settings.page {
+                cx.tell_master(ToMaster::Damaged(*chunk));
+            }
+        }
     }
 
     fn send_heartbeat(&self, cx: &mut Context<'_>) {

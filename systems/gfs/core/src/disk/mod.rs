@@ -5,6 +5,7 @@
 //! versions, and a rename changes one. A replica is made as `XX/CHUNK.part`, and gets its name when
 //! it is whole and durable.
 
+mod array;
 mod replica_file;
 
 use alloc::boxed::Box;
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::chunk::{ChunkId, Version, Watermark};
 use crate::settings::PIECE;
+pub use array::{DiskArray, Health, PROBE, probe};
 use replica_file::ReplicaFile;
 pub use replica_file::{FORMAT, Format};
 
@@ -87,6 +89,8 @@ pub enum Done {
     Length(u64),
     /// The bytes.
     Read(Bytes),
+    /// One of several disks has failed with the replicas of these chunks. The others have this size.
+    Lost(Vec<ChunkId>, Space),
 }
 
 /// The reason why a job has failed.

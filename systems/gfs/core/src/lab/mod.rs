@@ -129,7 +129,9 @@ parameters! {
     pub struct Tuning {
         /// The number of replicas of a chunk.
         replication: u8 = 3 => [2],
-        /// The number of racks. Node i is in rack i modulo this.
+        /// The number of nodes on each host. They have consecutive numbers.
+        per_host: u16 = 1,
+        /// The number of racks. Host i is in rack i modulo this.
         racks: u16 = 2 => [1, 3],
         /// The number of replicas in one report of a chunkserver.
         page: usize = 16 => [1, 2, 4, 1024],
@@ -172,7 +174,7 @@ parameters! {
 impl Tuning {
     fn settings(&self, node: NodeId) -> Settings {
         Settings {
-            rack: format!("r{}", node.0 % self.racks),
+            rack: format!("r{}", self.host(node) % self.racks),
             tick: Duration::from_millis(TICK_MILLIS),
             base: self.base.into(),
             retry: self.retry.into(),
@@ -187,6 +189,16 @@ impl Tuning {
             page: self.page,
             ..Settings::default()
         }
+    }
+
+    fn host(&self, node: NodeId) -> u16 {
+        node.0 / self.per_host
+    }
+
+    fn member(&self, node: NodeId) -> Member {
+        let port = 9871 + node.0 % self.per_host;
+        let first = NodeId(self.host(node) * self.per_host);
+        Member { peers: vec![format!("http://{first}:{port}")], ..member(node) }
     }
 
     fn founders(&self, nodes: usize) -> usize {
@@ -246,6 +258,7 @@ impl Exhibit for Server {
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         let Tuning { replication, racks, kept_weight, piece, .. } = lab.own;
         let all = NodeSet::first(lab.own.founders(lab.nodes));
+        let member = |node| lab.own.member(node);
         let (founders, setup, phase) = if all.contains(node) {
             (all, Setup::founder(node, all.iter().map(member).collect()), Phase::Running)
         } else {
@@ -260,7 +273,8 @@ impl Exhibit for Server {
         let inner = Node::new(Membership::new(setup, replica), settings, lab.mutant);
         let mut server = Server::new(inner, gateway, phase);
         server.can_rot = lab.own.rots && lab.own.victim(lab.nodes) == Some(node);
-        server.rack = node.0 % racks;
+        server.host = lab.own.host(node);
+        server.rack = server.host % racks;
         server.scrubbed_piece = (lab.own.scrub_pause <= SCRUB_PAUSE).then_some(piece as u64);
         server.upgrades_at = lab.own.upgrade_delay.into();
         if lab.own.base > 0 {
@@ -272,6 +286,7 @@ impl Exhibit for Server {
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         let Tuning { replication, racks, page, kept_weight, piece, buffer, .. } = lab.own;
         let counts = [
+            ("per_host", lab.own.per_host.into()),
             ("racks", racks.into()),
             ("page", page),
             ("kept_weight", kept_weight),

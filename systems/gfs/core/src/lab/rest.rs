@@ -1,7 +1,7 @@
 //! The state that a cluster reaches without requests and faults.
 //!
-//! Every chunk has its number of sound replicas, in as many racks as it can. No other file is left,
-//! the disks hold about as many replicas each, and the master knows them all.
+//! Every chunk has its number of sound replicas, on as many hosts and racks as it can. No other file
+//! is left, the disks hold about as many replicas each, and the master knows them all.
 
 use std::collections::BTreeSet;
 
@@ -56,6 +56,12 @@ fn check_chunk(id: ChunkId, chunk: Chunk, staying: &[&Server], metadata: &Metada
         let servers = servers.iter().filter(|server| Some(server.id()) != except);
         BTreeSet::from_iter(servers.map(|server| server.rack))
     };
+    let hosts = |servers: &[&Server], except: Option<NodeId>| {
+        let servers = servers.iter().filter(|server| Some(server.id()) != except);
+        BTreeSet::from_iter(servers.map(|server| server.host))
+    };
+    let apart = hosts(&holders, None).len();
+    require!(apart == wanted.min(hosts(staying, None).len()), "is on only {apart} hosts");
     let spread = racks(&holders, None).len();
     require!(spread == wanted.min(racks(staying, None).len()), "is in only {spread} racks");
     let count = |server: &Server| own_replicas(server, metadata).len();
@@ -63,7 +69,10 @@ fn check_chunk(id: ChunkId, chunk: Chunk, staying: &[&Server], metadata: &Metada
         let mut moved = racks(&holders, Some(from.id()));
         moved.insert(to.rack);
         let is_much_fuller = 10 * count(from) > 11 * count(to) + 30;
-        require!(!is_much_fuller || moved.len() < spread, "stays at the fuller {}", from.id());
+        let mut moved_hosts = hosts(&holders, Some(from.id()));
+        moved_hosts.insert(to.host);
+        let would_gather = moved.len() < spread || moved_hosts.len() < apart;
+        require!(!is_much_fuller || would_gather, "stays at the fuller {}", from.id());
     }
     require!(!chunk.is_overwritable, "keeps the version of a lease that allows overwriting");
     require!(!metadata.table.predates_watermarks(id, chunk), "keeps a version of an old format");

@@ -37,6 +37,7 @@ pub struct Server {
     removed: Vec<NodeId>,
     /// Whether its disk may damage replicas.
     pub(super) can_rot: bool,
+    pub(super) host: u16,
     pub(super) rack: u16,
     /// The bytes that its scrub reads in a tick, unless that pauses for most of a run.
     pub(super) scrubbed_piece: Option<u64>,
@@ -139,6 +140,7 @@ impl Server {
             phase,
             removed: Vec::new(),
             can_rot: false,
+            host: 0,
             rack: 0,
             scrubbed_piece: None,
             upgrades_at: 0,

@@ -247,6 +247,9 @@ impl Witness {
     ) -> Checked {
         let rack = |node: &NodeId| master.servers[node].heartbeat.as_ref().map(|it| &it.rack);
         let racks = BTreeSet::from_iter(offer.servers.iter().map(rack));
+        let hosts = BTreeSet::from_iter(offer.servers.iter().map(|it| &master.servers[it].host));
+        let is_separated = is_separated(master, chunk, cx);
+        require!(!is_separated || hosts.len() == offer.servers.len(), "twice to one host");
         let is_short = offer.servers.len() < wanted(master, chunk, cx);
         require!(!is_short || self.knows(master, 0, cx), "before it has heard of all nodes");
         for (node, server) in &master.servers {
@@ -255,7 +258,12 @@ impl Witness {
                 require!(stays, "to {node}, which is silent or being drained");
             } else if stays && server.has_room() && server.shunned <= cx.now {
                 let spreads = racks.len() < offer.servers.len() && !racks.contains(&rack(node));
-                require!(!is_short && !spreads, "and leaves {node} out");
+                let is_wanted = if hosts.contains(&server.host) {
+                    is_short && !is_separated
+                } else {
+                    is_short || spreads || hosts.len() < offer.servers.len()
+                };
+                require!(!is_wanted, "and leaves {node} out");
             }
         }
         Ok(())
@@ -488,4 +496,10 @@ impl Witness {
 fn wanted(master: &Master, chunk: Chunk, cx: &Context<'_>) -> usize {
     let staying = master.servers.keys().filter(|node| !cx.is_draining(**node)).count();
     staying.clamp(1, chunk.replication.into())
+}
+
+/// Returns whether the cluster has a host for each replica of a chunk.
+fn is_separated(master: &Master, chunk: Chunk, cx: &Context<'_>) -> bool {
+    let staying = master.servers.iter().filter(|(node, _)| !cx.is_draining(**node));
+    BTreeSet::from_iter(staying.map(|(_, it)| &it.host)).len() >= wanted(master, chunk, cx).max(2)
 }

@@ -102,8 +102,9 @@ impl Master {
     /// Copies a chunk that has too few replicas for a lease, without waiting for silent holders.
     pub(super) fn rescue(&mut self, id: ChunkId, cx: &mut Context<'_>) {
         self.salvage(id, cx);
-        let holders = self.holders(id, cx);
-        let target = self.best(&holders.sound, self.candidates(cx), cx);
+        let Some(chunk) = cx.metadata.table.chunk(id) else { return };
+        let (holders, wanted) = (self.holders(id, cx), self.wanted(chunk, cx));
+        let target = self.best_apart(&holders.sound, wanted, self.candidates(cx), cx);
         if let Some(target) =
             target.filter(|_| !self.is_busy(id) && self.copies.len() < MAX_IN_FLIGHT)
         {
@@ -194,15 +195,14 @@ impl Master {
             let Some((rank, id)) = self.healing.queue.pop_first() else { break };
             let holders = self.holders(id, cx);
             let (staying, chunk) = (self.staying(&holders, cx), cx.metadata.table.chunk(id));
-            if self.is_busy(id) || chunk.is_none_or(|chunk| staying.len() >= self.wanted(chunk, cx))
-            {
+            let wanted = chunk.map_or(0, |chunk| self.wanted(chunk, cx));
+            if self.is_busy(id) || staying.len() >= wanted {
                 continue;
             }
-            match self.best(&staying, idle.into_iter(), cx) {
-                Some(target) => self.copy(id, &holders, target, None, cx),
-                None => {
-                    later.extend(self.best(&staying, self.candidates(cx), cx).map(|_| (rank, id)))
-                }
+            if let Some(target) = self.best_apart(&staying, wanted, idle.into_iter(), cx) {
+                self.copy(id, &holders, target, None, cx);
+            } else if self.best_apart(&staying, wanted, self.candidates(cx), cx).is_some() {
+                later.push((rank, id));
             }
         }
         self.healing.queue.extend(later);
@@ -254,8 +254,9 @@ impl Master {
     fn trim(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &mut Context<'_>) {
         let (wanted, mut kept) = (self.wanted(chunk, cx), Vec::new());
         let staying = holders.sound.iter().copied().filter(|it| !cx.is_draining(*it));
-        while let Some(best) = self.best(&kept, staying.clone(), cx).filter(|_| kept.len() < wanted)
-        {
+        while kept.len() < wanted {
+            let apart = self.best_apart(&kept, wanted, staying.clone(), cx);
+            let Some(best) = apart.or_else(|| self.best(&kept, staying.clone(), cx)) else { break };
             kept.push(best);
         }
         let has_surplus = holders.sound.len() + holders.damaged.len() > wanted;

@@ -1,4 +1,5 @@
-//! The choice of chunkservers: across racks, on the emptier disks, and in turn (§4.2, §4.3).
+//! The choice of chunkservers: across hosts and racks, on the emptier disks, and in turn (§4.2,
+//! §4.3).
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -9,6 +10,7 @@ use model::NodeId;
 use super::Master;
 use super::servers::{Room, Server};
 use crate::effects::Context;
+use crate::hosts::separates;
 use crate::metadata::Chunk;
 
 /// The difference between two disks from which replicas move, in thousandths of their size.
@@ -16,6 +18,13 @@ const IMBALANCE: u64 = 100;
 
 /// The difference below which two disks count as equally full.
 const EQUAL: u64 = 20;
+
+/// The numbers of hosts and racks that have a replica of a chunk. A host counts more than a rack.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Spread {
+    hosts: usize,
+    racks: usize,
+}
 
 impl Server {
     fn rack(&self) -> &str {
@@ -47,7 +56,7 @@ impl Master {
     /// Returns the number of replicas that a chunk should have, and can have.
     pub(super) fn wanted(&self, chunk: Chunk, cx: &Context<'_>) -> usize {
         let staying = self.servers.keys().filter(|node| !cx.is_draining(**node));
-        usize::from(chunk.replication).min(staying.count()).max(1)
+        staying.take(chunk.replication.into()).count().max(1)
     }
 
     /// Chooses up to `wanted` chunkservers for a new chunk. One that has failed is chosen only to
@@ -66,7 +75,7 @@ impl Master {
             self.candidates_with(room, cx).find(|it| *it == client && is_trusted(it)),
         );
         while chosen.len() < wanted {
-            let best = self.best(&chosen, self.candidates_with(room, cx), cx);
+            let best = self.best_apart(&chosen, wanted, self.candidates_with(room, cx), cx);
             let Some(best) = best.filter(|it| chosen.len() < least || is_trusted(it)) else {
                 break;
             };
@@ -100,37 +109,65 @@ impl Master {
         candidates: impl Iterator<Item = NodeId>,
         cx: &Context<'_>,
     ) -> Option<NodeId> {
+        let others = Vec::from_iter(holders.iter().map(|node| &self.servers[node]));
         candidates.filter(|node| !holders.contains(node)).min_by_key(|node| {
             let server = &self.servers[node];
-            let neighbours = holders.iter().filter(|it| self.servers[it].rack() == server.rack());
+            let on_host = others.iter().filter(|it| it.host == server.host).count();
+            let in_rack = others.iter().filter(|it| it.rack() == server.rack()).count();
             let is_poor = !server.has_room() || server.shunned > cx.now;
-            (is_poor, neighbours.count(), server.fill() / IMBALANCE, server.chosen)
+            (is_poor, on_host, in_rack, server.fill() / IMBALANCE, server.chosen)
         })
     }
 
-    /// Returns a holder and a candidate to take its place, if that spreads the replicas over more
-    /// racks, or evens out two disks without the loss of a rack.
+    /// Returns the best candidate on a host without a holder that stays. It takes any host if the
+    /// cluster has too few of them for `wanted` replicas.
+    pub(super) fn best_apart(
+        &self,
+        holders: &[NodeId],
+        wanted: usize,
+        candidates: impl Iterator<Item = NodeId>,
+        cx: &Context<'_>,
+    ) -> Option<NodeId> {
+        let host = |node: &NodeId| &*self.servers[node].host;
+        let stays = |node: &&NodeId| !cx.is_draining(**node);
+        if !separates(wanted, self.servers.keys().filter(stays).map(host)) {
+            return self.best(holders, candidates, cx);
+        }
+        let taken = Vec::from_iter(holders.iter().filter(stays).map(host));
+        self.best(holders, candidates.filter(|node| !taken.contains(&host(node))), cx)
+    }
+
+    /// Returns a holder and a candidate to take its place, if that spreads the replicas further, or
+    /// evens out two disks and spreads them as far.
     pub(super) fn better_place(
         &self,
         holders: &[NodeId],
         candidates: &[NodeId],
     ) -> Option<(NodeId, NodeId)> {
-        let racks = |leaves: Option<NodeId>, joins: Option<NodeId>| {
-            let nodes = holders.iter().copied().filter(|it| Some(*it) != leaves).chain(joins);
-            BTreeSet::from_iter(nodes.map(|node| self.servers[&node].rack())).len()
-        };
-        let now = racks(None, None);
+        let now = self.spread(holders.iter().copied());
         let others = candidates.iter().filter(|node| !holders.contains(node));
         let moves = others.flat_map(|to| holders.iter().map(move |from| (*from, *to)));
         let useful = moves.filter(|(from, to)| {
             let (source, target) = (&self.servers[from], &self.servers[to]);
             let is_lighter = source.is_fuller_than(target);
-            let may_spread = now < holders.len() && source.rack() != target.rack();
-            (is_lighter || may_spread)
-                && racks(Some(*from), Some(*to)) + usize::from(is_lighter) > now
+            let may_spread = (now.hosts < holders.len() && source.host != target.host)
+                || (now.racks < holders.len() && source.rack() != target.rack());
+            if !is_lighter && !may_spread {
+                return false;
+            }
+            let after = self.spread(holders.iter().copied().filter(|it| it != from).chain([*to]));
+            after > now || (after == now && is_lighter)
         });
         let load =
             |node: &NodeId| (self.servers[node].fill() / EQUAL, self.servers[node].chunks.len());
         useful.max_by_key(|(from, to)| (load(from), Reverse(load(to))))
+    }
+
+    fn spread(&self, nodes: impl Iterator<Item = NodeId> + Clone) -> Spread {
+        let servers = nodes.map(|node| &self.servers[&node]);
+        Spread {
+            hosts: BTreeSet::from_iter(servers.clone().map(|it| &it.host)).len(),
+            racks: BTreeSet::from_iter(servers.map(Server::rack)).len(),
+        }
     }
 }

@@ -3,7 +3,9 @@
 //! The master reads the list of each chunkserver again and again, a page at a time. So a lost
 //! order to delete a replica is given again, and needs no record.
 
+use alloc::borrow::ToOwned;
 use alloc::collections::BTreeSet;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use model::NodeId;
@@ -11,6 +13,7 @@ use model::NodeId;
 use super::Master;
 use crate::chunk::{ChunkId, Version};
 use crate::effects::{Asker, Context, Effect};
+use crate::hosts::host;
 use crate::message::{Heartbeat, Holders, Replica, ToChunkserver};
 use crate::metadata::Command;
 use crate::mutant::Mutant;
@@ -19,6 +22,7 @@ use crate::settings::Ticks;
 /// A member, as a chunkserver.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Server {
+    pub host: String,
     pub heartbeat: Option<Heartbeat>,
     /// The tick of that heartbeat, or at which the master has begun to wait for one.
     pub heard: Ticks,
@@ -92,9 +96,10 @@ impl Master {
     pub fn follow_members(&mut self, cx: &mut Context<'_>) {
         let Some(members) = cx.members else { return };
         self.servers.retain(|node, _| members.get(*node).is_some());
-        for (node, _) in members.members() {
+        for (node, member) in members.members() {
             let new = || Server { heard: cx.now, ..Server::default() };
             let server = self.servers.entry(node).or_insert_with(new);
+            host(member).clone_into(&mut server.host);
             if server.is_alive(cx) && cx.now >= server.page.1 {
                 ask_for_page(node, server, cx);
             }

@@ -131,7 +131,12 @@ impl Share {
                 None => takes_all || wanted == staying.len(),
             };
             let is_excused = located.get(id).is_some_and(|Holders { sound, silent, .. }| {
-                others(sound) >= wanted || others(sound) + others(silent) == 0
+                let hosts = BTreeSet::from_iter(staying.iter().map(|it| cx.host(*it))).len();
+                let is_on_host =
+                    sound.iter().any(|it| *it != cx.me && cx.host(*it) == cx.host(cx.me));
+                others(sound) >= wanted
+                    || others(sound) + others(silent) == 0
+                    || (is_on_host && hosts >= wanted.max(2))
             });
             staying.contains(&cx.me) && chunk.version > Version::NONE && lacks && !is_excused
         });

@@ -1,7 +1,9 @@
 //! Tests of the master's state, of the files of replicas, and of whole nodes. They form one
 //! program, which is linked once.
 
+mod arrays;
 mod disks;
+mod hosts;
 mod late_messages;
 mod marks;
 mod metadata;

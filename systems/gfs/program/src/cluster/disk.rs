@@ -1,9 +1,10 @@
 //! The threads that work on the files of a chunkserver.
 
+use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
 
-use gfs::disk::{Format, Job, JobId};
+use gfs::disk::{Done, Fault, Format, Job, JobId};
 use gfs::node::Call;
 use node::{Config, DiskFiles, Handle};
 use spans::{Context, Kind, Span};
@@ -14,28 +15,40 @@ use super::{Process, report, uncached};
 const THREADS: u64 = 16;
 
 /// How replicas are written: with a checksum for each 64 KiB, as in the paper.
-const FORMAT: Format = Format { block: 64 << 10, checksum: crc32c::crc32c_append, mutant: None };
+pub const FORMAT: Format =
+    Format { block: 64 << 10, checksum: crc32c::crc32c_append, mutant: None };
 
 /// The queues of the threads. All jobs of one chunk go to one thread, so they keep their order.
 pub struct Disk(Vec<mpsc::Sender<(JobId, Job, Option<Context>)>>);
 
+/// Returns the replicas in a directory. A node that joins again keeps them, and one in another
+/// cluster ignores them.
+pub fn replica_files(directory: &Path, config: &Config) -> DiskFiles {
+    let root = directory.join(format!("chunks-{:016x}", config.cluster));
+    DiskFiles::new(&root, config.gate.clone())
+        .with_subdirectories((0..=u8::MAX).map(|last_byte| format!("{last_byte:02x}")))
+        .with_transfers(uncached::read_at, uncached::write_at)
+}
+
 impl Disk {
-    pub fn start(node: &Handle<Process>, config: &Config) -> Disk {
-        // A node that joins again keeps its replicas, and one in another cluster ignores them.
-        let root = config.data.join(format!("chunks-{:016x}", config.cluster));
-        let files = DiskFiles::new(&root, config.gate.clone())
-            .with_subdirectories((0..=u8::MAX).map(|last_byte| format!("{last_byte:02x}")))
-            .with_transfers(uncached::read_at, uncached::write_at);
+    /// Starts the threads of a disk. They report the results for which `is_awaited` holds.
+    pub fn start(
+        node: &Handle<Process>,
+        files: &DiskFiles,
+        is_awaited: impl Fn(JobId, &Result<Done, Fault>) -> bool + Clone + Send + 'static,
+    ) -> Disk {
         let start = |_| {
             let (sender, jobs) = mpsc::channel::<(JobId, Job, _)>();
-            let node = node.clone();
+            let (node, is_awaited) = (node.clone(), is_awaited.clone());
             let mut folder = files.clone();
             thread::spawn(move || {
                 for (id, job, context) in jobs {
                     let span = Span::below(context, "disk", Kind::Internal);
-                    let finished = Call::Finished(id, job.run(&mut folder, FORMAT));
+                    let result = job.run(&mut folder, FORMAT);
                     drop(span);
-                    spans::inside(context, || report(&node, &finished));
+                    if is_awaited(id, &result) {
+                        spans::inside(context, || report(&node, &Call::Finished(id, result)));
+                    }
                 }
             });
             sender

@@ -1,6 +1,7 @@
 //! The cluster as the port for clients uses it, and the threads that work for the node's process.
 
 mod disk;
+mod disk_array;
 mod inodes;
 mod links;
 mod reader;
@@ -12,11 +13,13 @@ mod writer;
 
 use std::collections::HashMap;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
+use gfs::disk::{DiskArray, Job, JobId};
 use gfs::message::Survey;
 use gfs::metadata::{Applied, Command, Query};
 use gfs::node::{Call, Ordered, Reply};
@@ -31,7 +34,8 @@ use protocols_order::raft::Raft;
 use replica::{Machine, Operation, ReplicatedQuery, ReplicatedReply};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use disk::Disk;
+use disk::{Disk, replica_files};
+use disk_array::Disks;
 pub use gfs::Failure;
 pub use links::GREETING;
 use links::Links;
@@ -74,6 +78,8 @@ struct Shared {
     node: Handle<Process>,
     config: Config,
     links: Arc<Links>,
+    /// The state of the disks, if the flags name any.
+    array: Option<Arc<Mutex<DiskArray>>>,
     tasks: Arc<Mutex<Tasks>>,
     last_ticket: AtomicU64,
     writes: Arc<Semaphore>,
@@ -82,14 +88,29 @@ struct Shared {
 }
 
 impl FileSystem {
-    /// Starts the threads of a node, and gives them its notices.
-    pub fn start(node: Handle<Process>, config: &Config) -> FileSystem {
-        let (disk, links) = (Disk::start(&node, config), Arc::new(Links::new(&node, config)));
+    /// Starts the threads of a node, and gives them its notices. Without `disks`, the replicas are
+    /// in the data directory.
+    pub fn start(
+        node: Handle<Process>,
+        config: &Config,
+        disks: &[PathBuf],
+        reserve: u64,
+    ) -> FileSystem {
+        let mut array = None;
+        let run: Box<dyn Fn(JobId, Job) + Send + Sync> = if disks.is_empty() {
+            let disk = Disk::start(&node, &replica_files(&config.data, config), |_, _| true);
+            Box::new(move |id, job| disk.run(id, job))
+        } else {
+            let disks = Disks::start(&node, config, disks, reserve);
+            array = Some(disks.array());
+            Box::new(move |id, job| disks.run(id, job))
+        };
+        let links = Arc::new(Links::new(&node, config));
         let tasks = Arc::<Mutex<Tasks>>::default();
         let (own_links, own_tasks) = (links.clone(), tasks.clone());
         node.queue().leave_sampling_to_front();
         node.queue().listen(move |notice| match notice {
-            Reply::Run(id, job) => disk.run(id, job),
+            Reply::Run(id, job) => run(id, job),
             Reply::Send(to, bulk) => own_links.send(to, bulk),
             Reply::Peers(peers) => own_links.follow(&peers),
             Reply::Done(ticket, result) => finish(&own_tasks, ticket, result),
@@ -100,7 +121,8 @@ impl FileSystem {
         let config = config.clone();
         let last_ticket = AtomicU64::new(0);
         let queues = Mutex::default();
-        let shared = Shared { node, config, links, tasks, last_ticket, writes, reads, queues };
+        let shared =
+            Shared { node, config, links, array, tasks, last_ticket, writes, reads, queues };
         FileSystem(Arc::new(shared), Reserve::Forbidden)
     }
 

@@ -10,7 +10,7 @@ use gfs_names::{Caller, Change, Query, Read, Reply, inodes};
 use node::health::Problem;
 use tokio::time::sleep;
 
-use super::{Failure, FileSystem, Reserve, unexpected};
+use super::{Failure, FileSystem, Reserve, lock, unexpected};
 
 /// The time between two looks at this node's disk.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -38,8 +38,12 @@ impl FileSystem {
         let health = self.0.node.status().health();
         loop {
             sleep(INTERVAL).await;
-            let Some(space) = health.space() else { continue };
-            let own = Room::new(space.free.saturating_sub(reserve), space.total);
+            let space = match &self.0.array {
+                Some(array) => Some(lock(array).space()).map(|it| (it.free, it.capacity)),
+                None => health.space().map(|it| (it.free, it.total)),
+            };
+            let Some((free, capacity @ 1..)) = space else { continue };
+            let own = Room::new(free.saturating_sub(reserve), capacity);
             let why = "the disk has no room for chunks: delete files, or add nodes";
             health.set("chunks", (own.free == 0).then(|| Problem::Impaired(why.into())));
             if shortage(own) > 0

@@ -67,6 +67,36 @@ fn a_full_disk_purges_deleted_files_and_serves_the_others() {
     wait_for("room", || client.write_at("/kept", 3, b"er").ok());
 }
 
+#[test]
+fn the_loss_of_a_disk_costs_only_its_replicas() {
+    let mut cluster = start(2, &["--trust-user-name"]);
+    let disks = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let flags = disks.each_ref().map(|disk| format!("--disk={}", disk.path().display()));
+    let client = connect(&cluster.endpoint(0));
+    client.write("/0", b"/0", CreateOptions::default()).unwrap();
+    cluster.kill(1);
+    cluster.restart_with(1, &flags).unwrap();
+    let paths = ["/0", "/1", "/2", "/3", "/4"];
+    for path in &paths[1..] {
+        client.write(path, path.as_bytes(), CreateOptions::default()).unwrap();
+    }
+    assert_eq!(disks.each_ref().map(|disk| count_replicas(disk.path())), [2, 2]);
+    let [lost, kept] = disks;
+    drop(lost);
+    wait_for("the repair", || (count_replicas(kept.path()) == 4).then_some(()));
+    for path in paths {
+        assert_eq!(replicas(&client, path, 2), [path.as_bytes(); 2]);
+    }
+}
+
+fn count_replicas(directory: &Path) -> usize {
+    let count = |entry: fs::DirEntry| match entry.path() {
+        path if path.is_dir() => count_replicas(&path),
+        path => usize::from(path.extension().is_some_and(|version| version.len() == 16)),
+    };
+    fs::read_dir(directory).unwrap().flatten().map(count).sum()
+}
+
 fn serve(data: &Path) -> (Running, Client) {
     let port = free_ports(1);
     let member = format!("--members=127.0.0.1:{port}/127.0.0.1:{}", port + 1);

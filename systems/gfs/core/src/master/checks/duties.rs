@@ -3,10 +3,10 @@
 //! All nodes return before a run ends, so a master that waits for a dead one would still reach the
 //! right state. It refuses a client only for a reason, and it repairs what a dead node had.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::beliefs::{is_dead, is_silent, is_sound};
-use super::wanted;
+use super::{is_separated, wanted};
 use crate::chunk::{ChunkId, Version};
 use crate::effects::{Context, Effect};
 use crate::master::Master;
@@ -81,11 +81,14 @@ fn awaits_report(master: &Master, cx: &Context<'_>) -> bool {
 fn can_be_repaired(master: &Master, id: ChunkId, chunk: Chunk, cx: &Context<'_>) -> bool {
     let staying = master.servers.iter().filter(|(node, _)| !cx.is_draining(**node));
     let mut staying = staying.map(|(_, server)| server);
-    let count = staying.clone().filter(|it| is_sound(it, id) && !is_dead(it, cx)).count();
+    let holders = staying.clone().filter(|it| is_sound(it, id) && !is_dead(it, cx));
+    let hosts = Vec::from_iter(holders.map(|it| &it.host));
+    let is_free = |host| !hosts.contains(&host) || !is_separated(master, chunk, cx);
     chunk.version > Version::NONE
-        && count < wanted(master, chunk, cx)
+        && hosts.len() < wanted(master, chunk, cx)
         && master.servers.values().any(|it| is_sound(it, id) && !is_silent(it, cx))
-        && staying.any(|it| !is_sound(it, id) && !is_silent(it, cx) && it.has_room())
+        && staying
+            .any(|it| !is_sound(it, id) && !is_silent(it, cx) && it.has_room() && is_free(&it.host))
 }
 
 /// Returns whether the file has lost its chunk, or fewer than two nodes can take a mutation.
@@ -111,5 +114,7 @@ fn may_refuse(
         let fits = if is_new { !cx.is_draining(**node) } else { is_sound(it, source) };
         fits && it.heartbeat.is_some() && !is_silent(it, cx) && it.has(room, cx)
     });
-    usable.count() < 2 || awaits_report(master, cx)
+    let hosts = BTreeSet::from_iter(usable.clone().map(|(_, it)| &it.host)).len();
+    let lacks_host = is_new && hosts < 2 && is_separated(master, chunk, cx);
+    usable.count() < 2 || lacks_host || awaits_report(master, cx)
 }

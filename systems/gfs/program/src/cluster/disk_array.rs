@@ -1,0 +1,170 @@
+//! The threads of a chunkserver with several disks. [`DiskArray`] makes the decisions.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Duration;
+
+use gfs::disk::{DiskArray, Done, Fault, Health, Job, JobId, probe};
+use gfs::node::Call;
+use node::health::Problem;
+use node::{Config, DiskFiles, Handle};
+
+use super::disk::{Disk, FORMAT, replica_files};
+use super::{Process, lock, report};
+
+/// The time after which a disk that does not answer a probe counts as failed. The kernel gives a
+/// command as long.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The disks of a node. The first is that of its data directory, which takes no new replicas.
+pub struct Disks {
+    array: Arc<Mutex<DiskArray>>,
+    threads: Vec<Disk>,
+    inspector: mpsc::Sender<Chore>,
+}
+
+enum Chore {
+    List(JobId),
+    Measure(JobId),
+    /// Reports the result of a job that no disk can run.
+    Refuse(JobId, Fault),
+}
+
+/// The thread that runs the jobs which concern all disks.
+struct Inspector {
+    node: Handle<Process>,
+    array: Arc<Mutex<DiskArray>>,
+    files: Vec<DiskFiles>,
+    /// The reasons of all failures so far.
+    failures: Vec<String>,
+}
+
+impl Disks {
+    pub fn start(
+        node: &Handle<Process>,
+        config: &Config,
+        directories: &[PathBuf],
+        reserve: u64,
+    ) -> Disks {
+        let takes_replicas = [false].into_iter().chain(directories.iter().map(|_| true));
+        let array = Arc::new(Mutex::new(DiskArray::new(takes_replicas, reserve)));
+        let all = [&config.data].into_iter().chain(directories);
+        let files = Vec::from_iter(all.map(|directory| replica_files(directory, config)));
+        let start = |files| {
+            let array = array.clone();
+            Disk::start(node, files, move |id, result| lock(&array).finish(id, result))
+        };
+        let threads = files.iter().map(start).collect();
+        let (inspector, chores) = mpsc::channel();
+        let own = Inspector { node: node.clone(), array: array.clone(), files, failures: vec![] };
+        thread::spawn(move || own.run(&chores));
+        Disks { array, threads, inspector }
+    }
+
+    pub fn run(&self, id: JobId, job: Job) {
+        let chore = match job {
+            Job::List => Chore::List(id),
+            Job::Measure => Chore::Measure(id),
+            job => match lock(&self.array).begin(id, &job) {
+                Ok(disk) => return self.threads[disk].run(id, job),
+                Err(fault) => Chore::Refuse(id, fault),
+            },
+        };
+        _ = self.inspector.send(chore); // The thread ends only with a panic, which has said why.
+    }
+
+    pub fn array(&self) -> Arc<Mutex<DiskArray>> {
+        self.array.clone()
+    }
+}
+
+impl Inspector {
+    fn run(mut self, chores: &mpsc::Receiver<Chore>) {
+        let mut locks = Vec::new();
+        for disk in 0..self.files.len() {
+            match claim(self.files[disk].root()) {
+                Ok(file) => locks.push(file),
+                Err(why) => self.fail(disk, &why),
+            }
+        }
+        for chore in chores {
+            let (id, result) = match chore {
+                Chore::List(id) => (id, Ok(self.list())),
+                Chore::Measure(id) => (id, Ok(self.measure())),
+                Chore::Refuse(id, fault) => (id, Err(fault)),
+            };
+            report(&self.node, &Call::Finished(id, result));
+        }
+    }
+
+    fn list(&mut self) -> Done {
+        let mut listed = vec![Vec::new(); self.files.len()];
+        for (disk, _) in self.working() {
+            match Job::List.run(&mut self.files[disk], FORMAT) {
+                Ok(Done::Listed(names)) => listed[disk] = names,
+                other => self.fail(disk, &describe(other.err())),
+            }
+        }
+        lock(&self.array).merge(listed, &mut self.files, FORMAT)
+    }
+
+    fn measure(&mut self) -> Done {
+        for (disk, health) in self.working() {
+            let mut files = self.files[disk].clone();
+            let (sender, result) = mpsc::channel();
+            // A probe of a disk that hangs never returns.
+            let work = move || _ = sender.send(probe(&mut files, health));
+            if thread::Builder::new().spawn(work).is_err() {
+                continue;
+            }
+            match result.recv_timeout(PROBE_TIMEOUT) {
+                Ok(Ok(probed)) => lock(&self.array).note_probe(disk, health, probed),
+                Ok(Err(fault)) => self.fail(disk, &describe(Some(fault))),
+                Err(_) => self.fail(disk, "it does not answer"),
+            }
+        }
+        lock(&self.array).measure()
+    }
+
+    fn working(&self) -> Vec<(usize, Health)> {
+        let array = lock(&self.array);
+        let all = (0..self.files.len()).map(|disk| (disk, array.health(disk)));
+        all.filter(|(_, health)| *health != Health::Failed).collect()
+    }
+
+    fn fail(&mut self, disk: usize, why: &str) {
+        let jobs = lock(&self.array).fail(disk);
+        for id in jobs {
+            report(&self.node, &Call::Finished(id, Err(Fault::lost_disk())));
+        }
+        let root = self.files[disk].root().display();
+        self.failures.push(format!("{root} is out of use until this node restarts: {why}"));
+        // A problem is logged when it begins.
+        if self.failures.len() > 1 {
+            tracing::warn!(event = "disk", "{root} is out of use too: {why}");
+        }
+        let problem = Problem::Impaired(self.failures.join("; "));
+        self.node.status().health().set("disk", Some(problem));
+    }
+}
+
+/// Locks the directory of the replicas on a disk. It creates no parent, which may be a mount point.
+fn claim(root: &Path) -> Result<File, String> {
+    if !root.is_dir() {
+        node::private::create_dir(root).map_err(|error| error.to_string())?;
+    }
+    let directory = File::open(root).map_err(|error| error.to_string())?;
+    directory.try_lock().map_err(|_| "another node or another --disk has it")?;
+    Ok(directory)
+}
+
+fn describe(fault: Option<Fault>) -> String {
+    match fault {
+        Some(Fault::Io(why)) => why,
+        Some(Fault::Full) => "it has no room for its directories".into(),
+        Some(Fault::Damaged(_)) | None => "its files are gone".into(),
+    }
+}
