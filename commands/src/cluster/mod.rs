@@ -8,3 +8,4 @@ pub mod request;
 pub mod supervisor;
 pub mod top;
 pub mod up;
+pub(crate) mod workers;

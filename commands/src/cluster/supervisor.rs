@@ -21,6 +21,16 @@ use crate::service::systemd::Systemd;
 
 /// Runs the cluster until it is asked to stop.
 pub fn run(up: &UpFlags, cluster: &Cluster) -> Result<(), Failure> {
+    run_with_workers(up, cluster, &[])
+}
+
+/// Runs the cluster and a worker for each list of arguments. The workers have the places after the
+/// nodes, and count towards no quorum.
+pub(crate) fn run_with_workers(
+    up: &UpFlags,
+    cluster: &Cluster,
+    workers: &[Vec<String>],
+) -> Result<(), Failure> {
     up.check_ports()?;
     let (sender, events) = mpsc::channel();
     let (stop, stopper) = (watch_for_stop(up.with_parent)?, sender.clone());
@@ -37,6 +47,10 @@ pub fn run(up: &UpFlags, cluster: &Cluster) -> Result<(), Failure> {
     }
     for node in 0..up.nodes {
         running.nodes.push(spawn(node, up.serve_arguments(node, cluster), sender.clone())?);
+    }
+    for (place, arguments) in (up.nodes..).zip(workers) {
+        running.workers.push(spawn(place, arguments.clone(), sender.clone())?);
+        running.starting.insert(place);
     }
     let result = running.run(&events);
     running.stop(&events);
@@ -89,6 +103,7 @@ struct RunningCluster<'a> {
     warnings: BTreeSet<String>,
     systemd: Systemd,
     nodes: Vec<Process>,
+    workers: Vec<Process>,
     /// The nodes that have opened their ports.
     listening: BTreeSet<u16>,
     /// The nodes that have neither served, nor followed a leader, nor exited.
@@ -118,6 +133,7 @@ impl<'a> RunningCluster<'a> {
             warnings: BTreeSet::new(),
             systemd: Systemd::from_environment(up.with_parent),
             nodes: Vec::new(),
+            workers: Vec::new(),
             listening: BTreeSet::new(),
             starting: (0..up.nodes).collect(),
             has_printed_nodes: false,
@@ -139,6 +155,9 @@ impl<'a> RunningCluster<'a> {
             match events.recv_timeout(INTERVAL) {
                 Ok(Event::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
                 Ok(Event::Line(node, line)) => self.process_line(node, &line),
+                Ok(Event::Exited(place, code, reason)) if place >= self.up.nodes => {
+                    self.process_exit_of_worker(place, code, &reason)?;
+                }
                 Ok(Event::Exited(node, code, reason)) => self.process_exit(node, code, &reason)?,
                 Err(RecvTimeoutError::Timeout) => {}
             }
@@ -177,12 +196,13 @@ impl<'a> RunningCluster<'a> {
             print_or_continue(line);
         }
         match event["event"].as_str() {
+            Some("serving") => _ = self.starting.remove(&node),
+            _ if node >= self.up.nodes => {}
             Some("listening") => {
                 self.listening.insert(node);
                 self.print_nodes_once();
             }
             Some("leader") => self.update_leader(node, &event),
-            Some("serving") => _ = self.starting.remove(&node),
             Some("removed") => {
                 self.removed.insert(node);
                 self.update_leader(node, &event);
@@ -192,7 +212,8 @@ impl<'a> RunningCluster<'a> {
         self.report_progress();
         let is_important = matches!(event["level"].as_str(), Some("warn" | "error"));
         if (is_important || is_verbose()) && !self.up.json {
-            let text = format!("n{node}: {}", event["text"].as_str().unwrap_or_default());
+            let text =
+                format!("{}: {}", self.label(node), event["text"].as_str().unwrap_or_default());
             if !record(severity(&event), &text) {
                 print_or_continue(text);
             }
@@ -213,14 +234,42 @@ impl<'a> RunningCluster<'a> {
             up.nodes,
             up.data.display()
         ));
-        for (node, child) in (0..up.nodes).zip(&self.nodes) {
+        for (node, child) in (0..).zip(self.nodes.iter().chain(&self.workers)) {
             print_or_continue(format_args!(
-                "  n{node}  clients {}  peers {}  pid {}",
+                "  {}  clients {}  peers {}  pid {}",
+                self.label(node),
                 up.clients(node),
                 up.peers(node),
                 child.pid()
             ));
         }
+    }
+
+    /// Returns the name of the directory of a node or a worker.
+    fn label(&self, place: u16) -> String {
+        match place.checked_sub(self.up.nodes) {
+            Some(index) => format!("w{index}"),
+            None => format!("n{place}"),
+        }
+    }
+
+    /// Processes the exit of a worker. The cluster continues without it, unless it failed to start.
+    fn process_exit_of_worker(
+        &mut self,
+        place: u16,
+        code: Option<i32>,
+        reason: &str,
+    ) -> Result<(), Failure> {
+        let (label, prefix) = (self.label(place), format!("{}: ", name()));
+        let text = format!("{label} has stopped: {}", reason.trim_start_matches(&prefix));
+        if self.starting.remove(&place) && code != Some(0) {
+            return Err(Failure::new(text));
+        }
+        let event =
+            json!({ "event": "worker-ended", "level": "warn", "worker": label, "why": reason });
+        self.report(event, &text);
+        self.report_progress();
+        Ok(())
     }
 
     fn update_leader(&mut self, node: u16, event: &Value) {
@@ -357,16 +406,19 @@ impl<'a> RunningCluster<'a> {
     /// Asks every node to stop, and waits until all have exited.
     fn stop(&mut self, events: &Receiver<Event>) {
         self.systemd.report_stopping();
+        // A worker that still asks for its number does not watch its input.
+        self.workers.iter().for_each(Process::terminate);
         for child in &mut self.nodes {
             child.close();
         }
         while self.children > 0 {
             match events.recv() {
-                Ok(Event::Exited(..)) => self.children -= 1,
-                Ok(Event::Line(..) | Event::Stop) => {}
+                Ok(Event::Exited(node, ..)) if node < self.up.nodes => self.children -= 1,
+                Ok(_) => {}
                 Err(_) => break,
             }
         }
+        self.workers.clear();
         let others: Vec<String> = self.restarted().map(|node| format!("n{node}")).collect();
         let text = match others.is_empty() {
             // Another cluster may run, and be the reason.

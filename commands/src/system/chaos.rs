@@ -11,10 +11,12 @@ use faults::served::{Class, Joining, Program, Report, Run, Violation, check_hist
 use model::{NodeId, NodeSet, Random};
 use simulator::Plan;
 
+use super::chaos_workers::Workers;
 use super::client::Client;
 use super::definition::System;
 use super::history::{History, Recorded};
 use super::node_flags::NodeFlags;
+use super::offered::{Offered, WorkersFlag};
 use super::workload::Workload;
 use crate::cluster::chaos::{ChaosFlags, Outcome, this_program};
 use crate::failure::Failure;
@@ -51,6 +53,8 @@ pub struct Chaos<S: System> {
     #[arg(long, value_name = "WRITES", default_value_t = 0)]
     writes_per_fault: u64,
     #[command(flatten)]
+    workers: Offered<WorkersFlag, S>,
+    #[command(flatten)]
     node: NodeFlags<S>,
 }
 
@@ -61,6 +65,12 @@ impl<S: System> Chaos<S> {
         self.node.timing()?;
         self.node.system.prepare()?;
         let plan = self.flags.plan(&S::exhibit(), NODES)?;
+        if plan.nodes + usize::from(self.workers.workers) > NodeSet::CAPACITY {
+            return Err(Failure::new(format!(
+                "chaos runs at most {} processes",
+                NodeSet::CAPACITY
+            )));
+        }
         let path = this_program()?;
         self.flags.run(|folder, progress| {
             let around = self.node.system.surround(folder, None).map_err(|it| it.to_string())?;
@@ -86,8 +96,10 @@ impl<S: System> Chaos<S> {
             progress(at, text);
             history.record_fault(text);
         })?;
+        let wanted = (S::WORKER_ROLE.unwrap_or_default(), self.workers.workers);
+        let mut workers = Workers::start(wanted, program, folder, run.cluster.peers())?;
         let workload = Workload {
-            nodes: run.cluster.clients().to_vec(),
+            nodes: [run.cluster.clients(), &workers.clients].concat(),
             history: &history,
             clients: self.flags.clients,
             think_time: self.flags.think_time(),
@@ -98,7 +110,9 @@ impl<S: System> Chaos<S> {
         let (own, of_clients) = (new_runtime()?, new_runtime()?);
         let probe =
             |nodes, within| own.block_on(workload.use_every_node::<S::Client>(nodes, within));
-        probe(NodeSet::first(plan.nodes), START_TIMEOUT)
+        let all = NodeSet::first(workload.nodes.len());
+        let core = plan.core.union(all.iter().skip(plan.nodes).collect());
+        probe(all, START_TIMEOUT)
             .map_err(|nodes| format!("before any fault, {nodes} acknowledged no write"))?;
         let is_over = AtomicBool::new(false);
         thread::scope(|scope| {
@@ -107,14 +121,21 @@ impl<S: System> Chaos<S> {
             let folders = Vec::from_iter(NodeId::first(plan.nodes).map(|it| run.cluster.log(it)));
             let ((planned, ends), history) = (mpsc::channel(), &history);
             let faults = scope.spawn(move || disturb::<S>(&folders, plan.seed, &ends, history));
+            let ((of_workers, ends), workers) = (mpsc::channel(), &mut workers);
+            let restarts = scope.spawn(move || workers.disturb(plan.seed, &ends, history));
             let count = || history.count_writes();
             let performed = run.perform_paced_plan(interrupt(), self.writes_per_fault, &count);
-            drop(planned);
+            drop((planned, of_workers));
             faults.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-            let recovered = performed.and_then(|()| run.recover(|time| Ok(probe(plan.core, time))));
+            let restarted =
+                restarts.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            let recovered =
+                performed.and(restarted).and_then(|()| run.recover(|time| Ok(probe(core, time))));
             is_over.store(true, Ordering::Relaxed);
             recovered
         })?;
+        let exit = |text| Violation { class: Class::Panic, text: vec![text] };
+        run.violations.extend(workers.exits().into_iter().map(exit));
         let mut recorded = history.take();
         recorded.requests.clients = workload.clients;
         let report = judge::<S::Client>(run, &recorded)?;

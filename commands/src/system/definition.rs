@@ -44,6 +44,10 @@ pub trait System: Args + 'static {
     const SHARED_PORT: Option<(u16, u16)> = None;
     /// The names and versions of its own stored formats, for `--version`.
     const FORMATS: &'static [(&'static str, u64)] = &[];
+    /// The name of its nodes without a seat, for `--role`, if it can have them. Its process must
+    /// then stand on [`OverOrder::role`](super::OverOrder::role), and its questions go to
+    /// [`answer_with_workers`](super::answer_with_workers).
+    const WORKER_ROLE: Option<&'static str> = None;
 
     /// The way in which its nodes share their state.
     type Replication: Replication;
@@ -187,6 +191,8 @@ pub trait Replication: 'static {
     const NEEDS_LEADER: bool;
     /// Why `--force-new-cluster` does not apply, and what to do instead.
     const NO_TAKEOVER: Option<&'static str> = None;
+    /// Whether its process obeys [`Config::max_voters`], so that it has the flag `--voters`.
+    const LIMITS_VOTERS: bool = false;
 
     /// The process.
     type Process: Served<Message: Send, Timer: Send> + Send;

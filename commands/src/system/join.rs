@@ -250,7 +250,7 @@ impl PeerClient {
 }
 
 /// An operation of the machine `M` or of its members.
-type OperationOf<M> =
+pub(super) type OperationOf<M> =
     Operation<ReplicatedCommand<<M as Machine>::Command>, ReplicatedQuery<<M as Machine>::Query>>;
 
 /// Answers a question at the port for peers of a node that replicates the machine `M`, for
@@ -266,7 +266,8 @@ where
 {
     let client = PeerClient::of(config);
     let (cluster, me) = (config.cluster, config.me);
-    let contact = Contact { cluster, me, node, client, machine: PhantomData::<M> };
+    let has_spares = config.max_voters.is_some();
+    let contact = Contact { cluster, me, node, client, has_spares, machine: PhantomData::<M> };
     let response = contact.respond(question).await.unwrap_or_else(Response::Failed);
     serde_json::to_vec(&response).expect("A response is valid JSON.")
 }
@@ -299,6 +300,8 @@ struct Contact<'a, M, P: Served> {
     node: &'a Handle<P>,
     /// The way to a learner, whose progress decides its promotion.
     client: PeerClient,
+    /// Whether a promoted learner may become a spare, and get no vote.
+    has_spares: bool,
     machine: PhantomData<M>,
 }
 
@@ -366,6 +369,7 @@ where
                 false
             }
             MemberCall::Remove(node) => !self.node.status().has_departed(node),
+            MemberCall::Promote(_) if self.has_spares => false,
             MemberCall::Promote(node) => self.node.report().await.is_none_or(|report| {
                 report.members.iter().any(|it| it.number == node && it.role == "learner")
             }),

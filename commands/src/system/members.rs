@@ -8,6 +8,7 @@ use model::NodeId;
 use node::Address;
 use replica::Member;
 use replica::joiner::{Listing, MemberCall};
+use replica::workers::Registration;
 use serde_json::json;
 
 use super::addresses::address;
@@ -63,16 +64,25 @@ impl Members {
     /// Makes the change, if there is one, and prints the members after it.
     pub fn run<S: System>(self) -> Result<(), Failure> {
         let (contact, mut listing) = self.first_to_answer::<S>()?;
-        let removed = self.remove.as_ref().map(|it| find(it, &listing)).transpose()?;
+        let mut workers = Vec::new();
+        if S::WORKER_ROLE.is_some() {
+            let fail =
+                |why| Failure::new(format!("{} cannot list workers: {why}", contact.address));
+            workers = contact.client.workers(&contact.url).map_err(fail)?;
+        }
+        let mut all = listing.clone();
+        all.members.extend(workers.iter().map(|(number, it)| (*number, it.member.clone())));
+        let removed = self.remove.as_ref().map(|it| find(it, &all)).transpose()?;
         let promoted = self.promote.as_ref().map(|it| find(it, &listing)).transpose()?;
         // A change goes to one member only: without an answer, it may still take effect.
         if let Some(change) = removed.map(MemberCall::Remove).or(promoted.map(MemberCall::Promote))
         {
             let after = self.change::<S>(&contact, &change)?;
             listing = match removed {
-                Some(member) if self.wait => wait_until_gone(&contact, member, &listing)?,
+                Some(member) if self.wait => wait_until_gone(&contact, member, &all)?,
                 _ => after,
             };
+            workers.retain(|(number, _)| Some(*number) != removed);
         }
         if self.json {
             let members = listing.members.iter().map(|(number, it)| {
@@ -82,7 +92,11 @@ impl Members {
                 })
             });
             let (cluster, members) = (format!("{:016x}", listing.cluster), Vec::from_iter(members));
-            print_line(json!({ "cluster": cluster, "removed": removed, "members": members }));
+            let mut all = json!({ "cluster": cluster, "removed": removed, "members": members });
+            if S::WORKER_ROLE.is_some() {
+                all["workers"] = workers.iter().map(describe_worker).collect();
+            }
+            print_line(all);
             return Ok(());
         }
         match removed.map(|member| (member, listing.members.contains_key(&member))) {
@@ -93,6 +107,11 @@ impl Members {
             None => {}
         }
         listing.members.iter().for_each(|(number, member)| print_line(line(*number, member)));
+        for (number, Registration { member, is_expired, .. }) in &workers {
+            let lease = if *is_expired { ", lease expired" } else { "" };
+            let role = S::WORKER_ROLE.unwrap_or_default();
+            print_line(format!("{}  {role}{lease}", line(*number, member)));
+        }
         Ok(())
     }
 
@@ -187,6 +206,14 @@ fn find(text: &str, listing: &Listing) -> Result<NodeId, Failure> {
             Err(Failure::new(format!("{text:?} does not name one member: choose among {known}")))
         }
     }
+}
+
+fn describe_worker((number, registration): &(NodeId, Registration)) -> serde_json::Value {
+    let Member { name, clients, peers, .. } = &registration.member;
+    json!({
+        "number": number, "name": name, "clients": clients, "peers": peers,
+        "expired": registration.is_expired,
+    })
 }
 
 fn line(number: NodeId, member: &Member) -> String {

@@ -12,6 +12,7 @@
 mod addresses;
 mod bench;
 mod chaos;
+mod chaos_workers;
 mod client;
 mod copies;
 mod definition;
@@ -26,6 +27,7 @@ mod members;
 mod modes;
 mod moves;
 mod node_flags;
+mod offered;
 mod operator;
 mod over_order;
 mod peer_tls;
@@ -39,6 +41,7 @@ mod simulated;
 mod survey;
 mod top;
 mod up;
+mod workers;
 mod workload;
 
 pub use client::{Call, CallError, Client};
@@ -58,3 +61,4 @@ pub use security::only_reads_members;
 pub use served_order::ServedOrder;
 pub use simulated::SimulatedMachine;
 pub use survey::all_members_answer;
+pub use workers::answer_with_workers;

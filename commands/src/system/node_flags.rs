@@ -7,6 +7,7 @@ use clap::{ArgMatches, Args, Command, value_parser};
 use node::Timing;
 
 use super::definition::System;
+use super::offered::{Offered, VotersFlag};
 use super::peer_tls::PeerTls;
 use super::security::SecurityFlags;
 use crate::failure::Failure;
@@ -19,7 +20,7 @@ const USUAL_CLIENTS: u32 = 800;
 /// The settings of a node, with those of its system `S`.
 #[derive(Args)]
 #[command(next_help_heading = "Settings of each node")]
-pub struct NodeFlags<S: Args> {
+pub struct NodeFlags<S: System> {
     #[command(flatten)]
     pub system: S,
     /// How many clients may be connected to a node. Further ones are refused
@@ -35,6 +36,8 @@ pub struct NodeFlags<S: Args> {
         value_parser = value_parser!(u64).range(Timing::MIN_ELECTION_TIMEOUT.as_millis() as u64..))]
     election_timeout: Option<u64>,
     #[command(flatten)]
+    pub voters: Offered<VotersFlag, S>,
+    #[command(flatten)]
     pub tls: PeerTls,
     #[command(flatten)]
     pub security: SecurityFlags,
@@ -42,17 +45,14 @@ pub struct NodeFlags<S: Args> {
     pub export: ExportFlags,
 }
 
-impl<S: Args> NodeFlags<S> {
+impl<S: System> NodeFlags<S> {
     /// Returns the limit of connections at the client port.
     pub fn max_clients(&self) -> u32 {
         self.max_clients.unwrap_or_else(|| open_files::default_clients(USUAL_CLIENTS))
     }
 
     /// Checks these flags and the files that they name, and writes nothing.
-    pub fn check(&self) -> Result<(), Failure>
-    where
-        S: System,
-    {
+    pub fn check(&self) -> Result<(), Failure> {
         self.timing()?;
         self.tls.of_operator()?;
         self.system.prepare()?;

@@ -9,9 +9,10 @@ use node::{Config, Handle, Protocol, Timing};
 use protocols_order::raft::Raft;
 use protocols_order::zab::Zab;
 use replica::joiner::Place;
+use replica::workers::{HasWorkers, RENEWAL_INTERVAL, Role, is_worker};
 use replica::{
     Command, Machine, Member, Membership, Operation, Replica, Replicated, ReplicatedCommand,
-    ReplicatedQuery, ReplicatedReply, Setup, TakeoverReport, seat,
+    ReplicatedQuery, ReplicatedReply, Setup, TakeoverReport, VoterLimit, seat,
 };
 use served::Peer;
 
@@ -75,6 +76,20 @@ impl<M: ThreadSafeMachine, O: ServedOrder<Command = Ordered<M>>> OverOrder<M, O>
         let founders = NodeSet::first(setup.founders.len());
         let order = Self::order(seat(me), founders, config.timing);
         Membership::new(setup, Replica::new(seat(me), founders, order))
+            .with_voter_limit(config.max_voters.map(VoterLimit::new))
+    }
+
+    /// Creates the process of a member or of a worker, in a system that can have workers.
+    pub fn role(place: &Place, own: &Member, config: &Config) -> Role<O, M>
+    where
+        M: HasWorkers,
+    {
+        let role = if is_worker(place.node) {
+            Role::worker(place.node, own.clone(), place.members.clone())
+        } else {
+            Role::seated(Self::member(place, own, config))
+        };
+        role.with_interval(RENEWAL_INTERVAL.max(config.election_timeout().start))
     }
 
     /// Creates the order of the member with this seat, both when it is served and when it is
@@ -93,6 +108,7 @@ impl<M, O> Default for OverOrder<M, O> {
 impl<M: ThreadSafeMachine, O: ServedOrder<Command = Ordered<M>>> Replication for OverOrder<M, O> {
     const PROTOCOL: Protocol = O::PROTOCOL;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = MemberProcess<M, O>;
     type State = ReplicatedState<M, O>;

@@ -9,8 +9,8 @@ use node::peers::{Access, Question};
 use replica::joiner::{Inquiry, MemberCall};
 
 use super::definition::{Replication, System};
-use super::moves;
 use super::peer_tls::PeerTls;
+use super::{moves, workers};
 use crate::failure::Failure;
 use crate::service::peer_token::PeerTokenFlags;
 
@@ -59,11 +59,12 @@ impl SecurityFlags {
 
 /// Returns a question that its sender may ask, and denies any other.
 pub fn admit<S: System>(system: &S, question: Question) -> Option<Question> {
-    if question.has_credential()
-        || system.logins().is_none()
-        || needs_no_login(&question.bytes)
-        || S::Replication::is_routine(&question.bytes)
-    {
+    let has_right = if question.is_from_worker() {
+        workers::asks_for_number(&question.bytes)
+    } else {
+        question.has_credential() || system.logins().is_none()
+    };
+    if has_right || needs_no_login(&question.bytes) || S::Replication::is_routine(&question.bytes) {
         return Some(question);
     }
     question.deny();
@@ -82,7 +83,9 @@ pub fn only_reads_members(question: &[u8]) -> bool {
 /// that has moved is traffic between members, which may share no file of logins. Like their
 /// messages, it is protected by the peer token or by certificates.
 fn needs_no_login(question: &[u8]) -> bool {
-    only_reads_members(question) || question.starts_with(moves::PREFIX)
+    only_reads_members(question)
+        || workers::only_reads_workers(question)
+        || question.starts_with(moves::PREFIX)
 }
 
 #[cfg(test)]

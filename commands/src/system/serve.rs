@@ -21,7 +21,9 @@ use super::definition::{Replication, System, engine};
 use super::forced::{self, ForceFlags};
 use super::join::PeerClient;
 use super::node_flags::NodeFlags;
+use super::offered::{Offered, RoleFlag};
 use super::running::Setup;
+use super::workers::check_has_no_worker;
 use crate::cluster::cluster_file;
 use crate::failure::Failure;
 use crate::file;
@@ -78,6 +80,8 @@ pub struct Serve<S: System> {
     /// addresses. Without this, the node stops and says what is wrong
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address)]
     rejoin: Vec<Address>,
+    #[command(flatten)]
+    role: Offered<RoleFlag, S>,
     #[command(flatten)]
     force: ForceFlags,
     /// The addresses of the nodes that found the cluster together, in the same order for all
@@ -276,6 +280,11 @@ impl<S: System> Serve<S> {
     fn explain(&self, me: NodeId, error: &Error) -> Failure {
         let damaged = if let Error::Log(log) = error { log.damaged_file() } else { None };
         match (error, damaged) {
+            (_, Some(file)) if self.role.role.is_some() => Failure::damaged(format!(
+                "{me}: {} is damaged or missing. Start this node again with an empty directory. It \
+                 then joins under a new number",
+                file.display()
+            )),
             (_, Some(file)) if !S::Replication::NEEDS_LEADER => Failure::damaged(format!(
                 "{me}: {} is damaged or missing. Move the directory away, and start this node \
                  again with an empty one. It then fetches its data from the other nodes",
@@ -324,7 +333,8 @@ impl<S: System> Serve<S> {
         })
     }
 
-    /// Refuses the directory of another system or of a whole cluster, before anything writes to it.
+    /// Refuses the directory of another system, of a whole cluster or of another role, before
+    /// anything writes to it.
     fn check_directory(&self) -> Result<(), Failure> {
         let checked = node::foreign_folder::check(&self.data, S::NUMBER);
         checked.map_err(|error| Failure::new(error.to_string()))?;
@@ -333,7 +343,13 @@ impl<S: System> Serve<S> {
                        the directory of one node with --data";
             return Err(file::fail(&self.data, why));
         }
-        Ok(())
+        match (self.role.role.as_deref(), S::WORKER_ROLE) {
+            (None, _) => check_has_no_worker(&self.data),
+            (Some(role), Some(name)) if role != name => {
+                Err(Failure::new(format!("the only role without a seat is {name:?}, not {role:?}")))
+            }
+            (Some(_), _) => Ok(()),
+        }
     }
 
     /// Refuses to found a cluster with nodes that run in another one. It could never begin.
@@ -410,6 +426,11 @@ impl<S: System> Serve<S> {
         own: &Addresses,
         tls: Option<&Arc<Credentials>>,
     ) -> Result<Place, Failure> {
+        if self.role.role.is_some() {
+            return self
+                .peer_client(tls)
+                .find_worker_place(&self.data, &self.contacts(tls.is_some()));
+        }
         let url = |address| peer_url(address, tls.is_some());
         let settings = Settings {
             rejoin: self.rejoin.iter().map(url).collect(),
@@ -423,6 +444,8 @@ impl<S: System> Serve<S> {
     fn config(&self, place: &Place, own: &Addresses) -> Result<Config, Failure> {
         let (data, listen) = (self.data.clone(), own.peers.listen());
         let mut config = Config::new(place.node, place.cluster, engine::<S>(), data, listen);
+        config.has_workers = S::WORKER_ROLE.is_some();
+        config.max_voters = self.flags.voters.voters;
         config.routes = self.route.iter().cloned().collect();
         config.peer_access = self.flags.security.secrets().peers.clone();
         config.checkpoint_bytes = self.checkpoint_bytes.unwrap_or(config.checkpoint_bytes);

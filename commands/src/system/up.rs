@@ -8,8 +8,9 @@ use node::Protocol;
 use super::addresses::{ADMIN, loopback};
 use super::definition::{Replication, System};
 use super::node_flags::NodeFlags;
+use super::offered::{Offered, WorkersFlag};
 use crate::cluster::up::{Cluster, UpFlags};
-use crate::cluster::{cluster_file, supervisor};
+use crate::cluster::{cluster_file, supervisor, workers};
 use crate::failure::Failure;
 
 /// The arguments of `up`.
@@ -24,6 +25,8 @@ pub struct Up<S: System> {
     #[command(flatten)]
     cluster: UpFlags,
     #[command(flatten)]
+    workers: Offered<WorkersFlag, S>,
+    #[command(flatten)]
     node: NodeFlags<S>,
 }
 
@@ -31,11 +34,12 @@ impl<S: System> Up<S> {
     /// Runs the cluster until it is asked to stop. Each node gets the `node_flags`.
     pub fn run(self, node_flags: Vec<String>) -> Result<(), Failure> {
         let flags = &self.cluster;
-        flags.check_ports()?;
+        let all = self.with_workers();
+        all.check_ports()?;
         self.node.timing()?;
         self.node.system.prepare()?;
         self.node.security.load(&self.node.system, &self.node.tls)?;
-        flags.check_ports_are_free()?;
+        all.check_ports_are_free()?;
         for directory in [&flags.data, &flags.data.join("n0")] {
             let checked = node::foreign_folder::check(directory, S::NUMBER);
             checked.map_err(|error| Failure::new(error.to_string()))?;
@@ -43,16 +47,36 @@ impl<S: System> Up<S> {
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.node.export.pass_down();
         let surroundings = self.node.system.surround(&flags.data, Some(flags.base_port))?;
+        let node_flags = [&node_flags[..], &surroundings.flags].concat();
+        let contacts = Vec::from_iter((0..flags.nodes).map(|node| flags.peers(node)));
+        let of_worker = |index| {
+            let (role, data) =
+                (S::WORKER_ROLE.unwrap_or_default(), flags.data.join(format!("w{index}")));
+            workers::arguments(
+                role,
+                flags.clients(flags.nodes + index),
+                &data,
+                &contacts,
+                &node_flags,
+            )
+        };
+        let workers = Vec::from_iter((0..self.workers.workers).map(of_worker));
         let cluster = Cluster {
             title: format!("Synod {}", S::NAME),
             number,
             has_leader: S::Replication::NEEDS_LEADER,
             quorum: None,
-            node_flags: [&node_flags[..], &surroundings.flags].concat(),
+            node_flags,
             ignored_variables: Vec::new(),
             hints: Box::new(move |clients| hints(&self.node, clients)),
         };
-        supervisor::run(flags, &cluster)
+        supervisor::run_with_workers(flags, &cluster, &workers)
+    }
+
+    /// Returns the flags of a cluster that has the ports of the nodes and of the workers.
+    fn with_workers(&self) -> UpFlags {
+        let nodes = self.cluster.nodes + self.workers.workers;
+        UpFlags { nodes, data: self.cluster.data.clone(), ..self.cluster }
     }
 
     /// Returns the protocol in the log of a node, if the cluster has run before.
@@ -65,7 +89,7 @@ impl<S: System> Up<S> {
     /// Checks all flags and the files that they name. Returns what would run.
     pub fn check(&self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         self.node.check()?;
-        self.cluster.check(warnings)
+        self.with_workers().check(warnings)
     }
 }
 

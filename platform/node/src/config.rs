@@ -54,6 +54,10 @@ pub struct Config {
     /// The timers of the protocol, if they are not the usual ones. The time limits for calls, for
     /// connections and for a stop follow from them.
     pub timing: Option<Timing>,
+    /// Whether the system can have workers, which connect on demand.
+    pub has_workers: bool,
+    /// The most members that vote, unless all do.
+    pub max_voters: Option<usize>,
     /// The faults that a test injects into this node.
     pub gate: Option<Arc<Gate>>,
 }
@@ -79,6 +83,8 @@ impl Config {
             routes: BTreeMap::new(),
             checkpoint_bytes: DEFAULT_CHECKPOINT_BYTES,
             timing: None,
+            has_workers: false,
+            max_voters: None,
             gate: None,
         }
     }

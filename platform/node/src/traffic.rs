@@ -27,9 +27,11 @@ impl Traffic {
         self.sent_messages.load(Ordering::Relaxed)
     }
 
-    /// Counts a message to a peer.
-    pub(crate) fn note_sent(&self, peer: NodeId, bytes: usize) {
-        self.sent.add(peer, bytes);
+    /// Counts a message, and its bytes if it goes to a member with a seat.
+    pub(crate) fn note_sent(&self, seated: Option<NodeId>, bytes: usize) {
+        if let Some(peer) = seated {
+            self.sent.add(peer, bytes);
+        }
         self.sent_messages.fetch_add(1, Ordering::Relaxed);
     }
 

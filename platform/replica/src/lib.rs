@@ -13,13 +13,16 @@ mod membership;
 mod replica;
 mod replicated;
 mod sole_leader;
+pub mod workers;
 
 pub use address_book::{AddressBook, Whereabouts};
 pub use buffer::EffectBuffer;
 pub use directory::{Directory, Member, MemberChange, MemberError, seat};
 pub use joiner::{Joiner, JoinerMutant};
 pub use machine::{Machine, PREFETCHED_AT_ONCE};
-pub use membership::{Membership, MembershipMutant, MembershipTimer, Setup, TakeoverReport};
+pub use membership::{
+    Membership, MembershipMutant, MembershipTimer, Setup, TakeoverReport, VoterLimit,
+};
 pub use replica::{
     COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
     Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Message, Operation, Origin,

@@ -89,7 +89,7 @@ pub enum Output<R> {
 /// The members that a node connects to, and those that it refuses.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Peers {
-    /// The other members, at most 63.
+    /// The other members: at most 63 with a seat, and the workers that the process needs now.
     pub members: Vec<Peer>,
     /// The former members, in ascending order. The node tells them that they were removed.
     pub removed: Vec<NodeId>,

@@ -18,6 +18,17 @@ pub use hello::{Hello, Refusal};
 pub use interface::{Connection, Exit, Input, Output, Peer, Peers};
 pub use report::{Member, Report};
 
+/// The lowest number of a *worker*, a member without a seat, in a system that has them.
+pub const FIRST_WORKER: NodeId = NodeId(1 << 15);
+
+/// The maximum number of workers of a cluster. Its leader has two connections for each.
+pub const MAX_WORKERS: usize = 4096;
+
+/// Returns whether this is the number of a worker, in a system that has them.
+pub fn is_worker(node: NodeId) -> bool {
+    node >= FIRST_WORKER
+}
+
 /// A process that a node can serve. Only [`report`](Served::report) and
 /// [`checkpoint`](Served::checkpoint) are required; most other methods make a busy node faster.
 ///

@@ -16,6 +16,8 @@ pub fn encode<P: Served + Send>(snapshot: Snapshot, node: Handle<P>) -> String {
     metrics.probes(is_ready, is_ready && status.health().problem().is_none());
     metrics.members(snapshot.members.len(), connected);
     metrics.node(status, node.queue(), snapshot.leader == Some(snapshot.node));
+    let sent = status.traffic.sent_messages();
+    metrics.counter("peer_sent_messages", "The messages sent to all members.", sent);
     for Gauge { name, help, value } in &snapshot.gauges {
         if status.is_counter(name) {
             metrics.counter(name, help, value.unsigned_abs());

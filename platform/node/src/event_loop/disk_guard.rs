@@ -25,7 +25,7 @@ pub const INTERVAL: Duration = Duration::from_millis(100);
 const ROLES_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The roles in a [`Report`] of the members that no quorum needs.
-const LEARNER_ROLES: [&str; 3] = ["joining", "learner", "unstarted"];
+const LEARNER_ROLES: [&str; 4] = ["joining", "learner", "unstarted", "worker"];
 
 /// The running thread. It ends when this is dropped.
 pub struct DiskGuard {

@@ -70,13 +70,14 @@ impl<P: Served> Environment<P> {
 
     fn transmit(&mut self, to: NodeId, message: &impl Serialize, tags: &[Tag]) {
         let vitals = self.take_due_vitals(to);
+        let seated = (!self.peers.is_worker(to)).then_some(to);
         self.peers.send(to, |buffer| {
             let start = buffer.len();
             encode(message, buffer);
             if !tags.is_empty() || vitals.is_some() {
                 trailer::append(tags, vitals, buffer.len() - start, buffer);
             }
-            self.status.traffic.note_sent(to, buffer.len() - start);
+            self.status.traffic.note_sent(seated, buffer.len() - start);
         });
     }
 

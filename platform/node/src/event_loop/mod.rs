@@ -204,14 +204,18 @@ impl<P: Served> EventLoop<P> {
             self.wait(&mut poll_events)?;
             for event in &poll_events {
                 self.environment.peers.process_event(event, &mut |from, bytes| {
-                    self.status.traffic.received.add(from, bytes.len());
-                    messages.push((from, trailer::split(bytes)));
+                    messages.push((from, bytes.len(), trailer::split(bytes)));
                 });
             }
             self.read_clock();
             // Messages come before timers. A heartbeat that arrived during a long sync must reach
             // the process before the election timeout that it should have reset.
-            for (from, message) in messages.drain(..) {
+            for (from, bytes, message) in messages.drain(..) {
+                // The tables of peers have room only for members with a seat.
+                if !self.environment.peers.is_worker(from) {
+                    self.status.traffic.received.add(from, bytes);
+                    self.status.contacts.note(from, self.environment.now);
+                }
                 self.process_message(from, message);
             }
             while let Some(timer) = self.environment.timers.take_expired(self.environment.now) {
@@ -291,7 +295,6 @@ impl<P: Served> EventLoop<P> {
 
     /// Passes the message of a peer to the process, if it could be decoded.
     fn process_message(&mut self, from: NodeId, message: Option<(P::Message, Trailer)>) {
-        self.status.contacts.note(from, self.environment.now);
         let Some((message, Trailer { tags, vitals })) = message else {
             let now = self.environment.now;
             if self.unreadable_at.is_none_or(|at| now - at >= UNREADABLE_INTERVAL) {
@@ -494,14 +497,15 @@ impl<P: Served> EventLoop<P> {
     }
 
     fn set_peers(&mut self, served::Peers { members, removed }: served::Peers) {
-        let numbers: Vec<NodeId> = members.iter().map(|peer| peer.member).collect();
+        let mut numbers: Vec<NodeId> = members.iter().map(|peer| peer.member).collect();
+        numbers.retain(|number| !self.environment.peers.is_worker(*number));
         self.status.traffic.retain(&numbers);
         self.disk_guard.note_roles(&self.host.process().report(), self.status.health());
         self.status.health().set_peers(&numbers);
         self.status.contacts.retain(&numbers);
         self.environment.notices.retain(&numbers);
         // New routes end the attempts to connect back to members that the process does not know.
-        if let Some(routes) = self.routes.replace(members) {
+        if let Some(routes) = self.routes.replace(members, &self.environment.peers) {
             self.environment.peers.set_routes(routes);
         }
         self.status.set_departed(removed.clone());

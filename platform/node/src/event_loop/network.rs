@@ -57,9 +57,12 @@ impl<C: Send + 'static, R: Send + 'static> Network<C, R> {
         let resolver = Resolver::start(move || wake.wake()).map_err(Error::System)?;
         let registry = poll.registry().try_clone().map_err(Error::System)?;
         let first_token = QUEUE_TOKEN.0 + 1;
-        let tokens = first_token..first_token + Peers::REQUIRED_TOKENS;
+        let tokens = first_token..first_token + Peers::TOKENS_WITH_WORKERS;
         let peers = Peers::with_ports(config.me, config.cluster, ports, vec![], registry, tokens);
         let mut peers = peers.map_err(Error::Peers)?;
+        if config.has_workers {
+            peers.allow_workers();
+        }
         peers.use_engine(config.engine);
         peers.use_access(config.peer_access.clone());
         // A long election timeout stands for a slow link.

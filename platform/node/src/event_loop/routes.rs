@@ -50,16 +50,22 @@ impl Routes {
     }
 
     /// Replaces the peers, and returns their routes unless nothing has changed.
-    pub(super) fn replace(&mut self, peers: Vec<Peer>) -> Option<Vec<(NodeId, Route)>> {
+    pub(super) fn replace(
+        &mut self,
+        peers: Vec<Peer>,
+        connections: &Peers,
+    ) -> Option<Vec<(NodeId, Route)>> {
         let has_changed = peers != self.peers;
-        self.detours.set_listed(peers.clone());
+        // The registry has the address of a worker that has moved.
+        let seated = peers.iter().filter(|peer| !connections.is_worker(peer.member));
+        self.detours.set_listed(seated.cloned().collect());
         self.peers = peers;
         has_changed.then(|| self.find_all())
     }
 
     /// Returns the routes of all peers if a name has new addresses, or a peer new detours.
     pub(super) fn take_changed(&mut self, connections: &Peers) -> Option<Vec<(NodeId, Route)>> {
-        if let Some(urls) = self.detours.take(|| connections.counters().accepted)
+        if let Some(urls) = self.detours.take(|| connections.seated_callers())
             && urls != self.further_urls
         {
             self.further_urls = urls;

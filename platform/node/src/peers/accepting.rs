@@ -40,6 +40,10 @@ impl Peers {
                 self.reject(index, CloseReason::TooManyUnidentified);
             }
         }
+        let most = self.max_peers + MAX_UNIDENTIFIED_CONNECTIONS;
+        if self.inbound.len() < most && self.inbound.iter().all(Option::is_some) {
+            self.inbound.push(None);
+        }
         // One entry is free: there are enough for all peers and all unidentified connections.
         let Some(index) = self.inbound.iter().position(Option::is_none) else {
             return;

@@ -53,6 +53,11 @@ impl Question {
         self.stream.certificate().is_some()
     }
 
+    /// Returns whether the sender's certificate limits it to the role of a worker.
+    pub fn is_from_worker(&self) -> bool {
+        self.stream.has_worker_certificate()
+    }
+
     /// Returns whether the sender has presented a certificate that this node accepts, or has proven
     /// a secret of this node's [`Access`].
     pub fn has_credential(&self) -> bool {

@@ -26,7 +26,9 @@ mod proof;
 mod route;
 mod socket;
 mod stream;
+mod workers;
 
+use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpListener};
 use std::ops::Range;
 use std::sync::Arc;
@@ -61,7 +63,7 @@ use crate::bind;
 use crate::engine::Engine;
 use crate::tls::Credentials;
 
-/// The maximum number of peers at a time. Their numbers can be any but the highest.
+/// The maximum number of peers at a time, besides workers. Their numbers can be any but the highest.
 pub const MAX_PEERS: usize = 64;
 
 /// The maximum number of connections that have not sent a hello yet. A peer sends its hello within
@@ -91,6 +93,7 @@ pub struct Peers {
     /// The listeners' token. Those of the outbound connections follow, and then
     /// those of the inbound connections.
     first_token: usize,
+    max_peers: usize,
     /// The nodes that were removed from the cluster, in ascending order.
     removed: Vec<NodeId>,
     removed_by: Option<NodeId>,
@@ -164,6 +167,7 @@ impl Peers {
             routes: peers.into_iter().map(|(peer, target)| (peer, target.into())).collect(),
             host_check: HostCheck::default(),
             first_token: tokens.start,
+            max_peers: MAX_PEERS,
             removed: Vec::new(),
             removed_by: None,
             last_foreigner: None,
@@ -230,9 +234,11 @@ impl Peers {
     /// Connects to these peers as [`Peers::set_peers`] does, each at any address of its route.
     pub fn set_routes(&mut self, routes: Vec<(NodeId, Route)>) {
         let known = || routes.iter().filter(|(_, route)| !route.targets.is_empty());
+        let listed = BTreeSet::from_iter(known().map(|(peer, _)| *peer));
         for connection in &mut self.outbound {
-            connection.is_leaving = !known().any(|(peer, _)| *peer == connection.peer);
+            connection.is_leaving = !listed.contains(&connection.peer);
         }
+        self.close_unlisted();
         known().for_each(|(peer, route)| _ = self.connect(*peer, route));
         self.routes = routes;
     }
@@ -295,8 +301,9 @@ impl Peers {
 
     /// Returns a token for an outbound connection. If all are in use, drops a former peer.
     fn free_token(&mut self) -> Option<Token> {
-        let mut tokens = (1..=MAX_PEERS).map(|index| Token(self.first_token + index));
-        tokens.find(|token| self.outbound.iter().all(|c| c.token != *token)).or_else(|| {
+        let used = BTreeSet::from_iter(self.outbound.iter().map(|connection| connection.token));
+        let mut tokens = (1..=self.max_peers).map(|index| Token(self.first_token + index));
+        tokens.find(|token| !used.contains(token)).or_else(|| {
             let index = self.outbound.iter().position(|connection| connection.is_leaving)?;
             Some(self.outbound.remove(index).token)
         })
@@ -330,7 +337,7 @@ impl Peers {
         let Some(index) = event.token().0.checked_sub(self.first_token) else {
             return;
         };
-        let first_inbound = 1 + MAX_PEERS;
+        let first_inbound = 1 + self.max_peers;
         if index == 0 {
             self.accept();
         } else if index < first_inbound {
@@ -420,7 +427,7 @@ impl Peers {
     }
 
     fn inbound_token(&self, index: usize) -> Token {
-        Token(self.first_token + 1 + MAX_PEERS + index)
+        Token(self.first_token + 1 + self.max_peers + index)
     }
 
     fn read(&mut self, index: usize, is_closed: bool, deliver: &mut impl FnMut(NodeId, &[u8])) {
@@ -526,6 +533,9 @@ impl Peers {
             return Ok(());
         }
         let is_possible = hello.from != NO_MEMBER;
+        if is_possible && self.is_on_demand(hello.from) {
+            return Ok(());
+        }
         let inbound = self.inbound[index].as_ref().filter(|_| is_possible && hello.port > 0);
         let inbound = inbound.ok_or(CloseReason::WrongSender(hello.from))?;
         let target = SocketAddr::new(inbound.address.ip(), hello.port).into();

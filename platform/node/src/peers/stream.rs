@@ -136,8 +136,18 @@ impl PeerStream {
     /// Checks that the other end is this member, if certificates are pinned. The handshake is over
     /// once any bytes were read.
     pub fn check_member(&self, member: NodeId) -> Result<(), CloseReason> {
+        if !served::is_worker(member) && self.has_worker_certificate() {
+            return Err(CloseReason::Io(format!("TLS: {member} has the certificate of a worker")));
+        }
         let checked = self.pins.iter().try_for_each(|pins| pins.check(member, self.certificate()));
         checked.map_err(|reason| CloseReason::Io(format!("TLS: {reason}")))
+    }
+
+    /// Returns whether the certificate of the other end limits it to the role of a worker.
+    pub fn has_worker_certificate(&self) -> bool {
+        let is_of_worker =
+            |der| crate::tls::Certificate::parse(der).is_ok_and(|it| it.is_of_worker());
+        self.certificate().is_some_and(is_of_worker)
     }
 
     /// Returns whether some received bytes can be read that the poll does not know of.

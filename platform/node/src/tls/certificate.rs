@@ -19,6 +19,9 @@ use x509_parser::x509::{AttributeTypeAndValue, X509Version};
 /// The extensions that restrict a chain even if they are not marked as critical.
 const CONSTRAINTS: [Oid<'_>; 2] = [OID_X509_EXT_NAME_CONSTRAINTS, OID_X509_EXT_POLICY_CONSTRAINTS];
 
+/// The organizational unit in the subject of a certificate that only a worker may use.
+const WORKER_UNIT: &str = "synod-worker";
+
 /// Ways to verify a signature.
 pub type Algorithms = [&'static dyn SignatureVerificationAlgorithm];
 
@@ -62,6 +65,12 @@ impl<'a> Certificate<'a> {
     pub fn common_name(&self) -> Option<&str> {
         let name = self.fields.subject().iter_common_name().last()?;
         name.as_str().ok().filter(|name| !name.is_empty())
+    }
+
+    /// Returns whether its holder is limited to the role of a worker.
+    pub(crate) fn is_of_worker(&self) -> bool {
+        let mut units = self.fields.subject().iter_organizational_unit();
+        units.any(|unit| unit.as_str().is_ok_and(|unit| unit == WORKER_UNIT))
     }
 
     /// Returns the subject as RFC 2253 writes it, with the last part first: `CN=client,O=Example`.

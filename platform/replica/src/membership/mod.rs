@@ -20,7 +20,9 @@ mod seats;
 mod serving;
 mod setup;
 mod takeover;
+mod voters;
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
@@ -34,6 +36,7 @@ use served::{Exit, Output};
 pub use mutant::MembershipMutant;
 pub use setup::Setup;
 pub use takeover::TakeoverReport;
+pub use voters::VoterLimit;
 
 use crate::buffer::EffectBuffer;
 use crate::directory::{Directory, MemberChange, seat};
@@ -42,6 +45,7 @@ use crate::machine::Machine;
 use crate::replica::{Command, Replica, Timer};
 use contacts::Contacts;
 use seats::Seats;
+use voters::Electorate;
 
 /// The interval at which requests are repeated that may have been lost with a leader.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
@@ -72,6 +76,8 @@ pub struct Membership<O: Order<Command = Command<M::Command>>, M: Machine> {
     elected_at: Option<u64>,
     /// The situation in which this node has last requested changes.
     requested: Option<Situation>,
+    /// The choice of the voters, if their number is limited.
+    electorate: Option<Box<Electorate>>,
     mutant: Option<MembershipMutant>,
 }
 
@@ -136,6 +142,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
             is_change_pending: false,
             elected_at: None,
             requested: None,
+            electorate: None,
             mutant: None,
         }
     }
@@ -144,6 +151,17 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
     #[must_use]
     pub fn with_mutant(self, mutant: impl Into<Option<MembershipMutant>>) -> Self {
         Membership { mutant: mutant.into(), ..self }
+    }
+
+    /// Returns the same member, which limits the number of voters while it leads.
+    #[must_use]
+    pub fn with_voter_limit(self, limit: Option<VoterLimit>) -> Self {
+        Membership { electorate: limit.map(|it| Box::new(Electorate::new(it, 0))), ..self }
+    }
+
+    /// Returns the limit of the number of voters, if this member has one.
+    pub fn voter_limit(&self) -> Option<VoterLimit> {
+        self.electorate.as_ref().map(|electorate| electorate.limit)
     }
 
     /// Returns the number of this member.
@@ -274,7 +292,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
         let directory = self.machine().directory().filter(|_| can_hand_over)?;
         let voters = directory.members().filter(|(node, it)| !it.is_learner && *node != self.id());
         let connected = voters.filter(|(node, _)| self.reports.connected.contains(node));
-        let seats = connected.map(|(node, _)| seat(node));
+        let limited = self.electorate.as_ref().and(self.replica.order().configurations());
+        let has_vote =
+            |seat: &NodeId| limited.as_ref().is_none_or(|log| log.voters.contains(*seat));
+        let seats = connected.map(|(node, _)| seat(node)).filter(has_vote);
         seats.max_by_key(|seat| self.replica.order().last_slot_of(*seat))
     }
 
@@ -297,9 +318,16 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
             return None;
         }
         let unstarted = directory.unstarted();
-        let voters: NodeSet =
+        let eligible: NodeSet =
             directory.voters().iter().filter(|seat| !unstarted.contains(*seat)).collect();
-        (!voters.is_empty()).then(|| (voters, directory.learners().union(unstarted)))
+        let mut voters = eligible;
+        if let Some(electorate) = &self.electorate
+            && let Some(log) = self.replica.order().configurations()
+        {
+            voters = electorate.choose(self.replica.id(), eligible, log.voters);
+        }
+        let spares: NodeSet = eligible.iter().filter(|seat| !voters.contains(*seat)).collect();
+        (!voters.is_empty()).then(|| (voters, directory.learners().union(unstarted).union(spares)))
     }
 
     /// Notes that the directory has this node's URLs, if it has. Returns a warning if they are not

@@ -8,6 +8,7 @@ use model::order::Order;
 use model::{Effect, NodeId, NodeSet, Out, Process};
 use served::{Connection, Exit, Input, Output};
 
+use super::voters::Electorate;
 use super::{
     Membership, MembershipMutant, MembershipTimer, OWN_CHANGE, Phase, REPEAT_INTERVAL,
     latest_directory,
@@ -104,6 +105,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
             }
         }
         self.seats.note_sender(from);
+        if let Some(electorate) = &mut self.electorate {
+            electorate.note_message(seat(from));
+        }
         let before_state = matches!(message, Message::State(_)).then(|| self.seats.holders());
         self.with_replica(out, |replica, out| replica.message(seat(from), message, out));
         if before_state.is_some_and(|before| before != self.seats.holders()) {
@@ -114,6 +118,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
 
     fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {
         let MembershipTimer::Replica(timer) = timer else {
+            if let Some(electorate) = &mut self.electorate {
+                let order = self.replica.order();
+                electorate.end_round(self.replica.delivered(), |seat| order.last_slot_of(seat));
+            }
             return self.requested = None;
         };
         if matches!(timer, Timer::Order(_)) {
@@ -215,6 +223,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
                 Effect::Indicate(Indication::Leader { term, leader }) => {
                     let leads = leader == Some(self.replica.id());
                     self.elected_at = leads.then(|| self.replica.order().last_slot());
+                    if let Some(electorate) = &mut self.electorate {
+                        **electorate = Electorate::new(electorate.limit, self.replica.delivered());
+                    }
                     let leader = leader.map(|seat| seats.recipient(seat));
                     out.indicate(Output::Leader { term, leader });
                 }

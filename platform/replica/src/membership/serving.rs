@@ -104,6 +104,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
         if !self.setup.founders.is_empty() || directory.is_learner(me) {
             return false;
         }
+        if let (Some(limit), Some(log)) =
+            (self.voter_limit(), self.replica.order().configurations())
+            && log.voters.len() >= limit.voters
+            && !log.voters.contains(seat(me))
+        {
+            return false;
+        }
         if let Some(voters) = self.settled_voters() {
             return !voters.contains(seat(me));
         }

@@ -2,12 +2,15 @@
 
 mod cluster;
 mod directory;
+mod fleet;
 mod founders;
 mod membership;
 mod moves;
 mod mutants;
 mod rollback;
 mod seats;
+mod voters;
+mod workers;
 
 pinned::tests!(replica::lab::entries());
 

@@ -4,7 +4,8 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 
 use model::NodeId;
-use replica::Directory;
+use replica::workers::{HasWorkers, is_worker};
+use replica::{Directory, Member};
 
 use crate::chunk::ChunkId;
 use crate::disk::{Job, JobId};
@@ -48,6 +49,10 @@ pub(crate) enum Asker {
     Candidate,
     /// The chunkserver, which needs all of the log from before its start.
     Chunkserver,
+    /// A worker, about a page of its replicas.
+    Replicas,
+    /// A worker, about the snapshot of this call.
+    Snapshot(u64),
     /// No role waits.
     Nobody,
 }
@@ -61,14 +66,15 @@ pub(crate) struct Context<'a> {
     pub time_of_day: u64,
     pub leader: Option<NodeId>,
     pub settings: &'a Settings,
-    /// This node's replica, which may lag behind the log.
+    /// This node's replica, which may lag behind the log. A worker has only excerpts of it.
     pub metadata: &'a Metadata,
+    /// The members with a seat, unless this node is a worker.
     pub members: Option<&'a Directory>,
     pub mutant: Option<Mutant>,
     pub effects: &'a mut VecDeque<Effect>,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
     pub fn emit(&mut self, effect: Effect) {
         self.effects.push_back(effect);
     }
@@ -80,16 +86,30 @@ impl Context<'_> {
     /// Returns whether a chunkserver is being drained. If all are, their replicas have nowhere to
     /// go, and none counts as that. A member that is being removed, or has been, always counts.
     pub fn is_draining(&self, server: NodeId) -> bool {
-        let Some(members) = self.members else { return false };
-        let any_stays = || members.members().any(|(it, _)| !self.metadata.is_draining(it));
+        let any_stays = || self.servers().any(|(it, _)| !self.metadata.is_draining(it));
         let leaves =
-            || members.get(server).is_none() || self.metadata.table.is_being_removed(server);
+            || self.server(server).is_none() || self.metadata.table.is_being_removed(server);
         self.metadata.is_draining(server) && (any_stays() || leaves())
+    }
+
+    pub fn is_worker(&self) -> bool {
+        is_worker(self.me)
+    }
+
+    /// Returns the members with a seat, and then the workers. Each is a chunkserver.
+    pub fn servers(&self) -> impl Iterator<Item = (NodeId, &'a Member)> + use<'a> {
+        let workers = self.metadata.workers().iter().map(|(node, it)| (node, &it.member));
+        self.members.into_iter().flat_map(Directory::members).chain(workers)
+    }
+
+    pub fn server(&self, node: NodeId) -> Option<&'a Member> {
+        let worker = || self.metadata.workers().get(node).map(|it| &it.member);
+        self.members?.get(node).or_else(worker)
     }
 
     /// Returns the host of a member.
     pub fn host(&self, node: NodeId) -> Option<&str> {
-        self.members?.get(node).map(hosts::host)
+        self.server(node).map(hosts::host)
     }
 
     /// Returns the attempt of this node with this number.

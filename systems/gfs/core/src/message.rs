@@ -70,6 +70,8 @@ pub enum ToMaster {
     HasReserve,
     /// A client asks for a lease whose mutations may use the reserve.
     LeaseInReserve(Attempt, LeaseRequest),
+    /// A worker asks whether the repairs that were due at its start are done.
+    AwaitRepairs(Attempt),
 }
 
 /// A message to a chunkserver.
@@ -125,6 +127,10 @@ pub enum ToAgent {
     Checked(Removal),
     /// All replicas have synced the bytes. It replaces `Mutated` once the cluster is upgraded.
     Synced(Receipt),
+    /// The master tells a worker the restarts of a lease's chunkservers, just before that lease.
+    Restarts(Vec<(NodeId, u64)>),
+    /// No chunk waits for a copy that the master could make.
+    Repaired,
 }
 
 /// The place of a mutation in its chunk, and in that chunk's history.
@@ -395,6 +401,8 @@ impl Display for Message {
                 write!(f, "Located {attempt}")?;
                 all.iter().try_for_each(|holders| Nodes(&holders.sound).fmt(f))
             }
+            Message::Agent(attempt, ToAgent::Restarts(_)) => write!(f, "Restarts {attempt}"),
+            Message::Agent(attempt, ToAgent::Repaired) => write!(f, "Repaired {attempt}"),
             Message::Agent(attempt, ToAgent::Surveyed(_)) => write!(f, "Surveyed {attempt}"),
             Message::Agent(attempt, ToAgent::Checked(it)) => write!(f, "Checked {attempt} {it:?}"),
             Message::Agent(attempt, ToAgent::Refused(why)) => write!(f, "Refused {attempt} {why}"),
@@ -426,6 +434,7 @@ impl Display for ToMaster {
                 write!(f, "Locate {attempt}")?;
                 chunks.iter().take(8).try_for_each(|chunk| write!(f, " c{chunk}"))
             }
+            ToMaster::AwaitRepairs(attempt) => write!(f, "AwaitRepairs {attempt}"),
             ToMaster::Survey(attempt) => write!(f, "Survey {attempt}"),
             ToMaster::Verified(_, chunk, Verdict::Quarantined { length, .. }) => {
                 write!(f, "Verified c{chunk} Quarantined {length} bytes")

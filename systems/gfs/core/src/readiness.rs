@@ -5,10 +5,14 @@
 //! replaced a lost disk: it is the newest member, or has started empty. Otherwise it is the chunks
 //! that all nodes hold, and those of which it has a bad replica. So the loss of one node in a power
 //! cut does not leave a large cluster without a ready node.
+//!
+//! A worker cannot pass over all chunks. If it has started empty or has a bad replica, it waits
+//! until a pass of the master finds nothing to repair.
 
 use alloc::vec::Vec;
 
 use model::NodeId;
+use replica::workers::is_worker;
 
 use crate::chunk::{ChunkId, Version};
 use crate::chunkserver::Chunkserver;
@@ -59,12 +63,16 @@ impl Readiness {
         if self.is_ready || waits || !server.has_checked_replicas() {
             return;
         }
+        if cx.is_worker() {
+            return self.advance_worker(server, cx);
+        }
         let staying = staying(cx);
         if !staying.contains(&cx.me) {
             return self.continue_at(None);
         }
         let was_empty = *self.was_empty.get_or_insert(server.replicas.is_empty());
-        let is_replacement = was_empty || staying.last() == Some(&cx.me);
+        let is_replacement =
+            was_empty || staying.iter().rfind(|it| !is_worker(**it)) == Some(&cx.me);
         let lacks = |(id, chunk): &(ChunkId, Chunk)| match server.reported(*id) {
             _ if chunk.version == Version::NONE => false,
             Some(own) => own.is_damaged || own.version < chunk.version,
@@ -84,14 +92,15 @@ impl Readiness {
     /// Passes the chunks that other nodes hold often enough, those that none can repair, and those
     /// of which this host has its one replica.
     pub fn answer(&mut self, answer: ToAgent, cx: &Context<'_>) {
+        if answer == ToAgent::Repaired {
+            return self.continue_at(None);
+        }
         let (Some(question), ToAgent::Located(all)) = (self.question.take(), answer) else {
             return;
         };
         let staying = staying(cx);
         // The master may still count the replicas of this node's lost disk.
-        let is_other = |node: &&NodeId| {
-            **node != cx.me && cx.members.is_some_and(|it| it.get(**node).is_some())
-        };
+        let is_other = |node: &&NodeId| **node != cx.me && cx.server(**node).is_some();
         let awaits_repair = |(id, holders): &(ChunkId, Holders)| {
             let Some(chunk) = cx.metadata.table.chunk(*id) else { return false };
             let sound = holders.sound.iter().filter(is_other).count();
@@ -107,6 +116,20 @@ impl Readiness {
         self.continue_at(first.map(|(id, _)| id).or(question.next));
     }
 
+    fn advance_worker(&mut self, server: &Chunkserver, cx: &mut Context<'_>) {
+        let is_bad = |(id, chunk): (ChunkId, Chunk)| {
+            server.reported(id).is_some_and(|own| own.is_damaged || own.version < chunk.version)
+        };
+        if self.question.is_none()
+            && !server.replicas.is_empty()
+            && !cx.metadata.table.chunks(0).any(is_bad)
+        {
+            return self.continue_at(None);
+        }
+        cx.tell_master(ToMaster::AwaitRepairs(cx.attempt(FIRST_ATTEMPT + cx.now)));
+        self.question = Some(Question { asked: cx.now, chunks: Vec::new(), next: None });
+    }
+
     fn continue_at(&mut self, next: Option<ChunkId>) {
         self.question = None;
         match next {
@@ -116,8 +139,7 @@ impl Readiness {
     }
 }
 
-/// Returns the members that are not being drained, from the oldest to the newest.
+/// Returns the chunkservers that are not being drained, in the order of their numbers.
 fn staying(cx: &Context<'_>) -> Vec<NodeId> {
-    let members = cx.members.into_iter().flat_map(|it| it.members()).map(|(node, _)| node);
-    members.filter(|node| !cx.is_draining(*node)).collect()
+    cx.servers().map(|(node, _)| node).filter(|node| !cx.is_draining(*node)).collect()
 }

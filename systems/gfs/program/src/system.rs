@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use commands::failure::Failure;
 use commands::system::{
-    DrillProfile, Logins, OverRaft, Replication, Surroundings, System, answer_member_question,
+    DrillProfile, Logins, OverRaft, Replication, Surroundings, System, answer_with_workers,
 };
 use exhibit::Entry;
 use gfs::{Metadata, Node};
@@ -36,6 +36,7 @@ impl System for Gfs {
         ("record format", gfs_client::records::VERSION as u64),
         ("backup format", cli::BACKUP_FORMAT.version),
     ];
+    const WORKER_ROLE: Option<&str> = Some("chunkserver");
 
     type Replication = Tuning;
     type Client = chaos::Connection;
@@ -126,13 +127,14 @@ impl System for Gfs {
 impl Replication for Tuning {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = Process;
     type State = FileSystem;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> Process {
-        let member = OverRaft::<Metadata>::member(place, own, config);
-        Node::new(member, self.settings(config.timing), None)
+        let role = OverRaft::<Metadata>::role(place, own, config);
+        Node::with_role(role, self.settings(config.timing), None)
     }
 
     fn take_over(process: &mut Process, is_repeated: bool) -> Result<TakeoverReport, String> {
@@ -159,6 +161,6 @@ impl Replication for Tuning {
         if question == FORMAT_QUESTION {
             return gfs::metadata::FORMAT.to_string().into_bytes();
         }
-        answer_member_question::<Metadata, _>(question, config, node).await
+        answer_with_workers::<Metadata, _>(question, config, node).await
     }
 }

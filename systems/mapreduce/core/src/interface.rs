@@ -8,6 +8,8 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
+use model::NodeId;
+use replica::workers::{WorkerChange, WorkerReply};
 use serde::{Deserialize, Serialize};
 
 use crate::names::{AttemptId, JobId, WorkerId};
@@ -24,6 +26,8 @@ pub enum Command {
     Heartbeat(Heartbeat),
     /// Forgets a worker if its time has run out.
     Expire(WorkerId),
+    /// Changes the nodes without a seat. It begins format 2.
+    Registry(WorkerChange),
 }
 
 /// A new job.
@@ -162,6 +166,8 @@ pub enum Query {
     /// Asks whether a heartbeat would get a worker other orders than those of this version. It
     /// spares a worker that waits for tasks frequent writes to the log.
     HasNews(WorkerId, u64),
+    /// Lists the nodes without a seat, from this number on.
+    Registry(NodeId),
 }
 
 /// A reply of the master.
@@ -181,6 +187,8 @@ pub enum Reply {
     Status(Status),
     /// Whether the worker has news.
     HasNews(bool),
+    /// The reply about the nodes without a seat.
+    Registry(WorkerReply),
 }
 
 impl Display for Command {
@@ -189,6 +197,7 @@ impl Display for Command {
             Command::Submit(job) => {
                 write!(f, "Submit maps={} reduces={}", job.splits.len(), job.reduces)
             }
+            Command::Registry(change) => change.fmt(f),
             Command::Kill(job) => write!(f, "Kill {job}"),
             Command::Heartbeat(heartbeat) => heartbeat.fmt(f),
             Command::Expire(worker) => write!(f, "Expire w{}", worker.0),
@@ -225,6 +234,7 @@ impl Display for Query {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Query::Jobs => f.write_str("Jobs"),
+            Query::Registry(_) => f.write_str("Registry"),
             Query::Status(job) => write!(f, "Status {job}"),
             Query::Timeline(job) => write!(f, "Timeline {job}"),
             Query::HasNews(worker, version) => write!(f, "HasNews w{} v{version}", worker.0),
@@ -236,6 +246,7 @@ impl Display for Reply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Reply::Done => f.write_str("Done"),
+            Reply::Registry(reply) => reply.fmt(f),
             Reply::Refused(why) => write!(f, "Refused: {why}"),
             Reply::Submitted(job) => write!(f, "Submitted {job}"),
             Reply::Orders(orders) => orders.fmt(f),

@@ -26,6 +26,9 @@ const BUSY_POLL: Duration = Duration::from_millis(5);
 /// The same without jobs. It delays the start of the next one.
 const IDLE_POLL: Duration = Duration::from_millis(25);
 
+/// The factor by which both are longer if the questions go to the leader, which gets those of all.
+const REMOTE_SLOWDOWN: u32 = 10;
+
 /// The time between two heartbeats while attempts run, so that their progress shows.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -52,6 +55,8 @@ pub struct Setup {
     /// An absolute path.
     pub scratch: PathBuf,
     pub jobs: Jobs,
+    /// Whether the node has no copy of the master.
+    pub is_master_remote: bool,
     pub is_verbose: bool,
 }
 
@@ -118,6 +123,7 @@ impl EventLoop {
                 self.send_heartbeat();
             }
             let poll = if self.worker.is_idle() { IDLE_POLL } else { BUSY_POLL };
+            let poll = if self.setup.is_master_remote { poll * REMOTE_SLOWDOWN } else { poll };
             for event in events.recv_timeout(poll).into_iter().chain(events.try_iter()) {
                 let Event::Ended(id, report) = event else { return self.quit() };
                 self.end(id, report);

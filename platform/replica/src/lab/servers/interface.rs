@@ -144,7 +144,7 @@ pub struct View {
     pub directory: Directory,
     /// The member that the call has added, removed or promoted.
     pub changed: Option<NodeId>,
-    /// Whether exactly the started voters of the directory vote in the order.
+    /// Whether exactly the started voters of the directory vote in the order, up to their limit.
     pub is_settled: bool,
 }
 

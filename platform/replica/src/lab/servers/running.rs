@@ -398,7 +398,10 @@ impl<A: Application> Running<A> {
         let unstarted = directory.unstarted();
         let voters: NodeSet =
             directory.voters().iter().filter(|it| !unstarted.contains(*it)).collect();
-        let is_settled = self.member.settled_voters() == Some(voters);
+        let wanted =
+            self.member.voter_limit().map_or(voters.len(), |it| it.voters.min(voters.len()));
+        let is_wanted = |it: NodeSet| it.len() == wanted && it.intersection(voters) == it;
+        let is_settled = self.member.settled_voters().is_some_and(is_wanted);
         match call.caller {
             Caller::Local(id) => out.indicate(Indication::Members {
                 id,

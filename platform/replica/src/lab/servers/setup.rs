@@ -7,7 +7,7 @@ use super::application::{Application, MemberOf};
 use super::disk::member_at;
 use super::mutant::MutantIndex;
 use crate::joiner::Place;
-use crate::{JoinerMutant, Limits, Membership, Replica, seat};
+use crate::{JoinerMutant, Limits, Membership, Replica, VoterLimit, seat};
 
 /// The part of a server that no restart and no wipe changes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -19,6 +19,7 @@ pub(super) struct Setup {
     pub refuses_removed: bool,
     /// See [`Limits::kept_weight`].
     pub kept_weight: usize,
+    pub voter_limit: Option<VoterLimit>,
     pub mutant: Option<MutantIndex>,
 }
 
@@ -46,6 +47,7 @@ impl Setup {
         let replica =
             Replica::with_limits(me, founders, A::order(me, founders), Default::default(), limits);
         Membership::new(setup, replica)
+            .with_voter_limit(self.voter_limit)
             .with_mutant(self.mutant.and_then(MutantIndex::of_membership))
     }
 }

@@ -23,6 +23,7 @@ pub struct Volumes(pub Settings);
 impl Replication for Volumes {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = Process;
     type State = Arc<Port>;

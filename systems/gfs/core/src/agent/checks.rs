@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use gfs_names::FileId;
 use gfs_names::inodes::RequestId;
-use model::{NodeId, NodeSet};
+use model::NodeId;
 
 use super::Agent;
 use crate::chunk::{ChunkId, Version, Watermark};
@@ -62,7 +62,7 @@ struct Write {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 struct Part {
     length: usize,
-    route: NodeSet,
+    route: BTreeSet<NodeId>,
     /// Whether an earlier attempt may have reached some replicas.
     is_retry: bool,
     /// The chunk and the version, while the primary has not answered.
@@ -82,7 +82,7 @@ struct Read {
     began: Ticks,
     is_of_one_replica: bool,
     /// The holders that the master has named, and that have not answered since.
-    unasked: NodeSet,
+    unasked: BTreeSet<NodeId>,
 }
 
 impl Agent {
@@ -173,7 +173,7 @@ impl Witness {
             }
             Cause::Bulk(from, Bulk { attempt, purpose: Purpose::Read(result), .. }) => {
                 let Some(read) = self.read(attempt.number) else { return Ok(()) };
-                read.unasked.remove(*from);
+                read.unasked.remove(from);
                 return result.map_or(Ok(()), |version| read.piece(version, step));
             }
             Cause::Reply(Asker::Agent(number), Some(Applied::Places(places))) => {
@@ -252,6 +252,7 @@ impl Witness {
                 let result = write.check_command(command, step.cx);
                 result.map_err(|why| format!("logs `{command}`, {why}"))?;
             }
+            Effect::Ask(_, Query::Slot(..)) => {}
             Effect::Ask(Asker::Agent(number), _) if self.write(*number).is_some() => {
                 let is_pushed =
                     matches!(step.cause, Cause::Message(_, Message::Agent(_, ToAgent::Pushed)));
@@ -302,7 +303,7 @@ impl Witness {
 
 impl Write {
     fn is_overtaken(&self, cx: &Context<'_>) -> bool {
-        self.once.is_some_and(|id| cx.metadata.names().has_result(&id))
+        self.once.is_some_and(|id| cx.metadata.has_result(&id))
     }
 
     /// Returns whether the log may have forgotten the result of a retry.
@@ -493,7 +494,7 @@ impl Read {
         }
         self.place = place;
         self.fetch = None;
-        self.unasked = NodeSet::EMPTY;
+        self.unasked.clear();
         Ok(())
     }
 }

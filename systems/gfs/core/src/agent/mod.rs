@@ -7,6 +7,7 @@
 pub(crate) mod checks;
 mod once;
 mod reads;
+mod slots;
 mod writes;
 
 use alloc::collections::BTreeMap;
@@ -14,16 +15,18 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use gfs_names::inodes::RequestId;
 use model::NodeId;
 
 use crate::chunk::{ChunkId, Version};
 use crate::effects::{Context, Effect};
 use crate::message::{Attempt, Lease, Refusal, ToAgent, ToMaster};
-use crate::metadata::Applied;
+use crate::metadata::{Applied, Needs};
 use crate::settings::Ticks;
 use crate::task::{Failure, Outcome, Target, Task, Ticket};
 use once::Once;
 use reads::Reading;
+use slots::Slots;
 use writes::Writing;
 
 /// The reads and writes of one node.
@@ -36,6 +39,7 @@ pub(crate) struct Agent {
     leases: BTreeMap<ChunkId, (Lease, Ticks)>,
     /// The chunkservers that have not answered a read, each with the tick at which that was.
     slow: BTreeMap<NodeId, Ticks>,
+    slots: Slots,
 }
 
 /// A task with its attempt.
@@ -111,6 +115,7 @@ impl Agent {
     pub fn tick(&mut self, cx: &mut Context<'_>) {
         self.leases.retain(|_, (_, used)| cx.now <= *used + cx.settings.lease / 2);
         self.slow.retain(|_, since| cx.now <= *since + cx.settings.step);
+        self.slots.forget_before(cx.now.saturating_sub(cx.settings.retry));
         for number in Vec::from_iter(self.tasks.keys().copied()) {
             let Some(Running { clock, work }) = self.tasks.get(&number) else { continue };
             if cx.now <= clock.deadline {
@@ -156,6 +161,21 @@ impl Agent {
     /// Returns whether an attempt still waits.
     pub fn awaits(&self, number: u64) -> bool {
         self.tasks.contains_key(&number)
+    }
+
+    /// Returns the entries of the log that an attempt reads when it gets a reply.
+    pub fn needs(&self, number: u64) -> Option<Needs> {
+        let Work::Write(writing) = &self.tasks.get(&number)?.work else { return None };
+        Some(writing.needs()).filter(|needs| *needs != Needs::default())
+    }
+
+    /// Returns whether a task writes for this request of NFS.
+    pub fn runs(&self, request: &RequestId) -> bool {
+        self.writes().any(|(_, writing)| writing.needs().request.as_ref() == Some(request))
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.tasks.is_empty() && self.leases.is_empty()
     }
 
     pub fn task_count(&self) -> usize {

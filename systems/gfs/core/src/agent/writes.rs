@@ -15,7 +15,7 @@ use crate::message::{
     Attempt, Bulk, Lease, LeaseRequest, Owner, Position, Purpose, Receipt, Refusal, ToAgent,
     ToChunkserver, ToMaster,
 };
-use crate::metadata::{Applied, Command, Commit, Slot, WrittenPart};
+use crate::metadata::{Applied, Command, Commit, Needs, Query, Slot, WrittenPart};
 use crate::mutant::Mutant;
 use crate::settings::MAX_RECORD;
 use crate::task::{Failure, Outcome, Target};
@@ -55,6 +55,7 @@ enum Step {
     Refused,
     /// It waits for another task, which asks for a chunk of the same file.
     Queued,
+    /// It waits for the log to name its chunk.
     Preparing,
     Leasing(Slot),
     /// A write with [`Once`] stays here until this node has caught up with the log.
@@ -102,13 +103,21 @@ impl Writing {
         Writing { once: Some(once), ..self }
     }
 
+    pub fn needs(&self) -> Needs {
+        let mut needs = Needs { request: self.once.as_ref().map(|it| it.id), ..Needs::default() };
+        if matches!(self.step, Step::Committing(..)) {
+            needs.servers.extend(self.restarts.iter().map(|(server, _)| *server));
+        }
+        needs
+    }
+
     /// Returns the result of a write that must not change its file any more.
     fn overtaken(&self, cx: &Context<'_>) -> Option<Result<Outcome, Failure>> {
         let (&Once { id, expires, .. }, Target::At(offset)) = (self.once.as_ref()?, self.target)
         else {
             return None;
         };
-        if cx.metadata.names().has_result(&id) {
+        if cx.metadata.has_result(&id) {
             return Some(Ok(Outcome::Written(offset)));
         }
         (cx.time_of_day > expires).then(|| Err(Failure::Unknown("this node has stalled".into())))
@@ -197,12 +206,13 @@ impl Agent {
         }
         let is_ahead =
             |other: &Writing| other.file == writing.file && other.step == Step::Preparing;
-        match cx.metadata.slot(writing.file, writing.target()) {
+        let (file, target) = (writing.file, writing.target());
+        match cx.metadata.slot(file, target).or(self.slots.get(file, target)) {
             Some(slot) => self.find_lease(clock, writing, slot, cx),
             None if self.writes().any(|(_, it)| is_ahead(it)) => {
                 self.enter(clock, writing, Step::Queued, cx);
             }
-            None => self.prepare(clock, writing, None, cx),
+            None => self.ask_for_slot(clock, writing, cx),
         }
     }
 
@@ -218,6 +228,9 @@ impl Agent {
         let file = writing.file;
         match (writing.step.clone(), event) {
             (Step::Preparing, Event::Applied(Applied::Prepared(slot))) => {
+                if cx.is_worker() {
+                    self.slots.insert(file, writing.target(), slot, cx.now);
+                }
                 self.find_lease(clock, writing, slot, cx);
                 self.resume_queued(file, cx);
             }
@@ -236,9 +249,10 @@ impl Agent {
             (Step::Committing(slot, at, watermark), Event::Unknown) => {
                 self.commit(clock, writing, slot, at, watermark, cx)
             }
-            (Step::Refused, Event::Age(_)) | (_, Event::Applied(_) | Event::Unknown) => {
-                self.prepare(clock, writing, None, cx);
+            (Step::Refused, Event::Age(_)) | (_, Event::Unknown) => {
+                self.ask_for_slot(clock, writing, cx);
             }
+            (_, Event::Applied(_)) => self.prepare(clock, writing, None, cx),
             (Step::Paused | Step::Queued, Event::Age(_)) => self.find_slot(clock, writing, cx),
             (_, Event::Answer(answer)) => {
                 return self.take_answer(number, clock, writing, answer, cx);
@@ -454,6 +468,17 @@ impl Agent {
         Some(Writing { step: Step::Mutating(slot, lease), restarts, ..writing })
     }
 
+    /// Asks the log for a chunk. A worker tries a query first, which is the lookup of a seated node.
+    fn ask_for_slot(&mut self, clock: Clock, writing: Writing, cx: &mut Context<'_>) {
+        if !cx.is_worker() {
+            return self.prepare(clock, writing, None, cx);
+        }
+        self.slots.remove(writing.file);
+        let query = Query::Slot(writing.file, writing.target());
+        let number = self.enter(clock, writing, Step::Preparing, cx);
+        cx.emit(Effect::Ask(Asker::Agent(number), query));
+    }
+
     fn prepare(
         &mut self,
         clock: Clock,
@@ -465,6 +490,7 @@ impl Agent {
         if let Some(result) = writing.overtaken(cx) {
             return finish(clock, result, cx);
         }
+        self.slots.remove(writing.file);
         let command = Command::Prepare { file: writing.file, target: writing.target(), full };
         let number = self.enter(clock, writing, Step::Preparing, cx);
         cx.emit(Effect::Propose(Asker::Agent(number), command));
@@ -546,7 +572,7 @@ impl Agent {
         self.begin(clock, Work::Write(Writing { step, ..writing }), cx).number
     }
 
-    fn writes(&self) -> impl Iterator<Item = (u64, &Writing)> {
+    pub(super) fn writes(&self) -> impl Iterator<Item = (u64, &Writing)> {
         self.tasks.iter().filter_map(|(number, running)| match &running.work {
             Work::Write(writing) => Some((*number, writing)),
             _ => None,

@@ -12,7 +12,7 @@ mod leases;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use model::{NodeId, NodeSet};
+use model::NodeId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{Chunkserver, Stage, Work};
@@ -70,10 +70,10 @@ struct Received {
 }
 
 /// The sources of a copy, and those that it has not asked for its next piece.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 struct Sources {
-    all: NodeSet,
-    unasked: NodeSet,
+    all: BTreeSet<NodeId>,
+    unasked: BTreeSet<NodeId>,
 }
 
 impl Findings {
@@ -298,7 +298,7 @@ impl Witness {
         let received =
             Received { version: fetch.version, length: offset + length, is_whole, last_job: job };
         self.copies.insert(chunk, received);
-        self.sources.entry(chunk).and_modify(|it| it.unasked = it.all);
+        self.sources.entry(chunk).and_modify(|it| it.unasked.clone_from(&it.all));
         Ok(())
     }
 
@@ -411,15 +411,15 @@ impl Witness {
                 let known = self.sources.entry(fetch.chunk).or_default();
                 if let Some((_, ToChunkserver::Copy { sources, .. })) = step.for_chunkserver() {
                     known.all = sources.iter().copied().collect();
-                    known.unasked = known.all;
+                    known.unasked.clone_from(&known.all);
                 }
-                known.unasked.remove(to);
+                known.unasked.remove(&to);
             }
             Message::Master(ToMaster::Copying(chunk, _, CopyProgress::Failed))
                 if matches!(step.cause, Cause::Time | Cause::Bulk(..)) =>
             {
-                let unasked = self.sources.get(chunk).map_or(NodeSet::EMPTY, |it| it.unasked);
-                require!(unasked.is_empty(), "before it has asked {unasked}");
+                let unasked = self.sources.get(chunk).and_then(|it| it.unasked.first());
+                require!(unasked.is_none(), "before it has asked {unasked:?}");
             }
             _ => {}
         }

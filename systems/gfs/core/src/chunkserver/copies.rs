@@ -8,7 +8,7 @@ use bytes::Bytes;
 use model::NodeId;
 
 use super::{Chunkserver, Work};
-use crate::chunk::{ChunkId, Version};
+use crate::chunk::{ChunkId, Version, Watermark};
 use crate::disk::{Done, Fault, Job, Name};
 use crate::effects::Context;
 use crate::message::{Attempt, CopyProgress, Fetch, Refusal, Replica, ToChunkserver, ToMaster};
@@ -108,6 +108,10 @@ impl Chunkserver {
         if result.is_ok() {
             self.replicas.insert(chunk, Replica { version, is_damaged: false });
             self.end_checks(chunk);
+            // A worker may have no entry of the log for this chunk yet.
+            if cx.is_worker() {
+                self.synced.insert(chunk, Watermark::new(version, u64::MAX));
+            }
         }
         let progress = if result.is_ok() { CopyProgress::Done } else { CopyProgress::Failed };
         cx.tell_master(ToMaster::Copying(chunk, version, progress));

@@ -136,7 +136,7 @@ fn position(end: u64, random: &mut Random) -> u64 {
 /// Draws a step of the operator. It never leaves the disk that rots with the only replica.
 pub fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) -> Action {
     let newest = NodeId(nodes as u16 - 1);
-    let has_joiner = tuning.founders(nodes) < nodes;
+    let has_joiner = tuning.has_joiner(nodes);
     match (random.below(21), tuning.victim(nodes)) {
         (0..4, _) if has_joiner => Action::Add { server: newest, is_learner: random.chance(1, 2) },
         (4, _) if has_joiner => Action::Promote { server: newest },
@@ -145,7 +145,7 @@ pub fn operate(tuning: &Tuning, nodes: usize, file: u64, random: &mut Random) ->
         (5..9, Some(server)) if !tuning.removes => {
             Action::Drain { server, drains: random.chance(1, 2) }
         }
-        (9..11, _) if nodes > 1 && (!tuning.rots || tuning.founders(nodes) > 2) => {
+        (9..11, _) if nodes > 1 && (!tuning.rots || tuning.first_servers(nodes) > 2) => {
             Action::Drain { server: NodeId(0), drains: random.chance(1, 2) }
         }
         (11..15, _) => Action::Assess { server: NodeId(random.below(nodes as u64) as u16) },

@@ -1,6 +1,8 @@
 //! The properties of the nodes that the simulator verifies beside the responses.
 
 use model::{Epoch, Event, Invariant, Mark, Protocol};
+use replica::Operation;
+use replica::workers::{HasWorkers, WorkerMessage};
 
 use super::server::{Message, Phase, Server, Timer};
 use super::{Engine, rest};
@@ -97,7 +99,8 @@ impl Protocol for Server {
     ];
 
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
-        Member::check_step(&before.node.member, &after.node.member)
+        let both = before.node.role.member().zip(after.node.role.member());
+        both.map_or(Ok(()), |(before, after)| Member::check_step(before, after))
     }
 
     fn is_periodic(message: &Message) -> bool {
@@ -108,8 +111,12 @@ impl Protocol for Server {
                 message::Message::Master(ToMaster::Heartbeat(_) | ToMaster::Inventory { .. })
                     | message::Message::Chunkserver(ToChunkserver::List(_))
             ),
+            // A worker renews its lease, and the entries of its replicas.
+            Message::Node(node::Message::Workers(it)) => {
+                !matches!(**it, WorkerMessage::Call { operation: Operation::Update(_), .. })
+            }
             Message::Bulk(_) | Message::Removed => false,
-            Message::Synced => true,
+            Message::Connected | Message::Synced => true,
         }
     }
 
@@ -118,18 +125,20 @@ impl Protocol for Server {
     }
 
     fn is_joining(&self) -> bool {
-        self.node.member.is_joining()
+        self.node.role.member().is_some_and(Member::is_joining)
     }
 
     fn epoch(&self) -> Option<Epoch> {
-        self.node.member.epoch()
+        self.node.role.member()?.epoch()
     }
 }
 
 impl Server {
     /// Returns whether another server lists this one as a member.
     pub(super) fn is_member(&self, other: &Server) -> bool {
-        other.node.member.directory().is_none_or(|it| it.get(self.node.member.id()).is_some())
+        let directory = other.node.role.member().and_then(Member::directory);
+        other.node.metadata().workers().admits(self.id())
+            || directory.is_none_or(|it| it.get(self.id()).is_some())
     }
 
     /// Returns whether it has a replica with at least this version. Its memory is quicker to ask
@@ -192,7 +201,7 @@ fn damage_has_a_cause(servers: &[&Server]) -> Result<(), String> {
         let chunkserver = &node.roles.chunkserver;
         let mut replicas = chunkserver.replicas.iter();
         let damaged = replicas.find(|(id, it)| it.is_damaged && !disk.suspects.contains(id));
-        let node = node.member.id();
+        let node = node.role.id();
         if let Some((id, _)) = damaged {
             return Err(format!("{node} finds c{id} damaged, although its disk has not failed."));
         }

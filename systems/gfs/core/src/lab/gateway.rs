@@ -6,16 +6,17 @@ use bytes::Bytes;
 use gfs_names::inodes::{self, RequestId};
 use gfs_names::{FileId, Layout};
 use model::Fingerprint;
+use replica::workers::{WorkerChange, is_worker};
 use replica::{Member, MemberChange, Operation, ReplicatedCommand};
 
 use super::interface::{Action, Answer, Change, READ_LENGTH, Request, Response, byte};
 use super::scripts::{by_number, find, inode_command, path, script, status, temporary_path};
 use super::upload::Upload;
-use super::{CHUNK_SIZE, FIRST_FILES, member};
+use super::{CHUNK_SIZE, FIRST_FILES, member_among};
 use crate::chunk::{ChunkId, Version};
 use crate::departure::{self, Departure};
 use crate::message::Removal;
-use crate::metadata::{Applied, Command, FORMAT, Metadata, Query};
+use crate::metadata::{Applied, Command, FORMAT_WITHOUT_WORKERS, Metadata, Query};
 use crate::node::Call;
 use crate::stream::{self, Stream, Window};
 use crate::task::{Failure, Outcome, Read, StreamId, Target, Task};
@@ -29,6 +30,7 @@ pub struct Gateway {
     replication: u8,
     piece: usize,
     volume: u64,
+    pub per_host: u16,
     pub may_use_reserve: bool,
     /// The step that waits for each call or task.
     waiting: BTreeMap<u64, (Request, Step)>,
@@ -79,7 +81,7 @@ enum Step {
 
 impl Gateway {
     pub fn new(replication: u8, piece: usize, volume: u64) -> Gateway {
-        Gateway { replication, piece, volume, ..Gateway::default() }
+        Gateway { replication, piece, volume, per_host: 1, ..Gateway::default() }
     }
 
     /// Returns a request that has no response yet.
@@ -103,17 +105,18 @@ impl Gateway {
                 self.log(request, Step::Last(Answer::Done), Command::Drain(server, drains))
             }
             Action::Add { server, is_learner } => {
-                let unstarted = Member { name: String::new(), is_learner, ..member(server) };
+                let member = member_among(server, self.per_host);
+                let unstarted = Member { name: String::new(), is_learner, ..member };
                 self.change_members(request, MemberChange::Add(unstarted));
             }
             Action::Promote { server } => {
                 self.change_members(request, MemberChange::Promote(server))
             }
             Action::Assess { server } => {
-                self.check_removal(request, Departure::new(server, FORMAT), 0)
+                self.check_removal(request, Departure::new(server, FORMAT_WITHOUT_WORKERS), 0)
             }
             Action::Remove { server } => {
-                let departure = Departure::new(server, FORMAT);
+                let departure = Departure::new(server, FORMAT_WITHOUT_WORKERS);
                 self.log(request, Step::Vacating(departure), Command::UpgradeTo7)
             }
             Action::Purge { deletion } => {
@@ -398,7 +401,12 @@ impl Gateway {
             }
             departure::Step::Log(command) => self.log(request, Step::Vacating(departure), command),
             departure::Step::Remove => {
-                let call = member_call(MemberChange::Remove(departure.member()));
+                let call = match departure.member() {
+                    node if is_worker(node) => {
+                        Call::command(Command::Workers(WorkerChange::Remove(node)))
+                    }
+                    node => member_call(MemberChange::Remove(node)),
+                };
                 self.call(request, Step::Removing(departure), call);
             }
             departure::Step::Blocked(why) => {

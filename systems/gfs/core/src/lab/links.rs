@@ -160,10 +160,10 @@ impl Links {
 /// Returns the kind of a message that can wait.
 pub fn kind(message: &Message) -> Option<u32> {
     let message = match message {
-        Message::Node(node::Message::Member(_)) => return Some(LOG),
+        Message::Node(node::Message::Member(_) | node::Message::Workers(_)) => return Some(LOG),
         Message::Bulk(Bulk { purpose: Purpose::Push(_), .. }) => return Some(1),
         Message::Bulk(_) => return Some(2),
-        Message::Synced | Message::Removed => return None,
+        Message::Connected | Message::Synced | Message::Removed => return None,
         Message::Node(node::Message::Chunks(message)) => message,
     };
     Some(match message {

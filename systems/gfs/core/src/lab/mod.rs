@@ -24,6 +24,7 @@ mod interface;
 mod jobs;
 mod lease;
 mod links;
+mod numbers;
 mod regions;
 mod rehearsal;
 mod rest;
@@ -38,17 +39,22 @@ use std::time::Duration;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{NodeId, NodeSet, Random};
 use protocols_order::raft::{self, Leases, Raft};
-use replica::{KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup};
+use replica::workers::{FIRST_WORKER, Role, WorkerChange};
+use replica::{
+    KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup, VoterLimit,
+};
 use served::Peer;
 use simulator::timed::SECONDS;
 use simulator::{AnySubject, OpenLoop, Scale, SystemModel};
 
+use crate::metadata::Command;
 use crate::node::Ordered;
 use crate::{Metadata, Node, Settings};
 use disk::Disk;
 use gateway::Gateway;
 pub use glitch::{Glitch, JobKind};
 pub use interface::{Action, Answer, Change, Detour, Request, Response};
+use numbers::Numbers;
 pub use regions::Regions;
 use server::Phase;
 pub use server::Server;
@@ -86,9 +92,15 @@ fn engine(seat: NodeId, founders: NodeSet) -> Engine {
 }
 
 fn member(node: NodeId) -> Member {
+    member_among(node, 1)
+}
+
+/// Returns the entry of a node whose host has this many nodes.
+fn member_among(node: NodeId, per_host: u16) -> Member {
+    let place = node.0 % per_host;
     Member {
         name: node.to_string(),
-        peers: vec![format!("http://{node}:9871")],
+        peers: vec![format!("http://{}:{}", NodeId(node.0 - place), 9871 + place)],
         clients: vec![format!("{node}:9870")],
         is_learner: false,
     }
@@ -160,6 +172,10 @@ parameters! {
         base: u16 = 0 => [1000],
         /// The ticks after its start for which a master keeps the format without watermarks.
         upgrade_delay: u16 = 0 => [40],
+        /// How many of the last nodes are workers. The last of all is then the victim.
+        workers: u16 = 0,
+        /// The most nodes that vote; with 0, all do. A voter is replaced after 1 s of silence.
+        voters: usize = 0,
         /// Whether the last of four or more nodes is no founder, and joins later.
         joins: bool = true => [false],
         /// Whether the operator removes the last founder. Otherwise it only drains it for a while.
@@ -196,17 +212,46 @@ impl Tuning {
     }
 
     fn member(&self, node: NodeId) -> Member {
-        let port = 9871 + node.0 % self.per_host;
-        let first = NodeId(self.host(node) * self.per_host);
-        Member { peers: vec![format!("http://{first}:{port}")], ..member(node) }
+        member_among(node, self.per_host)
     }
 
     fn founders(&self, nodes: usize) -> usize {
-        if self.joins && nodes >= 4 { nodes - 1 } else { nodes }
+        if self.has_joiner(nodes) { nodes - 1 } else { nodes - usize::from(self.workers) }
+    }
+
+    fn has_joiner(&self, nodes: usize) -> bool {
+        self.joins && nodes >= 4 && self.workers == 0
     }
 
     fn victim(&self, nodes: usize) -> Option<NodeId> {
-        (nodes > 1).then(|| NodeId(self.founders(nodes) as u16 - 1))
+        (nodes > 1).then(|| NodeId(self.first_servers(nodes) as u16 - 1))
+    }
+
+    /// Returns the number of chunkservers that need no operator to start.
+    fn first_servers(&self, nodes: usize) -> usize {
+        self.founders(nodes) + usize::from(self.workers)
+    }
+
+    /// Returns the role of a node with a seat. Its first state has numbered the workers.
+    fn seated(&self, node: NodeId, all: NodeSet) -> Role<Engine, Metadata> {
+        let member = |node| self.member(node);
+        let (founders, setup) = if all.contains(node) {
+            (all, Setup::founder(node, all.iter().map(member).collect()))
+        } else {
+            let peers = all.iter().map(|it| Peer { member: it, urls: member(it).peers }).collect();
+            (NodeSet::EMPTY, Setup::joiner(node, member(node), peers))
+        };
+        let mut state = Replicated::<Metadata>::default();
+        for _ in 0..self.workers {
+            state.inner_mut().apply(Command::Workers(WorkerChange::Allocate), 0);
+        }
+        let limits = Limits { kept_weight: self.kept_weight, ..Limits::default() };
+        let replica = Replica::with_limits(node, founders, engine(node, founders), state, limits);
+        let mut limit = VoterLimit::new(self.voters);
+        limit.patience = 0;
+        Role::seated(
+            Membership::new(setup, replica).with_voter_limit((self.voters > 0).then_some(limit)),
+        )
     }
 }
 
@@ -256,22 +301,23 @@ impl Exhibit for Server {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { replication, racks, kept_weight, piece, .. } = lab.own;
+        let Tuning { replication, racks, piece, workers, .. } = lab.own;
         let all = NodeSet::first(lab.own.founders(lab.nodes));
-        let member = |node| lab.own.member(node);
-        let (founders, setup, phase) = if all.contains(node) {
-            (all, Setup::founder(node, all.iter().map(member).collect()), Phase::Running)
+        let numbers = Numbers { seated: lab.nodes as u16 - workers };
+        let me = numbers.of_node(node);
+        let role = if me < FIRST_WORKER {
+            lab.own.seated(node, all)
         } else {
-            let peers = all.iter().map(|it| Peer { member: it, urls: member(it).peers }).collect();
-            (NodeSet::EMPTY, Setup::joiner(node, member(node), peers), Phase::Waiting)
+            let seated = all.iter().map(|it| (it, lab.own.member(it))).collect();
+            Role::worker(me, lab.own.member(node), seated)
         };
-        let limits = Limits { kept_weight, ..Limits::default() };
-        let order = engine(node, founders);
-        let replica = Replica::with_limits(node, founders, order, Replicated::default(), limits);
+        let is_joiner = me < FIRST_WORKER && !all.contains(node);
+        let phase = if is_joiner { Phase::Waiting } else { Phase::Running };
         let settings = lab.own.settings(node);
-        let gateway = Gateway::new(replication, piece, settings.base);
-        let inner = Node::new(Membership::new(setup, replica), settings, lab.mutant);
-        let mut server = Server::new(inner, gateway, phase);
+        let mut gateway = Gateway::new(replication, piece, settings.base);
+        gateway.per_host = lab.own.per_host;
+        let inner = Node::with_role(role, settings, lab.mutant);
+        let mut server = Server::new(inner, gateway, phase, numbers);
         server.can_rot = lab.own.rots && lab.own.victim(lab.nodes) == Some(node);
         server.host = lab.own.host(node);
         server.rack = server.host % racks;
@@ -298,6 +344,9 @@ impl Exhibit for Server {
             ("step", lab.own.step.into()),
             ("patience", lab.own.patience.into()),
         ];
+        if usize::from(lab.own.workers) >= lab.nodes {
+            return Err("workers must leave a node with a seat".into());
+        }
         match counts.into_iter().find(|(_, count)| *count == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),
             None if piece > crate::PIECE => Err(format!("piece takes at most {}", crate::PIECE)),

@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 
 use files::Files;
 use model::{NodeId, Protocol};
+use replica::workers::{HasWorkers, is_worker};
+use served::Served;
 
 use super::jobs;
 use super::server::Server;
@@ -21,7 +23,7 @@ const SCRUBBED_PIECES: u64 = 150;
 /// Checks the members.
 pub fn check(servers: &[&Server]) -> Checked {
     let servers = Vec::from_iter(servers.iter().copied().filter(|it| it.is_member(servers[0])));
-    Member::check_at_rest(&Vec::from_iter(servers.iter().map(|it| &it.node.member)))?;
+    Member::check_at_rest(&Vec::from_iter(servers.iter().filter_map(|it| it.node.role.member())))?;
     let Some(metadata) = servers.first().map(|server| server.node.metadata()) else {
         return Ok(());
     };
@@ -89,6 +91,10 @@ fn check_server(
         return Err(format!("has not answered `{request}`"));
     }
     server.node.check_idle()?;
+    if is_worker(server.id()) {
+        let has_lease = metadata.workers().get(server.id()).is_some_and(|it| !it.is_expired);
+        require!(has_lease && server.node.leader().is_some(), "has no lease");
+    }
     let (replicas, own) = (&server.node.roles.chunkserver.replicas, own_replicas(server, metadata));
     for id in &own {
         let logged = metadata.table.chunk(*id).map_or(Version::NONE, |chunk| chunk.version);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use files::Image;
 use model::{NodeId, Out, Process};
 use replica::ReplicatedReply;
+use replica::workers::is_worker;
 use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output, Report, Served};
 
@@ -15,6 +16,7 @@ use super::disk::{Disk, FileChange};
 use super::gateway::Gateway;
 use super::interface::{Action, Answer, Request, Response};
 use super::links::{Links, Packet};
+use super::numbers::Numbers;
 use crate::message::{self, Bulk, ToMaster};
 use crate::metadata::Applied;
 use crate::node::{self, Call, Reply};
@@ -33,6 +35,9 @@ pub struct Server {
     pub(super) links: Links,
     pub(super) gateway: Gateway,
     pub(super) phase: Phase,
+    numbers: Numbers,
+    /// The peers that its node lists.
+    listed: Vec<NodeId>,
     /// The former members, whose connections it refuses.
     removed: Vec<NodeId>,
     /// Whether its disk may damage replicas.
@@ -68,6 +73,8 @@ pub enum Message {
     Node(<Inner as Process>::Message),
     /// Bytes of a file.
     Bulk(Bulk),
+    /// A server tells itself that it is connected to the peers that it lists.
+    Connected,
     /// A server tells itself that its last job is durable.
     Synced,
     /// The sender refuses the connections of a former member.
@@ -130,7 +137,7 @@ impl Server {
         self.gateway.may_use_reserve = true;
     }
 
-    pub(super) fn new(mut node: Inner, gateway: Gateway, phase: Phase) -> Server {
+    pub(super) fn new(mut node: Inner, gateway: Gateway, phase: Phase, numbers: Numbers) -> Server {
         node.roles.witness = Some(Box::default());
         Server {
             node,
@@ -138,6 +145,8 @@ impl Server {
             links: Links::new(0),
             gateway,
             phase,
+            numbers,
+            listed: Vec::new(),
             removed: Vec::new(),
             can_rot: false,
             host: 0,
@@ -151,7 +160,7 @@ impl Server {
     }
 
     pub(super) fn id(&self) -> NodeId {
-        self.node.member.id()
+        self.node.role.id()
     }
 
     /// Handles an event.
@@ -160,6 +169,7 @@ impl Server {
         let earlier = out.sent().count();
         run(self, out);
         self.echo_sent(earlier, out);
+        self.numbers.address(out);
         self.paths = self.node.roles.witness.as_mut().map_or(0, |it| mem::take(&mut it.paths));
     }
 
@@ -203,6 +213,10 @@ impl Server {
             Message::Node(it) => self.with_node(out, |node, out| node.message(from, it, out)),
             Message::Bulk(bulk) => self.report(Call::Received(from, bulk), out),
             Message::Synced => self.finish_job(out),
+            Message::Connected => {
+                let news = Input::Connection(Connection::Connected(self.listed.clone()));
+                self.with_node(out, |node, out| node.request(news, out));
+            }
         }
     }
 
@@ -232,7 +246,13 @@ impl Server {
                 Output::Notice(Reply::Done(ticket, result)) => {
                     self.gateway.finished(ticket, result, state)
                 }
-                Output::Peers(peers) => self.removed = peers.removed,
+                Output::Peers(peers) => {
+                    self.listed = peers.members.iter().map(|peer| peer.member).collect();
+                    self.removed = peers.removed;
+                    if is_worker(self.id()) || self.listed.iter().any(|peer| is_worker(*peer)) {
+                        out.send(self.id(), Message::Connected);
+                    }
+                }
                 Output::Exit(_) => self.phase = Phase::Removed,
                 Output::Notice(Reply::Send(to, bulk)) => out.send(to, Message::Bulk(bulk)),
                 Output::Notice(Reply::Run(id, job)) => {
@@ -324,25 +344,28 @@ impl Process for Server {
         self.disk = Disk::new(mem::take(&mut self.disk.saved));
         self.links = Links::new(out.choose(u32::MAX).into());
         self.with_node(out, Inner::start);
+        self.numbers.address(out);
     }
 
     fn request(&mut self, request: Request, out: &mut Out<Self>) {
-        let Request { id, action } = request;
+        let (id, action) = (request.id, self.numbers.in_action(request.action));
         // As in the program, a node changes no members before it knows them.
-        let is_early = matches!(action, Action::Add { .. }) && !self.node.member.is_ready();
-        if self.phase != Phase::Running || is_early {
+        let is_early = matches!(action, Action::Add { .. }) && !self.node.role.is_ready();
+        let is_forbidden = matches!(action, Action::Remove { .. }) && is_worker(self.id());
+        if self.phase != Phase::Running || is_early || is_forbidden {
             return out.indicate(Response { id, answer: Answer::Absent });
         }
         self.handle(out, |server, out| {
             if server.begin_trouble(id, action, out) {
                 return out.indicate(Response { id, answer: Answer::Done });
             }
-            server.gateway.request(request, server.node.metadata());
+            server.gateway.request(Request { id, action }, server.node.metadata());
             server.serve_gateway(out);
         });
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        let from = self.numbers.of_node(from);
         if self.phase == Phase::Waiting
             && matches!(message, Message::Node(node::Message::Member(_)))
         {
@@ -368,6 +391,7 @@ impl Process for Server {
         let earlier = out.sent().count();
         self.with_node(out, Inner::flush);
         self.echo_sent(earlier, out);
+        self.numbers.address(out);
     }
 }
 
@@ -377,6 +401,7 @@ impl Display for Message {
             Message::Node(message) => message.fmt(f),
             Message::Bulk(bulk) => bulk.fmt(f),
             Message::Removed => f.write_str("Removed"),
+            Message::Connected => f.write_str("Connected"),
             Message::Synced => f.write_str("Synced"),
         }
     }

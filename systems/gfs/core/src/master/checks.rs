@@ -15,7 +15,7 @@ mod removals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use model::{NodeId, NodeSet};
+use model::NodeId;
 
 use super::Master;
 use super::servers::Room;
@@ -50,7 +50,7 @@ pub(crate) struct Witness {
     /// The chunks for which a client has asked for the reserve.
     in_reserve: BTreeSet<ChunkId>,
     /// The nodes that have offered the upgrade since their start.
-    upgradable: NodeSet,
+    upgradable: BTreeSet<NodeId>,
     beliefs: Beliefs,
     duties: Duties,
 }
@@ -68,8 +68,8 @@ struct Offered {
     offer: Offer,
     began: Ticks,
     /// The replicas that may have overwrites of a shared chunk in flight.
-    mutating: NodeSet,
-    taken: NodeSet,
+    mutating: BTreeSet<NodeId>,
+    taken: BTreeSet<NodeId>,
     is_logged: bool,
 }
 
@@ -141,7 +141,7 @@ impl Witness {
                 let heard = self.servers.entry(from).or_insert(Heard { boot, at, listed: 0 });
                 if heard.boot != boot {
                     self.audits.values_mut().for_each(|(_, verdicts)| _ = verdicts.remove(&from));
-                    self.upgradable.remove(from);
+                    self.upgradable.remove(&from);
                 }
                 *heard = Heard { boot, at, ..*heard };
             }
@@ -154,7 +154,7 @@ impl Witness {
                 if let Some(offered) = self.offers.get_mut(&id)
                     && offered.offer.origin == Origin::Own(version)
                 {
-                    offered.mutating.remove(from);
+                    offered.mutating.remove(&from);
                 }
             }
             ToMaster::Advanced(id, version, Ok(())) => {
@@ -210,7 +210,7 @@ impl Witness {
         };
         require!(offer.origin == origin, "from {:?} instead of {origin:?}", offer.origin);
         require!(!self.logging.contains(&id), "while the log may still take another version");
-        let servers = NodeSet::from_iter(offer.servers.iter().copied());
+        let servers = BTreeSet::from_iter(offer.servers.iter().copied());
         let least = wanted(master, chunk, step.cx).min(2);
         require!(servers.len() == offer.servers.len(), "twice to one node");
         require!(servers.len() >= least, "to fewer than {least} nodes");
@@ -219,7 +219,7 @@ impl Witness {
             "with the reserve, for which no client has asked"
         );
         let can_write = |node| has_room(&master.servers[&node], offer.room, step.cx);
-        require!(offer.lease.is_none() || servers.iter().all(can_write), "to a full disk");
+        require!(offer.lease.is_none() || servers.iter().copied().all(can_write), "to a full disk");
         if origin == Origin::Empty {
             self.check_placement(master, chunk, offer, step.cx)?;
         } else {
@@ -229,8 +229,8 @@ impl Witness {
         let offered = Offered {
             offer: offer.clone(),
             began: step.cx.now,
-            mutating: if must_yield { servers } else { NodeSet::EMPTY },
-            taken: NodeSet::EMPTY,
+            mutating: if must_yield { servers } else { BTreeSet::new() },
+            taken: BTreeSet::new(),
             is_logged: false,
         };
         self.offers.insert(id, offered);
@@ -336,7 +336,7 @@ impl Witness {
             Effect::Propose(_, Command::Advance(id, version, owner)) => {
                 let offered = self.offers.get(id).ok_or("logs a version without an offer")?;
                 let Offer { servers, lease, .. } = &offered.offer;
-                let is_taken = servers.iter().all(|it| offered.taken.contains(*it));
+                let is_taken = servers.iter().all(|it| offered.taken.contains(it));
                 require!(
                     *version == offered.offer.version && *owner == lease.flatten() && is_taken,
                     "logs c{id} {version} before all chosen replicas have taken it"
@@ -349,7 +349,7 @@ impl Witness {
                 removals::check_replacement(master, ids, step.cx)
             }
             Effect::Propose(_, Command::UpgradeTo4) => {
-                let is_ready = master.servers.keys().all(|it| self.upgradable.contains(*it));
+                let is_ready = master.servers.keys().all(|it| self.upgradable.contains(it));
                 require!(is_ready, "upgrades the log before all members can read that");
                 Ok(())
             }

@@ -7,6 +7,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use model::NodeId;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::Master;
 use super::versions::Offer;
@@ -27,6 +28,11 @@ const MAX_QUEUED: usize = 100_000;
 /// is urgent.
 const MAX_IN_FLIGHT: usize = 32;
 
+/// The number of candidates up to which a move considers all, and the number that it considers in a
+/// larger cluster. They take turns, so a pass costs the same with any number of chunkservers.
+const MAX_TARGETS: usize = 64;
+const SAMPLED_TARGETS: usize = 16;
+
 /// The master's pass over all chunks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Healing {
@@ -40,6 +46,10 @@ pub(super) struct Healing {
     postponed: BTreeMap<ChunkId, Ticks>,
     /// The numbers of endangered and of missing chunks, in this pass and in the last one.
     counts: [(u64, u64); 2],
+    /// The tick at which this pass began, unless it has met a chunk that waits for a copy.
+    whole_from: Option<Ticks>,
+    /// The same for the last pass that has met none.
+    last_whole_from: Option<Ticks>,
 }
 
 /// A copy that runs.
@@ -72,6 +82,10 @@ impl Master {
         if !is_known || (self.healing.cursor == 0 && !cx.now.is_multiple_of(cx.settings.retry)) {
             return self.start_copies(cx);
         }
+        if self.healing.cursor == 0 {
+            self.healing.whole_from = Some(cx.now);
+        }
+        let targets = self.targets_of_moves(cx);
         let mut chunks = cx.metadata.table.chunks(self.healing.cursor);
         for (id, chunk) in chunks.by_ref().take(cx.settings.page) {
             if chunk.version == Version::NONE {
@@ -81,15 +95,26 @@ impl Master {
             let (endangered, missing) = &mut self.healing.counts[0];
             *missing += u64::from(holders.sound.is_empty() && holders.damaged.is_empty());
             *endangered += u64::from(holders.sound.len() < wanted);
+            if self.healing.whole_from.is_some() && self.awaits_copy(&holders, wanted, cx) {
+                self.healing.whole_from = None;
+            }
             if !self.enqueue(id, chunk, &holders, cx) {
-                self.tidy(id, chunk, &holders, cx);
+                self.tidy(id, chunk, &holders, &targets, cx);
             }
         }
         self.healing.cursor = chunks.next().map_or(0, |(id, _)| id);
         if self.healing.cursor == 0 {
             self.healing.counts = [(0, 0), self.healing.counts[0]];
+            self.healing.last_whole_from =
+                self.healing.last_whole_from.max(self.healing.whole_from);
         }
         self.start_copies(cx);
+    }
+
+    /// Returns whether a whole pass since the report of a chunkserver has found nothing to copy.
+    pub(super) fn has_repaired_since_start(&self, node: NodeId) -> bool {
+        let listed_at = self.servers.get(&node).and_then(|server| server.listed_at);
+        listed_at.is_some() && self.healing.last_whole_from > listed_at
     }
 
     /// Queues a chunk if it lacks replicas.
@@ -132,7 +157,7 @@ impl Master {
         if progress == CopyProgress::Failed {
             self.healing.postponed.insert(id, cx.now + cx.settings.step);
         } else if let Some(chunk) = cx.metadata.table.chunk(id) {
-            self.servers.entry(from).and_modify(|server| server.set(id, true));
+            self.set_replica(from, id, true);
             let mut holders = self.holders(id, cx);
             if !self.enqueue(id, chunk, &holders, cx) {
                 holders.damaged.extend(holders.sound.extract_if(.., |it| Some(*it) == replaces));
@@ -163,9 +188,28 @@ impl Master {
             let Some(chunk) = cx.metadata.table.chunk(id) else { continue };
             let holders = self.holders(id, cx);
             if !self.enqueue(id, chunk, &holders, cx) {
-                self.tidy(id, chunk, &holders, cx);
+                self.tidy(id, chunk, &holders, &self.targets_of_moves(cx), cx);
             }
         }
+    }
+
+    /// Returns whether a chunk has too few live replicas, and a chunkserver could take a further one.
+    fn awaits_copy(&self, holders: &Holders, wanted: usize, cx: &Context<'_>) -> bool {
+        let Holders { sound, silent, .. } = holders;
+        sound.len() < wanted
+            && sound.len() + silent.len() > 0
+            && self.best_apart(sound, wanted, self.candidates(cx), cx).is_some()
+    }
+
+    fn targets_of_moves(&self, cx: &Context<'_>) -> Vec<NodeId> {
+        let mut all = Vec::from_iter(self.candidates(cx));
+        if all.len() > MAX_TARGETS {
+            // A pass can take a fixed number of ticks, so a plain rotation could miss some.
+            let first = xxh3_64(&cx.now.to_le_bytes()) % all.len() as u64;
+            all.rotate_left(first as usize);
+            all.truncate(SAMPLED_TARGETS);
+        }
+        all
     }
 
     fn can_trim(&self) -> bool {
@@ -209,7 +253,14 @@ impl Master {
     }
 
     /// Drops the surplus of a chunk with enough replicas, or moves one to a better place.
-    fn tidy(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &mut Context<'_>) {
+    fn tidy(
+        &mut self,
+        id: ChunkId,
+        chunk: Chunk,
+        holders: &Holders,
+        targets: &[NodeId],
+        cx: &mut Context<'_>,
+    ) {
         if self.is_busy(id) || self.audits.is_running(id) || !holders.silent.is_empty() {
             return;
         }
@@ -228,7 +279,7 @@ impl Master {
             && !self.leases.contains_key(&id)
             && self.servers.len() > holders.sound.len()
             && self.copies.len() + self.audits.count() < COPIES_PER_SERVER
-            && let Some((from, to)) = self.better_place(&holders.sound, &self.idle_candidates(cx))
+            && let Some((from, to)) = self.better_place(&holders.sound, targets)
         {
             self.copy(id, holders, to, Some(from), cx);
         }
@@ -296,8 +347,10 @@ impl Master {
     }
 
     fn idle_candidates(&self, cx: &Context<'_>) -> Vec<NodeId> {
-        let receives = |node| self.copies.values().filter(|repair| repair.target == node).count();
-        self.candidates(cx).filter(|node| receives(*node) < COPIES_PER_SERVER).collect()
+        let mut receives: BTreeMap<NodeId, usize> = BTreeMap::new();
+        self.copies.values().for_each(|repair| *receives.entry(repair.target).or_default() += 1);
+        let is_idle = |node: &NodeId| receives.get(node).is_none_or(|it| *it < COPIES_PER_SERVER);
+        self.candidates(cx).filter(is_idle).collect()
     }
 
     /// Returns the holders whose replicas count: they are sound, and are not being drained.

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use model::NodeId;
+use replica::workers::is_worker;
 
 use super::Master;
 use super::servers::Room;
@@ -44,6 +45,13 @@ impl Master {
             let is_busy = self.offers.contains_key(&id) || self.copies.contains_key(&id);
             assert!(!is_busy, "An offer or a copy ends the lease.");
             *asked = cx.now;
+            // Without them, a worker would take old restarts for new ones, and write again.
+            if is_worker(attempt.node) {
+                let restarts = cx.metadata.restarts(&lease.servers);
+                if !restarts.is_empty() {
+                    cx.answer(attempt, ToAgent::Restarts(restarts));
+                }
+            }
             return cx.answer(attempt, ToAgent::Granted(lease.clone()));
         }
         if !self.is_busy(id) {

@@ -13,7 +13,7 @@ mod removals;
 mod servers;
 mod versions;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use model::NodeId;
@@ -35,6 +35,8 @@ pub(crate) struct Master {
     /// The last version that it has offered.
     pub last: Version,
     servers: BTreeMap<NodeId, Server>,
+    /// The chunks of all `servers` again, by chunk. So no decision about one looks at them all.
+    locations: BTreeSet<(ChunkId, NodeId)>,
     offers: BTreeMap<ChunkId, Offer>,
     copies: BTreeMap<ChunkId, Repair>,
     /// The leases, each with the tick at which a client has last asked for it.
@@ -110,6 +112,11 @@ impl Master {
                 let is_known = chunks.iter().all(|chunk| self.knows_holders(*chunk, cx));
                 let busy = ToAgent::Refused(Refusal::Busy);
                 cx.answer(attempt, if is_known { ToAgent::Located(all) } else { busy });
+            }
+            ToMaster::AwaitRepairs(attempt) => {
+                if self.has_repaired_since_start(from) {
+                    cx.answer(attempt, ToAgent::Repaired);
+                }
             }
             ToMaster::Survey(attempt) if self.knows_holders(0, cx) => {
                 let describe = |(node, server): (&NodeId, &Server)| Survey {

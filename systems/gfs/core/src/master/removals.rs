@@ -25,9 +25,9 @@ impl Master {
         if members.is_empty() {
             return None;
         }
-        let Some(member) = members.get(node) else { return Some(safe(node, cx)) };
+        let Some(member) = cx.server(node) else { return Some(safe(node, cx)) };
         // The directory refuses that too, but a node may join before the change commits.
-        if members.members().count() == 1 {
+        if members.members().all(|(seated, _)| seated == node) {
             return Some(Removal::OnlyMember);
         }
         if member.name.is_empty() {

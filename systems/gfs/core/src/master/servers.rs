@@ -36,6 +36,8 @@ pub(super) struct Server {
     reported: ChunkId,
     /// Whether it has pages left to report since its start. Its disk may have changed.
     has_restarted: bool,
+    /// The tick at which it had reported all those pages.
+    pub listed_at: Option<Ticks>,
     /// The tick until which it is a last resort, because it has failed to take a version.
     pub shunned: Ticks,
     /// The number of replicas that the master had placed when it last chose this one.
@@ -79,24 +81,15 @@ impl Server {
     pub fn is_reported(&self) -> bool {
         self.reported == ChunkId::MAX
     }
-
-    /// Notes that it has a current and sound replica, or no current one.
-    pub fn set(&mut self, chunk: ChunkId, holds: bool) {
-        self.damaged.remove(&chunk);
-        if holds {
-            self.chunks.insert(chunk)
-        } else {
-            self.chunks.remove(&chunk)
-        };
-    }
 }
 
 impl Master {
     /// Adds the members that have joined, forgets those that have left, and asks for pages.
     pub fn follow_members(&mut self, cx: &mut Context<'_>) {
-        let Some(members) = cx.members else { return };
-        self.servers.retain(|node, _| members.get(*node).is_some());
-        for (node, member) in members.members() {
+        for (node, server) in self.servers.extract_if(.., |node, _| cx.server(*node).is_none()) {
+            server.chunks.iter().for_each(|chunk| _ = self.locations.remove(&(*chunk, node)));
+        }
+        for (node, member) in cx.servers() {
             let new = || Server { heard: cx.now, ..Server::default() };
             let server = self.servers.entry(node).or_insert_with(new);
             host(member).clone_into(&mut server.host);
@@ -106,11 +99,29 @@ impl Master {
         }
     }
 
+    /// Notes that a chunkserver has a current and sound replica, or no current one.
+    pub(super) fn set_replica(&mut self, node: NodeId, chunk: ChunkId, holds: bool) {
+        let Some(server) = self.servers.get_mut(&node) else { return };
+        server.damaged.remove(&chunk);
+        if holds && server.chunks.insert(chunk) {
+            self.locations.insert((chunk, node));
+        } else if !holds && server.chunks.remove(&chunk) {
+            self.locations.remove(&(chunk, node));
+        }
+    }
+
+    /// Returns the chunkservers with a current replica of a chunk, whatever their state.
+    pub(super) fn locations(&self, chunk: ChunkId) -> impl Iterator<Item = NodeId> {
+        let all = self.locations.range((chunk, NodeId(0))..=(chunk, NodeId(u16::MAX)));
+        all.map(|(_, node)| *node)
+    }
+
     pub(super) fn note_heartbeat(&mut self, from: NodeId, new: Heartbeat, cx: &mut Context<'_>) {
         let Some(server) = self.servers.get_mut(&from) else { return };
         if server.heartbeat.as_ref().is_none_or(|old| old.boot != new.boot) {
             server.page.0 = 0;
             server.has_restarted = true;
+            server.listed_at = None;
             server.can_upgrade = false;
             ask_for_page(from, server, cx);
             self.leases.retain(|_, (lease, _)| !lease.servers.contains(&from));
@@ -148,10 +159,10 @@ impl Master {
         replicas: &[(ChunkId, Replica)],
         cx: &mut Context<'_>,
     ) {
-        let is_expected = |server: &&mut Server| {
+        let is_expected = |server: &&Server| {
             server.page.0 == first && server.heartbeat.as_ref().is_some_and(|it| it.boot == boot)
         };
-        let Some(server) = self.servers.get_mut(&from).filter(is_expected) else { return };
+        let Some(server) = self.servers.get(&from).filter(is_expected) else { return };
         let end = next.unwrap_or(ChunkId::MAX).max(first);
         let mut gone = BTreeSet::from_iter(server.chunks.range(first..end).copied());
         for (chunk, replica) in replicas {
@@ -159,21 +170,26 @@ impl Master {
             if logged > Version::NONE && (replica.version >= logged || cx.is(Mutant::StaleReplicas))
             {
                 gone.remove(chunk);
-                server.set(*chunk, true);
-                server.damaged.extend(replica.is_damaged.then_some(*chunk));
+                self.set_replica(from, *chunk, true);
+                if replica.is_damaged {
+                    self.note_damage(from, *chunk);
+                }
             }
         }
-        gone.into_iter().for_each(|chunk| server.set(chunk, false));
-        server.reported = server.reported.max(end);
+        gone.into_iter().for_each(|chunk| self.set_replica(from, chunk, false));
         // The report counts first, or a stale replica could vouch for itself.
         let garbage = replicas.iter().filter_map(|(chunk, replica)| {
             self.garbage_below(*chunk, replica.version, cx).map(|below| (*chunk, below))
         });
         let garbage = Vec::from_iter(garbage);
         let server = self.servers.get_mut(&from).expect("It has just reported.");
+        server.reported = server.reported.max(end);
         let pause = if garbage.is_empty() { cx.settings.retry } else { 1 };
         server.page = (next.unwrap_or(0), cx.now + pause);
-        server.has_restarted &= next.is_some();
+        if server.has_restarted && next.is_none() {
+            server.has_restarted = false;
+            server.listed_at = Some(cx.now);
+        }
         if server.has_restarted {
             ask_for_page(from, server, cx);
         }
@@ -193,11 +209,12 @@ impl Master {
 
     pub(super) fn holders(&self, chunk: ChunkId, cx: &Context<'_>) -> Holders {
         let mut holders = Holders::default();
-        for (node, server) in self.servers.iter().filter(|(_, it)| it.chunks.contains(&chunk)) {
+        for node in self.locations(chunk) {
+            let server = &self.servers[&node];
             match (server.is_silent(cx), server.damaged.contains(&chunk)) {
-                (false, false) => holders.sound.push(*node),
-                (false, true) => holders.damaged.push(*node),
-                (true, false) if !server.is_dead(cx) => holders.silent.push(*node),
+                (false, false) => holders.sound.push(node),
+                (false, true) => holders.damaged.push(node),
+                (true, false) if !server.is_dead(cx) => holders.silent.push(node),
                 (true, _) => {}
             }
         }

@@ -127,10 +127,12 @@ impl Master {
         };
         assert!(version.epoch == self.last.epoch, "A reply reaches only the master that asked.");
         if is_logged {
-            for (node, server) in &mut self.servers {
-                if !server.damaged.contains(&chunk) || !servers.contains(node) {
-                    server.set(chunk, servers.contains(node));
-                }
+            let old = Vec::from_iter(self.locations(chunk));
+            for node in old.iter().filter(|node| !servers.contains(node)) {
+                self.set_replica(*node, chunk, false);
+            }
+            for node in servers.iter().filter(|node| !old.contains(node)) {
+                self.set_replica(*node, chunk, true);
             }
             if room == Room::Reserve {
                 // A chunkserver that misses this ends the lease, and the client asks for another.

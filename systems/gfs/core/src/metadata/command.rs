@@ -7,8 +7,10 @@ use core::fmt::{self, Display};
 
 use gfs_names::{FileId, inodes};
 use model::NodeId;
+use replica::workers::{WorkerChange, WorkerReply};
 use serde::{Deserialize, Serialize};
 
+use super::excerpt::{Excerpt, Needs};
 use crate::chunk::{ChunkId, Version, Watermark};
 use crate::message::Owner;
 use crate::task::{Failure, Place, StreamId, Target};
@@ -67,6 +69,8 @@ pub enum Command {
     UpgradeTo7,
     /// Records the result of an NFS write, unless a part has lost its place or its version.
     Wrote(Vec<WrittenPart>, Box<inodes::Command>),
+    /// Changes the workers. It begins format 8, which includes all upgrades.
+    Workers(WorkerChange),
 }
 
 /// The committed bytes of a write in one chunk.
@@ -106,6 +110,12 @@ pub enum Query {
     CanPurge,
     /// Asks for the format that all members understand.
     Format,
+    /// Asks for the workers from this number on.
+    Workers(NodeId),
+    /// Asks for the chunk of a mutation, unless that needs `Prepare` first.
+    Slot(FileId, Target),
+    /// Asks for the entries that a worker needs.
+    Excerpt(Box<Needs>),
 }
 
 /// The reply to a command or a query.
@@ -142,6 +152,10 @@ pub enum Applied {
     RemovalBegun(u64),
     /// The drain goes on, because the member's removal may still commit.
     BeingRemoved,
+    /// The reply of the registry of workers.
+    Workers(WorkerReply),
+    /// The entries for a worker.
+    Excerpt(Box<Excerpt>),
 }
 
 /// A chunk that can take a mutation.
@@ -161,6 +175,7 @@ impl Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Command::Names(command) => command.fmt(f),
+            Command::Workers(change) => change.fmt(f),
             Command::Elect(_) => f.write_str("elect"),
             Command::Advance(chunk, version, _) => write!(f, "c{chunk} {version}"),
             Command::Drain(server, true) => write!(f, "drain {server}"),
@@ -197,6 +212,9 @@ impl Display for Query {
         match self {
             Query::Names(query) => query.fmt(f),
             Query::Places { file, start, .. } => write!(f, "chunk of f{file} at {start}"),
+            Query::Workers(_) => f.write_str("workers"),
+            Query::Slot(file, target) => write!(f, "slot of f{file} {target}"),
+            Query::Excerpt(_) => f.write_str("excerpt"),
             Query::CanPurge => f.write_str("can purge"),
             Query::Format => f.write_str("format"),
             Query::Draining => f.write_str("draining"),
@@ -219,6 +237,8 @@ impl Display for Applied {
             Applied::CanPurge(can) => can.fmt(f),
             Applied::Format(format) => write!(f, "format {format}"),
             Applied::RemovalBegun(number) => write!(f, "removal {number}"),
+            Applied::Workers(reply) => reply.fmt(f),
+            Applied::Excerpt(_) => f.write_str("excerpt"),
             Applied::BeingRemoved => f.write_str("being removed"),
             Applied::Failed(failure) => failure.fmt(f),
             Applied::Inodes(reply) => reply.fmt(f),

@@ -5,6 +5,7 @@ pub(crate) mod checks;
 mod command;
 mod contents;
 mod empty_chunks;
+mod excerpt;
 #[cfg(feature = "lab")]
 mod invariants;
 mod lengths;
@@ -17,18 +18,25 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
+use gfs_names::inodes::RequestId;
 use gfs_names::{Change, Lengths, Namespace};
 use model::NodeId;
 use replica::Machine;
+use replica::workers::{HasWorkers, Registry, WorkerChange, WorkerReply};
 use serde::{Deserialize, Serialize};
 
 use crate::chunk::ChunkId;
 use crate::task::Failure;
 pub use command::{Applied, Command, Commit, Query, Slot, WrittenPart};
+pub use excerpt::{Excerpt, Needs};
 pub(crate) use table::{Chunk, Table};
 
-/// The version of the commands in the log and of the parts in checkpoints.
-pub const FORMAT: u64 = 7;
+/// The version of the commands in the log and of the parts in checkpoints. A cluster has it from
+/// its first worker on.
+pub const FORMAT: u64 = 8;
+
+/// The version to which a cluster without workers upgrades.
+pub const FORMAT_WITHOUT_WORKERS: u64 = 7;
 
 /// The number of chunks in the reply to one query.
 pub const PLACES_AT_ONCE: usize = 1024;
@@ -55,6 +63,9 @@ const SKIPPED_EPOCHS: u32 = 1 << 16;
 pub struct Metadata {
     names: Namespace,
     pub(crate) table: Table,
+    workers: Registry,
+    /// At a worker: the requests of NFS that have a result in the log.
+    results: Vec<RequestId>,
 }
 
 /// Consecutive entries of the state.
@@ -64,11 +75,14 @@ pub enum Part {
     Names(gfs_names::Part),
     /// Entries of the table of chunks.
     Chunks(table::Part),
+    /// The workers, once there has been one.
+    Workers(Registry),
 }
 
 /// The first byte of the place of a part.
 const NAMES: u8 = 0;
 const CHUNKS: u8 = 1;
+const WORKERS: u8 = 2;
 
 impl Metadata {
     /// Returns the namespace.
@@ -94,6 +108,14 @@ impl Metadata {
     fn upgrade(&mut self, step: fn(&mut Table)) -> Applied {
         step(&mut self.table);
         Applied::Done
+    }
+
+    /// Changes the workers. The first one gets its number only when all members can read that.
+    fn change_workers(&mut self, change: WorkerChange) -> Applied {
+        if change == WorkerChange::Allocate {
+            self.table.begin_format_8();
+        }
+        Applied::Workers(self.workers.apply(change))
     }
 
     fn drain(&mut self, server: NodeId, drains: bool) -> Applied {
@@ -157,6 +179,7 @@ impl Machine for Metadata {
             Command::UpgradeTo5 => Ok(self.upgrade(Table::begin_format_5)),
             Command::UpgradeTo6 => Ok(self.upgrade(Table::begin_format_6)),
             Command::UpgradeTo7 => Ok(self.upgrade(Table::begin_format_7)),
+            Command::Workers(change) => Ok(self.change_workers(change)),
             Command::BeginRemoval(server) => {
                 Ok(Applied::RemovalBegun(self.table.begin_removal(server)))
             }
@@ -204,6 +227,7 @@ impl Machine for Metadata {
 
     fn skip_lost_history(&mut self, _: u64) -> Option<&'static str> {
         self.names.skip_numbers(SKIPPED_NUMBERS);
+        self.workers.skip_lost_history();
         let table = &mut self.table;
         table.totals.epoch += SKIPPED_EPOCHS;
         table.totals.last_stream += SKIPPED_NUMBERS;
@@ -238,7 +262,13 @@ impl Machine for Metadata {
                 Applied::Places(places.take(PLACES_AT_ONCE).collect())
             }
             Query::CanPurge => Applied::CanPurge(self.table.has_format_5()),
-            Query::Format => Applied::Format(self.table.format()),
+            Query::Format if self.workers.is_unused() => Applied::Format(self.table.format()),
+            Query::Format => Applied::Format(FORMAT),
+            Query::Workers(first) => Applied::Workers(self.workers.page(first)),
+            Query::Slot(file, target) => {
+                self.slot(file, target).map_or(Applied::Changed, Applied::Prepared)
+            }
+            Query::Excerpt(ref needs) => Applied::Excerpt(Box::new(self.excerpt(needs))),
             Query::Draining => Applied::Draining(self.table.draining().collect()),
             Query::Inodes(ref query) => {
                 Applied::Inodes(Box::new(self.names.read_inode(query, &self.table)))
@@ -249,9 +279,13 @@ impl Machine for Metadata {
     fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
         let rest = from.slice(from.len().min(1)..);
         let place = |tag: u8, rest: &[u8]| Bytes::from([&[tag], rest].concat());
+        if from.first() == Some(&WORKERS) {
+            return (Part::Workers(self.workers.clone()), None);
+        }
         if from.first() == Some(&CHUNKS) {
             let (part, next) = self.table.part(&rest);
-            return (Part::Chunks(part), next.map(|next| place(CHUNKS, &next)));
+            let workers = (!self.workers.is_unused()).then(|| place(WORKERS, &[]));
+            return (Part::Chunks(part), next.map(|next| place(CHUNKS, &next)).or(workers));
         }
         let (part, next) = self.names.part(&rest);
         (Part::Names(part), Some(next.map_or(place(CHUNKS, &[]), |next| place(NAMES, &next))))
@@ -261,6 +295,7 @@ impl Machine for Metadata {
         match part {
             Part::Names(part) => self.names.add_part(part),
             Part::Chunks(part) => self.table.add_part(part),
+            Part::Workers(workers) => self.workers = workers,
         }
     }
 
@@ -309,8 +344,36 @@ impl Machine for Metadata {
     }
 }
 
+impl HasWorkers for Metadata {
+    const KEEPS_EXPIRED: bool = true;
+
+    fn workers(&self) -> &Registry {
+        &self.workers
+    }
+
+    fn worker_command(change: WorkerChange) -> Command {
+        Command::Workers(change)
+    }
+
+    fn is_worker_command(command: &Command) -> bool {
+        matches!(command, Command::Workers(_))
+    }
+
+    fn worker_query(first: NodeId) -> Query {
+        Query::Workers(first)
+    }
+
+    fn worker_reply(reply: Applied) -> Option<WorkerReply> {
+        if let Applied::Workers(reply) = reply { Some(reply) } else { None }
+    }
+}
+
 impl Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if matches!(self, Part::Names(_)) { "names" } else { "chunks" })
+        f.write_str(match self {
+            Part::Names(_) => "names",
+            Part::Chunks(_) => "chunks",
+            Part::Workers(_) => "workers",
+        })
     }
 }

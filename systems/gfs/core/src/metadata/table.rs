@@ -17,6 +17,8 @@
 //! | `v`, once the cluster has format 7 | |
 //! | `w`, a chunk | its [`Watermark`] |
 
+mod partial;
+
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::iter;
@@ -65,6 +67,8 @@ pub(crate) struct Table {
     /// The chunkservers with an entry `d` or an open removal. The master reads them for every chunk
     /// that it examines.
     draining: BTreeSet<NodeId>,
+    /// At a worker: the result of [`Table::streamed`] in the log.
+    in_streams: BTreeSet<ChunkId>,
     pub totals: Totals,
 }
 
@@ -80,7 +84,7 @@ pub(crate) struct Totals {
     pub time: u64,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(crate) struct Chunk {
     /// [`Version::NONE`] until its first lease.
     pub version: Version,
@@ -185,7 +189,7 @@ impl Table {
 
     /// Returns the chunks in which streams may have pieces that the log does not count yet.
     pub fn streamed(&self) -> Vec<ChunkId> {
-        let mut chunks = Vec::new();
+        let mut chunks = Vec::from_iter(self.in_streams.iter().copied());
         for (file, _) in self.range(STREAM, 0) {
             let logged = self.length(file);
             let mut next = self.last_extent(file);
@@ -360,7 +364,14 @@ impl Table {
         self.set(FORMAT_7, 0, 0, Some(()));
     }
 
-    /// Returns the format that the cluster has, or 0 if it is below 5.
+    /// Begins all earlier formats. The registry of workers shows format 8 itself.
+    pub(super) fn begin_format_8(&mut self) {
+        self.upgrade();
+        self.note_old_versions();
+        self.begin_format_7();
+    }
+
+    /// Returns the format that the table has, or 0 if it is below 5.
     pub(super) fn format(&self) -> u64 {
         if self.has_format_7() {
             7

@@ -6,11 +6,12 @@ use std::mem;
 
 use model::NodeId;
 use model::order::Order;
+use replica::workers::is_worker;
 
 use super::{Call, Node, Ordered, Roles};
 use crate::chunk::{ChunkId, Version};
 use crate::chunkserver::Stage;
-use crate::effects::{Context, Effect};
+use crate::effects::{Asker, Context, Effect};
 use crate::message::{Attempt, Holders, Message, ToAgent, ToMaster};
 use crate::witness::{Cause, Checked, Step, require};
 use crate::{agent, chunkserver, master};
@@ -72,7 +73,8 @@ impl Roles {
 impl<O: Order<Command = Ordered>> Node<O> {
     /// Checks that the node has finished all work, and has freed the memory for it.
     pub(crate) fn check_idle(&self) -> Checked {
-        require!(self.pending.is_empty(), "still waits for the log");
+        let mut askers = self.pending.values();
+        require!(askers.all(|asker| *asker == Asker::Replicas), "still waits for the log");
         require!(self.held.is_empty(), "still holds the reply to a snapshot");
         require!(self.roles.readiness.is_ready(), "is still not ready");
         self.roles.agent.check_idle()?;
@@ -112,10 +114,10 @@ impl Share {
             self.was_empty = server.replicas.is_empty();
             table.chunks(0).map(|(id, _)| id).collect()
         });
-        let members = cx.members.into_iter().flat_map(|it| it.members());
-        let members = Vec::from_iter(members.map(|(node, _)| node));
+        let members = Vec::from_iter(cx.servers().map(|(node, _)| node));
         let staying = Vec::from_iter(members.iter().copied().filter(|it| !cx.is_draining(*it)));
-        let takes_all = self.was_empty || staying.last() == Some(&cx.me);
+        let takes_all =
+            self.was_empty || staying.iter().rfind(|it| !is_worker(**it)) == Some(&cx.me);
         let mut located = BTreeMap::new();
         if let Cause::Message(_, Message::Agent(attempt, ToAgent::Located(all))) = step.cause {
             located.extend(self.questions.get(attempt).into_iter().flatten().zip(all));

@@ -4,13 +4,14 @@ use alloc::boxed::Box;
 use core::fmt::{self, Display};
 
 use model::NodeId;
+use replica::workers::WorkerMessageOf;
 use replica::{MembershipTimer, Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
 use served::Peers;
 
 use crate::disk::{Done, Fault, Job, JobId};
 use crate::message::{self, Bulk};
-use crate::metadata::{Applied, Command, Query};
+use crate::metadata::{Applied, Command, Metadata, Query};
 use crate::task::{Failure, Outcome, Task, Ticket};
 
 /// An operation of the replica below a node.
@@ -53,6 +54,8 @@ pub enum Message<M> {
     Member(M),
     /// A message about chunks.
     Chunks(message::Message),
+    /// A message between a worker and a seated member.
+    Workers(Box<WorkerMessageOf<Metadata>>),
 }
 
 /// A timer of a node or of its replica.
@@ -62,6 +65,8 @@ pub enum Timer<O> {
     Member(MembershipTimer<O>),
     /// The timer that all roles count time by.
     Tick,
+    /// The timer of the leases of workers.
+    Leases,
 }
 
 impl Call {
@@ -120,6 +125,7 @@ impl<M: Display> Display for Message<M> {
         match self {
             Message::Member(message) => message.fmt(f),
             Message::Chunks(message) => message.fmt(f),
+            Message::Workers(message) => message.fmt(f),
         }
     }
 }
@@ -129,6 +135,7 @@ impl<O: Display> Display for Timer<O> {
         match self {
             Timer::Member(timer) => timer.fmt(f),
             Timer::Tick => f.write_str("tick"),
+            Timer::Leases => f.write_str("leases"),
         }
     }
 }

@@ -6,13 +6,14 @@ use core::convert::identity;
 use model::order::Order;
 use model::{Out, Process};
 use replica::ReplicatedReply;
+use replica::workers::{Role, RoleMessage, RoleTimer};
 use served::{Input, Output};
 
-use super::{Effects, Member, Message, Node, Ordered, ReplicaOperation, Reply, Roles, Timer};
+use super::{Effects, Message, Node, Ordered, ReplicaOperation, Reply, Roles, Timer};
 use crate::chunkserver::Stage;
 use crate::effects::{Asker, Context, Effect};
 use crate::master::Master;
-use crate::metadata::{Applied, Command};
+use crate::metadata::{Applied, Command, Metadata};
 use crate::mutant::Mutant;
 
 impl<O: Order<Command = Ordered>> Node<O> {
@@ -20,7 +21,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
     pub(super) fn with_member(
         &mut self,
         out: &mut Out<Self>,
-        run: impl FnOnce(&mut Member<O>, &mut Out<Member<O>>),
+        run: impl FnOnce(&mut Role<O, Metadata>, &mut Out<Role<O, Metadata>>),
     ) {
         let mut effects = Effects::new();
         self.step_member(&mut effects, out, run);
@@ -41,16 +42,17 @@ impl<O: Order<Command = Ordered>> Node<O> {
         self.step_member(effects, out, |member, out| member.request(Input::Call { id, call }, out));
     }
 
+    pub(super) fn is_pending(&self, asker: Asker) -> bool {
+        self.pending.values().any(|it| *it == asker)
+    }
+
     /// Begins an epoch if this node leads and is not the master. A former leader's command can end
     /// an epoch late, so every tick checks this.
     pub(super) fn campaign(&mut self, effects: &mut Effects) {
-        let leads = self.leader == Some(self.member.id());
+        let leads = self.leader == Some(self.role.id());
         let epoch = self.metadata().table.totals.epoch;
         self.roles.master.take_if(|it| !leads || it.last.epoch != epoch || it.is_exhausted());
-        if leads
-            && self.roles.master.is_none()
-            && !self.pending.values().any(|asker| *asker == Asker::Candidate)
-        {
+        if leads && self.roles.master.is_none() && !self.is_pending(Asker::Candidate) {
             effects
                 .push_back(Effect::Propose(Asker::Candidate, Command::Elect(self.settings.base)));
         }
@@ -59,11 +61,12 @@ impl<O: Order<Command = Ordered>> Node<O> {
     /// Asks for all of the log if the chunkserver waits for it.
     pub(super) fn catch_up(&self, effects: &mut Effects) {
         if self.roles.chunkserver.stage == Stage::CatchingUp
-            && self.member.is_ready()
-            && !self.pending.values().any(|asker| *asker == Asker::Chunkserver)
+            && self.role.is_ready()
+            && self.worker.as_ref().is_none_or(|worker| worker.restart.is_none())
+            && !self.is_pending(Asker::Chunkserver)
         {
             if self.roles.chunkserver.must_log_restart(&self.metadata().table) {
-                let restart = Command::Restarted(self.member.id());
+                let restart = Command::Restarted(self.role.id());
                 effects.push_back(Effect::Propose(Asker::Chunkserver, restart));
             } else {
                 effects.push_back(Effect::catch_up(Asker::Chunkserver));
@@ -77,9 +80,9 @@ impl<O: Order<Command = Ordered>> Node<O> {
         let (count, agent) = (self.pending.len(), &self.roles.agent);
         self.held = self.held.split_off(&before);
         self.pending.retain(|_, asker| match *asker {
-            Asker::Caller(id) => id >= before,
+            Asker::Caller(id) | Asker::Snapshot(id) => id >= before,
             Asker::Agent(number) => agent.awaits(number),
-            Asker::Master(..) | Asker::Candidate | Asker::Chunkserver => true,
+            Asker::Master(..) | Asker::Candidate | Asker::Chunkserver | Asker::Replicas => true,
             Asker::Nobody => false,
         });
         if self.pending.len() < count {
@@ -90,10 +93,11 @@ impl<O: Order<Command = Ordered>> Node<O> {
 
     /// Answers the snapshots whose chunks no client can overwrite any more (§3.4).
     pub(super) fn release_held(&mut self, out: &mut Out<Self>) {
-        let table = &self.member.machine().inner().table;
+        let table = self.role.member().map(|member| &member.machine().inner().table);
         let is_free = |_: &u64, reply: &mut Applied| {
             let Applied::Names(_, revoked) = reply else { return true };
-            while revoked.pop_if(|chunk| !table.is_revoked(*chunk)).is_some() {}
+            while revoked.pop_if(|chunk| table.is_some_and(|it| !it.is_revoked(*chunk))).is_some() {
+            }
             revoked.is_empty()
         };
         for (id, reply) in self.held.extract_if(.., is_free) {
@@ -108,10 +112,17 @@ impl<O: Order<Command = Ordered>> Node<O> {
         &mut self,
         effects: &mut Effects,
         out: &mut Out<Self>,
-        run: impl FnOnce(&mut Member<O>, &mut Out<Member<O>>),
+        run: impl FnOnce(&mut Role<O, Metadata>, &mut Out<Role<O, Metadata>>),
     ) {
-        let lift = (Message::Member, Timer::Member, identity);
-        for output in out.run_child(lift, |child| run(&mut self.member, child)) {
+        let message = |message| match message {
+            RoleMessage::Member(message) => Message::Member(message),
+            RoleMessage::Workers(message) => Message::Workers(Box::new(message)),
+        };
+        let timer = |timer| match timer {
+            RoleTimer::Member(timer) => Timer::Member(timer),
+            RoleTimer::Tick => Timer::Leases,
+        };
+        for output in out.run_child((message, timer, identity), |it| run(&mut self.role, it)) {
             match output {
                 Output::Reply { id, reply } => self.take_reply(id, Some(reply), effects, out),
                 Output::Unknown { id } => self.take_reply(id, None, effects, out),
@@ -155,6 +166,9 @@ impl<O: Order<Command = Ordered>> Node<O> {
             (_, Some(ReplicatedReply::Machine(applied))) => Some(applied),
             _ => None,
         };
+        if self.worker.is_some() {
+            return self.take_worker_reply((id, asker), applied, effects, out);
+        }
         self.step(effects, out, |roles, cx| pass_reply(roles, asker, applied, cx));
     }
 }

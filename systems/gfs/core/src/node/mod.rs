@@ -8,13 +8,16 @@ pub(crate) mod checks;
 mod interface;
 pub(crate) mod log;
 mod serving;
+mod worker;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use model::order::Order;
 use model::{NodeId, Out, Process};
+use replica::workers::{Outbox, Role, RoleMessage, RoleTimer};
 use replica::{Membership, Operation, Replicated, ReplicatedCommand, ReplicatedQuery};
 use served::{Input, Output};
 
@@ -22,7 +25,7 @@ use crate::agent::Agent;
 use crate::chunkserver::Chunkserver;
 use crate::effects::{Asker, Context, Effect};
 use crate::master::Master;
-use crate::message::{self, Bulk, Purpose};
+use crate::message::{self, Bulk, Purpose, ToAgent};
 use crate::metadata::{Applied, Command, Metadata};
 use crate::mutant::Mutant;
 use crate::readiness::Readiness;
@@ -30,6 +33,7 @@ use crate::settings::{Settings, Ticks};
 #[cfg(feature = "lab")]
 use crate::witness::Cause;
 pub use interface::{Call, Message, ReplicaOperation, Reply, Timer};
+use worker::Worker;
 
 /// A command in the order below a node.
 pub type Ordered = replica::Command<ReplicatedCommand<Command>>;
@@ -40,7 +44,8 @@ pub type Member<O> = Membership<O, Replicated<Metadata>>;
 /// A node of GFS, over the order `O`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Node<O: Order<Command = Ordered>> {
-    pub(crate) member: Member<O>,
+    pub(crate) role: Role<O, Metadata>,
+    worker: Option<Box<Worker>>,
     pub(crate) roles: Roles,
     settings: Settings,
     /// The number that it has drawn at its start.
@@ -52,6 +57,7 @@ pub struct Node<O: Order<Command = Ordered>> {
     last_call: u64,
     /// The replies to snapshots that wait for the end of leases, by the number of their call.
     held: BTreeMap<u64, Applied>,
+    outbox: Outbox<Outgoing>,
     pub(crate) mutant: Option<Mutant>,
 }
 
@@ -67,14 +73,27 @@ pub(crate) struct Roles {
     pub witness: Option<Box<checks::Witness>>,
 }
 
+/// A message that waits for a connection from or to a worker.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Outgoing {
+    Control(message::Message),
+    Bytes(Bulk),
+}
+
 type Effects = VecDeque<Effect>;
 
 impl<O: Order<Command = Ordered>> Node<O> {
     /// Creates a node whose replica has not started.
     pub fn new(member: Member<O>, settings: Settings, mutant: Option<Mutant>) -> Self {
-        let (roles, pending, held, leader) = Default::default();
+        Node::with_role(Role::seated(member), settings, mutant)
+    }
+
+    /// Creates a node with a seat, or a worker: a chunkserver and a client without a replica.
+    pub fn with_role(role: Role<O, Metadata>, settings: Settings, mutant: Option<Mutant>) -> Self {
+        let (roles, pending, held, leader, outbox) = Default::default();
         Node {
-            member,
+            worker: role.member().is_none().then(|| Box::new(Worker::new())),
+            role: role.with_interval(settings.tick * settings.retry as u32),
             roles,
             settings,
             boot: 0,
@@ -83,18 +102,22 @@ impl<O: Order<Command = Ordered>> Node<O> {
             pending,
             last_call: 0,
             held,
+            outbox,
             mutant,
         }
     }
 
     /// Returns the member below, for a takeover before the node starts.
+    ///
+    /// # Panics
+    /// Panics if this node is a worker.
     pub fn member_mut(&mut self) -> &mut Member<O> {
-        &mut self.member
+        self.role.member_mut().expect("A worker takes nothing over.")
     }
 
-    /// Returns this node's replica of the master's state.
+    /// Returns this node's replica of the master's state. That of a worker has no files.
     pub fn metadata(&self) -> &Metadata {
-        self.member.machine().inner()
+        metadata(&self.role, &self.worker)
     }
 
     /// Runs a handler of the roles, and collects its effects.
@@ -105,14 +128,14 @@ impl<O: Order<Command = Ordered>> Node<O> {
         run: impl FnOnce(&mut Roles, &mut Context<'_>),
     ) {
         let mut cx = Context {
-            me: self.member.id(),
+            me: self.role.id(),
             boot: self.boot,
             now: self.now,
             time_of_day: out.time_of_day().0 / 1_000_000,
             leader: self.leader,
             settings: &self.settings,
-            metadata: self.member.machine().inner(),
-            members: self.member.directory(),
+            metadata: metadata(&self.role, &self.worker),
+            members: self.role.member().and_then(Member::directory),
             mutant: self.mutant,
             effects,
         };
@@ -132,7 +155,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
 
     /// Carries out effects, and those that they cause. The roles of one node call each other here.
     fn carry_out(&mut self, mut effects: Effects, out: &mut Out<Self>) {
-        let me = self.member.id();
+        let me = self.role.id();
         while let Some(effect) = effects.pop_front() {
             let effects = &mut effects;
             match effect {
@@ -142,9 +165,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
                 Effect::SendBulk(to, bulk) if to == me => {
                     self.step(effects, out, |roles, cx| roles.receive(me, bulk, cx));
                 }
-                // Messages about chunks report only what a job has synced, or what the log has.
-                Effect::Send(to, message) => out.send(to, Message::Chunks(message)),
-                Effect::SendBulk(to, bulk) => out.indicate(Output::Notice(Reply::Send(to, bulk))),
+                Effect::Send(to, message) => self.send(to, Outgoing::Control(message), out),
+                Effect::SendBulk(to, bulk) => self.send(to, Outgoing::Bytes(bulk), out),
                 Effect::Run(id, job) => out.indicate(Output::Notice(Reply::Run(id, job))),
                 Effect::Finish(ticket, result) => {
                     out.indicate(Output::Notice(Reply::Done(ticket, result)));
@@ -165,6 +187,15 @@ impl<O: Order<Command = Ordered>> Node<O> {
                     );
                 }
             }
+        }
+    }
+
+    fn send(&mut self, to: NodeId, message: Outgoing, out: &mut Out<Self>) {
+        match message {
+            message if !self.role.reach(to) => self.outbox.hold(to, message),
+            // Messages about chunks report only what a job has synced, or what the log has.
+            Outgoing::Control(message) => out.send(to, Message::Chunks(message)),
+            Outgoing::Bytes(bulk) => out.indicate(Output::Notice(Reply::Send(to, bulk))),
         }
     }
 
@@ -196,8 +227,23 @@ impl<O: Order<Command = Ordered>> Node<O> {
         let mut effects = Effects::new();
         self.campaign(&mut effects);
         self.catch_up(&mut effects);
+        self.tick_worker(&mut effects, out);
+        if self.now.is_multiple_of(self.settings.retry) {
+            self.outbox.expire();
+        }
         self.step(&mut effects, out, Roles::tick);
         self.carry_out(effects, out);
+    }
+}
+
+/// Returns [`Node::metadata`], and borrows only the two fields that it needs.
+fn metadata<'a, O: Order<Command = Ordered>>(
+    role: &'a Role<O, Metadata>,
+    worker: &'a Option<Box<Worker>>,
+) -> &'a Metadata {
+    match (role.member(), worker) {
+        (Some(member), _) => member.machine().inner(),
+        (None, worker) => &worker.as_ref().expect("A node without a seat is a worker.").metadata,
     }
 }
 
@@ -253,26 +299,26 @@ impl<O: Order<Command = Ordered>> Process for Node<O> {
     type Record = <Member<O> as Process>::Record;
 
     fn recover(&mut self, record: Self::Record) {
-        self.member.recover(record);
+        self.role.recover(record);
     }
 
     fn records(&self) -> Vec<Self::Record> {
-        self.member.records()
+        self.role.records()
     }
 
     fn summary(&self) -> Vec<Self::Record> {
-        self.member.summary()
+        self.role.summary()
     }
 
     fn check_disk(&self, disk: &Self) -> Result<(), String> {
-        self.member.check_disk(&disk.member)
+        self.role.check_disk(&disk.role)
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
         self.boot = out.choose(u32::MAX);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.with_roles(out, |roles, cx| roles.chunkserver.start(cx));
-        self.with_member(out, Member::start);
+        self.with_member(out, Role::start);
     }
 
     fn request(&mut self, input: Input<Call>, out: &mut Out<Self>) {
@@ -284,30 +330,43 @@ impl<O: Order<Command = Ordered>> Process for Node<O> {
             Input::Stop => Input::Stop,
         };
         self.with_member(out, |member, out| member.request(input, out));
+        for (to, message) in self.outbox.release(|to| self.role.reach(to)) {
+            self.send(to, message, out);
+        }
     }
 
     fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
-        match message {
-            Message::Member(it) => {
-                self.with_member(out, |member, out| member.message(from, it, out))
+        let message = match (message, &mut self.worker) {
+            (Message::Member(message), _) => RoleMessage::Member(message),
+            (Message::Workers(message), _) => RoleMessage::Workers(*message),
+            (Message::Chunks(message::Message::Agent(_, ToAgent::Restarts(all))), Some(worker)) => {
+                return worker.metadata.table.raise_restarts(&all);
             }
-            Message::Chunks(it) => self.with_roles(out, |roles, cx| roles.message(from, it, cx)),
-        }
+            (Message::Chunks(it), _) => {
+                return self.with_roles(out, |roles, cx| roles.message(from, it, cx));
+            }
+        };
+        self.with_member(out, |member, out| member.message(from, message, out));
     }
 
     fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {
-        match timer {
-            Timer::Member(timer) => self.with_member(out, |member, out| member.timer(timer, out)),
-            Timer::Tick => self.tick(out),
-        }
+        let timer = match timer {
+            Timer::Member(timer) => RoleTimer::Member(timer),
+            Timer::Leases => RoleTimer::Tick,
+            Timer::Tick => return self.tick(out),
+        };
+        self.with_member(out, |member, out| member.timer(timer, out));
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
-        self.with_member(out, Member::flush);
+        self.with_member(out, Role::flush);
         self.release_held(out);
     }
 
     fn sends_early(&self, to: NodeId, message: &Self::Message) -> bool {
-        matches!(message, Message::Member(message) if self.member.sends_early(to, message))
+        let (Some(member), Message::Member(message)) = (self.role.member(), message) else {
+            return false;
+        };
+        member.sends_early(to, message)
     }
 }

@@ -13,7 +13,7 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Node<O> {
     type Work = Never;
 
     fn report(&self) -> Report {
-        let (mut report, server) = (self.member.report(), &self.roles.chunkserver);
+        let (mut report, server) = (self.role.report(), &self.roles.chunkserver);
         let tasks = self.roles.agent.task_count();
         report.gauges.extend([
             ("replicas", "The replicas on this node.", server.replicas.len() as i64),
@@ -30,15 +30,15 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Node<O> {
     }
 
     fn checkpoint(&self) -> Option<impl Iterator<Item = Self::Record> + Send + 'static> {
-        self.member.checkpoint()
+        self.role.checkpoint()
     }
 
     fn can_checkpoint(&self) -> bool {
-        self.member.can_checkpoint()
+        self.role.can_checkpoint()
     }
 
     fn progress(&self) -> Progress {
-        self.member.progress()
+        self.role.progress()
     }
 
     fn is_commit_notice(message: &Self::Message) -> bool {
@@ -50,10 +50,10 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Node<O> {
     }
 
     fn check_recovered(&self) -> Result<(), alloc::string::String> {
-        self.member.check_recovered()
+        self.role.check_recovered()
     }
 
     fn leader(&self) -> Option<NodeId> {
-        self.member.leader()
+        self.role.leader()
     }
 }

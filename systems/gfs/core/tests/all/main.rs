@@ -11,5 +11,6 @@ mod network;
 mod removals;
 mod replicas;
 mod reserve;
+mod roles;
 
 pinned::tests!(gfs::lab::entries());

@@ -18,7 +18,7 @@ use gfs::node::Call;
 use model::NodeId;
 use node::peers::{Channel, Question};
 use node::{Config, Detours, Handle, Url};
-use served::Peers;
+use served::{Peer, Peers};
 use spans::Context;
 use tokio::sync::Semaphore;
 
@@ -31,8 +31,8 @@ pub const GREETING: &[u8] = b"gfs bytes 1";
 /// repeated. They share their bytes with the tasks and the buffer that limit them.
 const QUEUE: usize = 4096;
 
-/// The number of links from other nodes: two for each of 64, because one may not have ended yet.
-const MAX_INBOUND: usize = 128;
+/// The number of links from other nodes: one thread for each that has sent bytes in the last 10 s.
+const MAX_INBOUND: usize = 1024;
 
 /// The largest head of a frame. A route of 64 nodes takes about 200 bytes.
 const MAX_HEAD: usize = 1024;
@@ -46,8 +46,8 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of empty frames after which a link is closed.
 const MAX_PROBES: u32 = 50;
 
-/// The URLs of another node, with the queue of the thread that sends to it.
-type Outbound = (Vec<String>, SyncSender<Piece>);
+/// The URLs of another node, with the queue of the thread that sends to it, once it has had bytes.
+type Outbound = (Vec<String>, Option<SyncSender<Piece>>);
 
 /// Bytes, with the trace that they belong to.
 type Piece = (Bulk, Option<Context>);
@@ -75,33 +75,28 @@ impl Links {
         Links { node: node.clone(), config: config.clone(), outbound: Mutex::default(), inbound }
     }
 
-    /// Starts a thread for each new or moved node, and ends those of the nodes that have left.
+    /// Notes the nodes that the process lists, and ends the threads of those that have moved or left.
     pub fn follow(&self, peers: &Peers) {
         let mut outbound = lock(&self.outbound);
-        outbound.retain(|to, (urls, _)| {
-            peers.members.iter().any(|it| it.member == *to && it.urls == *urls)
-        });
-        for peer in &peers.members {
-            outbound.entry(peer.member).or_insert_with(|| {
-                let (config, (sender, queue)) = (self.config.clone(), mpsc::sync_channel(QUEUE));
-                let link = Link {
-                    config,
-                    to: peer.member,
-                    urls: peer.urls.clone(),
-                    detours: self.node.detours().clone(),
-                    channel: None,
-                };
-                thread::spawn(move || link.run(&queue));
-                (peer.urls.clone(), sender)
-            });
+        let mut earlier = std::mem::take(&mut *outbound);
+        for Peer { member, urls } in &peers.members {
+            let kept = earlier.remove(member).filter(|(known, _)| known == urls);
+            outbound.insert(*member, kept.unwrap_or_else(|| (urls.clone(), None)));
         }
     }
 
     pub fn send(&self, to: NodeId, bulk: Bulk) {
-        if let Some((_, queue)) = lock(&self.outbound).get(&to) {
-            // The client repeats an attempt without an answer.
-            _ = queue.try_send((bulk, spans::current()));
-        }
+        let mut outbound = lock(&self.outbound);
+        let Some((urls, queue)) = outbound.get_mut(&to) else { return };
+        let queue = queue.get_or_insert_with(|| {
+            let (config, (sender, queue)) = (self.config.clone(), mpsc::sync_channel(QUEUE));
+            let detours = self.node.detours().clone();
+            let link = Link { config, to, urls: urls.clone(), detours, channel: None };
+            thread::spawn(move || link.run(&queue));
+            sender
+        });
+        // The client repeats an attempt without an answer.
+        _ = queue.try_send((bulk, spans::current()));
     }
 
     /// Takes a link from another node, and returns any other question.

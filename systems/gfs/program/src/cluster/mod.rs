@@ -11,7 +11,7 @@ mod uncached;
 mod upgrade;
 mod writer;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,7 +31,8 @@ use node::peers::Question;
 use node::request_queue::RequestError;
 use node::{Config, Handle};
 use protocols_order::raft::Raft;
-use replica::{Machine, Operation, ReplicatedQuery, ReplicatedReply};
+use replica::workers::{FIRST_WORKER, WorkerReply, is_worker};
+use replica::{Machine, Member, Operation, ReplicatedQuery, ReplicatedReply};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use disk::{Disk, replica_files};
@@ -221,8 +222,10 @@ impl FileSystem {
         else {
             return Err(unexpected(&all));
         };
+        let has_workers = survey.last().is_some_and(|server| is_worker(server.node));
+        let workers = if has_workers { self.workers().await? } else { BTreeMap::new() };
         let describe = |Survey { node, is_alive, heartbeat }| {
-            let member = members.get(node)?;
+            let member = members.get(node).or(workers.get(&node))?;
             Some(ServerStatus {
                 node,
                 name: member.name.clone(),
@@ -236,6 +239,20 @@ impl FileSystem {
             })
         };
         Ok(survey.into_iter().filter_map(describe).collect())
+    }
+
+    async fn workers(&self) -> Result<BTreeMap<NodeId, Member>, Failure> {
+        let (mut workers, mut next) = (BTreeMap::new(), Some(FIRST_WORKER));
+        while let Some(first) = next {
+            match self.ask(Query::Workers(first)).await? {
+                Applied::Workers(WorkerReply::Page(page, after)) => {
+                    workers.extend(page.into_iter().map(|(node, it)| (node, it.member)));
+                    next = after;
+                }
+                other => return Err(unexpected(&other)),
+            }
+        }
+        Ok(workers)
     }
 
     /// Moves the replicas of a chunkserver to others, or stops that. Returns `false` if the drain

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use commands::system::{STILL_DRAINING, answer_member_question};
+use commands::system::{STILL_DRAINING, answer_with_workers};
 use gfs::Metadata;
 use gfs::departure::{Departure, Step};
 use gfs::message::Removal;
@@ -11,6 +11,7 @@ use model::NodeId;
 use node::peers::Question;
 use replica::MemberError;
 use replica::joiner::{Denial, Inquiry, MemberCall, Response};
+use replica::workers::is_worker;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Failure, FileSystem, unexpected};
@@ -51,6 +52,9 @@ impl FileSystem {
     /// Takes an operator's request to remove a member, and returns any other question. A node that
     /// joins again names its cluster. It may remove its former self, whose disk it now has.
     pub(super) fn adopt_removal(&self, question: Question) -> Option<Question> {
+        if is_worker(self.me()) {
+            return Some(question);
+        }
         let Ok(Inquiry::Call { cluster: None, call: MemberCall::Remove(member) }) =
             serde_json::from_slice(&question.bytes)
         else {
@@ -87,7 +91,7 @@ impl FileSystem {
     /// Removes a member that no chunk needs, and returns the answer to the operator.
     async fn change_members(&self, departure: Departure, question: &[u8]) -> Vec<u8> {
         let answer =
-            answer_member_question::<Metadata, _>(question, &self.0.config, &self.0.node).await;
+            answer_with_workers::<Metadata, _>(question, &self.0.config, &self.0.node).await;
         if let Ok(Response::Failed(why)) = serde_json::from_slice(&answer)
             && REFUSALS.iter().any(|refusal| refusal.to_string() == why)
         {

@@ -63,6 +63,7 @@ pub struct Centre {
 impl Replication for Replicas {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = Process;
     type State = Arc<Centre>;

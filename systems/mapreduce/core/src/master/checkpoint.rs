@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::{Buf, Bytes};
+use replica::workers::Registry;
 use serde::{Deserialize, Serialize};
 
 use super::job::{Job, Task};
@@ -44,6 +45,8 @@ pub enum Part {
     Job(Box<Job>),
     /// The next tasks of a job.
     Tasks(JobId, Vec<Task>),
+    /// The last part, once there has been a node without a seat.
+    Registry(Registry),
 }
 
 /// Returns the part at a place, and the next place. A place has the number of a job, and that of
@@ -74,6 +77,7 @@ impl Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Part::Workers(_, workers) => write!(f, "{} workers", workers.len()),
+            Part::Registry(_) => f.write_str("registry"),
             Part::Job(job) => job.id.fmt(f),
             Part::Tasks(job, tasks) => write!(f, "{} tasks of {job}", tasks.len()),
         }

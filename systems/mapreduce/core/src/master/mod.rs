@@ -14,7 +14,9 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use bytes::Bytes;
+use model::NodeId;
 use replica::Machine;
+use replica::workers::{HasWorkers, Registry, WorkerChange, WorkerReply};
 
 pub use checkpoint::Part;
 use checkpoint::{Clock, Registration};
@@ -28,8 +30,12 @@ use crate::interface::{
 use crate::names::{AttemptId, JobId, Stage, TaskId, WorkerId};
 use crate::status::{Fate, JobState, Verdict};
 
-/// The version of the encoding of commands and checkpoints.
-pub const FORMAT: u64 = 1;
+/// The version of the encoding of commands and checkpoints. A cluster has format 1 until its first
+/// node without a seat.
+pub const FORMAT: u64 = 2;
+
+/// The place of the part with the registry. No other place is that short.
+const REGISTRY: Bytes = Bytes::from_static(b"r");
 
 /// The maximum number of maps of a job: 3 TiB in splits of 64 MiB.
 pub const MAX_MAPS: usize = 50_000;
@@ -59,6 +65,8 @@ pub struct Master {
     workers: BTreeMap<WorkerId, Registration>,
     /// A clone for a checkpoint shares the jobs until they change.
     jobs: BTreeMap<JobId, Arc<Job>>,
+    /// The nodes without a seat. Each start of one is a new entry of `workers`.
+    registry: Registry,
     mutant: Option<Mutant>,
 }
 
@@ -211,6 +219,7 @@ impl Machine for Master {
         match command {
             Command::Submit(submission) => self.submit(submission),
             Command::Kill(job) => self.kill(job),
+            Command::Registry(change) => Reply::Registry(self.registry.apply(change)),
             Command::Heartbeat(heartbeat) => Reply::Orders(self.heartbeat(heartbeat)),
             Command::Expire(worker) => {
                 if self.workers.get(&worker).is_some_and(|it| it.deadline <= time) {
@@ -225,6 +234,7 @@ impl Machine for Master {
         /// A day of one job a second, as a round number: people type the numbers of jobs.
         const SKIPPED_JOBS: u64 = 100_000;
         const SKIPPED_VERSIONS: u64 = 1 << 32;
+        self.registry.skip_lost_history();
         self.clock.last_job += SKIPPED_JOBS;
         self.clock.version += SKIPPED_VERSIONS;
         // New attempts would get the numbers, and so the files, of lost ones.
@@ -246,6 +256,7 @@ impl Machine for Master {
                 || unknown(id),
                 |job| Reply::Status(job.status(job.attempts().take(TIMELINE_ATTEMPTS), now)),
             ),
+            Query::Registry(first) => Reply::Registry(self.registry.page(first)),
             Query::HasNews(worker, version) => {
                 let has_news =
                     |it: &Registration| it.changed > version || self.choose(&it.profile).is_some();
@@ -261,12 +272,17 @@ impl Machine for Master {
     }
 
     fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
-        checkpoint::part(self.clock, &self.workers, &self.jobs, from)
+        if *from == REGISTRY {
+            return (Part::Registry(self.registry.clone()), None);
+        }
+        let (part, next) = checkpoint::part(self.clock, &self.workers, &self.jobs, from);
+        (part, next.or((!self.registry.is_unused()).then_some(REGISTRY)))
     }
 
     fn add_part(&mut self, part: Part) {
         match part {
             Part::Workers(clock, workers) => (self.clock, self.workers) = (clock, workers),
+            Part::Registry(registry) => self.registry = registry,
             Part::Job(job) => _ = self.jobs.insert(job.id, Arc::from(job)),
             Part::Tasks(id, tasks) => {
                 let Some(job) = self.jobs.get_mut(&id).map(Arc::make_mut) else { return };
@@ -288,6 +304,7 @@ impl Machine for Master {
             Command::Submit(submission) => submission_bytes(submission),
             Command::Heartbeat(it) => 64 + it.attempts.iter().map(of_report).sum::<usize>(),
             Command::Kill(_) | Command::Expire(_) => 16,
+            Command::Registry(_) => 128,
         }
     }
 
@@ -309,6 +326,31 @@ impl Machine for Master {
             ),
             ("mapreduce_submitted_jobs", "All jobs so far.", self.clock.last_job as i64),
         ]
+    }
+}
+
+impl HasWorkers for Master {
+    /// A worker holds only the output of maps, which can run again.
+    const KEEPS_EXPIRED: bool = false;
+
+    fn workers(&self) -> &Registry {
+        &self.registry
+    }
+
+    fn worker_command(change: WorkerChange) -> Command {
+        Command::Registry(change)
+    }
+
+    fn is_worker_command(command: &Command) -> bool {
+        matches!(command, Command::Registry(_))
+    }
+
+    fn worker_query(first: NodeId) -> Query {
+        Query::Registry(first)
+    }
+
+    fn worker_reply(reply: Reply) -> Option<WorkerReply> {
+        if let Reply::Registry(reply) = reply { Some(reply) } else { None }
     }
 }
 

@@ -52,6 +52,7 @@ impl Local {
             storage,
             scratch: scratch.path().into(),
             jobs: Jobs::default(),
+            is_master_remote: false,
             is_verbose,
         });
         Ok(Local { master, token, driver: Some(driver), _scratch: scratch })

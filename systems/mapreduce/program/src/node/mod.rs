@@ -1,4 +1,4 @@
-//! A node of a cluster: a replica of the master, a worker, and the port for clients.
+//! A node of a cluster: a worker, the port for clients, and with a seat a replica of the master.
 
 mod client;
 mod console;
@@ -36,6 +36,7 @@ impl System for MapReduce {
         ("master format", mapreduce::master::FORMAT),
         ("plan format", crate::plan::FORMAT as u64),
     ];
+    const WORKER_ROLE: Option<&str> = Some("worker");
 
     type Replication = Masters;
     type Client = client::JobClient;

@@ -1,19 +1,21 @@
 //! The master over Raft, and the worker that starts with it.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, path};
 
-use commands::system::{MemberProcess, Ordered, OverRaft, Replication, answer_member_question};
+use commands::system::{Ordered, OverRaft, Replication, answer_with_workers};
 use mapreduce::Master;
-use mapreduce::interface::{Command, Profile, Reply};
+use mapreduce::interface::{Command, Profile, Query, Reply};
 use mapreduce::names::WorkerId;
 use node::health::Problem;
 use node::{Address, Config, Handle, Protocol};
 use protocols_order::raft::Raft;
 use replica::joiner::Place;
-use replica::{Member, Operation, TakeoverReport};
+use replica::workers::{Role, is_worker};
+use replica::{
+    Machine, Member, Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply, TakeoverReport,
+};
 
 use super::flags::Settings;
 use super::server::Port;
@@ -27,7 +29,7 @@ use crate::task::shuffle::Peers;
 const SCRATCH: &str = "synod-mapreduce-scratch";
 
 /// The process of a node.
-pub type Process = MemberProcess<Master, Raft<Ordered<Master>>>;
+pub type Process = Role<Raft<Ordered<Master>>, Master>;
 
 /// The replicas of the master.
 pub struct Masters(pub Settings);
@@ -41,16 +43,18 @@ pub struct NodeState {
 impl Replication for Masters {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = Process;
     type State = NodeState;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> Process {
-        OverRaft::<Master>::member(place, own, config)
+        OverRaft::<Master>::role(place, own, config)
     }
 
     fn take_over(process: &mut Process, is_repeated: bool) -> Result<TakeoverReport, String> {
-        OverRaft::<Master>::take_over(process, is_repeated)
+        let member = process.member_mut().ok_or("a worker has no state to go on with")?;
+        OverRaft::<Master>::take_over(member, is_repeated)
     }
 
     fn state(&self, node: Handle<Process>, own: &Member, config: &Config) -> NodeState {
@@ -59,27 +63,41 @@ impl Replication for Masters {
             let health = node.status().health();
             gfs_beside::watch(gfs, health, Problem::Impaired, |room| room.free == 0);
         }
-        let (state, runtime) = (
-            OverRaft::<Master>::default().state(node, own, config),
-            tokio::runtime::Handle::current(),
-        );
+        let runtime = tokio::runtime::Handle::current();
         let master: MasterCall = Arc::new(move |operation| {
             if matches!(operation, Operation::Update(Command::Submit(_)))
-                && let Err(why) = state.check_room()
+                && let Err(why) = node.status().health().check_room()
             {
                 return Ok(Reply::Refused(why.to_string()));
             }
-            runtime.block_on(state.execute(operation)).map_err(|error| error.to_string())
+            runtime.block_on(execute(&node, operation))
         });
         let (dialer, gfs) = (settings.dialer(), settings.gfs.clone());
         let port = Arc::new(Port { dialer, gfs, master, jobs: Jobs::default() });
-        let worker = start_worker(settings, address, &port, &config.data)
+        let worker = start_worker(settings, address, &port, config)
             .inspect_err(|why| tracing::warn!(event = "setting", "this node runs no tasks: {why}"));
         NodeState { port, _worker: worker.ok().flatten() }
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        answer_member_question::<Master, _>(question, config, node).await
+        answer_with_workers::<Master, _>(question, config, node).await
+    }
+}
+
+async fn execute(
+    node: &Handle<Process>,
+    operation: Operation<Command, Query>,
+) -> Result<Reply, String> {
+    let (bytes, call) = match operation {
+        Operation::Update(it) => {
+            (Master::weight(&it), Operation::Update(ReplicatedCommand::Machine(it)))
+        }
+        Operation::Read(query) => (0, Operation::Read(ReplicatedQuery::Machine(query))),
+        Operation::LocalRead(query) => (0, Operation::LocalRead(ReplicatedQuery::Machine(query))),
+    };
+    match node.call(call, bytes).await.map_err(|error| error.to_string())? {
+        ReplicatedReply::Machine(reply) => Ok(reply),
+        other => Err(format!("the master has answered another question: {other}")),
     }
 }
 
@@ -87,11 +105,11 @@ fn start_worker(
     settings: &Settings,
     address: &str,
     port: &Port,
-    data: &Path,
+    config: &Config,
 ) -> Result<Option<Driver>, String> {
     let &Settings { slots, timeout, .. } = settings;
     let dialer = settings.dialer().ok_or("it has no --token-file")?;
-    let scratch = path::absolute(data.join(SCRATCH)).map_err(|error| error.to_string())?;
+    let scratch = path::absolute(config.data.join(SCRATCH)).map_err(|error| error.to_string())?;
     // No file of an earlier worker is of use. What cannot be removed does no harm.
     _ = fs::remove_dir_all(&scratch);
     node::private::create_dir_all(&scratch).map_err(|it| format!("{}: {it}", scratch.display()))?;
@@ -105,6 +123,7 @@ fn start_worker(
             .into(),
         scratch,
         jobs: port.jobs.clone(),
+        is_master_remote: is_worker(config.me),
         is_verbose: false,
     };
     Ok((slots > 0).then(|| Driver::start(setup)))

@@ -90,6 +90,7 @@ impl System for Flags {
 impl Replication for WithDatagrams {
     const PROTOCOL: Protocol = Raft::PROTOCOL;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = Process;
     type State = Arc<Node>;

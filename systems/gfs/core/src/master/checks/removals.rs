@@ -27,7 +27,7 @@ pub fn check_answer(
     }
     let is_alone = members.members().all(|(member, _)| member == node);
     require!(is_alone == (removal == Removal::OnlyMember), "but miscounts the members");
-    if is_alone || members.get(node).is_none_or(|it| it.name.is_empty()) {
+    if is_alone || cx.server(node).is_none_or(|it| it.name.is_empty()) {
         return Ok(());
     }
     let server = master.servers.get(&node).ok_or("of which it knows nothing")?;
