@@ -1,4 +1,4 @@
-//! The workers of `chaos`. The plan is about the nodes with a seat, so these have faults of their own.
+//! The workers of `chaos`. The plan covers only seated nodes, so workers have their own faults.
 
 use std::net::SocketAddr;
 use std::path::Path;

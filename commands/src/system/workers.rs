@@ -137,8 +137,10 @@ impl PeerClient {
 
     /// Returns all workers, as the node with this peer URL lists them. An earlier version has none.
     pub(super) fn workers(&self, url: &str) -> Result<Vec<(NodeId, Registration)>, String> {
+        // An earlier version with logins denies the question.
+        let knows_workers = self.exchange(url, PROBE, CALL_TIMEOUT).is_ok_and(|it| it == PROBE);
         let mut workers = Vec::new();
-        let mut next = (self.exchange(url, PROBE, CALL_TIMEOUT)? == PROBE).then_some(NodeId(0));
+        let mut next = knows_workers.then_some(NodeId(0));
         while let Some(first) = next {
             let question = format!("{PAGE}{}", first.0);
             let Answer::Page(page, after) = self.ask_about_workers(url, question.as_bytes())?

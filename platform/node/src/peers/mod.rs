@@ -63,7 +63,7 @@ use crate::bind;
 use crate::engine::Engine;
 use crate::tls::Credentials;
 
-/// The maximum number of peers at a time, besides workers. Their numbers can be any but the highest.
+/// The most peers at a time, besides workers. Their numbers can be any but the highest.
 pub const MAX_PEERS: usize = 64;
 
 /// The maximum number of connections that have not sent a hello yet. A peer sends its hello within

@@ -1,8 +1,8 @@
-//! Workers: members without a seat. They store or compute for a cluster, and hold none of its state.
+//! Workers: members without a seat. They store or compute, and hold no replicated state.
 //!
 //! The log gives a worker a number, and keeps its addresses in a [`Registry`]. The worker renews a
-//! *lease* with the leader, and sends its calls there. It connects to another node only while it has
-//! messages for that node. So its messages and its memory do not depend on the size of the cluster.
+//! *lease* with the leader, and sends its calls there. It connects to another node only while it
+//! has messages for that node. So its messages and its memory do not grow with the cluster.
 //!
 //! [`Role`] is the process of either kind of node, with the interface of a
 //! [`Membership`](crate::Membership).

@@ -468,7 +468,7 @@ impl Agent {
         Some(Writing { step: Step::Mutating(slot, lease), restarts, ..writing })
     }
 
-    /// Asks the log for a chunk. A worker tries a query first, which is the lookup of a seated node.
+    /// Asks the log for a chunk. A worker tries a query first, as a seated node tries its copy.
     fn ask_for_slot(&mut self, clock: Clock, writing: Writing, cx: &mut Context<'_>) {
         if !cx.is_worker() {
             return self.prepare(clock, writing, None, cx);

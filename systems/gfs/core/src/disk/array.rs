@@ -99,8 +99,8 @@ impl DiskArray {
         self.disks[disk].health
     }
 
-    /// Takes the replicas that each disk has listed, and returns the result of [`Job::List`]. Of two
-    /// replicas of a chunk it removes the one that is behind: a disk can fail and come back.
+    /// Takes the replicas that each disk has listed, and returns the result of [`Job::List`]. Of
+    /// two replicas of a chunk it removes the one that is behind: a disk can fail and come back.
     pub fn merge(
         &mut self,
         listed: Vec<Vec<Name>>,
@@ -158,7 +158,7 @@ impl DiskArray {
         }
     }
 
-    /// Gives a disk up. Returns its running jobs, which fail with [`Fault::lost_disk`]: they may hang.
+    /// Gives a disk up. Returns its running jobs, which may hang and so get [`Fault::lost_disk`].
     pub fn fail(&mut self, disk: usize) -> Vec<JobId> {
         self.disks[disk].health = Health::Failed;
         self.lost.extend(self.homes.extract_if(.., |_, home| *home == disk).map(|it| it.0));
@@ -238,7 +238,7 @@ impl DiskArray {
         self.check_room(self.turn)
     }
 
-    /// Refuses to fill the second half of a reserve. The chunkserver sees only the sum of the disks.
+    /// Refuses to fill the second half of a reserve. The chunkserver sees only the disks' sum.
     fn check_room(&self, disk: usize) -> Result<usize, Fault> {
         if self.disks[disk].space.free > self.reserve / 2 { Ok(disk) } else { Err(Fault::Full) }
     }

@@ -89,7 +89,7 @@ pub enum Done {
     Length(u64),
     /// The bytes.
     Read(Bytes),
-    /// One of several disks has failed with the replicas of these chunks. The others have this size.
+    /// One of several disks has failed with the replicas of these chunks. This space remains.
     Lost(Vec<ChunkId>, Space),
 }
 

@@ -1,7 +1,7 @@
 //! The state that a cluster reaches without requests and faults.
 //!
-//! Every chunk has its number of sound replicas, on as many hosts and racks as it can. No other file
-//! is left, the disks hold about as many replicas each, and the master knows them all.
+//! Every chunk has its number of sound replicas, on as many hosts and racks as it can. No other
+//! file is left, the disks hold about as many replicas each, and the master knows them all.
 
 use std::collections::BTreeSet;
 

@@ -193,7 +193,7 @@ impl Master {
         }
     }
 
-    /// Returns whether a chunk has too few live replicas, and a chunkserver could take a further one.
+    /// Returns whether a chunk has too few live replicas, and a chunkserver could take one more.
     fn awaits_copy(&self, holders: &Holders, wanted: usize, cx: &Context<'_>) -> bool {
         let Holders { sound, silent, .. } = holders;
         sound.len() < wanted

@@ -82,7 +82,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
         }
     }
 
-    /// Continues with the reply to the call `id` of a role, or with `None` if its result is unknown.
+    /// Continues with the reply to a role's call `id`, or with `None` if its result is unknown.
     pub(super) fn take_worker_reply(
         &mut self,
         (id, asker): (u64, Asker),

@@ -75,7 +75,7 @@ impl Links {
         Links { node: node.clone(), config: config.clone(), outbound: Mutex::default(), inbound }
     }
 
-    /// Notes the nodes that the process lists, and ends the threads of those that have moved or left.
+    /// Notes the nodes that the process lists, and ends the threads of those that moved or left.
     pub fn follow(&self, peers: &Peers) {
         let mut outbound = lock(&self.outbound);
         let mut earlier = std::mem::take(&mut *outbound);

@@ -7,18 +7,18 @@ use std::path::Path;
 use gfs_client::{Client, Config, CreateOptions};
 use testkit::{Cluster, Running, free_ports, wait_for};
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-gfs");
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-gfs");
 
-fn start(nodes: u16, flags: &[&str]) -> Cluster {
+pub fn start(nodes: u16, flags: &[&str]) -> Cluster {
     Cluster::prepared(PROGRAM, nodes, &[&["--superuser=admin"], flags].concat(), |_| {})
 }
 
-fn connect(endpoint: &str) -> Client {
+pub fn connect(endpoint: &str) -> Client {
     Client::new(Config { user: Some("admin".into()), ..Config::new([endpoint]) }).unwrap()
 }
 
 /// Returns the bytes of a file of one chunk at each holder, once it has this many.
-fn replicas(client: &Client, path: &str, count: usize) -> Vec<Vec<u8>> {
+pub fn replicas(client: &Client, path: &str, count: usize) -> Vec<Vec<u8>> {
     let chunk = wait_for("the replicas", || {
         client.chunks(path, 0..1).unwrap().pop().filter(|chunk| chunk.servers.len() == count)
     });
@@ -97,7 +97,7 @@ fn count_replicas(directory: &Path) -> usize {
     fs::read_dir(directory).unwrap().flatten().map(count).sum()
 }
 
-fn serve(data: &Path) -> (Running, Client) {
+pub fn serve(data: &Path) -> (Running, Client) {
     let port = free_ports(1);
     let member = format!("--members=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
     let data = format!("--data={}", data.display());
@@ -109,7 +109,7 @@ fn serve(data: &Path) -> (Running, Client) {
 }
 
 /// Copies the files of the sample whose paths pass a test.
-fn copy_sample(version: &str, folder: &Path, to: &Path, is_wanted: fn(&str) -> bool) {
+pub fn copy_sample(version: &str, folder: &Path, to: &Path, is_wanted: fn(&str) -> bool) {
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(version);
     fs::create_dir_all(to.join(folder)).unwrap();
     for entry in fs::read_dir(sample.join(folder)).unwrap().map(Result::unwrap) {

@@ -2,5 +2,6 @@
 
 mod commands;
 mod durability;
+mod roles;
 mod stories;
 mod webhdfs;

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use testkit::Cluster;
+use testkit::{Cluster, Running, free_ports};
 
 use crate::support::{Folder, PROGRAM, result, sorted_lines, wait_for, wait_for_end, words};
 
@@ -32,15 +32,15 @@ pub struct Site {
 impl Site {
     /// Returns a cluster that soon gives up a dead worker.
     pub fn new(nodes: u16, prepare: impl FnOnce(&std::path::Path)) -> Site {
-        Site::start(nodes, "--worker-timeout=1500", prepare)
+        Site::start(nodes, &["--slots=1", "--worker-timeout=1500"], prepare)
     }
 
     /// Returns a cluster that gives up no worker of a slow machine.
     fn steady(nodes: u16) -> Site {
-        Site::start(nodes, "--worker-timeout=30000", |_| {})
+        Site::start(nodes, &["--slots=1", "--worker-timeout=30000"], |_| {})
     }
 
-    fn start(nodes: u16, timeout: &str, prepare: impl FnOnce(&std::path::Path)) -> Site {
+    fn start(nodes: u16, more: &[&str], prepare: impl FnOnce(&std::path::Path)) -> Site {
         let folder = Folder::new();
         folder.write("token", "the secret of this test");
         // The nodes read their file again when it changes, so they have one of their own.
@@ -48,7 +48,7 @@ impl Site {
         let token = format!("--token-file={}", folder.path("tmp/token").display());
         let password = format!("--console-password-file={}", folder.path("password").display());
         folder.write("password", PASSWORD);
-        let flags = [&token, &password, "--no-gfs", "--slots=1", timeout];
+        let flags = [&[&token, &password, "--no-gfs"][..], more].concat();
         Site { cluster: Cluster::prepared(PROGRAM, nodes, &flags, prepare), folder }
     }
 
@@ -111,6 +111,33 @@ fn a_job_survives_its_master_and_a_worker_with_finished_maps() {
     site.folder.write("go", "");
     let job = serde_json::from_slice(&run.wait_with_output().unwrap().stdout).unwrap();
     site.check_counts(&job, &counts);
+}
+
+#[test]
+fn workers_without_a_seat_run_a_job_while_the_master_changes() {
+    let mut site = Site::start(3, &["--slots=0"], |_| {});
+    let start = |index: u16| {
+        let (port, path) =
+            (free_ports(1), |name: &str| site.folder.path(name).display().to_string());
+        let arguments = format!(
+            "serve|--with-parent|--role=worker|--slots=1|--worker-timeout=30000|--token-file={}|\
+             --data={}|--join={}|--listen=127.0.0.1:{port}/127.0.0.1:{}",
+            path("tmp/token"),
+            path(&format!("tmp/w{index}")),
+            site.cluster.peer_endpoint(index),
+            port + 1
+        );
+        Running::spawn(PROGRAM, &Vec::from_iter(arguments.split('|').map(String::from)))
+    };
+    let _workers = [0, 1, 2].map(start);
+    let (mut run, counts) = site.word_count(3);
+    let run = run.arg("--json").stdout(Stdio::piped()).spawn().unwrap();
+    (0..3).for_each(|reduce| _ = site.folder.pid(&format!("reduce{reduce}")));
+    let leader = site.cluster.leader_after(0);
+    site.cluster.kill(leader.node);
+    site.folder.write("go", "");
+    assert!(run.wait_with_output().unwrap().status.success());
+    assert_eq!(sorted_lines(&site.folder.read("out")), counts);
 }
 
 #[test]

@@ -7,16 +7,31 @@ use model::Random;
 use crate::cluster::Site;
 use crate::support::{Folder, result, source};
 
-#[test]
-fn a_node_serves_the_kept_log() {
-    let site = Site::new(1, |data| {
+fn serve_sample(version: &str) -> Site {
+    Site::new(1, |data| {
         fs::create_dir_all(data.join("n0/scratch/of-a-user")).unwrap();
-        for file in fs::read_dir(source("tests/samples/v1")).unwrap().map(Result::unwrap) {
+        for file in
+            fs::read_dir(source(&format!("tests/samples/{version}"))).unwrap().map(Result::unwrap)
+        {
             let is_shared = file.file_name() == "cluster.json";
             let folder = if is_shared { data.into() } else { data.join("n0") };
             fs::copy(file.path(), folder.join(file.file_name())).unwrap();
         }
-    });
+    })
+}
+
+/// The checkpoint of the sample has a worker, and its log has the removal of a second one.
+#[test]
+fn the_sample_of_format_2_keeps_its_workers() {
+    let site = serve_sample("v2");
+    let mut members = site.folder.command(&format!("members|{}", site.cluster.peer_endpoint(0)));
+    let workers = result(&mut members)["workers"].take();
+    assert_eq!(Vec::from_iter(workers.as_array().unwrap().iter().map(|it| &it["name"])), ["kept"]);
+}
+
+#[test]
+fn a_node_serves_the_kept_log() {
+    let site = serve_sample("v1");
     let jobs = String::from_utf8(site.command("jobs").output().unwrap().stdout).unwrap();
     let rows =
         jobs.lines().skip(1).take(3).map(|row| Vec::from_iter(row.split_whitespace()).join(" "));

@@ -1,5 +1,6 @@
 //! The benchmarks beside HDFS. Both keep three synced replicas, and are used through WebHDFS.
 
+mod roles;
 mod target;
 
 use std::fs::File;
@@ -53,6 +54,12 @@ pub const ALL: &[Benchmark] = &[
         about: "four streams of --mib / 16 each, records and names, with 3, 5 and 7 nodes",
         has_peer: false,
         round: |round, samples| each(round, samples, growth),
+    },
+    Benchmark {
+        name: "roles",
+        about: "messages and memory of a chunkserver among 100 processes, and 1,000 simulated ones",
+        has_peer: false,
+        round: |round, samples| each(round, samples, roles::measure),
     },
 ];
 

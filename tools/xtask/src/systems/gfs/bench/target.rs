@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
@@ -52,8 +53,21 @@ impl Target {
     /// Starts Synod, and waits until all servers have reported to the master. `profile` is a value
     /// for `LLVM_PROFILE_FILE`.
     pub fn synod(program: &Path, nodes: u16, profile: Option<&Path>) -> Result<Target> {
+        Target::with_workers(program, nodes, 0, profile)
+    }
+
+    /// Starts Synod with further chunkservers that have no seat.
+    pub fn with_workers(
+        program: &Path,
+        seated: u16,
+        workers: u16,
+        profile: Option<&Path>,
+    ) -> Result<Target> {
+        let nodes = seated + workers;
         let (port, folder) = (ports::reserve(10 * nodes), tempfile::tempdir()?);
-        let flags = format!("up --json --nodes {nodes} --base-port {port} --data");
+        // An earlier release, which may be a contender, lacks the flag.
+        let more = if workers > 0 { format!("--workers {workers} ") } else { String::new() };
+        let flags = format!("up --json --nodes {seated} {more}--base-port {port} --data");
         let mut up = command(program, &flags);
         up.arg(folder.path().join("data")).envs(profile.map(|it| ("LLVM_PROFILE_FILE", it)));
         up.stdout(File::create(folder.path().join("events"))?);
@@ -113,6 +127,17 @@ impl Target {
             sum += crate::process::resident_mib(event["pid"].as_u64().context("no pid")?)?;
         }
         Ok(sum * MIB as f64 / self.ports.len() as f64)
+    }
+
+    /// Returns the sum of a metric over the nodes in a range.
+    pub fn metric(&self, nodes: Range<usize>, name: &str) -> Result<f64> {
+        let of_node = |port: &u16| {
+            let mut text = String::new();
+            receive(send(port + 2, "GET", "/metrics", 0)?)?.body.read_to_string(&mut text)?;
+            let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+            Ok(value.with_context(|| format!("no metric {name}"))?.parse::<f64>()?)
+        };
+        self.ports[nodes].iter().map(of_node).sum()
     }
 
     /// Takes WebHDFS's first step. Returns the port and the target of the second.
