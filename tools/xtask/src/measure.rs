@@ -51,7 +51,7 @@ pub struct Size {
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub writes: u64,
     /// The MiB of data in the benchmarks that write much: 4096 for GFS, 1024 for MapReduce, and
-    /// 3072 for Spanner
+    /// 3072 for Spanner and Dynamo
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub mib: Option<u64>,
 }

@@ -34,6 +34,7 @@ pub struct Flush {
     is_whole: bool,
     retention: Retention,
     block_bytes: usize,
+    syncs: bool,
 }
 
 /// The reason why a flush has failed.
@@ -79,7 +80,7 @@ impl Tree {
         let mut inputs = Tree::default();
         inputs.sealed = Some(sealed);
         inputs.files = self.files[kept..].to_vec();
-        Flush { id, inputs, is_whole: kept == 0, retention, block_bytes }
+        Flush { id, inputs, is_whole: kept == 0, retention, block_bytes, syncs: true }
     }
 }
 
@@ -98,6 +99,11 @@ impl Flush {
     /// Makes it drop removals as if it merged all layers. That is a bug for the simulator to find.
     pub fn pretend_to_be_whole(&mut self) {
         self.is_whole = true;
+    }
+
+    /// Makes it return before the bytes of its file are durable. That is such a bug too.
+    pub fn skip_sync(&mut self) {
+        self.syncs = false;
     }
 
     /// Writes the file, and makes it durable. Also returns its index with the offset.
@@ -136,7 +142,9 @@ impl Flush {
         output.end_block();
         let (place, index) = output.table.finish(&mut output.bytes);
         append(files, &name, &mut written, &mut output.bytes)?;
-        files.sync(&name)?;
+        if self.syncs {
+            files.sync(&name)?;
+        }
         files.sync_name(&name)?;
         let offset = place.start;
         let file = Some(output.summary.into_file(self.id, place));

@@ -11,6 +11,7 @@
 //! 3. Remove a replaced file only when that record is durable, and no other tree has the file.
 
 mod bounds;
+mod directory;
 mod file;
 mod file_cursor;
 mod flush;
@@ -26,6 +27,7 @@ mod version;
 pub use storage::tree::Position;
 
 pub use bounds::Bounds;
+pub use directory::{remove, tidy};
 pub use file::{FORMAT, File, FileId};
 pub use flush::{Flush, FlushError};
 pub use layers::{Flushed, Tree};

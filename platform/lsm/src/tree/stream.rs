@@ -31,6 +31,12 @@ impl<'a> Stream<'a> {
         Stream { tree, key: from.name.to_vec(), revision: from.revision, blocks: Pins::new() }
     }
 
+    /// Goes on at a position. It keeps the indexes, and the blocks that it has read ahead.
+    pub fn seek(&mut self, to: Position<'_>) {
+        self.key = to.name.to_vec();
+        self.revision = to.revision;
+    }
+
     /// Visits the next versions. Returns whether `visit` has ended that, and not the tree.
     ///
     /// # Errors

@@ -33,6 +33,11 @@ impl Key {
     /// A bound for searches, which no key precedes.
     pub(crate) const LOWEST: Key = Key { place: 0, database: 0, name: Bytes::new() };
 
+    /// Returns a bound for searches, which no key at a place precedes.
+    pub(crate) fn first_at(place: u64) -> Key {
+        Key { place, ..Key::LOWEST }
+    }
+
     /// Returns the key with this name.
     pub fn new(database: u8, name: Bytes) -> Key {
         let mut hasher = Fingerprint::default();
@@ -82,6 +87,15 @@ impl Layout {
     /// Returns the leaf of a place within its partition.
     pub(crate) fn leaf(self, place: u64) -> usize {
         (place << self.partition_bits >> (64 - self.leaf_bits)) as usize
+    }
+
+    /// Iterates over the first and last places of the leaves from a place to its partition's end.
+    pub(crate) fn leaves_from(self, place: u64) -> impl Iterator<Item = (u64, u64)> {
+        let next = move |first: &u64| {
+            let last = self.leaf_end(*first);
+            (last < self.partition_end(place)).then(|| last + 1)
+        };
+        core::iter::successors(Some(place), next).map(move |first| (first, self.leaf_end(first)))
     }
 
     /// Returns the last place of the leaf that has this place.

@@ -9,6 +9,9 @@ use dynamo_types::eviction::Policy;
 
 use crate::redis;
 
+/// The least memory for data. Each of 256 partitions then gets about a block in each flush.
+const MIN_MEMORY_BYTES: u64 = 4 << 20;
+
 /// The flags of a node.
 #[derive(clap::Args)]
 pub struct Dynamo {
@@ -41,7 +44,8 @@ pub struct Dynamo {
     /// as far as there are enough
     #[arg(long, value_name = "NAME", value_parser = rack)]
     pub rack: Option<String>,
-    /// The memory of this node's data from which it refuses writes that add some, or evicts keys
+    /// The size of this node's data from which it refuses writes that add some, or evicts keys. A
+    /// key in a file counts with the memory that it would take
     #[arg(long, value_name = "BYTES", default_value_t = Settings::default().max_bytes,
         value_parser = value_parser!(u64).range(1..))]
     pub max_data_bytes: u64,
@@ -50,6 +54,11 @@ pub struct Dynamo {
     /// first. Give every node the same
     #[arg(long, value_name = "POLICY", default_value_t, value_parser = policy())]
     pub maxmemory_policy: Policy,
+    /// The memory of a leaderless node for its data: recent writes, and the cache of its data
+    /// files. With a --maxmemory-policy, all keys stay in memory
+    #[arg(long, value_name = "BYTES", default_value_t = Settings::default().memory_bytes,
+        value_parser = value_parser!(u64).range(MIN_MEMORY_BYTES..))]
+    pub data_memory_bytes: u64,
     #[command(flatten)]
     pub clients: redis::Flags,
     #[command(flatten)]
@@ -66,8 +75,14 @@ impl Dynamo {
             ("--strict", self.strict),
             ("--weight", self.weight != 1),
             ("--rack", self.rack.is_some()),
+            ("--data-memory-bytes", self.limits_memory()),
         ];
         flags.into_iter().find(|(_, is_set)| *is_set).map(|(flag, _)| flag)
+    }
+
+    /// Returns whether `--data-memory-bytes` is set.
+    pub fn limits_memory(&self) -> bool {
+        self.data_memory_bytes != Settings::default().memory_bytes
     }
 
     /// Returns what `INFO` shows of the flags.

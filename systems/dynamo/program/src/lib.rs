@@ -6,6 +6,7 @@ mod backup;
 mod client;
 mod consistent;
 mod databases;
+mod disk;
 mod drill;
 mod flags;
 mod members;

@@ -1,6 +1,5 @@
 //! Answers `members`, and the nodes that join, at the port for peers.
 
-use dynamo::Node;
 use dynamo::node::{Call, Reply};
 use dynamo::roster::{self, Stage};
 use model::{Fingerprint, NodeId};
@@ -8,12 +7,14 @@ use node::{Config, Handle};
 use replica::Member;
 use replica::joiner::{Inquiry, Listing, MemberCall, Response};
 
+use crate::disk::RingNode;
+
 /// The numbers of nodes that join. Each follows from its address, so two nodes that join at once
 /// through different members get the same one only once in 9,000 times.
 const NUMBERS: std::ops::Range<u64> = 1_000..10_000;
 
 /// Returns the answer to a question.
-pub async fn answer(question: &[u8], config: &Config, node: &Handle<Node>) -> Vec<u8> {
+pub async fn answer(question: &[u8], config: &Config, node: &Handle<RingNode>) -> Vec<u8> {
     let response = respond(question, config, node).await.unwrap_or_else(Response::Failed);
     serde_json::to_vec(&response).expect("A response is valid JSON.")
 }
@@ -21,7 +22,7 @@ pub async fn answer(question: &[u8], config: &Config, node: &Handle<Node>) -> Ve
 async fn respond(
     question: &[u8],
     config: &Config,
-    node: &Handle<Node>,
+    node: &Handle<RingNode>,
 ) -> Result<Response, String> {
     let (cluster, invalid) =
         (config.cluster, |it| format!("it does not understand the question: {it}"));

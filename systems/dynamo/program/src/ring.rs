@@ -3,13 +3,13 @@
 use std::f64::consts::TAU;
 use std::fmt::Write;
 
-use dynamo::Node;
 use dynamo::node::{Call, Holding, Overview, Repairs, Reply, Status};
 use dynamo::roster::{Member, Stage};
 use model::NodeId;
 use node::Handle;
 use node::admin::{Page, console};
 
+use crate::disk::RingNode;
 use crate::modes;
 
 /// The radii between which the homes are drawn, and those of this node's marks around them.
@@ -22,7 +22,7 @@ const LEGEND: &str = "\
     fills or repairs.";
 
 /// Returns the page.
-pub fn page(node: Handle<Node>) -> Page {
+pub fn page(node: Handle<RingNode>) -> Page {
     let render = move |_: &str| {
         let node = node.clone();
         Box::pin(async move {

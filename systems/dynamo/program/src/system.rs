@@ -9,6 +9,7 @@ use dynamo::Node;
 use dynamo::node::Settings;
 use dynamo::request::Consistency;
 use dynamo::roster::{self, Description, Roster, Stage};
+use dynamo_types::eviction::Policy;
 use exhibit::Entry;
 use node::admin::Page;
 use node::{Config, Handle, Protocol};
@@ -17,6 +18,7 @@ use replica::joiner::Place;
 use tokio::net::TcpStream;
 
 use crate::client::Connection;
+use crate::disk::{Directory, RingNode};
 use crate::flags::Dynamo;
 use crate::redis::{self, Cluster, Front, Limits};
 use crate::{backup, members, modes, ring};
@@ -28,8 +30,15 @@ impl System for Dynamo {
     const NAME: &str = "dynamo";
     const ABOUT: &str =
         "A store for Redis' clients: always writable without a leader, or linearizable with one";
-    const COUNTERS: &'static [&'static str] =
-        &["read_repairs", "fetched_keys", "handovers", "evicted_keys", "non_atomic_commands"];
+    const COUNTERS: &'static [&'static str] = &[
+        "read_repairs",
+        "fetched_keys",
+        "handovers",
+        "evicted_keys",
+        "non_atomic_commands",
+        "fetched_blocks",
+        "write_stalls",
+    ];
     const NUMBER: u8 = 2;
     const PORT: u16 = 6379;
     const FORMATS: &[(&str, u64)] = &[
@@ -49,6 +58,12 @@ impl System for Dynamo {
                 self.replicas
             )));
         }
+        if self.limits_memory() && self.maxmemory_policy != Policy::NoEviction {
+            return Err(Failure::new(
+                "a node with a --maxmemory-policy keeps all its keys in memory. Limit that with \
+                 --max-data-bytes, and leave --data-memory-bytes out",
+            ));
+        }
         self.clients.load()
     }
 
@@ -63,6 +78,7 @@ impl System for Dynamo {
             description: Description { rack, weight, replicas, ..Description::default() },
             consistency: self.consistency(),
             max_bytes: self.max_data_bytes,
+            memory_bytes: self.data_memory_bytes,
             eviction: self.maxmemory_policy,
             shares_requests: true,
             engine: Some(redis::LEADERLESS_ENGINE),
@@ -75,7 +91,7 @@ impl System for Dynamo {
         redis::serve(&self.clients, self.consistency(), stream, front).await
     }
 
-    fn page(&self, node: &Handle<Node>, _: &Front) -> Option<Page> {
+    fn page(&self, node: &Handle<RingNode>, _: &Front) -> Option<Page> {
         Some(ring::page(node.clone()))
     }
 
@@ -108,10 +124,10 @@ impl Replication for Leaderless {
          ones with empty directories, or remove them with `members --remove`",
     );
 
-    type Process = Node;
+    type Process = RingNode;
     type State = Front;
 
-    fn process(&self, place: &Place, own: &Member, config: &Config) -> Node {
+    fn process(&self, place: &Place, own: &Member, config: &Config) -> RingNode {
         let describe = |it: &Member| Description {
             name: it.name.clone(),
             peers: it.peers.first().cloned().unwrap_or_default(),
@@ -132,14 +148,15 @@ impl Replication for Leaderless {
             let (tick, silence) = (timing.heartbeat_interval(), timing.election_timeout().start);
             (settings.tick, settings.jitter) = (tick, silence.saturating_sub(tick) / 6);
         }
-        Node::new(place.node, roster, settings, None)
+        let directory = Directory::new(&config.data, config.cluster, config.me);
+        RingNode::new(Node::new(place.node, roster, settings, None), directory)
     }
 
-    fn state(&self, node: Handle<Node>, _: &Member, config: &Config) -> Front {
+    fn state(&self, node: Handle<RingNode>, _: &Member, config: &Config) -> Front {
         Front::new(Cluster::Leaderless(node), self.1.clone(), &config.data)
     }
 
-    async fn answer(question: &[u8], config: &Config, node: &Handle<Node>) -> Vec<u8> {
+    async fn answer(question: &[u8], config: &Config, node: &Handle<RingNode>) -> Vec<u8> {
         members::answer(question, config, node).await
     }
 }

@@ -45,6 +45,7 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
             }
             InterfaceEvent::Request(_, order) => {
                 match order {
+                    Order::Rot(_) | Order::FillDisk => {}
                     Order::Call(_, Call::Invite(..)) | Order::Ignore(_) | Order::Disconnect(..) => {
                     }
                     Order::Call(id, _) => _ = losses.insert(*id),

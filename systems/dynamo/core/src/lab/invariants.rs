@@ -54,10 +54,11 @@ fn steps_are_justified(machines: &[&Machine]) -> Result<(), String> {
 }
 
 fn replicas_agree(machines: &[&Machine]) -> Result<(), String> {
+    let stores = machines.iter().map(|machine| machine.whole_store());
+    let stores: Vec<_> = stores.collect::<Result<_, _>>()?;
     for partition in Layout::SMALL.partitions() {
-        let replicas = NodeId::first(machines.len()).filter_map(|node| {
-            Some((node, machines[node.index()].node.store().replicas().get(&partition)?))
-        });
+        let replicas = NodeId::first(machines.len())
+            .filter_map(|node| Some((node, stores[node.index()].replicas().get(&partition)?)));
         for (node, one) in replicas.clone() {
             for (peer, other) in replicas.clone().filter(|(peer, _)| *peer != node) {
                 compare(one, other, Layout::SMALL.start(partition))
@@ -102,11 +103,10 @@ fn compare(one: &Replica, other: &Replica, start: u64) -> Result<(), String> {
 fn quorums_intersect(machines: &[&Machine]) -> Result<(), String> {
     for (key, context) in machines.iter().filter_map(|it| it.witness.acknowledged.as_ref()) {
         let stores = machines.iter().map(|machine| machine.node.store());
-        let mut stale = stores.enumerate().filter(|(_, store)| {
+        let mut stale = stores.enumerate().filter(|(node, store)| {
             let replica = store.replica(key.place()).filter(|it| it.header().is_complete);
-            replica.is_some_and(|it| {
-                !it.header().seen.covers(context) && !it.context(it.slot(key)).covers(context)
-            })
+            replica.is_some_and(|it| !it.header().seen.covers(context))
+                && machines[*node].whole_store().is_ok_and(|it| !it.get(key).1.covers(context))
         });
         while let Some((node, one)) = stale.next() {
             if machines[node].node.ring().replicas() == 1 && lost_disks(machines) == 0 {
@@ -126,10 +126,10 @@ fn handovers_are_complete(machines: &[&Machine]) -> Result<(), String> {
     for giver in machines {
         let Some((partition, writes, view)) = &giver.witness.dropped else { continue };
         for home in giver.node.ring().homes(*partition) {
-            let Machine { node, wipes, .. } = machines[home.index()];
+            let Machine { node, wipes, audit, .. } = machines[home.index()];
             let known = node.store().replicas().get(partition).map(Replica::top);
             if [giver.node.ring().view(), node.ring().view()] == [*view; 2]
-                && *wipes == 0
+                && wipes + audit.discards == 0
                 && !known.unwrap_or(&VersionVector::default()).covers(writes)
             {
                 return Err(format!("{home} lacks {writes}, whose hint is dropped."));

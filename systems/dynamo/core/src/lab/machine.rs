@@ -6,19 +6,23 @@ use std::fmt::{self, Display};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
+use files::Files;
 use model::{Event, Mark, Moment, NodeId, Out, Process, Protocol};
 use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output};
 
 use super::audit::Audit;
+use super::drive::Drive;
 use super::invariants::check_placement;
+use super::memo::Memo;
 use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
 use crate::key::Layout;
 use crate::node::{Call, Message, Mutant, Reply, Timer, Transfer};
 use crate::request::Request;
 use crate::roster::Stage;
-use crate::store::{Record, Store};
+use crate::store::{Layering, Record, Store};
 
 /// The unit in which a machine reports its clock.
 pub(super) const CLOCK_UNIT_MS: u64 = 100;
@@ -27,10 +31,13 @@ pub(super) const CLOCK_UNIT_MS: u64 = 100;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Machine {
     pub(super) node: Node,
+    drive: Drive,
     pub(super) witness: Witness,
     pub(super) audit: Audit,
     /// The number of times that it has lost its disk.
     pub(super) wipes: usize,
+    /// The store with all its keys, until a record or a job may have changed that.
+    whole_store: Memo<Result<Store, String>>,
     /// The node before its first start.
     fresh: Arc<Node>,
     is_off: bool,
@@ -57,6 +64,10 @@ pub enum Order {
     /// Reports that the connection to a node has ended, for so many milliseconds. Messages still
     /// arrive, like those that a connection has buffered.
     Disconnect(NodeId, u64),
+    /// Lets a byte of a data file read wrong for a while. The number chooses both.
+    Rot(usize),
+    /// Lets the disk take no data files for a while.
+    FillDisk,
 }
 
 /// What happens to the disk of a machine.
@@ -64,8 +75,12 @@ pub enum Order {
 pub enum Write {
     /// The node saves a record.
     Record(Record),
-    /// All earlier records are lost.
+    /// All earlier records and files are lost.
     Wipe,
+    /// A data file becomes durable, or is removed.
+    File(String, Option<Bytes>),
+    /// In a checkpoint, the node has discarded so many trees.
+    Discards(usize),
 }
 
 impl Machine {
@@ -75,13 +90,73 @@ impl Machine {
             node,
             witness: Witness::default(),
             audit: Audit::default(),
+            drive: Drive::default(),
             wipes: 0,
+            whole_store: Memo::default(),
             is_off: false,
             ignored: None,
             count,
             disconnected: BTreeMap::new(),
             clock: reports_clock.then_some((0, 0)),
         }
+    }
+
+    /// Returns the store of its node with all keys in memory, unless its files contradict that.
+    pub(super) fn whole_store(&self) -> Result<&Store, String> {
+        let load = || self.node.store().in_memory(&self.drive.files());
+        let store = self.whole_store.0.get_or_init(load).as_ref();
+        store.map_err(|why| format!("At {}, {why}.", self.node.me()))
+    }
+
+    /// Returns the part of its records that a recovery must reproduce exactly.
+    fn exact_records(&self) -> Vec<Write> {
+        let mut records = self.records();
+        for write in &mut records {
+            if let Write::Record(Record::Layering(_, step)) = write
+                && let Layering::Manifest(manifest) = &mut **step
+            {
+                manifest.forget_bounds();
+            }
+        }
+        records
+    }
+
+    /// Checks that a node at rest has no file but those of its replicas.
+    fn check_files(&self) -> Result<(), String> {
+        let replicas = self.node.store().replicas().values();
+        let used: usize = replicas.map(|replica| replica.layers.tree.files().len()).sum();
+        if self.drive.file_count() > used {
+            return Err(format!("{} keeps a file that it does not use.", self.node.me()));
+        }
+        Ok(())
+    }
+
+    /// Does what a [`StoredNode`](crate::StoredNode) and its threads do after an event.
+    fn end_event(&mut self, out: &mut Out<Self>) {
+        let mut saved_bytes = 0;
+        while !self.is_off {
+            if self.node.has_waiting_messages() {
+                self.submit_gathered(out);
+            }
+            let mut next = None;
+            _ = out.run_child((identity, identity, Write::Record), |out| {
+                next = self.node.next_message(&mut saved_bytes, out);
+            });
+            let Some((from, message)) = next else {
+                return self.drive.begin_jobs(&mut self.node, out);
+            };
+            self.deliver(from, message, out);
+        }
+    }
+
+    fn deliver(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        if let Message::Forward(forward) = &message {
+            self.report_lone_write(&forward.request, out);
+        }
+        if !self.is_off {
+            self.audit.receive(&self.node, from, &message, out.now());
+        }
+        self.run(out, |node, out| node.message(from, message, out));
     }
 
     /// Reports a write at a node that is alone. That leaves no operation for the witness to see.
@@ -127,7 +202,10 @@ impl Machine {
         let replicas = self.node.ring().replicas();
         let mut outputs = out.run_child((identity, identity, Write::Record), |out| {
             run(&mut self.node, out);
-            self.audit.check_step(&self.node, out);
+            if self.audit.check_step(&self.node, out) {
+                self.whole_store = Memo::default();
+            }
+            self.node.review_memory(out);
         });
         self.witness.note_step(&self.node, out.time_of_day(), &mut outputs);
         if self.node.ring().replicas() < replicas {
@@ -160,9 +238,12 @@ pub(super) fn reported_clock(output: &Output<Reply>) -> Option<u64> {
 }
 
 /// Checks that a checkpoint has all that a store knows.
-fn assert_recovers(store: &Store, checkpoint: &[Record]) {
+fn assert_recovers(store: &Store, checkpoint: &[Record], files: &impl Files) {
     let mut copy = Store::new(Layout::SMALL, Default::default());
     checkpoint.iter().for_each(|record| copy.apply(record));
+    // An invariant reports the store that contradicts its files.
+    let Ok(store) = store.in_memory(files) else { return };
+    let copy = copy.in_memory(files).expect("A checkpoint fits the files.");
     assert!(copy.roster() == store.roster(), "A checkpoint changes the roster.");
     for (partition, replica) in store.replicas() {
         let header = copy.replicas().get(partition).map(|it| it.header());
@@ -181,6 +262,7 @@ impl Process for Machine {
     type Record = Write;
 
     fn recover(&mut self, write: Write) {
+        self.whole_store = Memo::default();
         match write {
             Write::Record(record) => {
                 self.audit.recover(&record);
@@ -190,20 +272,36 @@ impl Process for Machine {
                 self.node = Node::clone(&self.fresh);
                 self.witness = Witness::default();
                 self.audit = Audit::default();
+                self.drive = Drive::default();
                 self.wipes += 1;
             }
+            Write::File(name, content) => self.drive.recover(&name, content.as_ref()),
+            Write::Discards(count) => self.audit.discards = count,
         }
     }
 
     fn records(&self) -> Vec<Write> {
         let records = self.node.records();
-        assert_recovers(self.node.store(), &records);
+        assert_recovers(self.node.store(), &records, &self.drive.files());
         let wipes = std::iter::repeat_n(Write::Wipe, self.wipes);
-        wipes.chain(records.into_iter().map(Write::Record)).collect()
+        let own = wipes.chain([Write::Discards(self.audit.discards)]).chain(self.drive.records());
+        own.chain(records.into_iter().map(Write::Record)).collect()
+    }
+
+    fn check_disk(&self, disk: &Self) -> Result<(), String> {
+        let [recovered, actual] = [disk, self].map(Machine::exact_records);
+        if recovered == actual {
+            return Ok(());
+        }
+        let same = recovered.iter().zip(&actual).take_while(|(one, other)| one == other).count();
+        let describe =
+            |all: &[Write]| all.get(same).map_or("nothing".into(), |it| format!("`{it}`"));
+        Err(format!("{} instead of {}", describe(&recovered), describe(&actual)))
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
         self.run(out, Node::start);
+        self.end_event(out);
     }
 
     fn request(&mut self, order: Order, out: &mut Out<Self>) {
@@ -227,7 +325,10 @@ impl Process for Machine {
                 out.save(Write::Wipe);
                 self.start(out);
             }
+            Order::Rot(choice) => self.drive.let_rot(choice, out.now()),
+            Order::FillDisk => self.drive.fill(out.now()),
         }
+        self.end_event(out);
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
@@ -235,23 +336,26 @@ impl Process for Machine {
             return;
         }
         self.submit_gathered(out);
-        if let Message::Forward(forward) = &message {
-            self.report_lone_write(&forward.request, out);
+        if let Some(message) = self.node.admit(from, message) {
+            self.deliver(from, message, out);
         }
-        if !self.is_off {
-            self.audit.receive(&self.node, from, &message, out.now());
-        }
-        self.run(out, |node, out| node.message(from, message, out));
+        self.end_event(out);
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
         self.submit_gathered(out);
-        self.run(out, |node, out| node.timer(timer, out));
+        if timer != Timer::Job {
+            self.run(out, |node, out| node.timer(timer, out));
+        } else if let Some((job, outcome)) = self.drive.run_job(out) {
+            self.whole_store = Memo::default();
+            self.run(out, |node, out| node.end_job(job, outcome, out));
+        }
         if timer == Timer::Tick {
             self.witness.note_tick(&self.node);
             self.audit.check_tick(&self.node);
             self.reconnect(out);
         }
+        self.end_event(out);
     }
 }
 
@@ -344,6 +448,12 @@ impl Protocol for Machine {
             },
         },
         Mark {
+            name: "a file is removed",
+            seen: |event, _| matches!(event, Event::Message(_, Message::Unlinked(_))),
+        },
+        Mark { name: "writers wait for a flush", seen: |_, it| it.node.is_congested() },
+        Mark { name: "a damaged tree is replaced", seen: |_, it| it.audit.discards > 0 },
+        Mark {
             name: "a disk is lost",
             seen: |event, _| matches!(event, Event::Request(Order::Wipe)),
         },
@@ -359,12 +469,17 @@ impl Protocol for Machine {
     }
 
     fn check_at_rest(machines: &[&Self]) -> Result<(), String> {
-        Node::check_at_rest(&Vec::from_iter(machines.iter().map(|machine| &machine.node)))?;
+        let nodes = machines.iter().map(|machine| machine.node.in_memory(&machine.drive.files()));
+        let nodes: Vec<Node> = nodes.collect::<Result<_, _>>()?;
+        Node::check_at_rest(&Vec::from_iter(&nodes))?;
         let running = machines.iter().filter(|machine| !machine.is_off);
         running.clone().try_for_each(|machine| check_placement(&machine.node))?;
+        running.clone().try_for_each(|machine| machine.check_files())?;
         let clocks = running.clone().filter_map(|it| Some(it.clock?.0 * CLOCK_UNIT_MS));
         let now = clocks.min().unwrap_or(0);
-        let replicas = running.flat_map(|it| it.node.store().replicas().values());
+        let whole = |it: &Machine| nodes.iter().find(|node| node.me() == it.node.me());
+        let replicas =
+            running.filter_map(|it| whole(it)).flat_map(|it| it.store().replicas().values());
         match replicas.flat_map(|replica| replica.expired(now)).next() {
             Some(key) => Err(format!("{key} has expired on all clocks, but is not deleted.")),
             None => Ok(()),
@@ -378,6 +493,8 @@ impl Display for Order {
             Order::Call(id, call) => write!(f, "#{id} {call}"),
             Order::Ignore(node) => write!(f, "ignore {node}"),
             Order::Disconnect(node, millis) => write!(f, "disconnect {node} for {millis} ms"),
+            Order::Rot(choice) => write!(f, "rot {choice}"),
+            Order::FillDisk => f.write_str("fill the disk"),
             Order::Wipe => f.write_str("wipe"),
         }
     }
@@ -387,6 +504,9 @@ impl Display for Write {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Write::Record(record) => write!(f, "{record}"),
+            Write::File(name, Some(content)) => write!(f, "{name} of {} bytes", content.len()),
+            Write::File(name, None) => write!(f, "no {name}"),
+            Write::Discards(count) => write!(f, "{count} discards"),
             Write::Wipe => f.write_str("wipe"),
         }
     }

@@ -4,11 +4,13 @@ mod applications;
 mod audit;
 mod clients;
 mod costs;
+mod drive;
 mod history;
 mod invariants;
 mod leases;
 mod linearizable;
 mod machine;
+mod memo;
 mod operation;
 mod operator;
 mod reference;
@@ -63,6 +65,12 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("no-subtotals", 500),
     ("commits-early", 50),
     ("ignores-own-changes", 500),
+    ("logs-only-changes", 50),
+    ("skips-sync", 50),
+    ("removes-early", 20),
+    ("drops-removals", 200),
+    ("takes-damage-for-absence", 500),
+    ("discards-early", 0),
 ];
 
 /// Returns the exhibits of Dynamo.
@@ -121,7 +129,7 @@ impl Family<Machine> for Leaderless {
     fn request(lab: &Lab<Machine>, node: NodeId, count: u64, _: &mut Random) -> Option<Order> {
         match Self::requests(lab, node).swap_remove(count as usize % 15) {
             Order::Call(_, call) => Some(Order::Call(count + 1, call)),
-            Order::Wipe | Order::Ignore(_) | Order::Disconnect(..) => None,
+            _ => None,
         }
     }
 }
@@ -167,6 +175,9 @@ parameters! {
         batch: usize = 1_024 => [1, 2],
         /// The size of its data from which a node refuses additions. Hints may take a quarter.
         max_bytes: u64 = 1 << 33 => [20_000],
+        /// The memory of the first of three nodes. It holds a few keys. The second has twice as
+        /// much, and the third has room for all keys of most runs.
+        memory_bytes: u64 = 8_000 => [16, 1 << 30],
         /// Whether calls for one key share a request. They wait for the next event of their node.
         shares_requests: bool = false => [true],
     }
@@ -216,10 +227,12 @@ impl Exhibit for Machine {
             part_bytes: lab.own.part_bytes,
             batch,
             max_bytes,
+            memory_bytes: lab.own.memory_bytes.saturating_mul([1, 2, 16][me.index() % 3]),
+            block_bytes: 100,
             shares_requests,
             ..Settings::default()
         };
-        let node = Node::new(me, Roster(roster.collect()), settings, lab.mutant);
+        let node = Node::new(me, Roster(roster.collect()), settings, lab.mutant).with_files();
         Machine::new(node, lab.nodes, has_expiry(lab))
     }
 

@@ -1,4 +1,4 @@
-//! An operator who invites, removes and wipes nodes.
+//! An operator who invites, removes and wipes nodes, and whose disks have faults.
 
 use std::collections::BTreeSet;
 
@@ -65,6 +65,8 @@ impl Operator {
             3..20 if !ready.contains(other) && !self.removed.contains(other) => {
                 return Some(Order::Call(id, invitation(other)));
             }
+            20..26 => return Some(Order::Rot(random.below(1 << 16) as usize)),
+            26 => return Some(Order::FillDisk),
             _ => return None,
         };
         if order != Order::Wipe {

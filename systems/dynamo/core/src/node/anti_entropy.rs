@@ -309,6 +309,22 @@ impl Node {
         Some(snapshot.get_or_insert_with(|| (partition, replica.snapshot().into())).1.clone())
     }
 
+    /// Drops the snapshot from which a node pulls, because it cannot be read.
+    pub(super) fn forget_snapshot(&mut self, node: NodeId) {
+        self.exchanges.entry(node).and_modify(|exchange| exchange.snapshot = None);
+    }
+
+    /// Iterates over the snapshots from which other nodes pull.
+    pub(super) fn pulled_snapshots(&self) -> impl Iterator<Item = &Snapshot> {
+        self.exchanges.values().filter_map(|exchange| Some(&*exchange.snapshot.as_ref()?.1))
+    }
+
+    /// Returns whether this node pulls a partition from another.
+    pub(super) fn is_pulling(&self, partition: Partition) -> bool {
+        let mut places = self.exchanges.values().filter_map(|exchange| exchange.place);
+        places.any(|place| self.partition(place) == partition)
+    }
+
     pub(super) fn take_page(
         &mut self,
         from: NodeId,

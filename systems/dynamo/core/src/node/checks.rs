@@ -67,6 +67,18 @@ named! {
         CommitsEarly,
         /// The end of a transfer undoes the writes that its key has got meanwhile.
         IgnoresOwnChanges,
+        /// The log has the change of a key from a file, but not the state before it.
+        LogsOnlyChanges,
+        /// A record names a file whose bytes are not durable.
+        SkipsSync,
+        /// A file is removed before the record that replaces it is durable.
+        RemovesEarly,
+        /// A flush drops the removal of a key that an older file has.
+        DropsRemovals,
+        /// A key in a damaged block counts as absent.
+        TakesDamageForAbsence,
+        /// A damaged tree is discarded although the other homes lack some of its writes.
+        DiscardsEarly,
     }
 }
 

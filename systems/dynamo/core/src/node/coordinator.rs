@@ -22,7 +22,7 @@ use super::message::Message;
 use super::operation::{Operation, Origin, Phase, Step, Turn};
 use super::queue::SLOW_TICKS;
 use super::{Mutant, Node, is_retry, micros};
-use crate::key::Key;
+use crate::key::{Key, Partition};
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
 use crate::store::Update;
 
@@ -67,14 +67,25 @@ impl Node {
             repaired: Vec::new(),
             asked,
         });
-        if let Some(outcome) = self.answer_alone(&operation.request, out) {
-            return self.finish(&operation, outcome, out);
+        self.begin_when_loaded(operation, out);
+    }
+
+    /// Begins an operation whose key is in memory.
+    pub(super) fn begin_operation(&mut self, mut operation: Box<Operation>, out: &mut Out<Self>) {
+        operation.phase = Phase::Reading;
+        let Request { action, consistency, .. } = &*operation.request;
+        if action.is_listing() && self.lists_alone(&operation.request) {
+            return self.list(operation, out);
+        }
+        if consistency.quorum == Quorum::Linearizable && action.writes() && !action.is_plain_set() {
+            return self.finish(&operation, Err(Failure::NotLinearizable), out);
         }
         let (request, (read, write)) =
             (&operation.request, self.quorums(operation.request.consistency));
         let is_blind = request.action.is_plain_set()
             && read <= write
             && self.is_ready
+            && !self.is_slow(&operation)
             && !self.is_step_full()
             && !self.is_held(request, out)
             && self.queued(&request.key).next().is_none()
@@ -87,17 +98,6 @@ impl Node {
             true => self.proceed(operation, true, out),
             false => self.begin_phase(operation, out),
         }
-    }
-
-    /// Returns the outcome of a request for which no other node is asked.
-    fn answer_alone(&self, request: &Request, out: &Out<Self>) -> Option<Outcome> {
-        let Request { action, consistency, .. } = request;
-        if action.is_listing() {
-            return self.lists_alone(request).then(|| self.list(request, out));
-        }
-        let is_refused =
-            consistency.quorum == Quorum::Linearizable && action.writes() && !action.is_plain_set();
-        is_refused.then_some(Err(Failure::NotLinearizable))
     }
 
     /// Counts the answer to a check, once this node has what it speaks of.
@@ -182,8 +182,8 @@ impl Node {
             if operation.phase == Phase::Waiting {
                 (age >= PATIENCE_TICKS).then(|| self.end_waiting(id, out));
             } else if let Some(mut operation) = self.operations.remove(&id) {
-                let is_behind = self.is_behind(&operation.request);
-                if is_retry(age) {
+                if is_retry(age) && operation.phase != Phase::Loading {
+                    let is_behind = self.is_behind(&operation.request);
                     operation.asked.retain(|(_, vote)| *vote == Some(true) && !is_behind);
                 }
                 self.drive(id, operation, out);
@@ -201,6 +201,24 @@ impl Node {
     /// Forgets all answers, because they were given in another view.
     pub(super) fn restart_operations(&mut self) {
         self.operations.values_mut().for_each(|operation| operation.asked.clear());
+    }
+
+    /// Lets the operations that read keys of a partition do so anew, with other numbers.
+    pub(super) fn restart_reads(&mut self, partition: Partition, out: &mut Out<Self>) {
+        let reading = self.operations.iter().filter(|(_, operation)| {
+            operation.phase == Phase::Reading
+                && self.partition(operation.request.place()) == partition
+        });
+        let ids = Vec::from_iter(reading.map(|(id, _)| *id));
+        // None may go on with its old answers while another begins.
+        for id in &ids {
+            self.operations.entry(*id).and_modify(|operation| operation.asked.clear());
+        }
+        for id in ids {
+            if let Some(operation) = self.operations.remove(&id) {
+                self.begin_phase(operation, out);
+            }
+        }
     }
 
     /// Returns R and W.
@@ -229,6 +247,7 @@ impl Node {
                 operation.read_at = micros(out) / 1_000;
                 self.enqueue(id, &operation);
             }
+            Phase::Loading => unreachable!("An operation loads its key once."),
             Phase::Waiting => _ = self.waiting.insert((operation.request.key.clone(), id)),
             Phase::Writing { .. } => self.note_written(id, &operation),
         }
@@ -259,6 +278,9 @@ impl Node {
     }
 
     fn drive(&mut self, id: u64, mut operation: Box<Operation>, out: &mut Out<Self>) {
+        if operation.phase == Phase::Loading {
+            return self.begin_when_loaded(operation, out);
+        }
         let age = self.ticks - operation.began;
         match self.next_step(&operation, out) {
             Step::Proceed if self.is_step_full() => out.send(self.me, Message::Continue(id)),
@@ -320,7 +342,7 @@ impl Node {
         let reachable = usual + usize::from(is_home || is_stand_in);
         let copies = if is_sloppy { self.lasting_copies(operation) } else { votes };
         match phase {
-            Phase::Waiting => Step::Stall,
+            Phase::Loading | Phase::Waiting => Step::Stall,
             // A node that has just started does not know yet whom it can reach.
             _ if !self.is_ready => Step::Stall,
             // Every replica gets the change, even if fewer must acknowledge it.
@@ -449,9 +471,8 @@ impl Node {
             return self.finish(&operation, Ok(answer), out);
         }
         if operation.request.action.is_listing() {
-            let outcome = self.list(&operation.request, out);
             operation.asked.clear();
-            return self.finish(&operation, outcome, out);
+            return self.list(operation, out);
         }
         if operation.turn == Turn::Missed {
             return self.finish(&operation, Err(Failure::Unavailable), out);

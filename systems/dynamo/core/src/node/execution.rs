@@ -57,20 +57,12 @@ impl Node {
     /// Returns the versions of a key that its next write would begin with.
     pub(super) fn visible(&self, key: &Key, object: &Arc<Object>, now: u64) -> Arc<Object> {
         let needs_sweep = object.has_markers_to_apply() && !self.swept.contains(key);
-        let mut object = object.clone();
-        let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
-        let mut edit = Edit::new(&mut object, author);
-        edit.enable_large_keys(self.settings.part_bytes);
-        if needs_sweep {
-            edit.apply_outage_markers();
-        }
-        edit.remove_expired();
-        object
+        visible(object, needs_sweep, self.settings.part_bytes, now)
     }
 
     /// Forgets the swept keys at the end of an outage, except those that are slow to sweep again.
     pub(super) fn forget_swept(&mut self) {
-        self.swept.retain(|key| self.store.get(key).0.is_some_and(|it| is_slow_to_sweep(it)));
+        self.swept.retain(|key| self.store.peek(key).is_some_and(|it| is_slow_to_sweep(it)));
     }
 
     /// Executes a request that changes nothing.
@@ -153,6 +145,7 @@ impl Node {
         let stable = if origin.is_none() { self.stable_writes(key) } else { Default::default() };
         let keeps_order = self.asks_for_majorities(request.consistency);
         let mut runner = self.writing_runner(operation, outage);
+        self.make_dirty(key, out);
         let oversized = self.store.oversized(key);
         let large_bytes = self.allows_large_keys().then_some(self.settings.part_bytes);
         let may_overflow = large_bytes.is_some() && oversized.is_some();
@@ -241,9 +234,7 @@ impl Node {
     ///
     /// The same write ends a key's outage markers, once this node has fetched from all members.
     pub(super) fn delete_expired(&mut self, out: &mut Out<Self>) {
-        let mut background = self.operations.values().filter(|it| it.origin.is_none());
-        let is_deleting = background.any(|it| !self.evictions.has(&it.request.key));
-        if !self.is_ready || is_deleting || self.is(Mutant::KeepsExpired) {
+        if !self.is_ready || self.is_cleaning_up() || self.is(Mutant::KeepsExpired) {
             return;
         }
         let now = micros(out) / 1_000;
@@ -257,14 +248,23 @@ impl Node {
         keys.into_iter().for_each(|key| self.write_in_background(key, out));
     }
 
-    /// Iterates over the replicas in which this node deletes keys by itself. It is the first of
-    /// their homes that it reaches, and it reaches a majority of them.
+    /// Returns whether the writes of the last [`Node::delete_expired`] are in progress.
+    pub(super) fn is_cleaning_up(&self) -> bool {
+        let mut background = self.operations.values().filter(|it| it.origin.is_none());
+        background.any(|it| !self.evictions.has(&it.request.key))
+    }
+
+    /// Iterates over the replicas in which this node deletes keys by itself.
     pub(super) fn cleaned_replicas(&self) -> impl Iterator<Item = (Partition, &Replica)> {
         let all = self.store.replicas().iter().map(|(partition, replica)| (*partition, replica));
-        all.filter(|(partition, _)| {
-            let mut homes = self.ring.homes(*partition).iter().filter(|it| self.can_reach(**it));
-            homes.next() == Some(&self.me) && homes.count() + 1 >= self.background_reads()
-        })
+        all.filter(|(partition, _)| self.cleans(*partition))
+    }
+
+    /// Returns whether this node is the first home of a partition that it reaches, and reaches a
+    /// majority of them.
+    pub(super) fn cleans(&self, partition: Partition) -> bool {
+        let mut homes = self.ring.homes(partition).iter().filter(|it| self.can_reach(**it));
+        homes.next() == Some(&self.me) && homes.count() + 1 >= self.background_reads()
     }
 
     /// Begins a write without a client, which deletes what a key no longer needs.
@@ -279,6 +279,24 @@ impl Node {
     fn background_reads(&self) -> usize {
         if self.is(Mutant::ExpiresAlone) { 1 } else { self.majority() }
     }
+}
+
+/// Returns the versions that the next write of an object would begin with.
+pub(super) fn visible(
+    object: &Arc<Object>,
+    needs_sweep: bool,
+    part_bytes: usize,
+    now: u64,
+) -> Arc<Object> {
+    let mut object = object.clone();
+    let author = Author { dot: Dot::default(), stamp: Stamp::default(), now };
+    let mut edit = Edit::new(&mut object, author);
+    edit.enable_large_keys(part_bytes);
+    if needs_sweep {
+        edit.apply_outage_markers();
+    }
+    edit.remove_expired();
+    object
 }
 
 /// Returns whether a key is a large hash with views. Those outlast the outage, and a sweep reads

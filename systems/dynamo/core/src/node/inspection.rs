@@ -1,7 +1,9 @@
 //! The lab's view of the requests in a node.
 
+use alloc::string::String;
 use alloc::sync::Arc;
 
+use files::Files;
 use model::{NodeId, NodeSet};
 
 use super::Node;
@@ -24,8 +26,16 @@ impl Node {
 
     /// Iterates over the requests that still wait for their execution.
     pub(crate) fn unexecuted(&self) -> impl Iterator<Item = &Request> {
-        let reading = self.operations.values().filter(|it| it.phase == Phase::Reading);
+        let reading = self
+            .operations
+            .values()
+            .filter(|it| matches!(it.phase, Phase::Loading | Phase::Reading));
         reading.map(|operation| &*operation.request)
+    }
+
+    /// Returns the same node with all keys in memory. Fails if its memory contradicts its files.
+    pub(crate) fn in_memory(&self, files: &impl Files) -> Result<Node, String> {
+        Ok(Node { store: self.store.in_memory(files)?, ..self.clone() })
     }
 
     pub(crate) fn me(&self) -> NodeId {

@@ -238,7 +238,7 @@ impl Node {
     /// Returns what a request needs, given what this node has of its key.
     fn evidence(&self, request: &Request, out: &Out<Self>) -> Evidence {
         let empty = Object::default();
-        let object = self.store.get(&request.key).0.map_or(&empty, |it| it);
+        let object = self.store.peek(&request.key).map_or(&empty, |it| it);
         let of = |words: &[Bytes]| commands::evidence(words, object, micros(out) / 1_000);
         match &request.action {
             Action::Commands(all) => all.iter().map(|it| of(it)).max().unwrap_or(Evidence::Nothing),

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use dynamo_types::{Actor, Dot, VersionVector};
+use lsm::tree::FileId;
 use model::NodeId;
 use protocols_detector::swim::membership;
 use protocols_detector::{accrual, swim};
@@ -83,6 +84,8 @@ pub enum Message {
     Channels(Box<channels::Message>),
     /// A message about a large key.
     Transfer(Box<Transfer>),
+    /// A node tells itself that no durable record names these files any more.
+    Unlinked(Vec<FileId>),
 }
 
 /// One attempt to have a request executed.
@@ -140,6 +143,8 @@ pub enum Timer {
     Accrual(accrual::Timer),
     /// A timer of SWIM.
     Swim(swim::Timer),
+    /// A job on the files of a simulated node ends.
+    Job,
 }
 
 impl Message {
@@ -189,6 +194,7 @@ impl Display for Message {
             Message::AfterRival(answer) => write!(f, "{answer} after a rival"),
             Message::Channels(message) => write!(f, "{message}"),
             Message::Transfer(message) => write!(f, "{message}"),
+            Message::Unlinked(files) => write!(f, "Unlinked {} files", files.len()),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),
@@ -202,6 +208,7 @@ impl Display for Message {
 impl Display for Timer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Timer::Job => f.write_str("job"),
             Timer::Tick => f.write_str("tick"),
             Timer::Accrual(timer) => write!(f, "{timer}"),
             Timer::Swim(timer) => write!(f, "{timer}"),

@@ -10,6 +10,7 @@
 //! | replica | `replicas.rs` | answers the coordinator, and takes its repairs |
 //! | home | `anti_entropy.rs`, `pages.rs` | fetches what other nodes have of its partitions |
 //! | holder of a large key | `transfers/` | sends and merges it in parts |
+//! | owner of files | `files/` | keeps in files the keys that exceed its memory |
 //! | member | `members.rs`, `removal.rs` | gossips the roster, and detects failures |
 //!
 //! While all nodes agree on who can be reached, a key has one coordinator, so it behaves as in
@@ -32,6 +33,7 @@ mod coordinator;
 mod eviction;
 mod execution;
 mod fences;
+pub(crate) mod files;
 mod freshness;
 mod gathering;
 mod grace;
@@ -104,7 +106,11 @@ pub struct Settings {
     pub jitter: Duration,
     /// The size of its data from which it refuses to coordinate writes that add some.
     pub max_bytes: u64,
-    /// The keys that it evicts at that size instead.
+    /// The memory for the data of a [`StoredNode`](crate::StoredNode) that evicts no keys.
+    pub memory_bytes: u64,
+    /// The size of a block of its files before compression.
+    pub block_bytes: usize,
+    /// The keys that it evicts at `max_bytes` instead.
     pub eviction: Policy,
     /// The size at which a page of anti-entropy is full. A step that has saved as much leaves
     /// further writes to the next one, because its records must fit into one frame of the log.
@@ -132,6 +138,9 @@ impl Default for Settings {
             tick: Duration::from_millis(100),
             jitter: Duration::from_millis(150),
             max_bytes: 8 << 30,
+            memory_bytes: 2 << 30,
+            // A read of one key decompresses a whole block.
+            block_bytes: 8 << 10,
             eviction: Policy::NoEviction,
             page_bytes: 256 << 10,
             part_bytes: 1 << 20,
@@ -152,6 +161,7 @@ pub struct Node {
     settings: Settings,
     mutant: Option<Mutant>,
     store: Store,
+    files: files::FileWork,
     ring: Ring,
     /// The random number of this start, and the last number that the node has used since.
     boot: u64,
@@ -230,6 +240,7 @@ impl Node {
             me,
             mutant,
             store: Store::new(settings.layout, roster.clone()),
+            files: files::FileWork::default(),
             given: roster,
             script_time: Duration::ZERO,
             fences: fences::PendingFences::new(settings.batch),
@@ -318,6 +329,9 @@ impl Node {
 
     fn save(&mut self, record: Record, out: &mut Out<Self>) {
         self.has_been_active = true;
+        if let Some(key) = record.changed_key() {
+            self.make_dirty(key, out);
+        }
         self.keep_remains(&record);
         self.store.apply(&record);
         out.save(record);

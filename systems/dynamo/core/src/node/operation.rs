@@ -60,6 +60,8 @@ pub(super) struct Origin {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Phase {
+    /// It waits for its key, or for memory.
+    Loading,
     Reading,
     /// It waits until its key exists.
     Waiting,

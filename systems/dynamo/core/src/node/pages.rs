@@ -11,7 +11,16 @@ use super::transfers::{Outline, Transfer};
 use super::unsendable::{is_unsendable, warning};
 use super::{Mutant, Node};
 use crate::key::Key;
-use crate::store::State;
+use crate::store::{Slot, Snapshot, State};
+
+/// A node's question for a page: see [`Message::Pull`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Pull {
+    pub by: NodeId,
+    pub number: u64,
+    pub from: u64,
+    pub digests: Vec<u64>,
+}
 
 /// The place at which the merge of a page has stopped.
 #[derive(Clone, Copy)]
@@ -22,16 +31,23 @@ pub(super) struct Stop {
 }
 
 impl Node {
-    /// Answers a pull.
+    /// Answers a pull, once the keys of its page are in memory.
+    pub(super) fn answer_pull(&mut self, pull: Pull, out: &mut Out<Self>) {
+        match self.snapshot_for(pull.by, self.partition(pull.from)) {
+            Some(snapshot) if snapshot.has_files() => self.read_page(pull, snapshot),
+            snapshot => self.send_page(&pull, snapshot.as_deref(), out),
+        }
+    }
+
+    /// Sends a page of a snapshot whose leaves have all keys of that page.
     pub(super) fn send_page(
         &mut self,
-        to: NodeId,
-        pull: u64,
-        from: u64,
-        digests: &[u64],
+        request: &Pull,
+        snapshot: Option<&Snapshot>,
         out: &mut Out<Self>,
     ) {
-        let message = match self.page(to, from, digests, out) {
+        let (to, pull) = (request.by, request.number);
+        let message = match snapshot.and_then(|snapshot| self.page(request, snapshot, out)) {
             Some((page, outlines)) if !outlines.is_empty() => {
                 if !self.knows_parts(to) {
                     // The pull is repeated, and a heartbeat has shown the program by then.
@@ -58,8 +74,8 @@ impl Node {
         };
         let mut absent = Vec::new();
         for (first, last) in ranges {
-            let own = self.store.replica(first).into_iter().flat_map(|it| it.slots(first));
-            let own = own.map(|slot| &slot.key).take_while(|key| key.place() <= last);
+            let replica = self.store.replica(first).into_iter();
+            let own = replica.flat_map(|replica| replica.keys_in_memory(first, last));
             absent.extend(own.filter(is_absent).cloned());
         }
         let empty = |key| State { key, entries: Vec::new(), context: VersionVector::default() };
@@ -100,13 +116,11 @@ impl Node {
     /// sent, and no page begins with one.
     fn page(
         &mut self,
-        to: NodeId,
-        from: u64,
-        digests: &[u64],
+        &Pull { by: to, from, ref digests, .. }: &Pull,
+        snapshot: &Snapshot,
         out: &mut Out<Self>,
     ) -> Option<(Page, Vec<Outline>)> {
         let layout = self.settings.layout;
-        let snapshot = self.snapshot_for(to, layout.partition(from))?;
         let (actor, seen) = (snapshot.header.actor, snapshot.header.seen.clone());
         let mut page =
             Page { actor, seen, ranges: Vec::new(), states: Vec::new(), next: Some(from) };
@@ -116,7 +130,8 @@ impl Node {
             let Some(first) = page.next else { break };
             let (leaf, mut last) = (layout.leaf(first), layout.leaf_end(first));
             if digests.get(leaf) != snapshot.digests.get(leaf) {
-                for slot in snapshot.leaves[leaf].iter().skip_while(|it| it.key.place() < first) {
+                let slots = snapshot.leaves[leaf].iter().filter(|slot| !slot.is_empty());
+                for slot in slots.skip_while(|slot| slot.key.place() < first) {
                     let place = slot.key.place();
                     if place > last {
                         break;
@@ -135,7 +150,7 @@ impl Node {
                         page.next = Some(place);
                         return (place > from).then_some((page, Vec::new()));
                     } else {
-                        bytes += slot.key.name.len() + slot.object.bytes() + size_of::<State>();
+                        bytes += bytes_in_page(slot);
                         page.states.push(State { key, entries: slot.object.entries(), context });
                     }
                     if bytes >= self.settings.page_bytes {
@@ -148,4 +163,9 @@ impl Node {
         }
         Some((page, outlines))
     }
+}
+
+/// Returns the bytes that a key counts in a page. A large key fills a page in any case.
+pub(super) fn bytes_in_page(slot: &Slot) -> usize {
+    slot.key.name.len() + slot.object.bytes() + size_of::<State>()
 }

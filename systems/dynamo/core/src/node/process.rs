@@ -12,6 +12,7 @@ use super::clock::ClockReading;
 use super::interface::{Call, Reply};
 use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT, RIVALS_BOOT};
 use super::message::{Message, Timer};
+use super::pages::Pull;
 use super::publishing::CHANNELS_BOOT;
 use super::{Node, random, transfers};
 use crate::channels::Relay;
@@ -38,7 +39,8 @@ impl Process for Node {
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
         self.boot = transfers::announce(self.boot | CHANNELS_BOOT);
         self.relay = Relay::new(self.me, self.boot);
-        self.save(Record::Format7, out);
+        self.save(Record::Format8, out);
+        self.start_files();
         self.abort_transfers(out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
         self.start_member(out);
@@ -130,12 +132,14 @@ impl Process for Node {
                 self.take_offers(from, round, view, offers, out)
             }
             Message::Pull { pull, from: at, digests } => {
-                self.send_page(from, pull, at, &digests, out);
+                self.answer_pull(Pull { by: from, number: pull, from: at, digests }, out);
             }
             Message::Page { pull, page } => {
                 self.take_page(from, pull, page.map(|it| *it), Vec::new(), out);
             }
             Message::Transfer(message) => self.take_transfer(from, *message, out),
+            Message::Unlinked(files) if from == self.me => self.remove_files(files),
+            Message::Unlinked(_) => {}
         }
         self.evict(out);
     }
@@ -146,6 +150,7 @@ impl Process for Node {
         match timer {
             Timer::Accrual(timer) => self.with_accrual(out, |it, out| it.timer(timer, out)),
             Timer::Swim(timer) => self.with_swim(out, |it, out| it.timer(timer, out)),
+            Timer::Job => {}
             Timer::Tick => {
                 self.ticks += 1;
                 out.set(Timer::Tick, self.settings.tick..self.settings.tick);
@@ -159,6 +164,7 @@ impl Process for Node {
                 self.tick_unsendable();
                 self.tick_remains();
                 self.script_time = Duration::ZERO;
+                self.tick_files(out);
                 self.tick_attempts(out);
                 self.tick_operations(out);
                 self.delete_expired(out);

@@ -1,5 +1,6 @@
 //! What a node tells its driver and its operators.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use model::{Never, NodeId};
@@ -65,9 +66,9 @@ impl Served for Node {
             role: role(roster.stage(self.me).unwrap_or(Stage::Invited)),
             problem: self.problem(filling > 0),
             members: roster.members().map(member).collect(),
-            gauges: gauges
+            gauges: (gauges.into_iter().chain(self.file_gauges()))
                 .map(|(name, help, it)| (name, help, it.try_into().unwrap_or(i64::MAX)))
-                .into(),
+                .collect(),
         }
     }
 
@@ -79,9 +80,16 @@ impl Served for Node {
         true
     }
 
+    fn check_recovered(&self) -> Result<(), String> {
+        match self.store.sizes().trees {
+            0 => Ok(()),
+            _ => Err("The log names data files, which only a `StoredNode` can read.".into()),
+        }
+    }
+
     fn progress(&self) -> Progress {
         let calls_in_flight = self.attempts.len().saturating_sub(self.waiting.len());
-        Progress { calls_in_flight, size: self.store.bytes() as u64, ..Progress::default() }
+        Progress { calls_in_flight, size: self.checkpoint_bytes() as u64, ..Progress::default() }
     }
 }
 
@@ -103,6 +111,8 @@ impl Node {
             Some("this node reaches fewer than W members")
         } else if !self.unsendable.is_empty() {
             Some("a key is too large for an earlier release: see the warning `oversized`")
+        } else if self.is_stuck() {
+            Some("this node cannot write its data files: see the warning `files`")
         } else if is_filling && !(is_handover && self.has_caught_up) {
             Some("this node still fetches its partitions, for which it must reach every member")
         } else if !self.is_caught_up() {

@@ -24,7 +24,7 @@ impl Node {
     pub(super) fn tick_unsendable(&mut self) {
         self.unsendable.retain(|key, pulled| {
             self.ticks - *pulled < WANTED_TICKS
-                && self.store.get(key).0.is_some_and(|it| is_unsendable(it))
+                && self.store.peek(key).is_some_and(|it| is_unsendable(it))
         });
     }
 }

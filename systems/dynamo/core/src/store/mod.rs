@@ -5,28 +5,43 @@
 //! write, until anti-entropy has closed the gap (Gonçalves and others, "DottedDB", 2017). So a
 //! deleted key usually leaves nothing behind, and no clock decides when a tombstone may go.
 
+mod chores;
+#[cfg(feature = "lab")]
+mod inspection;
+mod layers;
 mod oversized;
 mod population;
 mod replica;
+mod rows;
+mod sizes;
+mod snapshot;
 mod staging;
+mod totals;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
+use core::ops::ControlFlow;
 
 use dynamo_types::eviction::Usage;
 use dynamo_types::{Author, Change, Dot, Edit, Entry, Field, Kind, Object, Stamp, VersionVector};
+use files::Files;
+use lsm::tree::{FileId, Unreadable};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::key::{Key, Layout, Partition};
 use crate::roster::Roster;
+pub(crate) use chores::{Agenda, Chores};
+pub use layers::{Layering, Manifest};
 pub(crate) use oversized::change_bytes;
 pub(crate) use population::Population;
-pub(crate) use replica::Snapshot;
 pub use replica::{Header, Replica, Slot};
+pub(crate) use rows::Head;
+pub(crate) use sizes::Sizes;
+pub(crate) use snapshot::{Found, Snapshot};
 pub use staging::Staging;
 
 /// The size from which a write of a key may not fit into a frame. Up to it, the removals and their
@@ -63,6 +78,10 @@ pub enum Record {
     Format7,
     /// Takes a step in the merge of a large key.
     Staging(Key, Box<Staging>),
+    /// Makes a program of format 7 refuse the log, whose files it would ignore.
+    Format8,
+    /// Moves keys of a replica between memory and files.
+    Layering(Partition, Box<Layering>),
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -99,7 +118,7 @@ pub struct Store {
     replicas: BTreeMap<Partition, Replica>,
     /// The clones of the keys that have a merge in progress.
     staged: BTreeMap<Key, Arc<Object>>,
-    bytes: usize,
+    sizes: Sizes,
     /// The latest time of a stamp that this node has made or heard of.
     clock: u64,
 }
@@ -114,7 +133,7 @@ impl Store {
             lead: 0,
             replicas: BTreeMap::new(),
             staged: BTreeMap::new(),
-            bytes: 0,
+            sizes: Sizes::default(),
             clock: 0,
         }
     }
@@ -144,15 +163,53 @@ impl Store {
         self.replicas.get(&self.layout.partition(place))
     }
 
-    /// Returns the approximate memory of all keys.
+    /// Returns the approximate memory of all keys, as if none were in files.
     pub fn bytes(&self) -> usize {
-        self.bytes
+        self.sizes.bytes
+    }
+
+    pub(crate) fn sizes(&self) -> Sizes {
+        self.sizes
+    }
+
+    /// Visits all keys in their order, with those in files. It keeps few of them in memory.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read.
+    pub fn visit(
+        &self,
+        files: &impl Files,
+        mut visit: impl FnMut(Slot) -> ControlFlow<()>,
+    ) -> Result<(), Unreadable> {
+        let mut flow = ControlFlow::Continue(());
+        for (partition, replica) in &self.replicas {
+            let start = self.layout.start(*partition);
+            let places = start..=self.layout.partition_end(start);
+            replica.snapshot().pass(files).visit(places, |found| {
+                flow = visit(found.into_slot());
+                flow
+            })?;
+            if flow.is_break() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the versions of a key if they are in memory.
+    pub(crate) fn peek(&self, key: &Key) -> Option<&Arc<Object>> {
+        Some(&self.replica(key.place())?.slot(key)?.object)
     }
 
     /// Returns the versions of a key, and its context.
+    ///
+    /// # Panics
+    /// Panics if only a file can show whether the key exists.
     pub fn get(&self, key: &Key) -> (Option<&Arc<Object>>, VersionVector) {
         let Some(replica) = self.replica(key.place()) else { return Default::default() };
-        let slot = replica.slot(key);
+        let slot = replica.known_slot(key);
+        assert!(slot.is_some() || !replica.has_files(), "A key is loaded before its use.");
+        let slot = slot.filter(|slot| !slot.is_empty());
         (slot.map(|slot| &slot.object), replica.context(slot))
     }
 
@@ -205,7 +262,7 @@ impl Store {
         self.clock = time.max(self.clock.saturating_add(1));
         let replica = self.replicas.get_mut(&self.layout.partition(key.place()));
         let replica = replica.expect("A coordinator has created its replica.");
-        let (actor, before) = (replica.header.actor, replica.counts().2);
+        let (actor, before) = (replica.header.actor, replica.sizes());
         let dot = Dot { actor, count: replica.header.seen.count(actor) + 1 };
         let author = Author { dot, stamp: Stamp { time: self.clock, tag }, now };
         let mut context = replica.header.seen.clone();
@@ -218,7 +275,7 @@ impl Store {
         let dot = (!change.is_empty()).then_some(dot);
         dot.inspect(|dot| replica.advance(*dot));
         context.join(&replica.header.seen);
-        self.bytes = self.bytes + replica.counts().2 - before;
+        self.sizes.replace(before, replica.sizes());
         (result, Update { key: key.clone(), dot, change, context })
     }
 
@@ -248,7 +305,8 @@ impl Store {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
             Record::Format3 | Record::Format4 | Record::Format5 => return,
-            Record::Format6 | Record::Format7 => return,
+            Record::Format6 | Record::Format7 | Record::Format8 => return,
+            Record::Layering(partition, step) => return self.apply_layering(*partition, step),
             Record::Staging(key, step) => return self.stage(key, step),
             Record::Lead(micros) => {
                 self.lead = *micros;
@@ -270,8 +328,8 @@ impl Store {
                 return self.apply(&Record::Update(update.into()));
             }
         };
-        let bytes = |store: &Store| store.replicas.get(&partition).map_or(0, |it| it.counts().2);
-        self.bytes -= bytes(self);
+        let sizes = |store: &Store| store.replicas.get(&partition).map(Replica::sizes);
+        let before = sizes(self).unwrap_or_default();
         match (record, self.replicas.get_mut(&partition)) {
             (Record::Replica(_, header), Some(replica)) => replica.set_header(header.clone()),
             (Record::Replica(_, header), None) => {
@@ -287,10 +345,63 @@ impl Store {
             }
             _ => {
                 self.replicas.remove(&partition);
-                self.staged.retain(|key, _| self.layout.partition(key.place()) != partition);
+                self.drop_staged(partition);
             }
         }
-        self.bytes += bytes(self);
+        self.sizes.replace(before, sizes(self).unwrap_or_default());
+    }
+
+    fn apply_layering(&mut self, partition: Partition, step: &Layering) {
+        match step {
+            Layering::Manifest(manifest) => self.observe(manifest.clock),
+            Layering::Discard(_) => self.drop_staged(partition),
+            _ => {}
+        }
+        self.change_replica(partition, |replica| replica.apply_layering(step));
+    }
+
+    fn drop_staged(&mut self, partition: Partition) {
+        self.staged.retain(|key, _| self.layout.partition(key.place()) != partition);
+    }
+
+    /// Applies the record of a seal, but keeps the sealed keys as clean ones.
+    pub(crate) fn seal(&mut self, partition: Partition, id: FileId) {
+        self.change_replica(partition, |replica| {
+            replica.seal(id).into_iter().for_each(|slot| replica.keep_clean(slot));
+        });
+    }
+
+    /// Returns whether a key is known without a read of a file, and counts that as a use.
+    pub(crate) fn use_key(&mut self, key: &Key) -> bool {
+        let partition = self.layout.partition(key.place());
+        self.sizes.trees == 0 || self.replicas.get_mut(&partition).is_none_or(|it| it.use_key(key))
+    }
+
+    /// Returns the state with which a key becomes dirty, unless it needs no such record.
+    pub(crate) fn clean_state(&self, key: &Key) -> Option<State> {
+        let replica = self.replica(key.place())?;
+        if !replica.has_files() || replica.dirty_slot(key).is_some() {
+            return None;
+        }
+        let slot = replica.layers.slot(key).expect("A key is loaded before its change.");
+        Some(State {
+            key: key.clone(),
+            entries: slot.object.entries(),
+            context: slot.extra.clone(),
+        })
+    }
+
+    /// Runs a function on a replica, if that exists.
+    pub(crate) fn change_replica<T>(
+        &mut self,
+        partition: Partition,
+        change: impl FnOnce(&mut Replica) -> T,
+    ) -> Option<T> {
+        let replica = self.replicas.get_mut(&partition)?;
+        let before = replica.sizes();
+        let result = change(replica);
+        self.sizes.replace(before, replica.sizes());
+        Some(result)
     }
 
     fn observe_change(&mut self, change: &Change) {
@@ -308,34 +419,15 @@ impl Store {
     /// Drops the tombstones of a replica that it no longer needs. No context changes by that, so it
     /// needs no record.
     pub fn settle(&mut self, partition: Partition) {
-        if let Some(replica) = self.replicas.get_mut(&partition) {
-            self.bytes -= replica.counts().2;
-            replica.settle();
-            self.bytes += replica.counts().2;
-        }
+        self.change_replica(partition, Replica::settle);
     }
 
     /// Returns the records that recover this store. They share its memory, and see no later change.
     pub fn records(&self) -> impl Iterator<Item = Record> + Send + use<> {
-        let replicas =
-            self.replicas.iter().map(|(at, it)| (*at, it.header.clone(), it.leaves.clone()));
-        let replicas =
-            Vec::from_iter(replicas).into_iter().flat_map(|(partition, header, leaves)| {
-                let seen = header.seen.clone();
-                let slots = leaves.into_iter().flat_map(Arc::unwrap_or_clone);
-                let keys = slots.flat_map(move |mut slot| {
-                    slot.extra.strip(&seen);
-                    let parts = (!slot.is_empty()).then(|| oversized::parts(slot.object.clone()));
-                    parts.into_iter().flatten().map(move |added| {
-                        let (key, context) = (slot.key.clone(), slot.extra.clone());
-                        let change = Change { removed: Vec::new(), added };
-                        Record::Update(Update { key, dot: None, change, context }.into())
-                    })
-                });
-                [Record::Replica(partition, header)].into_iter().chain(keys)
-            });
+        let replicas = self.replicas.iter().map(|(at, it)| records_of(*at, it, self.clock));
+        let replicas = Vec::from_iter(replicas).into_iter().flatten();
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format7, Record::Members(self.roster.clone())]
+        [Record::Format8, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
@@ -344,7 +436,43 @@ impl Store {
     }
 }
 
+/// Returns the records that recover a replica.
+fn records_of(
+    partition: Partition,
+    replica: &Replica,
+    clock: u64,
+) -> impl Iterator<Item = Record> + Send + use<> {
+    let has_files = replica.has_files();
+    let layering = has_files.then(|| replica.layering(clock)).into_iter().flatten();
+    let seen = replica.header.seen.clone();
+    let slots = replica.leaves.clone().into_iter().flat_map(Arc::unwrap_or_clone);
+    let keys = slots.flat_map(move |mut slot| {
+        slot.extra.strip(&seen);
+        let parts = (has_files || !slot.is_empty()).then(|| oversized::parts(slot.object.clone()));
+        parts.into_iter().flatten().map(move |added| {
+            let (key, context) = (slot.key.clone(), slot.extra.clone());
+            let change = Change { removed: Vec::new(), added };
+            Record::Update(Update { key, dot: None, change, context }.into())
+        })
+    });
+    [Record::Replica(partition, replica.header.clone())]
+        .into_iter()
+        .chain(layering.map(move |step| Record::Layering(partition, Box::new(step))))
+        .chain(keys)
+}
+
 impl Record {
+    /// Returns the key whose state its recovery needs.
+    pub(crate) fn changed_key(&self) -> Option<&Key> {
+        match self {
+            Record::Update(update) | Record::Removal(update, _) => Some(&update.key),
+            Record::Staging(key, step) => {
+                matches!(**step, Staging::Begin | Staging::Commit(_)).then_some(key)
+            }
+            _ => None,
+        }
+    }
+
     /// Returns the record of an update, given the versions before it if the key may be oversized.
     pub(crate) fn of(update: Arc<Update>, before: Option<&Object>) -> Record {
         let Update { key, dot, change: Change { removed, added }, context } = &*update;
@@ -375,6 +503,13 @@ impl Update {
     }
 }
 
+impl State {
+    /// Returns at least as many bytes as its versions take in a record or a message.
+    pub(crate) fn bytes(&self) -> usize {
+        self.key.name.len() + size_of::<State>() + oversized::added_bytes(&self.entries)
+    }
+}
+
 impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -392,6 +527,8 @@ impl Display for Record {
             Record::Format5 => f.write_str("format 5"),
             Record::Format6 => f.write_str("format 6"),
             Record::Format7 => f.write_str("format 7"),
+            Record::Format8 => f.write_str("format 8"),
+            Record::Layering(partition, step) => write!(f, "p{partition} {step}"),
             Record::Staging(key, step) => write!(f, "stage {key} {step}"),
             Record::Met(node) => write!(f, "met {node}"),
             Record::Lead(micros) => write!(f, "lead {} ms", micros / 1_000),

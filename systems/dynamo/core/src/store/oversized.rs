@@ -83,7 +83,7 @@ pub(super) fn versions_of(object: &Object, bits: &[u8]) -> Vec<(Field, Dot)> {
     removed.map(|((field, version), _)| (field.clone(), version.dot)).collect()
 }
 
-fn added_bytes(entries: &[Entry]) -> usize {
+pub(super) fn added_bytes(entries: &[Entry]) -> usize {
     let sizes = entries.iter().map(|entry| entry.field.name.len() + value_bytes(entry));
     sizes.sum::<usize>() + mem::size_of_val(entries)
 }

@@ -1,7 +1,9 @@
 //! The numbers of a database's keys, for `INFO`.
 
+use serde::{Deserialize, Serialize};
+
 /// Sums over some keys.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Population {
     pub keys: u64,
     /// The number of those that expire, and the sum of their last milliseconds.

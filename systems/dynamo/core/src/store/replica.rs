@@ -10,7 +10,11 @@ use dynamo_types::{Actor, Dot, Object, VersionVector, memory};
 use model::Fingerprint;
 use serde::{Deserialize, Serialize};
 
+use super::layers::Layers;
 use super::population::Population;
+use super::sizes::Sizes;
+use super::snapshot::Snapshot;
+use super::totals::{Measure, Totals};
 use crate::key::{Key, Layout};
 
 /// The memory of a key in its leaf, with the spare room and the size class of that.
@@ -18,6 +22,10 @@ const SLOT_BYTES: usize = size_of::<Slot>() * 5 / 4;
 
 /// The memory of a key in a `BTreeSet`, whose nodes are about half full.
 const INDEX_BYTES: usize = 2 * size_of::<(u64, Key)>();
+
+/// The size above which a key stays dirty. The record that makes a clean key dirty must fit into
+/// the 64 MiB of a frame beside a change of 48 MiB.
+const MAX_ROW_BYTES: usize = 8 << 20;
 
 /// The keys of a partition, and what their node knows about the writes to it.
 ///
@@ -27,22 +35,23 @@ const INDEX_BYTES: usize = 2 * size_of::<(u64, Key)>();
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Replica {
     pub(super) header: Header,
-    layout: Layout,
-    /// The keys in their order. A checkpoint shares the leaves until they change.
+    pub(super) layout: Layout,
+    /// The [dirty](super::layers) keys in their order. An empty slot hides the row of its key. A
+    /// checkpoint shares the leaves until they change.
     pub(super) leaves: Vec<Arc<Vec<Slot>>>,
-    /// The sum of the digests of each leaf's keys.
-    digests: Vec<u64>,
+    pub(crate) layers: Layers,
+    pub(super) totals: Totals,
     /// The join of all contexts.
-    top: VersionVector,
-    /// The keys whose context goes beyond that of the partition.
+    pub(super) top: VersionVector,
+    /// The dirty keys whose context goes beyond that of the partition.
     unsettled: BTreeSet<Key>,
     deadlines: BTreeSet<(u64, Key)>,
-    /// The keys that need a cleanup after an outage.
+    /// The dirty keys that need a cleanup after an outage.
     marked: BTreeSet<Key>,
-    /// The databases that have keys.
-    populations: BTreeMap<u8, Population>,
-    keys: usize,
-    bytes: usize,
+    /// The memory of the dirty keys that a seal takes.
+    sealable_bytes: usize,
+    /// That of the others.
+    unsealable_bytes: usize,
 }
 
 /// What a replica stores besides its keys.
@@ -72,14 +81,6 @@ pub struct Slot {
     pub usage: Usage,
 }
 
-/// The keys of a replica at one moment. It shares the leaves until they change.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Snapshot {
-    pub header: Header,
-    pub leaves: Vec<Arc<Vec<Slot>>>,
-    pub digests: Vec<u64>,
-}
-
 impl Replica {
     pub(super) fn new(layout: Layout, header: Header) -> Replica {
         Replica {
@@ -87,13 +88,13 @@ impl Replica {
             header,
             layout,
             leaves: alloc::vec![Arc::default(); layout.leaves()],
-            digests: alloc::vec![0; layout.leaves()],
+            layers: Layers::default(),
+            totals: Totals::new(layout),
             unsettled: BTreeSet::new(),
             deadlines: BTreeSet::new(),
             marked: BTreeSet::new(),
-            populations: BTreeMap::new(),
-            keys: 0,
-            bytes: 0,
+            sealable_bytes: 0,
+            unsealable_bytes: 0,
         }
     }
 
@@ -110,33 +111,54 @@ impl Replica {
 
     /// Returns the digests of the leaves of its Merkle tree.
     pub fn digests(&self) -> &[u64] {
-        &self.digests
+        &self.totals.digests
     }
 
     pub(crate) fn snapshot(&self) -> Snapshot {
         Snapshot {
             header: self.header.clone(),
             leaves: self.leaves.clone(),
-            digests: self.digests.clone(),
+            layout: self.layout,
+            digests: self.totals.digests.clone(),
+            tree: self.layers.tree.clone(),
         }
     }
 
     /// Returns the root of that tree.
     pub fn root(&self) -> u64 {
-        self.digests.iter().fold(0, |sum, digest| sum.wrapping_add(*digest))
+        self.digests().iter().fold(0, |sum, digest| sum.wrapping_add(*digest))
     }
 
     /// Returns the number of its keys, of those with a context of their own, and their bytes.
     pub fn counts(&self) -> (usize, usize, usize) {
-        (self.keys, self.unsettled.len(), self.bytes)
+        (self.totals.keys, self.totals.unsettled, self.totals.bytes)
+    }
+
+    pub(crate) fn sizes(&self) -> Sizes {
+        Sizes {
+            bytes: self.totals.bytes,
+            flushable: self.sealable_bytes + self.layers.tree.memory() as usize,
+            unsealable: self.unsealable_bytes,
+            clean: self.layers.clean_bytes,
+            trees: self.has_files().into(),
+        }
     }
 
     pub(crate) fn populations(&self) -> &BTreeMap<u8, Population> {
-        &self.populations
+        &self.totals.populations
     }
 
-    /// Returns a key.
+    /// Returns a key, if it is in memory.
     pub fn slot(&self, key: &Key) -> Option<&Slot> {
+        self.known_slot(key).filter(|slot| !slot.is_empty())
+    }
+
+    /// Returns a dirty or a clean key, even if it is empty.
+    pub(super) fn known_slot(&self, key: &Key) -> Option<&Slot> {
+        self.dirty_slot(key).or_else(|| self.layers.slot(key))
+    }
+
+    pub(super) fn dirty_slot(&self, key: &Key) -> Option<&Slot> {
         let leaf = &self.leaves[self.layout.leaf(key.place())];
         leaf.binary_search_by(|slot| slot.key.cmp(key)).ok().map(|at| &leaf[at])
     }
@@ -148,10 +170,17 @@ impl Replica {
         context
     }
 
-    /// Iterates over the keys from a place of this partition on.
+    /// Iterates over the keys from a place of this partition on, except those in files.
     pub fn slots(&self, from: u64) -> impl Iterator<Item = &Slot> {
         let slots = self.leaves[self.layout.leaf(from)..].iter().flat_map(|leaf| leaf.iter());
-        slots.skip_while(move |slot| slot.key.place() < from)
+        slots.skip_while(move |slot| slot.key.place() < from).filter(|slot| !slot.is_empty())
+    }
+
+    /// Iterates over the keys in memory from one place to another, in any order.
+    pub(crate) fn keys_in_memory(&self, first: u64, last: u64) -> impl Iterator<Item = &Key> {
+        let is_inside = move |slot: &&Slot| slot.key.place() <= last;
+        let clean = self.layers.slots(first).take_while(is_inside).filter(|it| !it.is_empty());
+        self.slots(first).take_while(is_inside).chain(clean).map(|slot| &slot.key)
     }
 
     /// Iterates over the keys that have expired at this time.
@@ -177,7 +206,7 @@ impl Replica {
         }
     }
 
-    /// Returns the keys that need a cleanup after an outage.
+    /// Returns the dirty keys that need a cleanup after an outage.
     pub(crate) fn marked(&self) -> &BTreeSet<Key> {
         &self.marked
     }
@@ -216,56 +245,92 @@ impl Replica {
         }
     }
 
-    /// Lets a function change the object and the context of a key.
+    /// Lets a function change the object and the context of a key. That must be dirty, or have no
+    /// row.
     pub(super) fn update<T>(
         &mut self,
         key: &Key,
         change: impl FnOnce(&mut Arc<Object>, &mut VersionVector) -> T,
     ) -> T {
         let index = self.layout.leaf(key.place());
-        let leaf = Arc::make_mut(&mut self.leaves[index]);
-        let at = leaf.binary_search_by(|slot| slot.key.cmp(key)).unwrap_or_else(|at| {
-            // A leaf grows by an eighth, because doubling would waste a quarter of all leaves.
-            leaf.reserve_exact(if leaf.len() < leaf.capacity() { 0 } else { 1 + leaf.len() / 8 });
+        let at = self.leaves[index].binary_search_by(|slot| slot.key.cmp(key));
+        let at = at.unwrap_or_else(|at| {
             let (object, extra, usage) = Default::default();
-            leaf.insert(at, Slot { key: key.clone(), object, extra, usage });
+            self.insert_at(index, at, Slot { key: key.clone(), object, extra, usage });
             at
         });
+        let has_files = self.has_files();
+        let leaf = Arc::make_mut(&mut self.leaves[index]);
         let slot = &mut leaf[at];
-        let (old, was_unsettled) = (slot.measure(), !slot.extra.is_empty());
+        let old = slot.measure();
+        let old_share = slot.share(&old);
         let result = change(&mut slot.object, &mut slot.extra);
         slot.extra.strip(&self.header.seen);
         self.top.join(&slot.extra);
         let new = slot.measure();
-        match (was_unsettled, !slot.extra.is_empty()) {
+        let mut new_share = slot.share(&new);
+        let needs_cleanup = slot.object.needs_cleanup();
+        if slot.is_empty() && !has_files {
+            leaf.remove(at);
+            new_share = (0, 0);
+        }
+        self.sealable_bytes = self.sealable_bytes + new_share.0 - old_share.0;
+        self.unsealable_bytes = self.unsealable_bytes + new_share.1 - old_share.1;
+        self.totals.replace(self.layout, key, &old, &new);
+        self.reindex(key, &old, &new, needs_cleanup);
+        result
+    }
+
+    /// Makes a key dirty. The totals include it already.
+    pub(super) fn insert_dirty(&mut self, slot: Slot) {
+        let index = self.layout.leaf(slot.key.place());
+        let at = self.leaves[index].binary_search_by(|it| it.key.cmp(&slot.key));
+        // Recovery sees every change of a dirty key, so it has the same state.
+        let Err(at) = at else { return };
+        self.reindex(&slot.key, &Measure::default(), &slot.measure(), slot.object.needs_cleanup());
+        self.insert_at(index, at, slot);
+    }
+
+    /// Takes the dirty keys that are small enough for a row, in their order. The totals stay.
+    pub(super) fn take_sealable(&mut self) -> Vec<Slot> {
+        let leaves = self.leaves.iter_mut().filter(|leaf| !leaf.is_empty());
+        let slots = leaves.flat_map(|leaf| Arc::unwrap_or_clone(core::mem::take(leaf)));
+        let (sealable, others): (Vec<_>, Vec<_>) = slots.partition(Slot::is_sealable);
+        self.unsettled.clear();
+        self.deadlines.clear();
+        self.marked.clear();
+        self.sealable_bytes = 0;
+        self.unsealable_bytes = 0;
+        others.into_iter().for_each(|slot| self.insert_dirty(slot));
+        sealable
+    }
+
+    fn insert_at(&mut self, index: usize, at: usize, slot: Slot) {
+        let (sealable, unsealable) = slot.share(&slot.measure());
+        self.sealable_bytes += sealable;
+        self.unsealable_bytes += unsealable;
+        let leaf = Arc::make_mut(&mut self.leaves[index]);
+        // A leaf grows by an eighth, because doubling would waste a quarter of all leaves.
+        leaf.reserve_exact(if leaf.len() < leaf.capacity() { 0 } else { 1 + leaf.len() / 8 });
+        leaf.insert(at, slot);
+    }
+
+    /// Keeps the sets of dirty keys up to date.
+    fn reindex(&mut self, key: &Key, old: &Measure, new: &Measure, needs_cleanup: bool) {
+        match (old.is_unsettled, new.is_unsettled) {
             (false, true) => _ = self.unsettled.insert(key.clone()),
             (true, false) => _ = self.unsettled.remove(key),
             _ => {}
         }
-        if slot.object.needs_cleanup() {
+        if needs_cleanup {
             self.marked.insert(key.clone());
         } else {
             self.marked.remove(key);
-        }
-        if slot.is_empty() {
-            leaf.remove(at);
-        }
-        self.digests[index] = self.digests[index].wrapping_sub(old.digest).wrapping_add(new.digest);
-        (self.keys, self.bytes) =
-            (self.keys + new.keys - old.keys, self.bytes + new.bytes - old.bytes);
-        if old.keys != new.keys || old.expiry != new.expiry {
-            let population = self.populations.entry(key.database).or_default();
-            population.add(Population::of(new.keys, new.expiry));
-            population.subtract(Population::of(old.keys, old.expiry));
-            if *population == Population::default() {
-                self.populations.remove(&key.database);
-            }
         }
         if old.expiry != new.expiry {
             old.expiry.inspect(|time| _ = self.deadlines.remove(&(*time, key.clone())));
             new.expiry.inspect(|time| _ = self.deadlines.insert((*time, key.clone())));
         }
-        result
     }
 
     fn close_gaps(&mut self) {
@@ -278,18 +343,26 @@ impl Replica {
     }
 }
 
-/// What a slot adds to the sums of its replica.
-#[derive(Default)]
-struct Measure {
-    digest: u64,
-    keys: usize,
-    bytes: usize,
-    expiry: Option<u64>,
-}
-
 impl Slot {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.object.is_empty() && self.extra.is_empty()
+    }
+
+    fn is_sealable(&self) -> bool {
+        self.object.bytes() <= MAX_ROW_BYTES
+    }
+
+    /// Returns the memory that it adds to the sealable keys, and to the others.
+    fn share(&self, measure: &Measure) -> (usize, usize) {
+        let bytes = measure.bytes.max(self.footprint());
+        if self.is_sealable() { (bytes, 0) } else { (0, bytes) }
+    }
+
+    /// Returns the memory that it takes outside the indexes, even if it is empty.
+    pub(super) fn footprint(&self) -> usize {
+        let name = memory::of_bytes(self.key.name.len());
+        let context = memory::allocation(size_of_val(self.extra.dots()));
+        SLOT_BYTES + name + context + self.object.memory()
     }
 
     /// Returns the memory that it takes.
@@ -297,7 +370,7 @@ impl Slot {
         self.measure().bytes
     }
 
-    fn measure(&self) -> Measure {
+    pub(super) fn measure(&self) -> Measure {
         if self.is_empty() {
             return Measure::default();
         }
@@ -309,12 +382,11 @@ impl Slot {
         let indexes = usize::from(expiry.is_some())
             + usize::from(!self.extra.is_empty())
             + usize::from(object.needs_cleanup());
-        let name = memory::of_bytes(self.key.name.len());
-        let context = memory::allocation(size_of_val(self.extra.dots()));
         Measure {
             digest: hasher.finish(),
             keys: object.kind(0).is_some().into(),
-            bytes: SLOT_BYTES + indexes * INDEX_BYTES + name + context + object.memory(),
+            is_unsettled: !self.extra.is_empty(),
+            bytes: self.footprint() + indexes * INDEX_BYTES,
             expiry,
         }
     }

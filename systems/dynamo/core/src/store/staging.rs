@@ -55,13 +55,12 @@ impl Store {
             Staging::Commit(context) => {
                 let partition = self.layout.partition(key.place());
                 let Some(clone) = self.staged.remove(key) else { return };
-                let Some(replica) = self.replicas.get_mut(&partition) else { return };
-                self.bytes -= replica.counts().2;
-                replica.update(key, |object, extra| {
-                    *object = clone;
-                    extra.join(context);
+                self.change_replica(partition, |replica| {
+                    replica.update(key, |object, extra| {
+                        *object = clone;
+                        extra.join(context);
+                    });
                 });
-                self.bytes += replica.counts().2;
             }
             Staging::Abort => _ = self.staged.remove(key),
         }

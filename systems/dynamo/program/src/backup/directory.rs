@@ -1,6 +1,7 @@
-//! Saves the keys in the log of one node.
+//! Saves the keys in the directory of one node.
 
 use std::io;
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -11,15 +12,17 @@ use commands::backup::DataCopy;
 use commands::system::OverRaft;
 use dynamo::node::Settings;
 use dynamo::roster::Roster;
-use dynamo::store::Store;
+use dynamo::store::{Slot, Store};
 use dynamo_consistent::Notifications;
 use dynamo_types::commands::{DATABASES, MAX_KEY_BYTES, dump, dump_in_pieces};
 use dynamo_types::{Author, Dot, Edit, Object, Stamp};
+use model::NodeId;
 use node::{Protocol, log};
 use protocols_order::raft;
 
 use super::contents::Contents;
 use super::file::{Destination, FORMAT, Label, PLAIN_FORMAT};
+use crate::disk::Directory;
 
 /// Returns the oldest format that holds the keys of a directory.
 pub fn choose_format(data: &Path) -> Format {
@@ -47,16 +50,21 @@ pub fn save(copy: &DataCopy, file: &mut dyn Destination) -> io::Result<Contents>
     } else {
         let mut store = Store::new(Settings::default().layout, Roster::default());
         copy.replay(|record| store.apply(&record))?;
-        for slot in store.replicas().values().flat_map(|replica| replica.slots(0)) {
-            let mut object = slot.object.clone();
+        let owner = copy.owner()?;
+        let files = Directory::new(copy.path(), owner.cluster, NodeId(owner.node)).files();
+        let mut written = Ok(());
+        let read = store.visit(&files, |Slot { key, mut object, .. }| {
             settle(&mut object, now);
             let pieces = if object.bytes() > MAX_KEY_BYTES {
                 dump_in_pieces(&object, now)
             } else {
                 Vec::from_iter(dump(&object, now))
             };
-            put(slot.key.database, &slot.key.name, &object, pieces)?;
-        }
+            written = put(key.database, &key.name, &object, pieces);
+            if written.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        });
+        written?;
+        read.map_err(|why| copy.explain(why))?;
         contents.warnings.extend(missing_partitions(&store));
     }
     if has_users {

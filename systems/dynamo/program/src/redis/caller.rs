@@ -27,6 +27,7 @@ use super::patience::Patience;
 use super::registry::Profile;
 use super::table::Known;
 use super::waiting::Waiter;
+use crate::disk::RingNode;
 
 /// The longest name of a key in bytes. Every message about the key carries it.
 pub const MAX_NAME_BYTES: usize = 64 << 10;
@@ -188,7 +189,7 @@ impl<'a> Caller<'a> {
         }
     }
 
-    fn ring(&self) -> &Handle<interface::Node> {
+    fn ring(&self) -> &Handle<RingNode> {
         let Cluster::Leaderless(node) = &self.front.cluster else {
             unreachable!("Only a leaderless cluster gets requests about single keys.");
         };

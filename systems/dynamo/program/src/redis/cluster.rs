@@ -11,13 +11,15 @@ use node::{Handle, Status};
 use protocols_order::raft::Raft;
 use served::Report;
 
+use crate::disk::RingNode;
+
 /// The process of a node in the consistent mode.
 pub type ConsistentNode = Server<Raft<Ordered>>;
 
 /// The way from a connection to its cluster.
 #[derive(Clone)]
 pub enum Cluster {
-    Leaderless(Handle<dynamo::Node>),
+    Leaderless(Handle<RingNode>),
     Consistent(Handle<ConsistentNode>),
 }
 

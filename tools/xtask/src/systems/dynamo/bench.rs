@@ -138,7 +138,7 @@ impl Cluster {
     }
 }
 
-fn ask(port: u16, words: &str) -> Result<String> {
+pub fn ask(port: u16, words: &str) -> Result<String> {
     Ok(command("redis-cli", &format!("-h 127.0.0.1 -p {port} {words}")).read()?.trim().into())
 }
 
@@ -187,7 +187,7 @@ fn modes(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<
 }
 
 /// Returns the requests a second of one test.
-fn redis_benchmark(port: u16, options: &str, requests: u64) -> Result<f64> {
+pub fn redis_benchmark(port: u16, options: &str, requests: u64) -> Result<f64> {
     let arguments = format!("-h 127.0.0.1 -p {port} --csv -n {requests} {options}");
     let report = command("redis-benchmark", &arguments).read()?;
     let rate = report.lines().last().and_then(|line| line.split(',').nth(1));

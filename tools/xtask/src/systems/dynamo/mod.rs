@@ -4,6 +4,7 @@ mod bench;
 mod cassandra;
 mod checks;
 mod cql;
+mod disk;
 
 use crate::system::System;
 
@@ -17,7 +18,14 @@ pub const SYSTEM: System = System {
     suite: Some(checks::suite),
     peer_name: "redis",
     peer: checks::server,
-    benchmarks: &[bench::MODES, bench::RATES, bench::MEMORY, bench::GROWTH, bench::CASSANDRA],
+    benchmarks: &[
+        bench::MODES,
+        bench::RATES,
+        bench::MEMORY,
+        bench::GROWTH,
+        bench::CASSANDRA,
+        disk::DISK,
+    ],
     promises: &[],
     train: bench::train,
 };

@@ -1,9 +1,9 @@
-//! Three nodes of `synod-spanner` on loopback, which can be killed and started again.
+//! Three nodes of Spanner or Dynamo on loopback, which can be killed and started again.
 
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -71,6 +71,20 @@ impl Cluster {
             Ok(())
         };
         self.nodes[node].wait_for(REPLACEMENT_TIMEOUT, || ports.iter().try_for_each(is_whole))
+    }
+
+    /// Destroys a node with its data, and waits until it is ready again with the same flags.
+    pub fn restart_empty(&mut self, node: usize) -> Result<()> {
+        self.nodes[node].kill();
+        fs::remove_dir_all(self.data(node))?;
+        self.nodes[node] = self.commands[node].start()?;
+        let port = self.ports[node];
+        self.nodes[node].wait_for(REPLACEMENT_TIMEOUT, || get(port, "/readyz")).map(drop)
+    }
+
+    /// Returns the directory of a node.
+    pub fn data(&self, node: usize) -> PathBuf {
+        self.folder.path().join(node.to_string())
     }
 
     /// Returns the most memory that any node has had since the last call, in MiB.

@@ -3,7 +3,7 @@
 mod bench;
 mod checks;
 mod clients;
-mod cluster;
+pub mod cluster;
 mod disk;
 mod postgres;
 mod queries;

@@ -65,7 +65,7 @@ fn describes_replica(message: &Message) -> bool {
         Message::Checked { news, .. } => news.is_some(),
         Message::Probed { offer, .. } => offer.is_some(),
         Message::Survey { receipts, .. } => !receipts.is_empty(),
-        Message::Offers { .. } | Message::Members(_) => true,
+        Message::Offers { .. } | Message::Members(_) | Message::Unlinked(_) => true,
         Message::Transfer(message) => message.has_news(),
         Message::Page { page, .. } => page.is_some(),
         _ => false,

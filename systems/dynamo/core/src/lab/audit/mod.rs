@@ -17,7 +17,7 @@ use model::{Effect, Moment, NodeId, NodeSet, Out};
 
 use crate::Node;
 use crate::node::Message;
-use crate::store::{Record, Update};
+use crate::store::{Layering, Record, Update};
 
 /// The bits of a version's tag that are those of its request.
 const REQUEST_BITS: u64 = (1 << 60) - 1;
@@ -27,6 +27,8 @@ const REQUEST_BITS: u64 = (1 << 60) - 1;
 pub struct Audit {
     /// The first step that was not justified.
     pub violation: Option<String>,
+    /// The number of damaged trees that the node has discarded, also before its start.
+    pub discards: usize,
     pub catch_up: catch_up::CatchUp,
     acknowledgements: acknowledgements::Acknowledgements,
     actors: actors::Actors,
@@ -49,6 +51,7 @@ struct Step<'a> {
 impl Audit {
     /// Notes a record that the node recovers.
     pub fn recover(&mut self, record: &Record) {
+        self.discards += usize::from(is_discard(record));
         self.actors.recover(record);
         self.stamps.note_record(record);
         self.catch_up.note_record(record);
@@ -66,8 +69,8 @@ impl Audit {
         self.stamps.receive(node, from, message, now);
     }
 
-    /// Checks the effects of a step.
-    pub fn check_step(&mut self, node: &Node, out: &mut Out<Node>) {
+    /// Checks the effects of a step. Returns whether it has saved a record.
+    pub fn check_step(&mut self, node: &Node, out: &mut Out<Node>) -> bool {
         let effects = Vec::from_iter(out.drain());
         let step =
             Step { node, effects: &effects, now: out.now(), reachable: node.reachable_peers() };
@@ -82,6 +85,8 @@ impl Audit {
             self.stamps.check(&step),
         ];
         results.into_iter().for_each(|result| self.report(node, result));
+        self.discards += step.records().filter(|record| is_discard(record)).count();
+        let has_saved = step.records().next().is_some();
         for effect in effects {
             match effect {
                 Effect::Send(to, message) => out.send(to, message),
@@ -92,6 +97,7 @@ impl Audit {
                 Effect::Indicate(output) => out.indicate(output),
             }
         }
+        has_saved
     }
 
     /// Checks what a node believes after a tick, and forgets the operations that have ended.
@@ -109,6 +115,10 @@ impl Audit {
             self.violation.get_or_insert_with(|| format!("{} {problem}.", node.me()));
         }
     }
+}
+
+fn is_discard(record: &Record) -> bool {
+    matches!(record, Record::Layering(_, step) if matches!(**step, Layering::Discard(_)))
 }
 
 impl Step<'_> {

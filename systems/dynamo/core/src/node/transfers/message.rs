@@ -61,6 +61,17 @@ pub struct Delivery {
 }
 
 impl Transfer {
+    /// Returns the one key that it names.
+    pub(in crate::node) fn key(&self) -> Option<&Key> {
+        match self {
+            Transfer::Outline(Outline { key, .. })
+            | Transfer::Fetch(Fetch { key, .. })
+            | Transfer::End { key, .. }
+            | Transfer::Sequel { update: Update { key, .. }, .. } => Some(key),
+            Transfer::Page { .. } | Transfer::Part(_) => None,
+        }
+    }
+
     /// Returns whether its receiver may learn of a write that no earlier message has shown it.
     #[cfg(feature = "lab")]
     pub(crate) fn has_news(&self) -> bool {

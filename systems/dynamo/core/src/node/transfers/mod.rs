@@ -38,6 +38,13 @@ pub(super) struct Transfers {
     outgoing: BTreeMap<(NodeId, Key), sender::Outgoing>,
 }
 
+impl Transfers {
+    /// Iterates over the keys that this node fetches.
+    pub fn incoming_keys(&self) -> impl Iterator<Item = &Key> {
+        self.incoming.keys()
+    }
+}
+
 /// Returns the number of a start with the announcement of transfers.
 pub(super) fn announce(boot: u64) -> u64 {
     boot & !PARTS_MASK | PARTS_BOOT

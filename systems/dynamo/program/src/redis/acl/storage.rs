@@ -10,6 +10,7 @@ use dynamo_types::Reply;
 use dynamo_types::commands::DATABASES;
 use node::Handle;
 
+use crate::disk::RingNode;
 use crate::redis::caller::{explain_refusal, unexpected};
 use crate::redis::cluster::{Cluster, ConsistentNode};
 use crate::redis::decoder::{Words, size};
@@ -100,12 +101,12 @@ fn fields(hash: Reply) -> Result<Fields, Reply> {
     pairs.into_iter().map(field).collect()
 }
 
-async fn read_ring(node: &Handle<dynamo::Node>, quorums: Consistency) -> Result<Snapshot, Reply> {
+async fn read_ring(node: &Handle<RingNode>, quorums: Consistency) -> Result<Snapshot, Reply> {
     Ok(Snapshot { fields: fields(run(node, command("hgetall", []), quorums).await?)?, watch: None })
 }
 
 async fn run(
-    node: &Handle<dynamo::Node>,
+    node: &Handle<RingNode>,
     words: Words,
     consistency: Consistency,
 ) -> Result<Reply, Reply> {

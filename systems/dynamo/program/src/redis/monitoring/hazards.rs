@@ -8,6 +8,7 @@ use dynamo::connection::Hazard;
 use dynamo::node::Call;
 use node::Handle;
 
+use crate::disk::RingNode;
 use crate::redis::mailbox::lock;
 
 /// The time for which uses are collected, so that a busy client causes few calls.
@@ -18,7 +19,7 @@ const DELAY: Duration = Duration::from_millis(100);
 pub struct Hazards(Arc<Mutex<BTreeMap<Hazard, u64>>>);
 
 impl Hazards {
-    pub fn count(&self, hazard: Hazard, node: &Handle<dynamo::Node>) {
+    pub fn count(&self, hazard: Hazard, node: &Handle<RingNode>) {
         let mut uses = lock(&self.0);
         if uses.is_empty() {
             tokio::spawn(report(self.0.clone(), node.clone()));
@@ -27,7 +28,7 @@ impl Hazards {
     }
 }
 
-async fn report(uses: Arc<Mutex<BTreeMap<Hazard, u64>>>, node: Handle<dynamo::Node>) {
+async fn report(uses: Arc<Mutex<BTreeMap<Hazard, u64>>>, node: Handle<RingNode>) {
     tokio::time::sleep(DELAY).await;
     let uses = std::mem::take(&mut *lock(&uses));
     // An overloaded node misses these uses, and warns at a later one.

@@ -144,9 +144,14 @@ fn clients(Facts { front, .. }: &Facts<'_>, lines: &mut Lines) {
 }
 
 fn memory(Facts { front, report, .. }: &Facts<'_>, lines: &mut Lines) {
-    let data = front.cluster.status().size();
+    let mut data = front.cluster.status().size();
+    if !front.cluster.is_consistent() && report.is_some() {
+        // That size lacks the keys in files.
+        data = gauge(report.as_ref(), "state_bytes");
+    }
     let clients: u64 = front.registry.open().iter().map(|it| it.memory() as u64).sum();
     let peak = front.statistics.borrow().peak_bytes.max(data);
+    front.statistics.borrow_mut().peak_bytes = peak;
     let percent =
         |part: u64, whole: u64| format!("{:.2}%", 100.0 * part as f64 / whole.max(1) as f64);
     // As in Redis, `used_memory` is what `maxmemory` limits.

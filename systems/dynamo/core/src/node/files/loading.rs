@@ -1,0 +1,160 @@
+//! Loads single keys. A lookup names the block that it lacks, and runs again when that has arrived.
+//!
+//! An operation begins once its key is in memory, and the key stays there until the operation ends.
+//! To the other nodes, the wait looks like a slow reading phase.
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use lsm::table::Cache;
+use lsm::tree::{BlockId, Fetch, FileId, Pins, Reader};
+use model::Out;
+
+use super::{Job, Outcome};
+use crate::key::{Key, Partition};
+use crate::node::coordinator::OPERATION_TICKS;
+use crate::node::operation::{Operation, Phase};
+use crate::node::{Mutant, Node};
+use crate::request::Failure;
+use crate::store::Slot;
+
+/// The lookups of a node.
+///
+/// Invariant: `keys` has those of `awaited`.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Loads {
+    pub cache: Cache<FileId>,
+    /// The blocks that are being fetched. Each has its lookups, with the blocks that these have.
+    awaited: BTreeMap<BlockId, Vec<(Key, Pins)>>,
+    keys: BTreeSet<Key>,
+    /// The operations that have not begun, by their keys and numbers.
+    operations: BTreeSet<(Key, u64)>,
+    /// The number of blocks since the start.
+    pub fetched: u64,
+}
+
+impl Node {
+    /// Returns whether a key is in memory. Otherwise it is being loaded.
+    pub(super) fn load(&mut self, key: &Key) -> bool {
+        !self.files.loads.keys.contains(key) && self.look_up(key, Pins::new())
+    }
+
+    /// Begins an operation, or lets it wait for its key, for memory, or for an earlier one.
+    pub(in crate::node) fn begin_when_loaded(
+        &mut self,
+        mut operation: Box<Operation>,
+        out: &mut Out<Self>,
+    ) {
+        let id = operation.arrival;
+        let key = &operation.request.key;
+        let waiting = &self.files.loads.operations;
+        let is_first = waiting.is_empty() || self.loading_operations(key).all(|it| it >= id);
+        let needs_memory = operation.request.action.writes() && self.is_congested();
+        if operation.request.action.is_listing() || (self.load(key) && is_first && !needs_memory) {
+            self.end_loading(&operation);
+            return self.begin_operation(operation, out);
+        }
+        if self.ticks - operation.began >= OPERATION_TICKS {
+            self.end_loading(&operation);
+            return self.finish(&operation, Err(Failure::Unavailable), out);
+        }
+        operation.phase = Phase::Loading;
+        self.files.loads.operations.insert((key.clone(), id));
+        self.operations.insert(id, operation);
+    }
+
+    /// Continues all operations that have not begun, in the order of their arrival.
+    pub(super) fn resume_loading(&mut self, out: &mut Out<Self>) {
+        let waiting = self.files.loads.operations.iter().map(|(_, id)| *id);
+        for id in BTreeSet::from_iter(waiting) {
+            self.resume(id, out);
+        }
+    }
+
+    pub(super) fn end_fetch(
+        &mut self,
+        partition: Partition,
+        fetch: &Fetch,
+        outcome: Outcome,
+        out: &mut Out<Self>,
+    ) {
+        let (file, _) = fetch.first();
+        let replica = self.store.replicas().get(&partition);
+        // Otherwise a flush has replaced the file, and the lookups run again without it.
+        let is_current = replica.is_some_and(|it| it.layers.has_file(file));
+        let mut blocks = Vec::new();
+        match outcome {
+            Outcome::Fetched(fetched) if is_current => blocks = fetched,
+            Outcome::Unreadable(why) => self.note_damage(file, &why.to_string(), out),
+            _ => {}
+        }
+        self.files.loads.fetched += blocks.len() as u64;
+        for (id, block) in &blocks {
+            self.files.loads.cache.insert(*id, block.clone(), self.settings.cache_bytes());
+        }
+        for (key, mut pins) in self.files.loads.awaited.remove(&fetch.first()).unwrap_or_default() {
+            self.files.loads.keys.remove(&key);
+            pins.extend(blocks.iter().cloned());
+            if is_current && blocks.is_empty() {
+                self.fail_load(&key, out);
+            } else if self.look_up(&key, pins) {
+                for id in Vec::from_iter(self.loading_operations(&key)) {
+                    self.resume(id, out);
+                }
+            }
+        }
+    }
+
+    /// Makes one attempt to read a key. Returns whether that is in memory.
+    fn look_up(&mut self, key: &Key, pins: Pins) -> bool {
+        let partition = self.partition(key.place());
+        if self.store.use_key(key) {
+            return true;
+        }
+        let loads = &mut self.files.loads;
+        let mut reader = Reader::new(&loads.cache, &pins);
+        if let Ok(slot) = self.store.replicas()[&partition].layers.read(key, &mut reader) {
+            self.store.change_replica(partition, |replica| replica.keep_clean(slot));
+            return true;
+        }
+        let fetch = reader.into_fetches().pop().expect("A lookup names the block that it lacks.");
+        let lookups = loads.awaited.entry(fetch.first()).or_default();
+        if lookups.is_empty() {
+            self.files.reads.push_back(Job::Fetch(partition, fetch));
+        }
+        lookups.push((key.clone(), pins));
+        loads.keys.insert(key.clone());
+        false
+    }
+
+    /// Stays silent about a key that cannot be read. Its reads go to the next coordinator, and its
+    /// writes try again at each tick.
+    fn fail_load(&mut self, key: &Key, out: &mut Out<Self>) {
+        if self.is(Mutant::TakesDamageForAbsence) {
+            let absent = Slot::absent(key.clone());
+            self.store.change_replica(self.partition(key.place()), |it| it.keep_clean(absent));
+            return;
+        }
+        self.drop_messages_about(key);
+        for id in Vec::from_iter(self.loading_operations(key)) {
+            let is_read = self.operations.get(&id).is_some_and(|it| !it.request.action.writes());
+            if is_read && let Some(operation) = self.operations.remove(&id) {
+                self.end_loading(&operation);
+                self.finish(&operation, Err(Failure::Incomplete), out);
+            }
+        }
+    }
+
+    fn loading_operations(&self, key: &Key) -> impl Iterator<Item = u64> {
+        let range = (key.clone(), 0)..=(key.clone(), u64::MAX);
+        self.files.loads.operations.range(range).map(|(_, id)| *id)
+    }
+
+    fn end_loading(&mut self, operation: &Operation) {
+        if operation.phase == Phase::Loading {
+            self.files.loads.operations.remove(&(operation.request.key.clone(), operation.arrival));
+        }
+    }
+}

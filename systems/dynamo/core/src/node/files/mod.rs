@@ -1,0 +1,137 @@
+//! The files of a node's replicas. Each replica has an LSM tree, and the node's log is the only
+//! write-ahead log. Nothing of a key in a file stays in memory.
+//!
+//! The roles of a node see only keys that are in memory, and never wait for a file:
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `loading.rs` | loads single keys, and lets operations wait for them |
+//! | `inbox.rs` | lets the messages of other nodes wait, as a slow network would |
+//! | `scans.rs` | reads ranges of keys on other threads: pages and listings |
+//! | `sweeping.rs` | finds the keys that have expired, or that can be cleaned up or settled |
+//! | `flushing.rs` | keeps the keys within the memory, and removes the files that nothing needs |
+//! | `repair.rs` | replaces a damaged tree from the other homes |
+//!
+//! The driver of such a node passes each message through [`Node::admit`], and runs the jobs. After
+//! each event it delivers [`Node::next_message`], and calls [`Node::review_memory`].
+
+mod flushing;
+mod inbox;
+mod jobs;
+mod loading;
+mod repair;
+mod scans;
+mod sweeping;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+
+use model::Out;
+use served::Output;
+
+use super::{Mutant, Node, micros};
+use crate::key::{Key, Partition};
+use crate::store::{Layering, Record};
+pub(crate) use jobs::{Job, Outcome};
+
+/// The state of the work on a node's files.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct FileWork {
+    /// Whether the node's driver runs jobs.
+    is_enabled: bool,
+    /// The jobs that change files, and that no thread has taken. They run in this order.
+    changes: VecDeque<Job>,
+    /// The same for those that only read.
+    reads: VecDeque<Job>,
+    loads: loading::Loads,
+    inbox: inbox::Inbox,
+    scans: scans::Scans,
+    sweeps: sweeping::Sweeps,
+    flushes: flushing::Flushes,
+    damaged: BTreeMap<Partition, repair::Damage>,
+}
+
+impl Node {
+    /// Lets a node that has not recovered yet use files.
+    pub(crate) fn with_files(mut self) -> Node {
+        self.files.is_enabled = true;
+        self
+    }
+
+    /// Returns the next job. One that only reads needs an idle thread.
+    pub(crate) fn next_job(&mut self, has_idle_thread: bool) -> Option<Job> {
+        match self.files.changes.pop_front() {
+            None if has_idle_thread => self.files.reads.pop_front(),
+            change => change,
+        }
+    }
+
+    /// Continues after a job.
+    pub(crate) fn end_job(&mut self, job: Job, outcome: Outcome, out: &mut Out<Self>) {
+        self.begin_step(out);
+        self.submit_gathered(out);
+        match (job, outcome) {
+            (Job::Flush(partition, flush), outcome) => {
+                self.end_flush(partition, flush.id(), outcome, out);
+            }
+            (Job::Fetch(partition, fetch), outcome) => {
+                self.end_fetch(partition, &fetch, outcome, out);
+            }
+            (Job::Scan(scan), outcome) => self.end_scan(*scan, outcome, out),
+            (_, Outcome::Tidied(missing)) => {
+                for file in missing {
+                    self.note_damage(file, &format!("the file {file} is missing"), out);
+                }
+            }
+            (_, Outcome::Failed(error)) => {
+                let text = format!("the data files cannot be used: {}", jobs::describe(&error));
+                out.indicate(Output::Warning { event: "files".into(), text });
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn tick_files(&mut self, out: &mut Out<Self>) {
+        if self.files.is_enabled {
+            self.tick_flushes(out);
+            self.tick_repairs(out);
+            self.tick_sweeps(micros(out) / 1_000);
+        }
+    }
+
+    /// Saves the state of a clean key, which is about to change.
+    pub(super) fn make_dirty(&mut self, key: &Key, out: &mut Out<Self>) {
+        if self.store.sizes().trees == 0 {
+            return;
+        }
+        let Some(state) = self.store.clean_state(key) else { return };
+        self.saved_bytes += state.bytes();
+        let step = Box::new(Layering::Dirty(state));
+        let record = Record::Layering(self.partition(key.place()), step);
+        self.store.apply(&record);
+        if !self.is(Mutant::LogsOnlyChanges) {
+            out.save(record);
+        }
+    }
+
+    /// Returns the gauges of the files, each with its name and its meaning.
+    pub(super) fn file_gauges(&self) -> [(&'static str, &'static str, u64); 6] {
+        let sizes = self.store.sizes();
+        let keys = sizes.flushable + sizes.unsealable + sizes.clean;
+        let memory = keys as u64 + self.files.loads.cache.bytes();
+        let flushes = &self.files.flushes;
+        [
+            ("state_bytes", "The size that all its keys would have in memory.", sizes.bytes as u64),
+            ("data_memory_bytes", "The memory of its keys and cached blocks.", memory),
+            ("file_bytes", "The size of its data files.", flushes.file_bytes()),
+            ("fetched_blocks", "The blocks that it has read for keys.", self.files.loads.fetched),
+            ("write_stalls", "The times that writers have waited for a flush.", flushes.stalls),
+            ("damaged_files", "Its data files that cannot be read.", self.damaged_files()),
+        ]
+    }
+
+    fn save_layering(&mut self, partition: Partition, step: Layering, out: &mut Out<Self>) {
+        self.save(Record::Layering(partition, Box::new(step)), out);
+    }
+}

@@ -1,0 +1,192 @@
+//! Finds the rows that have [chores](Chores), and makes their keys dirty.
+//!
+//! Only dirty keys are in the sets from which a node expires, cleans up and settles keys. So a
+//! *sweep* passes over a tree whose bound says that a chore may be due, and lowers that bound.
+
+use alloc::vec::Vec;
+use core::ops::{Bound, ControlFlow};
+
+use files::Files;
+use lsm::tree::{FileId, Unreadable};
+use model::Out;
+
+use super::scans::Purpose;
+use crate::key::Partition;
+use crate::node::Node;
+use crate::store::{Agenda, Chores, Found, Head, Layering, Replica, Slot, Snapshot};
+
+/// The pages that a step reads. With one step in each tick, a node sweeps 40 MiB a second.
+const READ_PAGES: usize = 16;
+
+/// The pages that a step returns. Its node saves them.
+const RETURNED_PAGES: usize = 4;
+
+/// The sweeps of a node. One runs at a time.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Sweeps {
+    /// The partition of the current or the last sweep.
+    partition: Partition,
+    /// The place at which the current one goes on.
+    next: Option<u64>,
+    is_reading: bool,
+    /// The time of day in milliseconds at the last tick.
+    now: u64,
+}
+
+/// A step of a sweep.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Step {
+    from: u64,
+    agenda: Agenda,
+    last_seal: Option<FileId>,
+    page_bytes: usize,
+    max_rows: usize,
+}
+
+/// The result of a step.
+#[derive(Default)]
+pub(crate) struct Swept {
+    due: Vec<Slot>,
+    /// Whether it has ended because so many rows were due.
+    is_full: bool,
+    /// The chores of the other rows.
+    left: Chores,
+    next: Option<u64>,
+}
+
+impl Step {
+    pub fn run(&self, snapshot: &Snapshot, files: &impl Files) -> Result<Swept, Unreadable> {
+        let mut swept = Swept::default();
+        let mut read_bytes = 0;
+        let mut due_bytes = 0;
+        let mut last = self.from;
+        let places = self.from..=snapshot.layout.partition_end(self.from);
+        snapshot.pass(files).visit(places, |found| {
+            // The next seal adds the chores of a dirty key.
+            let Found::Row(key, value) = found else { return ControlFlow::Continue(()) };
+            swept.is_full =
+                swept.due.len() >= self.max_rows || due_bytes >= RETURNED_PAGES * self.page_bytes;
+            let has_read_enough = read_bytes >= READ_PAGES * self.page_bytes;
+            if (swept.is_full || has_read_enough) && key.place() != last {
+                swept.next = Some(key.place());
+                return ControlFlow::Break(());
+            }
+            last = key.place();
+            let bytes = key.name.len() + value.len();
+            read_bytes += bytes;
+            let chores = Chores::of(Head::of_row(value));
+            if chores.is_due(&self.agenda) {
+                due_bytes += bytes;
+                swept.due.push(Slot::of_row(key, value));
+            } else {
+                swept.left.add(&chores);
+            }
+            ControlFlow::Continue(())
+        })?;
+        Ok(swept)
+    }
+}
+
+impl Node {
+    pub(super) fn tick_sweeps(&mut self, now: u64) {
+        self.files.sweeps.now = now;
+        self.continue_sweep();
+    }
+
+    pub(super) fn end_sweep_step(
+        &mut self,
+        partition: Partition,
+        step: &Step,
+        Swept { due, is_full, left, next }: Swept,
+        out: &mut Out<Self>,
+    ) {
+        self.files.sweeps.is_reading = false;
+        if !self.has_rows_of(partition, step.last_seal) {
+            return;
+        }
+        let has_chores = !due.is_empty();
+        for slot in due {
+            let key = slot.key.clone();
+            self.store.change_replica(partition, |replica| replica.keep_clean(slot));
+            self.make_dirty(&key, out);
+        }
+        self.files.sweeps.next = next;
+        self.store.change_replica(partition, |it| it.layers.note_swept(&left, next.is_none()));
+        if step.agenda.takes_all && next.is_none() {
+            self.save_layering(partition, Layering::Detach, out);
+        }
+        if has_chores {
+            // The next flush may take these keys again.
+            self.store.settle(partition);
+            self.delete_expired(out);
+        }
+        if is_full || step.agenda.takes_all {
+            self.continue_sweep();
+        }
+    }
+
+    /// Leaves the rest of a tree to a later sweep.
+    pub(super) fn abort_sweep(&mut self) {
+        self.files.sweeps.is_reading = false;
+        self.files.sweeps.next = None;
+    }
+
+    /// Ends the sweep of a replica that has lost its tree. The next tree needs a whole one.
+    pub(super) fn forget_sweep(&mut self, partition: Partition) {
+        if self.files.sweeps.partition == partition {
+            self.files.sweeps.next = None;
+        }
+    }
+
+    /// Begins the next step, unless the keys of the last one are still being deleted.
+    fn continue_sweep(&mut self) {
+        let is_idle = !self.files.sweeps.is_reading && !self.is_congested();
+        if self.store.sizes().trees == 0 || !is_idle || self.is_cleaning_up() {
+            return;
+        }
+        let Sweeps { partition, next, .. } = self.files.sweeps;
+        let has_tree = self.store.replicas().get(&partition).is_some_and(Replica::has_files);
+        let (partition, from) = match next {
+            Some(from) if has_tree => (partition, from),
+            _ => {
+                let Some(partition) = self.next_to_sweep() else { return };
+                self.store.change_replica(partition, |replica| replica.layers.begin_sweep());
+                (partition, self.settings.layout.start(partition))
+            }
+        };
+        let replica = &self.store.replicas()[&partition];
+        let step = Step {
+            from,
+            agenda: self.agenda(partition, replica),
+            last_seal: replica.layers.last_seal,
+            page_bytes: self.settings.page_bytes,
+            max_rows: self.settings.batch,
+        };
+        self.begin_scan(partition, replica.snapshot().into(), Purpose::Sweep(step));
+        self.files.sweeps.partition = partition;
+        self.files.sweeps.next = Some(from);
+        self.files.sweeps.is_reading = true;
+    }
+
+    /// Returns the next replica in turn whose tree may have a due chore.
+    fn next_to_sweep(&self) -> Option<Partition> {
+        let last = self.files.sweeps.partition;
+        let later = self.store.replicas().range((Bound::Excluded(last), Bound::Unbounded));
+        let mut all = later.chain(self.store.replicas().range(..=last));
+        let due = all.find(|(partition, replica)| {
+            replica.has_files()
+                && replica.layers.chores().is_due(&self.agenda(**partition, replica))
+        });
+        due.map(|(partition, _)| *partition)
+    }
+
+    fn agenda(&self, partition: Partition, replica: &Replica) -> Agenda {
+        let cleans = self.is_ready && self.cleans(partition);
+        Agenda {
+            now: if cleans { self.files.sweeps.now } else { 0 },
+            cleans_up: cleans && self.is_drained(),
+            seen: replica.header().seen.clone(),
+            takes_all: self.settings.keeps_all_in_memory(),
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! The lab's view of a store with files.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::ops::ControlFlow;
+
+use files::Files;
+
+use super::layers::Layers;
+use super::totals::{Measure, Totals};
+use super::{Found, Replica, Store};
+
+impl Store {
+    /// Returns the same store with all keys in memory. Fails if the memory contradicts the files.
+    pub(crate) fn in_memory(&self, files: &impl Files) -> Result<Store, String> {
+        let mut store = self.clone();
+        for (partition, _) in self.replicas.iter().filter(|(_, replica)| replica.has_files()) {
+            let start = self.layout.start(*partition);
+            store.change_replica(*partition, |replica| replica.load(start, files)).transpose()?;
+        }
+        Ok(store)
+    }
+}
+
+impl Replica {
+    fn load(&mut self, start: u64, files: &impl Files) -> Result<(), String> {
+        let mut rows = Vec::new();
+        let places = start..=self.layout.partition_end(start);
+        let result = self.snapshot().pass(files).visit(places, |found| {
+            if matches!(found, Found::Row(..)) {
+                rows.push(found.into_slot());
+            }
+            ControlFlow::Continue(())
+        });
+        result.map_err(|why| why.to_string())?;
+        for clean in self.layers.slots(start) {
+            let row = rows.iter().find(|row| row.key == clean.key);
+            if !row.map_or(clean.is_empty(), |row| row.measure().digest == clean.measure().digest) {
+                return Err(format!("the key {} differs from its row", clean.key));
+            }
+        }
+        self.layers = Layers::default();
+        rows.into_iter().for_each(|row| self.insert_dirty(row));
+        let mut totals = Totals::new(self.layout);
+        for slot in self.slots(start) {
+            totals.replace(self.layout, &slot.key, &Measure::default(), &slot.measure());
+        }
+        if totals != self.totals {
+            return Err(format!("the keys from {start:x} on differ from their sums"));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,101 @@
+//! The keys of a replica at one moment, and passes over them on a thread that may wait for files.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::ops::{ControlFlow, RangeInclusive};
+
+use files::Files;
+use lsm::tree::{Position, Stream, Tree, Unreadable};
+
+use super::{Header, Slot, rows};
+use crate::key::{Key, Layout};
+
+/// The keys of a replica. It shares the leaves until they change.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Snapshot {
+    pub header: Header,
+    pub layout: Layout,
+    /// The dirty keys, which hide their rows in the tree.
+    pub leaves: Vec<Arc<Vec<Slot>>>,
+    pub digests: Vec<u64>,
+    pub tree: Tree,
+}
+
+/// A pass over ascending ranges of a snapshot. It keeps one read of each file in memory.
+pub(crate) struct Pass<'a, F> {
+    snapshot: &'a Snapshot,
+    stream: Stream<'a>,
+    files: &'a F,
+}
+
+/// A key that a pass has found.
+pub(crate) enum Found<'a> {
+    Dirty(&'a Slot),
+    Row(Key, &'a [u8]),
+}
+
+impl Snapshot {
+    pub fn has_files(&self) -> bool {
+        !self.tree.is_only_memtable()
+    }
+
+    pub fn pass<'a, F: Files>(&'a self, files: &'a F) -> Pass<'a, F> {
+        Pass { snapshot: self, stream: Stream::new(&self.tree, Position::FIRST), files }
+    }
+}
+
+impl<F: Files> Pass<'_, F> {
+    /// Visits the keys at some places of the partition in their order, tombstones included.
+    pub fn visit(
+        &mut self,
+        places: RangeInclusive<u64>,
+        mut visit: impl FnMut(Found<'_>) -> ControlFlow<()>,
+    ) -> Result<(), Unreadable> {
+        let Snapshot { layout, leaves, .. } = self.snapshot;
+        let (first, last) = places.into_inner();
+        let slots = leaves[layout.leaf(first)..].iter().flat_map(|leaf| leaf.iter());
+        let slots = slots.skip_while(|slot| slot.key.place() < first);
+        let mut dirty = slots.take_while(|slot| slot.key.place() <= last).peekable();
+        let mut has_stopped = false;
+        let mut visit = |found: Found<'_>| {
+            if !has_stopped && !matches!(found, Found::Dirty(slot) if slot.is_empty()) {
+                has_stopped = visit(found).is_break();
+            }
+            if has_stopped { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        self.stream.seek(rows::position(&first.to_be_bytes()));
+        self.stream.run(self.files, |version| {
+            let key = rows::key_of(version.key());
+            if key.place() > last {
+                return ControlFlow::Break(());
+            }
+            let mut is_hidden = false;
+            while let Some(slot) = dirty.next_if(|slot| slot.key <= key) {
+                is_hidden = slot.key == key;
+                visit(Found::Dirty(slot))?;
+            }
+            match version.value() {
+                Some(value) if !is_hidden => visit(Found::Row(key, value)),
+                _ => ControlFlow::Continue(()),
+            }
+        })?;
+        _ = dirty.try_for_each(|slot| visit(Found::Dirty(slot)));
+        Ok(())
+    }
+}
+
+impl Found<'_> {
+    pub fn key(&self) -> &Key {
+        match self {
+            Found::Dirty(slot) => &slot.key,
+            Found::Row(key, _) => key,
+        }
+    }
+
+    pub fn into_slot(self) -> Slot {
+        match self {
+            Found::Dirty(slot) => slot.clone(),
+            Found::Row(key, value) => Slot::of_row(key, value),
+        }
+    }
+}

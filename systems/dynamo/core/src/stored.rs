@@ -1,0 +1,163 @@
+//! A node with files, as the platform serves it.
+
+use alloc::vec::Vec;
+use core::fmt::Debug;
+use core::hash::Hash;
+use core::mem;
+
+use files::Files;
+use model::{Choices, Effect, NodeId, Out, Process, Random};
+use served::{Input, Output, Progress, Report, Served};
+
+use crate::node::files::{Job, Outcome};
+use crate::node::{Call, Message, Node, Reply, Timer};
+use crate::store::Record;
+
+/// The directory of a node's files.
+pub trait Disk: Clone + Eq + Hash + Debug + Send + Sync + 'static {
+    /// The files.
+    type Files: Files;
+
+    /// Returns the files. If they are going to be changed, it creates their directory.
+    ///
+    /// # Errors
+    /// Fails if the disk does.
+    fn open(&self, is_changed: bool) -> Result<Self::Files, files::Error>;
+}
+
+/// A node that keeps in files what exceeds [its memory](crate::node::Settings::memory_bytes).
+/// A plain [`Node`] has no work for other threads, and keeps everything in memory.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct StoredNode<D> {
+    node: Node,
+    disk: D,
+}
+
+/// A job on the files of a node, and its outcome once it has run.
+pub struct Work<D> {
+    job: Job,
+    outcome: Option<Outcome>,
+    disk: D,
+}
+
+impl<D: Disk> StoredNode<D> {
+    /// Gives a directory to a node that has not recovered yet.
+    pub fn new(node: Node, disk: D) -> StoredNode<D> {
+        StoredNode { node: node.with_files(), disk }
+    }
+
+    /// Runs a handler of the node, and then those of the messages that no longer wait.
+    #[inline]
+    fn run(&mut self, out: &mut Out<Self>, handler: impl FnOnce(&mut Node, &mut Out<Node>)) {
+        let mut own = Out::new(mem::replace(out.choices(), Choices::Seeded(Random::new(0))));
+        own.set_now(out.now());
+        own.set_time_of_day(out.time_of_day());
+        handler(&mut self.node, &mut own);
+        let mut saved_bytes = 0;
+        while let Some((from, message)) = self.node.next_message(&mut saved_bytes, &mut own) {
+            self.node.message(from, message, &mut own);
+        }
+        self.node.review_memory(&mut own);
+        mem::swap(out.choices(), own.choices());
+        for effect in own.drain() {
+            match effect {
+                Effect::Send(to, message) => out.send(to, message),
+                Effect::SendDurable(to, message) => out.send_durable(to, message),
+                Effect::Save(record) => out.save(record),
+                Effect::Indicate(output) => out.indicate(output),
+                Effect::Set(timer, range) => out.set(timer, range),
+                Effect::Cancel(timer) => out.cancel(timer),
+            }
+        }
+    }
+}
+
+impl<D: Disk> Process for StoredNode<D> {
+    type Request = Input<Call>;
+    type Indication = Output<Reply>;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+
+    fn recover(&mut self, record: Record) {
+        self.node.recover(record);
+    }
+
+    fn records(&self) -> Vec<Record> {
+        self.node.records()
+    }
+
+    fn start(&mut self, out: &mut Out<Self>) {
+        self.run(out, Node::start);
+    }
+
+    fn request(&mut self, input: Input<Call>, out: &mut Out<Self>) {
+        self.run(out, |node, out| node.request(input, out));
+    }
+
+    fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
+        self.run(out, |node, out| {
+            if let Some(message) = node.admit(from, message) {
+                node.message(from, message, out);
+            }
+        });
+    }
+
+    fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
+        self.run(out, |node, out| node.timer(timer, out));
+    }
+
+    fn flush(&mut self, out: &mut Out<Self>) {
+        self.run(out, Node::flush);
+    }
+}
+
+impl<D: Disk> Served for StoredNode<D> {
+    type Call = Call;
+    type Reply = Reply;
+    type Work = Work<D>;
+
+    fn report(&self) -> Report {
+        self.node.report()
+    }
+
+    fn checkpoint(&self) -> Option<impl Iterator<Item = Record> + Send + 'static> {
+        self.node.checkpoint()
+    }
+
+    fn can_checkpoint(&self) -> bool {
+        self.node.can_checkpoint()
+    }
+
+    fn progress(&self) -> Progress {
+        self.node.progress()
+    }
+
+    fn take_work(&mut self, has_idle_thread: bool) -> Option<Work<D>> {
+        let job = self.node.next_job(has_idle_thread)?;
+        Some(Work { job, outcome: None, disk: self.disk.clone() })
+    }
+
+    fn finish_work(&mut self, work: Work<D>, out: &mut Out<Self>) -> Option<Work<D>> {
+        let outcome = work.outcome.expect("Work comes back after it has run.");
+        self.run(out, |node, out| node.end_job(work.job, outcome, out));
+        None
+    }
+}
+
+impl<D: Disk> served::Work for Work<D> {
+    fn run(&mut self) {
+        self.outcome = Some(match self.disk.open(self.job.changes_files()) {
+            Ok(mut files) => self.job.run(&mut files),
+            Err(error) => Outcome::Failed(error),
+        });
+    }
+
+    fn is_ordered(&self) -> bool {
+        self.job.changes_files()
+    }
+
+    fn has_results(&self) -> bool {
+        true
+    }
+}
