@@ -3,6 +3,7 @@
 //! The durable changes of a job become records of the machine's own log, so a crash keeps just
 //! those. The crate `lsm` has the tests of torn files.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -76,7 +77,10 @@ impl Drive {
         loop {
             let readers = self.jobs.iter().filter(|job| !job.changes_files()).count();
             let Some(job) = node.next_job(readers < READERS) else { break };
-            self.jobs.push(job);
+            // The first start has nothing to tidy, and stories need not show that.
+            if !(self.written.is_empty() && job == Job::Tidy(BTreeSet::new())) {
+                self.jobs.push(job);
+            }
         }
         if was_idle {
             self.set_timer(out);

@@ -132,7 +132,7 @@ fn handovers_are_complete(machines: &[&Machine]) -> Result<(), String> {
                 && wipes + audit.discards == 0
                 && !known.unwrap_or(&VersionVector::default()).covers(writes)
             {
-                return Err(format!("{home} lacks {writes}, whose hint is dropped."));
+                return Err(format!("{home} lacks {writes}, whose hint or tree is dropped."));
             }
         }
     }

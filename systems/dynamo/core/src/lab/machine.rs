@@ -156,7 +156,14 @@ impl Machine {
         if !self.is_off {
             self.audit.receive(&self.node, from, &message, out.now());
         }
+        let discards = self.audit.discards;
+        let before = matches!(message, Message::Probed { .. }).then(|| self.node.store().clone());
         self.run(out, |node, out| node.message(from, message, out));
+        if let Some(before) = before
+            && self.audit.discards > discards
+        {
+            self.witness.note_discard(&before, &self.node);
+        }
     }
 
     /// Reports a write at a node that is alone. That leaves no operation for the witness to see.

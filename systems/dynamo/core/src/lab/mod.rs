@@ -70,7 +70,7 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("removes-early", 20),
     ("drops-removals", 200),
     ("takes-damage-for-absence", 500),
-    ("discards-early", 0),
+    ("discards-early", 500),
 ];
 
 /// Returns the exhibits of Dynamo.

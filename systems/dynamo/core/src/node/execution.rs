@@ -234,7 +234,9 @@ impl Node {
     ///
     /// The same write ends a key's outage markers, once this node has fetched from all members.
     pub(super) fn delete_expired(&mut self, out: &mut Out<Self>) {
-        if !self.is_ready || self.is_cleaning_up() || self.is(Mutant::KeepsExpired) {
+        let mut background = self.operations.values().filter(|it| it.origin.is_none());
+        let is_deleting = background.any(|it| !self.evictions.has(&it.request.key));
+        if !self.is_ready || is_deleting || self.is(Mutant::KeepsExpired) {
             return;
         }
         let now = micros(out) / 1_000;
@@ -246,12 +248,6 @@ impl Node {
             keys.extend(marked.take(self.settings.batch).cloned());
         }
         keys.into_iter().for_each(|key| self.write_in_background(key, out));
-    }
-
-    /// Returns whether the writes of the last [`Node::delete_expired`] are in progress.
-    pub(super) fn is_cleaning_up(&self) -> bool {
-        let mut background = self.operations.values().filter(|it| it.origin.is_none());
-        background.any(|it| !self.evictions.has(&it.request.key))
     }
 
     /// Iterates over the replicas in which this node deletes keys by itself.

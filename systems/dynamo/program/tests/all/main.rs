@@ -4,6 +4,7 @@ mod both_modes;
 mod connection;
 mod consistent;
 mod consistent_sample;
+mod files;
 mod full_disk;
 mod gauges;
 mod interchange;

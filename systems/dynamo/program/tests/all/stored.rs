@@ -12,10 +12,20 @@ pub fn kept(path: &str) -> PathBuf {
 
 pub fn copy_of(sample: &str) -> tempfile::TempDir {
     let copy = tempfile::tempdir().unwrap();
-    for file in fs::read_dir(kept(sample)).unwrap().map(Result::unwrap) {
-        fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
-    }
+    copy_directory(&kept(sample), copy.path());
     copy
+}
+
+fn copy_directory(from: &Path, to: &Path) {
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let target = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            fs::create_dir(&target).unwrap();
+            copy_directory(&entry.path(), &target);
+        } else {
+            fs::copy(entry.path(), target).unwrap();
+        }
+    }
 }
 
 /// Checks the keys that both samples of format 1 have.
@@ -133,6 +143,16 @@ fn the_sample_of_format_7_is_served() {
     let mut client = node.connect();
     client.expect(&[("dbsize", "2"), ("exists gone", "0"), ("get text", "sTart-end")]);
     client.expect(&[("scard set", "10"), ("smismember set a b new", "[0 1 1]")]);
+}
+
+/// All keys were flushed before the checkpoint. The log then changes `hash`, and deletes a key.
+#[test]
+fn the_sample_of_format_8_is_served() {
+    let copy = copy_of("tests/samples/v8");
+    let node = Single::start(copy.path(), &[]);
+    let mut client = node.connect();
+    client.expect(&[("dbsize", "3"), ("strlen k434", "1100001"), ("exists k179", "0")]);
+    client.expect(&[("hmget k514 a b", "[1 2]"), ("expiretime k913", "9000000000")]);
 }
 
 #[test]

@@ -15,7 +15,8 @@ use crate::key::Partition;
 use crate::node::Node;
 use crate::store::{Agenda, Chores, Found, Head, Layering, Replica, Slot, Snapshot};
 
-/// The pages that a step reads. With one step in each tick, a node sweeps 40 MiB a second.
+/// The pages that a step reads, and those after which no step begins until the next tick. So a
+/// node sweeps about 40 MiB a second, unless most rows are due.
 const READ_PAGES: usize = 16;
 
 /// The pages that a step returns. Its node saves them.
@@ -31,6 +32,8 @@ pub(super) struct Sweeps {
     is_reading: bool,
     /// The time of day in milliseconds at the last tick.
     now: u64,
+    /// The bytes that steps have read since then.
+    read_bytes: usize,
 }
 
 /// A step of a sweep.
@@ -51,13 +54,13 @@ pub(crate) struct Swept {
     is_full: bool,
     /// The chores of the other rows.
     left: Chores,
+    read_bytes: usize,
     next: Option<u64>,
 }
 
 impl Step {
     pub fn run(&self, snapshot: &Snapshot, files: &impl Files) -> Result<Swept, Unreadable> {
         let mut swept = Swept::default();
-        let mut read_bytes = 0;
         let mut due_bytes = 0;
         let mut last = self.from;
         let places = self.from..=snapshot.layout.partition_end(self.from);
@@ -66,14 +69,14 @@ impl Step {
             let Found::Row(key, value) = found else { return ControlFlow::Continue(()) };
             swept.is_full =
                 swept.due.len() >= self.max_rows || due_bytes >= RETURNED_PAGES * self.page_bytes;
-            let has_read_enough = read_bytes >= READ_PAGES * self.page_bytes;
+            let has_read_enough = swept.read_bytes >= READ_PAGES * self.page_bytes;
             if (swept.is_full || has_read_enough) && key.place() != last {
                 swept.next = Some(key.place());
                 return ControlFlow::Break(());
             }
             last = key.place();
             let bytes = key.name.len() + value.len();
-            read_bytes += bytes;
+            swept.read_bytes += bytes;
             let chores = Chores::of(Head::of_row(value));
             if chores.is_due(&self.agenda) {
                 due_bytes += bytes;
@@ -90,6 +93,7 @@ impl Step {
 impl Node {
     pub(super) fn tick_sweeps(&mut self, now: u64) {
         self.files.sweeps.now = now;
+        self.files.sweeps.read_bytes = 0;
         self.continue_sweep();
     }
 
@@ -97,7 +101,7 @@ impl Node {
         &mut self,
         partition: Partition,
         step: &Step,
-        Swept { due, is_full, left, next }: Swept,
+        Swept { due, is_full, left, read_bytes, next }: Swept,
         out: &mut Out<Self>,
     ) {
         self.files.sweeps.is_reading = false;
@@ -120,7 +124,10 @@ impl Node {
             self.store.settle(partition);
             self.delete_expired(out);
         }
-        if is_full || step.agenda.takes_all {
+        // Even a step over a small tree reads its indexes.
+        self.files.sweeps.read_bytes += read_bytes.max(step.page_bytes / 4);
+        let has_budget = self.files.sweeps.read_bytes < READ_PAGES * step.page_bytes;
+        if is_full || has_budget {
             self.continue_sweep();
         }
     }
@@ -138,10 +145,15 @@ impl Node {
         }
     }
 
-    /// Begins the next step, unless the keys of the last one are still being deleted.
+    /// Begins the next step, unless the next tick has enough expired keys to delete.
     fn continue_sweep(&mut self) {
         let is_idle = !self.files.sweeps.is_reading && !self.is_congested();
-        if self.store.sizes().trees == 0 || !is_idle || self.is_cleaning_up() {
+        if self.store.sizes().trees == 0 || !is_idle {
+            return;
+        }
+        let now = self.files.sweeps.now;
+        let expired = self.cleaned_replicas().flat_map(|(_, replica)| replica.expired(now));
+        if expired.take(self.settings.batch).count() == self.settings.batch {
             return;
         }
         let Sweeps { partition, next, .. } = self.files.sweeps;
