@@ -1,6 +1,7 @@
 //! Data that is many times as large as a node's memory.
 
 use std::fs;
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Instant;
 
@@ -9,21 +10,25 @@ use anyhow::{Result, ensure};
 use super::bench::{ask, redis_benchmark};
 use crate::measure::{Benchmark, Contender, Round, Samples};
 use crate::process::{Run, command};
-use crate::systems::spanner::cluster::Cluster;
+use crate::systems::spanner::cluster::{Cluster, TIMEOUT};
 
-/// The memory of each node for its data.
-const MEMORY_MIB: u64 = 256;
+/// The memory of each node for its data. With less data it is a twelfth of that, within the bounds.
+const MEMORY_MIB: RangeInclusive<u64> = 4..=256;
+const DATA_PER_MEMORY: u64 = 12;
 
 const USUAL_DATA_MIB: u64 = 3072;
 
 const VALUE_BYTES: u64 = 1024;
 
-/// The load draws random names among this many for each key. So it writes as many keys as wanted
-/// with 1.39 writes for each, and half of all reads find one.
+/// The load draws random names among this many for each key, so half of all reads find a key.
 const NAMES_PER_KEY: u64 = 2;
 
+/// The writes of one run of `redis-benchmark`, which ends at its first error.
+const BATCH_WRITES: RangeInclusive<u64> = 500..=100_000;
+const MAX_FAILED_BATCHES: u64 = 20;
+
 /// The reads for each of --seconds.
-const READS_PER_SECOND: u64 = 20_000;
+const READS_PER_SECOND: u64 = 10_000;
 
 const MIB: f64 = (1 << 20) as f64;
 
@@ -37,18 +42,20 @@ pub const DISK: Benchmark = Benchmark {
 
 fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
     let name = contender.name;
-    let memory = format!("--data-memory-bytes={}", MEMORY_MIB << 20);
-    let flags = [&memory, "--max-data-bytes=1000000000000"];
+    let data_mib = round.size.mib.unwrap_or(USUAL_DATA_MIB);
+    let memory_mib = (data_mib / DATA_PER_MEMORY).clamp(*MEMORY_MIB.start(), *MEMORY_MIB.end());
+    let memory = format!("--data-memory-bytes={}", memory_mib << 20);
+    // The nodes share the cores, so one that is slow must not count as failed.
+    let timers = ["--heartbeat-interval=100", "--election-timeout=10000"];
+    let flags = [&memory, "--max-data-bytes=1000000000000", timers[0], timers[1]];
     let mut cluster = Cluster::start(&contender.program, |node| _ = node.args(flags))?;
     let port = cluster.ports[0];
-    let keys = (round.size.mib.unwrap_or(USUAL_DATA_MIB) << 20) / VALUE_BYTES;
-    let options = |test| format!("-t {test} -d {VALUE_BYTES} -c 256 -r {}", NAMES_PER_KEY * keys);
-    let mut written = 0;
-    for (point, share) in [("a tenth of the data", 0.1), ("all data", 1.0)] {
-        let names = (NAMES_PER_KEY * keys) as f64;
-        let writes = (-names * (1.0 - share / NAMES_PER_KEY as f64).ln()) as u64 - written;
-        written += writes;
-        samples.add(name, point, "writes/s", redis_benchmark(port, &options("set"), writes)?);
+    let keys = (data_mib << 20) / VALUE_BYTES;
+    let options = |test| format!("-t {test} -d {VALUE_BYTES} -c 64 -r {}", NAMES_PER_KEY * keys);
+    for (point, wanted) in [("a tenth of the data", keys / 10), ("all data", keys)] {
+        let (rate, errors) = load(&cluster, &options("set"), wanted)?;
+        samples.add(name, point, "writes/s", rate);
+        samples.add(name, point, "failed batches", errors as f64);
         samples.add(name, point, "peak MiB of a node in the load", cluster.take_peak_mib()?);
         cluster.nodes[2].kill();
         let checkpoint = checkpoint_bytes(&cluster.data(2))?;
@@ -56,7 +63,7 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
         let began = Instant::now();
         cluster.restart(&[2])?;
         samples.add(name, point, "restart after kill -9, seconds", began.elapsed().as_secs_f64());
-        samples.add(name, point, "MiB of files", cluster.gauges("file_bytes")?[0] / MIB);
+        samples.add(name, point, "MiB of files", gauges(&cluster, "file_bytes")?[0] / MIB);
     }
     let rate = redis_benchmark(port, &options("get"), READS_PER_SECOND * round.size.seconds)?;
     samples.add(name, "random reads", "requests/s", rate);
@@ -75,10 +82,37 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
         cluster.restart_empty(2)?;
         samples.add(name, "replacement", "seconds", began.elapsed().as_secs_f64());
         samples.add(name, "replacement", "peak MiB of a node", cluster.take_peak_mib()?);
-        let counts = cluster.gauges("keys")?;
+        let counts = gauges(&cluster, "keys")?;
         ensure!(counts == [count; 3], "the nodes have {counts:?} of {count} keys");
     }
     Ok(())
+}
+
+/// Writes until the nodes have so many keys. Returns the rate, and the number of failed batches.
+fn load(cluster: &Cluster, options: &str, keys: u64) -> Result<(f64, u64)> {
+    let began = Instant::now();
+    let mut written = 0;
+    let mut errors = 0;
+    while let missing @ 1.. = keys.saturating_sub(gauges(cluster, "keys")?[0] as u64) {
+        let writes = missing.clamp(*BATCH_WRITES.start(), *BATCH_WRITES.end());
+        match redis_benchmark(cluster.ports[0], options, writes) {
+            Ok(_) => written += writes,
+            Err(why) if errors == MAX_FAILED_BATCHES => return Err(why),
+            Err(_) => errors += 1,
+        }
+    }
+    Ok((written as f64 / began.elapsed().as_secs_f64(), errors))
+}
+
+/// Returns a gauge of each node. A node leaves its gauges out while it is too busy to report them.
+fn gauges(cluster: &Cluster, name: &str) -> Result<Vec<f64>> {
+    let began = Instant::now();
+    loop {
+        match cluster.gauges(name) {
+            Err(_) if began.elapsed() < TIMEOUT => {}
+            result => return result,
+        }
+    }
 }
 
 /// Returns the size of the largest checkpoint in a directory.
