@@ -141,7 +141,6 @@ impl Node {
             return Err(Failure::Unavailable);
         }
         let stamp = Stamp { time: self.stamp_time(*is_majority, outage.is_possible, out), tag };
-        let now = micros(out) / 1_000;
         let stable = if origin.is_none() { self.stable_writes(key) } else { Default::default() };
         let keeps_order = self.asks_for_majorities(request.consistency);
         let mut runner = self.writing_runner(operation, outage);
@@ -149,7 +148,7 @@ impl Node {
         let oversized = self.store.oversized(key);
         let large_bytes = self.allows_large_keys().then_some(self.settings.part_bytes);
         let may_overflow = large_bytes.is_some() && oversized.is_some();
-        let (result, update) = self.store.write_stamped(key, stamp, now, |edit| {
+        let (result, update) = self.store.write_stamped(key, stamp, micros(out) / 1_000, |edit| {
             let before = edit.object().digest();
             if let Some(bytes) = large_bytes {
                 edit.enable_large_keys(bytes);

@@ -138,8 +138,7 @@ impl Process for Node {
                 self.take_page(from, pull, page.map(|it| *it), Vec::new(), out);
             }
             Message::Transfer(message) => self.take_transfer(from, *message, out),
-            Message::Unlinked(files) if from == self.me => self.remove_files(files),
-            Message::Unlinked(_) => {}
+            Message::Unlinked(files) => self.remove_files(from, files),
         }
         self.evict(out);
     }

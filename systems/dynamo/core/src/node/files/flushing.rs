@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 
 use dynamo_types::eviction::Policy;
 use lsm::tree::{File, FileId};
-use model::Out;
+use model::{NodeId, Out};
 use served::Output;
 
 use super::jobs::describe;
@@ -174,7 +174,10 @@ impl Node {
         }
     }
 
-    pub(in crate::node) fn remove_files(&mut self, files: Vec<FileId>) {
+    pub(in crate::node) fn remove_files(&mut self, from: NodeId, files: Vec<FileId>) {
+        if from != self.me {
+            return;
+        }
         for file in &files {
             self.files.flushes.files.remove(file);
         }

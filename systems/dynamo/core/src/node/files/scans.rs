@@ -116,7 +116,7 @@ impl Scan {
 }
 
 impl Node {
-    /// Begins to answer a pull, unless the last one of its node is unanswered. That node repeats it.
+    /// Begins to answer a pull, unless the last one of its node is unanswered. Pulls are repeated.
     pub(in crate::node) fn read_page(&mut self, pull: Pull, snapshot: Arc<Snapshot>) {
         if self.files.scans.pullers.insert(pull.by) {
             self.begin_scan(self.partition(pull.from), snapshot, Purpose::Page(pull));
