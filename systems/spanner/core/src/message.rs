@@ -183,7 +183,8 @@ pub enum RangeRequest {
     Withdraw(RequestId),
     /// Says that the last of these requests waits for the session of a request of the sender.
     Chase(Vec<Waiter>, RequestId),
-    /// Releases the locks that a transaction has taken after the call with this number.
+    /// Releases the locks that a transaction has taken after the call with this number. Like a
+    /// read of nothing, it gets the transaction's token in the range.
     Unlock(TransactionId, u64),
     /// Makes the locks of a transaction shared, if it has asked for one after this call.
     Downgrade(TransactionId, u64),

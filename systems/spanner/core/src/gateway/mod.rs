@@ -124,7 +124,8 @@ struct Flight {
     sent: Ticks,
     heard: Ticks,
     request: RangeRequest,
-    /// The places of its reads in the call. A confirmation of locks has none.
+    /// The places of its reads in the call. A confirmation of locks has none, and a release has
+    /// the place of its span.
     places: Vec<usize>,
 }
 
@@ -209,6 +210,10 @@ impl Gateway {
             Job::Read(reading) => self.take_pages(reading, &flight, answer),
             Job::Commit(commit) => commit.take_answer(&flight, answer, &mut task.requests),
             Job::Split(_) => Some((Ok(Response::Done), Timestamp(0))),
+            Job::Unlock(unlocking) => {
+                self.take_unlock(unlocking, flight, answer, &mut task.requests);
+                None
+            }
             _ => None,
         };
         self.advance(task, ending, cx);

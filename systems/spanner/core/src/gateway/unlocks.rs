@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use spanner_keys::{Response, Span, Timestamp};
 
-use super::{Context, Ending, Gateway, Requests};
-use crate::message::{RangeRequest, Status, TransactionId};
+use super::{Context, Ending, Flight, Gateway, Requests};
+use crate::message::{Answer, RangeRequest, Status, TransactionId};
 use crate::spans::Keys;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -19,6 +19,8 @@ pub(super) struct Unlocking {
     visited: Vec<Span>,
     /// The parts of those whose leaders have not been asked.
     todo: Vec<Span>,
+    /// The span of the route of each request so far.
+    asked: Vec<Span>,
 }
 
 impl Unlocking {
@@ -28,7 +30,7 @@ impl Unlocking {
         is_downgrade: bool,
         visited: Vec<Span>,
     ) -> Unlocking {
-        Unlocking { owner, since, is_downgrade, todo: visited.clone(), visited }
+        Unlocking { owner, since, is_downgrade, todo: visited.clone(), visited, asked: Vec::new() }
     }
 
     /// Returns the bit that all nodes need for its requests.
@@ -43,6 +45,22 @@ impl Unlocking {
 }
 
 impl Gateway {
+    /// Takes an answer. If a split has moved some locks, the request waits for its new route.
+    pub(super) fn take_unlock(
+        &mut self,
+        unlocking: &Unlocking,
+        flight: Flight,
+        answer: Answer,
+        requests: &mut Requests,
+    ) {
+        if let Answer::Read(_, _, Some(range)) = answer
+            && !range.span.covers(&unlocking.asked[flight.places[0]])
+        {
+            self.needs_routes = true;
+            requests.flights.push(flight);
+        }
+    }
+
     /// Sends the requests that can be sent, and returns the result once all are answered.
     pub(super) fn send_unlocks(
         &mut self,
@@ -63,7 +81,8 @@ impl Gateway {
             } else {
                 RangeRequest::Unlock(unlocking.owner, unlocking.since)
             };
-            requests.send(route, request, Vec::new(), cx);
+            requests.send(route, request, Vec::from([unlocking.asked.len()]), cx);
+            unlocking.asked.push(route.span.clone());
         }
         requests.flights.is_empty().then_some((Ok(Response::Done), Timestamp(0)))
     }

@@ -198,9 +198,10 @@ fn is_broken(read: &LockedRead, leader: &Leader, range: &Range, drive: &Drive) -
     let has_changed =
         owner.promise.is_none() && drive.written_at(range, &read.key) != read.written_at;
     // The next leader would accept the token too.
-    let inherited = range.head.inherited.iter().filter(|it| it.token == read.token);
-    let mut tables = inherited.map(|it| &it.locks).chain([&owner.locks]);
-    has_changed || tables.any(|locks| !has_lock(locks, &read.key, read.mode))
+    let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
+    let is_handed_over =
+        inherited.peek().is_none() || inherited.any(|it| has_lock(&it.locks, &read.key, read.mode));
+    has_changed || !is_handed_over || !has_lock(&owner.locks, &read.key, read.mode)
 }
 
 fn has_lock(locks: &[(Target, Lock)], key: &[u8], mode: Lock) -> bool {

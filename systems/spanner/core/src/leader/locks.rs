@@ -6,8 +6,8 @@
 //! asks the gateways about locks that are older than half a second, and releases those of
 //! transactions that have ended or whose gateway is silent.
 //!
-//! Each lock remembers the call that has taken it, so a transaction can return to a savepoint. The
-//! log does not keep that number, so an inherited lock stays until its transaction ends.
+//! Each lock remembers the call that has taken it, so a transaction can return to a savepoint.
+//! Only a leader of an earlier release forgets that number when it inherits the lock.
 
 use alloc::collections::btree_map::{BTreeMap, Entry};
 use alloc::vec::Vec;
@@ -32,6 +32,8 @@ pub struct Locks {
     keys: BTreeMap<Bytes, Vec<(TransactionId, Lock)>>,
     spans: Vec<(Span, TransactionId, Lock)>,
     last_token: Token,
+    /// The weight of a transaction's first locks, which no span of a later call absorbs.
+    exact_bytes: usize,
 }
 
 /// A transaction that has locks.
@@ -69,9 +71,25 @@ pub struct Promise {
 }
 
 impl Locks {
-    pub fn new(range: RangeId, term: u64) -> Locks {
+    pub fn new(range: RangeId, term: u64, settings: &Settings) -> Locks {
         let (owners, keys, spans) = Default::default();
-        Locks { owners, keys, spans, last_token: Token(range, term, 0) }
+        let last_token = Token(range, term, 0);
+        Locks { owners, keys, spans, last_token, exact_bytes: settings.lock_bytes }
+    }
+
+    /// Takes the locks that another leader has handed over.
+    pub fn inherit(&mut self, holdings: &[Holding], now: Ticks) {
+        for holding in holdings {
+            let id = holding.owner.id;
+            let call = if self.owners.contains_key(&id) { holding.owner.age.0 } else { NO_CALL };
+            let owner = self.enter(holding.owner, now);
+            owner.token = holding.token;
+            owner.shares_token = true;
+            owner.last_call = owner.last_call.max(call);
+            for (target, mode) in &holding.locks {
+                self.grant_to_call(id, target.clone(), *mode, call);
+            }
+        }
     }
 
     /// Returns the entry of a transaction, and creates it if there is none.
@@ -162,12 +180,18 @@ impl Locks {
                 holders.push((id, mode));
             }
             Target::Span(new) => {
-                let is_covered = |span: &Span, held: Lock| held <= mode && new.covers(span);
-                self.spans.retain(|(span, holder, held)| *holder != id || !is_covered(span, *held));
-                let covered = owner.remove_locks(|(target, held), _| {
-                    matches!(target, Target::Span(span) if is_covered(span, *held))
+                let mut earlier_weight = 0;
+                let absorbed = owner.remove_locks(|(target, held), its_call| {
+                    let may_absorb = its_call >= call || earlier_weight >= self.exact_bytes;
+                    earlier_weight += target.weight();
+                    let is_covered = matches!(target, Target::Span(span) if new.covers(span));
+                    is_covered && *held <= mode && may_absorb
                 });
-                call = covered.iter().map(|(_, earlier)| *earlier).fold(call, Ord::min);
+                for ((target, held), its_call) in absorbed {
+                    let span = target.to_span();
+                    self.spans.retain(|it| (&it.0, it.1, it.2) != (&span, id, held));
+                    call = call.min(its_call);
+                }
                 self.spans.push((new.clone(), id, mode));
             }
         }
@@ -224,14 +248,15 @@ impl Locks {
         // A commit in flight is decided before the next leader begins.
         let is_open = |owner: &Owner| owner.promise.as_ref().is_none_or(|it| it.anchor.is_some());
         let open = self.owners.iter().filter(|(_, owner)| is_open(owner));
-        let holdings = open.map_while(|(id, owner)| {
+        let mut holdings = Vec::new();
+        for (id, owner) in open {
             weight += owner.weight;
-            let locks = owner.locks.iter().filter(|(target, _)| target.overlaps(span));
-            let (token, locks) = (owner.token, locks.cloned().collect());
-            let owner = Contender { age: owner.age, id: *id };
-            (weight <= limit).then_some(Holding { owner, token, locks })
-        });
-        holdings.collect()
+            if weight > limit {
+                break;
+            }
+            holdings.extend(owner.holdings(*id, span));
+        }
+        holdings
     }
 
     /// Replaces the tokens from before a split. After a merge, they would otherwise vouch for locks
@@ -262,10 +287,24 @@ impl Locks {
 }
 
 impl Owner {
+    /// Returns its locks within a span, in the form that [`Holding`] describes.
+    fn holdings(&self, id: TransactionId, span: &Span) -> impl Iterator<Item = Holding> {
+        let mut by_call = BTreeMap::from([(NO_CALL, Vec::new()), (self.last_call, Vec::new())]);
+        for (lock, call) in self.locks.iter().zip(&self.calls) {
+            if lock.0.overlaps(span) {
+                by_call.entry(*call).or_default().push(lock.clone());
+            }
+        }
+        by_call.into_iter().map(move |(call, locks)| {
+            let age = if call == NO_CALL { self.age } else { Timestamp(call) };
+            Holding { owner: Contender { age, id }, token: self.token, locks }
+        })
+    }
+
     /// Removes some locks from its own list, and returns them with their calls.
     fn remove_locks(
         &mut self,
-        is_removed: impl Fn(&(Target, Lock), u64) -> bool,
+        mut is_removed: impl FnMut(&(Target, Lock), u64) -> bool,
     ) -> Vec<((Target, Lock), u64)> {
         let mut removed = Vec::new();
         let locks = core::mem::take(&mut self.locks);

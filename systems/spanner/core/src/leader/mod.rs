@@ -23,7 +23,7 @@ use spanner_keys::{Refusal, Span, Timestamp};
 
 use crate::blocks::Blocks;
 use crate::message::{
-    Answer, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
+    Answer, Claim, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
 };
 use crate::mutant::Mutant;
 use crate::node::{Advice, Counts, Local, Node, Wait};
@@ -149,15 +149,8 @@ impl Leader {
     /// Creates the leader of a term, which has applied the commands of all earlier ones.
     pub fn new(id: RangeId, term: u64, range: &Range, local: &Local) -> Leader {
         let (head, now) = (&range.head, local.now);
-        let mut locks = Locks::new(id, term);
-        for holding in &head.inherited {
-            let owner = locks.enter(holding.owner, now);
-            (owner.token, owner.shares_token) = (holding.token, true);
-            holding
-                .locks
-                .iter()
-                .for_each(|(it, mode)| locks.grant(holding.owner.id, it.clone(), *mode));
-        }
+        let mut locks = Locks::new(id, term, &local.settings);
+        locks.inherit(&head.inherited, now);
         for (commit, prepared) in &range.prepared {
             let anchor = Some(prepared.anchor.clone());
             locks.enter(prepared.owner, now).promise =
@@ -351,13 +344,20 @@ impl Leader {
                 self.resolve(commit, at, asker, &mut parked, cx)
             }
             RangeRequest::Release(owner) => self.release(owner, cx),
+            // Without an entry of this leader, the next one would inherit the locks again.
+            RangeRequest::Unlock(..) | RangeRequest::Downgrade(..)
+                if !cx.range.head.inherited.is_empty() =>
+            {
+                self.has_lease(Timestamp(0), self.floor, cx);
+                Progress::Wait
+            }
             RangeRequest::Unlock(owner, since) => {
                 self.locks.release_calls(owner, since..parked.call());
-                self.wake_waiters()
+                self.end_unlock(owner, cx)
             }
             RangeRequest::Downgrade(owner, since) => {
                 self.locks.downgrade(owner, since..parked.call());
-                self.wake_waiters()
+                self.end_unlock(owner, cx)
             }
             RangeRequest::Ended(owners) => {
                 owners.into_iter().for_each(|owner| self.expire(owner, cx));
@@ -389,10 +389,12 @@ impl Leader {
     }
 
     /// Ends a request that has weakened some locks, so that the waiting ones try again.
-    fn wake_waiters(&mut self) -> Progress {
+    fn end_unlock(&mut self, owner: TransactionId, cx: &Context<'_>) -> Progress {
         self.parked.iter_mut().for_each(|other| other.blockage = None);
         self.is_stirred = true;
-        Progress::Answer(Answer::Done)
+        let span = cx.range.head.span.clone();
+        let claim = self.locks.owners.get(&owner).map(|it| Claim { span, token: it.token });
+        Progress::Answer(Answer::Read(Vec::new(), Timestamp(0), claim))
     }
 
     /// Proposes a command, and returns the value of `applied` after it.

@@ -99,7 +99,11 @@ pub struct Prepared {
     pub pieces: VecDeque<Arc<Writes>>,
 }
 
-/// The locks of a transaction, as one leader hands them to another.
+/// Some locks of a transaction, as one leader hands them to another.
+///
+/// The first holding of a transaction has its age. Each further one has the locks of one call, and
+/// the number of that call in place of the age, where earlier releases ignore it. The last one is
+/// that of the latest call, even if it has no locks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Holding {
     pub owner: Contender,

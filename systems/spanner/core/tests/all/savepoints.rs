@@ -3,7 +3,7 @@
 use spanner::Message;
 use spanner_keys::{Lock, PATIENT, Request, Response, Transaction, View};
 
-use crate::cluster::{Cluster, bytes, commit, exclusive, get, put, shared, value};
+use crate::cluster::{Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, value};
 use crate::commits::two_ranges;
 
 fn patient(cluster: &mut Cluster) -> Transaction {
@@ -43,6 +43,53 @@ fn only_the_locks_after_the_mark_are_released() {
 }
 
 #[test]
+fn a_lock_is_released_after_it_has_moved_to_another_leader_and_range() {
+    let mut cluster = two_ranges(None);
+    let holder = patient(&mut cluster);
+    cluster.get(2, exclusive(holder), "a");
+    cluster.get(2, shared(holder), "e");
+    let mark = mark(&mut cluster, 2);
+    for key in ["a", "b", "e", "f"] {
+        cluster.get(2, exclusive(holder), key);
+    }
+    cluster.lead("", 1);
+    cluster.split("d", 2);
+    assert_eq!(cluster.call(2, Request::Unlock(holder, mark)), Ok(Response::Done));
+    let is_shareable = ["a", "b", "e", "f"].map(|key| is_free(&mut cluster, key, Lock::Shared));
+    assert_eq!(is_shareable, [false, true, true, true]);
+    assert!(!is_free(&mut cluster, "e", Lock::Exclusive));
+    assert!(cluster.call(2, commit(holder, vec![put("a", "1")])).is_ok());
+}
+
+#[test]
+fn a_release_reaches_the_half_of_a_split_that_its_gateway_does_not_know_yet() {
+    let mut cluster = two_ranges(None);
+    let holder = patient(&mut cluster);
+    let mark = mark(&mut cluster, 2);
+    cluster.get(2, exclusive(holder), "f");
+    cluster.hold(">n2 Routes");
+    cluster.split("d", 1);
+    let release = cluster.submit(2, Request::Unlock(holder, mark));
+    cluster.run_for(50);
+    cluster.take_held();
+    assert_eq!(cluster.finish(release), Ok(Response::Done));
+    assert!(is_free(&mut cluster, "f", Lock::Exclusive));
+}
+
+#[test]
+fn a_released_span_leaves_only_the_earlier_span_that_it_has_covered() {
+    let mut cluster = two_ranges(None);
+    let holder = patient(&mut cluster);
+    cluster.scan(2, shared(holder), forwards(span("b", "d")));
+    let mark = mark(&mut cluster, 2);
+    cluster.scan(2, exclusive(holder), forwards(span("a", "f")));
+    assert_eq!(cluster.call(2, Request::Unlock(holder, mark)), Ok(Response::Done));
+    assert!(is_free(&mut cluster, "e", Lock::Exclusive));
+    assert!(is_free(&mut cluster, "c", Lock::Shared));
+    assert!(!is_free(&mut cluster, "c", Lock::Exclusive));
+}
+
+#[test]
 fn a_late_release_spares_a_lock_that_is_needed_again() {
     let mut cluster = two_ranges(None);
     let holder = patient(&mut cluster);
@@ -54,9 +101,13 @@ fn a_late_release_spares_a_lock_that_is_needed_again() {
     cluster.get(2, exclusive(holder), "a");
     let late = cluster.take_held();
     assert!(!late.is_empty());
-    cluster.deliver(&late);
-    cluster.run_for(50);
-    assert!(!is_free(&mut cluster, "a", Lock::Shared));
+    // The second copy meets a leader that has inherited the lock.
+    for leaders in [&[][..], &[1, 0]] {
+        leaders.iter().for_each(|leader| cluster.lead("", *leader));
+        cluster.deliver(&late);
+        cluster.run_for(50);
+        assert!(!is_free(&mut cluster, "a", Lock::Shared));
+    }
 }
 
 #[test]
@@ -85,9 +136,13 @@ fn a_late_downgrade_spares_a_lock_that_is_needed_again() {
     cluster.get(2, exclusive(holder), "a");
     let late = cluster.take_held();
     assert!(!late.is_empty());
-    cluster.deliver(&late);
-    cluster.run_for(50);
-    assert!(!is_free(&mut cluster, "a", Lock::Shared));
+    // The second copy meets a leader that has inherited the lock.
+    for leaders in [&[][..], &[1, 0]] {
+        leaders.iter().for_each(|leader| cluster.lead("", *leader));
+        cluster.deliver(&late);
+        cluster.run_for(50);
+        assert!(!is_free(&mut cluster, "a", Lock::Shared));
+    }
 }
 
 #[test]
