@@ -381,6 +381,38 @@ STORIES = [
         b SELECT k FROM t WHERE k = 1 FOR SHARE NOWAIT
         b SELECT k FROM t WHERE k = 2 FOR SHARE NOWAIT
         a COMMIT"""),
+    (ALL, """a BEGIN
+        a DECLARE jobs CURSOR FOR SELECT * FROM (SELECT k FROM t ORDER BY k FOR UPDATE) s \
+            WHERE k <> 1
+        a SAVEPOINT s
+        a FETCH jobs
+        a LOCK seats
+        a ROLLBACK TO s
+        b INSERT INTO seats VALUES (1, 1)
+        b SELECT k FROM t FOR SHARE NOWAIT
+        a FETCH jobs
+        b SELECT k FROM t WHERE k = 3 FOR SHARE NOWAIT
+        a COMMIT"""),
+    (WEAK, """a BEGIN
+        a DECLARE jobs SCROLL CURSOR FOR SELECT * FROM (SELECT k FROM t ORDER BY k FOR UPDATE) s
+        a SAVEPOINT s
+        a FETCH jobs
+        a ROLLBACK TO s
+        b SELECT k FROM t FOR SHARE NOWAIT
+        a FETCH jobs
+        b SELECT k FROM t WHERE k = 2 FOR SHARE NOWAIT
+        a COMMIT"""),
+    (ALL, """a BEGIN
+        a INSERT INTO seats VALUES (1, 1)
+        a SAVEPOINT s
+        a ALTER SEQUENCE numbers RESTART
+        b& SELECT nextval('numbers') > 0
+        a ROLLBACK TO s
+        b
+        b COMMENT ON TABLE late IS 'free'
+        a SELECT nextval('numbers') > 0
+        b SELECT nextval('numbers') > 0
+        a COMMIT"""),
     (ALL, """a INSERT INTO jobs SELECT n, n FROM generate_series(4, 1500) n
         a BEGIN
         a SAVEPOINT s

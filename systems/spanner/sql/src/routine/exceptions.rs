@@ -41,9 +41,7 @@ impl Context {
         self.name_schema(&mut error);
         activation.cursors.retain(|slot, _| cursors.contains(slot));
         Box::pin(self.roll_back_to(&checkpoint)).await;
-        if !activation.cursors.values().any(|it| it.has_locked_ahead()) {
-            Box::pin(self.transaction.release_locks(checkpoint.locks)).await;
-        }
+        Box::pin(self.transaction.release_locks(checkpoint.locks)).await;
         self.hide_unreadable_values(&mut error);
         activation.has_located_error = false;
         activation.store(block.state_slot, error.code.into())?;

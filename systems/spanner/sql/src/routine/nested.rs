@@ -46,13 +46,6 @@ struct Rest {
     has_failed: bool,
 }
 
-impl Outcome {
-    /// Returns whether its query may have locked rows that it has not returned yet.
-    pub fn has_locked_ahead(&self) -> bool {
-        self.rest.as_ref().is_some_and(|it| it.rows.has_locked_ahead())
-    }
-}
-
 /// A statement with the values that it reads.
 pub struct Nested<'a> {
     pub statement: &'a Statement,
@@ -158,6 +151,8 @@ impl Context {
         if rest.has_failed {
             fail!(PREREQUISITE, "the cursor has failed, and cannot be run again");
         }
+        rest.frame.forget_returned_rows(&rest.rows);
+        rest.frame.locked_ahead.renew(self).await?;
         self.routines.descend(CALL_LEVELS + rest.depth)?;
         std::mem::swap(&mut self.frame, &mut rest.frame);
         std::mem::swap(&mut self.transaction.statement_time, &mut rest.time);

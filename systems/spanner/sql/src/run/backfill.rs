@@ -50,8 +50,6 @@ impl Context {
         {
             return Ok(false);
         }
-        // The batches of another transaction could wait for a marker that a rollback has left.
-        self.transaction.keep_catalog_lock();
         // The marker names the build, because a stale one may begin after this one.
         let token = Bytes::copy_from_slice(&self.transaction.database.map.random().to_be_bytes());
         let (mut first, _) = self.begin_batch(&marker, Lock::Exclusive.into()).await?;
@@ -71,9 +69,8 @@ impl Context {
             }
             outcome?;
         }
-        let markers = [marker.clone()];
         self.transaction.staged_indexes.push((table.oid, index.number));
-        if self.transaction.lock_all(&markers, Lock::Exclusive.into()).await? != [own] {
+        if Locked::Found(self.transaction.lock_unseen(&marker).await?) != own {
             return Err(displaced());
         }
         self.transaction.buffer.write(marker, None, false).map(|()| true)
@@ -106,7 +103,7 @@ impl Context {
         } else if self.transaction.get_all(&markers, Access::Latest).await? != [None] {
             self.stage_values(table, position, &value, &marker).await?;
         }
-        let is_marked = self.transaction.get_all(&markers, Lock::Exclusive).await? != [None];
+        let is_marked = self.transaction.lock_unseen(&marker).await?.is_some();
         if default.is_none() && !is_marked {
             return Ok(false);
         }
@@ -178,7 +175,6 @@ impl Context {
         value: &Value,
         marker: &Bytes,
     ) -> Result<()> {
-        self.transaction.keep_catalog_lock();
         let tried = Access::Tried(Lock::Exclusive);
         let committed = self.transaction.committed_catalog().table(table.oid);
         // A later column could not tell these values from its own.

@@ -112,15 +112,37 @@ impl Context {
         rows: Rows,
         phase: Phase,
     ) -> Result<Vec<Writer>> {
-        let catalog = self.transaction.snapshot.catalog.clone();
         let mut references = self.departures(writer, rows, phase)?;
-        // A read can move the transaction to a newer catalog, which must have the same children.
-        for Reference { child, .. } in &references {
-            self.transaction.note_use(&Relation::Table(child.clone()));
-        }
         if rows != Rows::All {
             // The names of PostgreSQL's triggers for the keys end with their OIDs.
             references.sort_by_key(|it| it.key.oid);
+        }
+        self.act_on(references, phase).await
+    }
+
+    /// Runs the actions for some rows as one step of each key.
+    pub(super) async fn act_together(
+        &mut self,
+        writer: &Writer,
+        rows: &[Rows],
+    ) -> Result<Vec<Writer>> {
+        let mut by_key = BTreeMap::<u32, Reference>::new();
+        for row in rows {
+            for reference in self.departures(writer, *row, Phase::Action)? {
+                match by_key.get_mut(&reference.key.oid) {
+                    Some(known) => known.departures.extend(reference.departures),
+                    None => _ = by_key.insert(reference.key.oid, reference),
+                }
+            }
+        }
+        self.act_on(by_key.into_values().collect(), Phase::Action).await
+    }
+
+    async fn act_on(&mut self, references: Vec<Reference>, phase: Phase) -> Result<Vec<Writer>> {
+        let catalog = self.transaction.snapshot.catalog.clone();
+        // A read can move the transaction to a newer catalog, which must have the same children.
+        for Reference { child, .. } in &references {
+            self.transaction.note_use(&Relation::Table(child.clone()));
         }
         let mut caused = Vec::new();
         for Reference { child, key, departures } in references {
@@ -170,23 +192,6 @@ impl Context {
 
     pub(super) fn has_actions(&self, writer: &Writer, rows: Rows) -> Result<bool> {
         Ok(self.departures(writer, rows, Phase::Action)?.iter().any(|it| !it.departures.is_empty()))
-    }
-
-    /// Returns whether a row gets the key that a later one gives up, as with `SET id = id + 1`. An
-    /// action for each row would then take a child's new key for its old.
-    pub(super) fn reuses_keys(&self, writer: &Writer, turns: &[Rows]) -> Result<bool> {
-        let mut taken = BTreeSet::new();
-        for row in turns {
-            for Reference { key, departures, .. } in self.departures(writer, *row, Phase::Action)? {
-                for (old, new) in departures {
-                    if taken.contains(&(key.oid, old)) {
-                        return Ok(true);
-                    }
-                    taken.extend(new.map(|it| (key.oid, it)));
-                }
-            }
-        }
-        Ok(false)
     }
 
     async fn check_departures(

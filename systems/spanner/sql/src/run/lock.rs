@@ -13,7 +13,7 @@ use spanner_values::{Error, Result, Row, Value, fail};
 use super::{Context, Operator};
 use crate::Task;
 use crate::catalog::Relation;
-use crate::plan::{Conditions, LockedTable, Locking, Plan, RowLock};
+use crate::plan::{Conditions, LockedTable, Locking, RowLock};
 use crate::store::{
     Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
 };
@@ -22,22 +22,6 @@ use crate::store::{
 const FIRST_PEEK: usize = 16;
 
 impl Operator {
-    /// Returns whether it may have locked rows that it has not returned yet. The locks of a scan
-    /// do not count, because [`Self::lock`] takes them again after a release.
-    pub fn has_locked_ahead(&self) -> bool {
-        if !self.has_started || self.is_exhausted() || !has_lock(&self.plan) {
-            return false;
-        }
-        !self.output.is_empty()
-            || match &*self.plan {
-                Plan::Project(..) | Plan::Limit(..) => self.inputs[0].has_locked_ahead(),
-                Plan::Lock(input, locking) => {
-                    has_lock(input) || locking.tables.iter().any(|it| it.is_nullable)
-                }
-                _ => true,
-            }
-    }
-
     /// Locks no more rows than its reader wants.
     pub(super) async fn lock(
         &mut self,
@@ -46,7 +30,7 @@ impl Operator {
         want: usize,
     ) -> Result<()> {
         // A rollback may have released what the scans of a cursor have locked ahead.
-        let is_stale = context.frame.suspension.is_some() && context.transaction.has_released_locks;
+        let is_stale = context.frame.suspension.is_some() && context.transaction.releases > 0;
         let is_due =
             |it: &&LockedTable| !context.locks_in_scan(it.lock) || is_stale && !it.is_nullable;
         let tables = Vec::from_iter(locking.tables.iter().filter(is_due));
@@ -74,6 +58,7 @@ impl Operator {
         {
             self.skip_locked_rows(table, context).await?;
         }
+        context.note_locked_rows(locking, &rows).await?;
         self.output.extend(rows);
         Ok(())
     }
@@ -249,7 +234,11 @@ impl Context {
     }
 
     /// Locks the keys of rows, and returns their latest values.
-    async fn take_row_locks(&mut self, keys: &[Bytes], lock: RowLock) -> Result<Vec<Locked>> {
+    pub(super) async fn take_row_locks(
+        &mut self,
+        keys: &[Bytes],
+        lock: RowLock,
+    ) -> Result<Vec<Locked>> {
         let mode = lock.mode();
         let transaction = &mut self.transaction;
         let access =
@@ -326,12 +315,7 @@ fn mode_area(table: u32, mode: TableLock) -> Bytes {
     LockSpace::Table.key(&[&table.to_be_bytes()[..], &[mode as u8]].concat())
 }
 
-fn has_lock(plan: &Plan) -> bool {
-    // A query of WITH is not searched, since its readers could make that take exponential time.
-    matches!(plan, Plan::Lock(..) | Plan::Shared(..)) || plan.inputs().iter().any(|it| has_lock(it))
-}
-
 /// Returns the keys of one table's parts of wide rows.
-fn row_keys(table: &LockedTable, rows: &[Row]) -> Vec<Bytes> {
+pub(super) fn row_keys(table: &LockedTable, rows: &[Row]) -> Vec<Bytes> {
     rows.iter().map(|row| Bytes::copy_from_slice(row[table.columns.end - 1].bytes())).collect()
 }

@@ -20,6 +20,7 @@ mod join;
 mod kept;
 mod last_reads;
 mod lock;
+mod locked_ahead;
 mod merge;
 mod names;
 mod operator;
@@ -49,6 +50,7 @@ pub use advisory::{Advisory, CONFIRMED_AT_ONCE, release};
 pub use checkpoint::Checkpoint;
 pub use deferred::{Deferred, Timings};
 pub use foreign::pick;
+pub use locked_ahead::LockedAhead;
 pub use operator::Operator;
 pub use rows::{RowChange, duplicate_error};
 pub use sequence::Sequences;
@@ -121,6 +123,7 @@ pub struct Frame {
     /// The state of the transaction's writes that its scans see, unless that is the latest.
     pub view: Option<Command>,
     pub suspension: Option<suspension::Suspension>,
+    pub locked_ahead: LockedAhead,
     pub triggers: StatementTriggers,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
@@ -149,6 +152,7 @@ impl Frame {
             calls_volatile_routine: false,
             view: None,
             suspension: None,
+            locked_ahead: LockedAhead::default(),
             triggers: StatementTriggers::default(),
             listed: None,
             session: SessionRows::default(),

@@ -8,7 +8,7 @@
 //! A step takes all rows of a change at once, unless a trigger could tell the difference. Unlike in
 //! PostgreSQL, a check that fails while actions are left gets a second try after them.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::iter::successors;
 use std::sync::Arc;
 
@@ -67,6 +67,13 @@ struct Queue {
     postponed: Vec<DueCheck>,
 }
 
+impl Queue {
+    /// Adds the changes of an action.
+    fn add(&mut self, caused: Vec<Writer>) {
+        self.waiting.extend(caused.into_iter().filter(Writer::has_later_work).map(Arc::new));
+    }
+}
+
 impl Context {
     /// Checks the constraints of a statement's applied changes, and fires the triggers AFTER it.
     pub async fn end_change(&mut self, writers: Vec<Writer>) -> Result<()> {
@@ -85,7 +92,7 @@ impl Context {
             if has_triggers || self.may_actions_fire_triggers(&writer)? {
                 self.take_turns(&writer, &mut queue).await?;
             } else {
-                self.queue_actions(&writer, Rows::All, &mut queue).await?;
+                queue.add(self.act(&writer, Rows::All, Phase::Action).await?);
                 queue.due.extend(CHECKS.map(|check| (writer.clone(), check, Rows::All)));
             }
             for firing in &writer.closing {
@@ -106,14 +113,14 @@ impl Context {
         self.run_due_checks(queue, Some((writer, &[Rows::All]))).await?;
         let plain = if writer.has_routines { Vec::new() } else { writer.plain_events() };
         let events: &[RowEvent] = if writer.has_routines { &writer.events } else { &plain };
+        let (events, cycles) = self.order_turns(writer, events)?;
         let turns = Vec::from_iter(events.iter().map(|it| it.row));
         let mut paces = [Pace::Together; STEPS.len()];
-        if !self.has_actions(writer, Rows::All)? {
-            paces[0] = Pace::Done;
-        } else if !self.reuses_keys(writer, &turns)? {
-            paces[0] = Pace::EachRow;
-        }
-        for (turn, RowEvent { row, firings }) in events.iter().enumerate() {
+        paces[0] = if self.has_actions(writer, Rows::All)? { Pace::EachRow } else { Pace::Done };
+        for (turn, RowEvent { row, firings }) in events.into_iter().enumerate() {
+            if turn == cycles {
+                paces[0] = Pace::Together;
+            }
             let mut firings = firings.iter().peekable();
             for ((name, step), pace) in STEPS.into_iter().zip(&mut paces) {
                 while let Some(firing) = firings.next_if(|it| *it.trigger.name < *name) {
@@ -121,9 +128,11 @@ impl Context {
                 }
                 match (step, *pace) {
                     (_, Pace::Done) => {}
-                    (Step::Act, Pace::EachRow) => self.queue_actions(writer, *row, queue).await?,
+                    (Step::Act, Pace::EachRow) => {
+                        queue.add(self.act(writer, *row, Phase::Action).await?);
+                    }
                     (Step::Act, Pace::Together) => {
-                        self.queue_actions(writer, Rows::All, queue).await?;
+                        queue.add(self.act_together(writer, &turns[turn..]).await?);
                         *pace = Pace::Done;
                     }
                     (Step::Check(check), _) => {
@@ -145,15 +154,49 @@ impl Context {
         Ok(())
     }
 
-    async fn queue_actions(
-        &mut self,
+    /// Returns the events of a change in the order of their turns, and the first turn from which
+    /// on the rows must cascade together.
+    ///
+    /// A row that takes the old key of another, as with `SET id = id + 1`, follows that one. An
+    /// action would otherwise take a child's new key for its old. PostgreSQL accepts the change
+    /// only in such an order. Rows that exchange their keys have none, and come last.
+    fn order_turns<'e>(
+        &self,
         writer: &Writer,
-        rows: Rows,
-        queue: &mut Queue,
-    ) -> Result<()> {
-        let caused = self.act(writer, rows, Phase::Action).await?;
-        queue.waiting.extend(caused.into_iter().filter(Writer::has_later_work).map(Arc::new));
-        Ok(())
+        events: &'e [RowEvent],
+    ) -> Result<(Vec<&'e RowEvent>, usize)> {
+        let mut leavers = BTreeMap::new();
+        let mut arrivals = Vec::new();
+        for (place, event) in events.iter().enumerate() {
+            for reference in self.departures(writer, event.row, Phase::Action)? {
+                for (old, new) in reference.departures {
+                    leavers.insert((reference.key.oid, old), place);
+                    arrivals.extend(new.map(|new| ((reference.key.oid, new), place)));
+                }
+            }
+        }
+        let mut followers = vec![Vec::new(); events.len()];
+        let mut awaited = vec![0; events.len()];
+        for (key, place) in arrivals {
+            if let Some(leaver) = leavers.get(&key).filter(|it| **it != place) {
+                followers[*leaver].push(place);
+                awaited[place] += 1;
+            }
+        }
+        let mut ready = BTreeSet::from_iter((0..events.len()).filter(|it| awaited[*it] == 0));
+        let mut ordered = Vec::new();
+        while let Some(place) = ready.pop_first() {
+            ordered.push(&events[place]);
+            for follower in &followers[place] {
+                awaited[*follower] -= 1;
+                if awaited[*follower] == 0 {
+                    ready.insert(*follower);
+                }
+            }
+        }
+        let cycles = ordered.len();
+        ordered.extend(events.iter().zip(awaited).filter(|it| it.1 > 0).map(|it| it.0));
+        Ok((ordered, cycles))
     }
 
     /// Runs the checks that are due. `current` has the rows of a change whose turns are to come.

@@ -66,13 +66,10 @@ impl Sequences {
 impl Context {
     /// Waits for the transactions that use a sequence, and keeps others from it.
     pub async fn lock_sequence(&mut self, oid: u32) -> Result<()> {
-        // A rollback may leave the gate locked, and a step skips it only with the catalog.
-        self.transaction.keep_catalog_lock();
         // Those transactions need the gate until they end, so it comes second.
-        for key in [guard_key(oid), gate_key(oid)] {
-            self.transaction.get_all(&[key], Lock::Exclusive).await?;
-        }
-        Ok(())
+        self.transaction.lock_unseen(&guard_key(oid)).await?;
+        self.transaction.gated.push(oid);
+        self.transaction.lock_unseen(&gate_key(oid)).await.map(drop)
     }
 
     /// Guards the sequences whose tables a commit does not write after all, so that it would meet
@@ -263,8 +260,14 @@ impl Context {
     ) -> Result<VecDeque<i64>> {
         let caller = &mut self.transaction;
         let mut keys = Vec::new();
-        // While the caller has the catalog, only the caller itself can hold the gate.
-        if caller.base.is_none() {
+        // While the caller has the catalog or the guard, only the caller itself can hold the gate.
+        if caller.base.is_none() && caller.gated.contains(&sequence.oid) {
+            // The release of its own lock of the gate may have failed.
+            caller.take_released_guards(true).await?;
+            if !caller.guarded.contains(&sequence.oid) {
+                caller.take_guard(sequence.oid, guard_key(sequence.oid)).await?;
+            }
+        } else if caller.base.is_none() {
             keys.push(gate_key(sequence.oid));
         }
         keys.push(state_key(sequence.oid));

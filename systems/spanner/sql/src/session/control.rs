@@ -1,6 +1,6 @@
 //! Transaction blocks, savepoints, settings, and prepared statements and cursors in SQL.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use spanner_keys::{Refusal, Timestamp};
 use spanner_syntax::ast::{Control, Statement};
@@ -30,8 +30,8 @@ pub struct Savepoint {
     name: String,
     checkpoint: Checkpoint,
     pub is_read_only: bool,
-    /// The open portals, each with its progress.
-    portals: BTreeMap<String, usize>,
+    /// The open portals.
+    portals: BTreeSet<String>,
 }
 
 impl Session {
@@ -310,11 +310,7 @@ impl Session {
                 name: name.clone(),
                 checkpoint: context.checkpoint(),
                 is_read_only: context.is_read_only,
-                portals: self
-                    .portals
-                    .iter()
-                    .map(|(name, it)| (name.clone(), it.progress()))
-                    .collect(),
+                portals: self.portals.keys().cloned().collect(),
             });
             return Ok("SAVEPOINT");
         }
@@ -332,10 +328,8 @@ impl Session {
         self.savepoints.truncate(index + 1);
         let Savepoint { checkpoint, portals, .. } = &self.savepoints[index];
         context.roll_back_to(checkpoint).await;
-        self.portals.retain(|name, _| portals.contains_key(name));
-        if !self.has_locking_cursor() {
-            self.context.transaction.release_locks(self.savepoints[index].checkpoint.locks).await;
-        }
+        self.portals.retain(|name, _| portals.contains(name));
+        context.transaction.release_locks(checkpoint.locks).await;
         self.block = Block::Explicit;
         Ok("ROLLBACK")
     }
@@ -345,25 +339,9 @@ impl Session {
     pub(super) fn release_failed_locks(&mut self) {
         let Some(last) = self.savepoints.last() else { return };
         self.context.advisory.roll_back(last.checkpoint.advisory_mark);
-        if self.can_release_locks() {
+        if self.context.transaction.releases_locks() {
             self.context.transaction.begin_release(last.checkpoint.locks);
         }
-    }
-
-    /// Returns whether an error releases the locks since the last savepoint.
-    pub(super) fn can_release_locks(&self) -> bool {
-        self.context.transaction.releases_locks() && !self.has_locking_cursor()
-    }
-
-    /// Returns whether a cursor that outlives a rollback to the last savepoint may have locked rows
-    /// since then, which it has not returned yet.
-    fn has_locking_cursor(&self) -> bool {
-        let mut kept = self.savepoints.last().into_iter().flat_map(|it| &it.portals);
-        kept.any(|(name, progress)| {
-            self.portals
-                .get(name)
-                .is_some_and(|it| it.progress() != *progress && it.has_locked_ahead())
-        })
     }
 
     fn adjust(&mut self, control: &Control) -> Result<&'static str> {

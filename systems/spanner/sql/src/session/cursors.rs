@@ -117,6 +117,7 @@ impl Session {
             // This starts a portal of the protocol that has not run yet.
             self.advance(&mut portal, &mut Output::new(output.client, false, 0), false).await?;
         }
+        portal.renew_locks(&mut self.context).await?;
         let verb = if returns_rows { "FETCH" } else { "MOVE" };
         let tag = match portal.forward_step(direction) {
             Some(ForwardStep { skipped, counted }) => {
@@ -188,8 +189,11 @@ impl Session {
     /// Closes the portals that end with their transaction.
     pub(super) fn close_portals(&mut self, has_committed: bool) {
         self.portals.retain(|_, portal| portal.outlives(has_committed));
-        for declaration in self.portals.values_mut().filter_map(|it| it.declaration.as_mut()) {
-            declaration.is_committed = true;
+        for portal in self.portals.values_mut() {
+            portal.stored_locks = Default::default();
+            if let Some(declaration) = &mut portal.declaration {
+                declaration.is_committed = true;
+            }
         }
     }
 

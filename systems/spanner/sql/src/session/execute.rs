@@ -76,6 +76,9 @@ impl Session {
         if !prepared.bare_types.is_empty() && portal.progress() == 0 {
             Box::pin(self.refuse_hidden_types(&prepared.bare_types)).await?;
         }
+        if portal.running.is_some() || portal.stored.is_some() {
+            portal.renew_locks(&mut self.context).await?;
+        }
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
             Some(Statement::Control(control)) => {
@@ -470,6 +473,7 @@ impl Session {
             context.frame = frame;
             context.transaction.statement_time = running.time;
         }
+        context.frame.locked_ahead.may_stop |= output.limit != usize::MAX;
         let is_binary_copy = running.copy.as_ref().is_some_and(|it| it.is_binary);
         let (all_binary, mut is_done) =
             (vec![true; if is_binary_copy { running.types.len() } else { 0 }], false);

@@ -435,7 +435,7 @@ impl Session {
         if let Err(error) = &mut result {
             self.context.name_schema(error);
             self.context.hide_unreadable_values(error);
-            let keeps_locks = !self.can_release_locks();
+            let keeps_locks = !self.context.transaction.releases_locks();
             let transaction = &mut self.context.transaction;
             if error.code == crate::code::DEADLOCK && keeps_locks {
                 // A savepoint would keep the locks that the others wait for.

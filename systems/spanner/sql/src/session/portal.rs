@@ -9,7 +9,7 @@ use super::compile::{Compiled, Prepared};
 use super::cursors::{Declaration, Origin, StoredRows};
 use crate::CHANGED_RESULT;
 use crate::copy::Format;
-use crate::run::{Context, Frame, Operator};
+use crate::run::{Context, Frame, LockedAhead, Operator};
 use crate::store::Budget;
 
 pub struct Portal {
@@ -24,6 +24,8 @@ pub struct Portal {
     pub memory: Option<Budget>,
     pub declaration: Option<Declaration>,
     pub stored: Option<StoredRows>,
+    /// The locks of the stored rows.
+    pub stored_locks: LockedAhead,
     /// The text of its statement, if Parse or PREPARE has made that.
     pub origin: Option<Arc<Origin>>,
 }
@@ -61,6 +63,7 @@ impl Portal {
             memory: None,
             declaration: None,
             stored: None,
+            stored_locks: LockedAhead::default(),
             origin: None,
         }
     }
@@ -76,7 +79,7 @@ impl Portal {
         let time = std::mem::replace(&mut context.transaction.statement_time, running.time);
         let rows = running.rows.collect(context, usize::MAX).await;
         context.transaction.statement_time = time;
-        context.frame = frame;
+        self.stored_locks = std::mem::replace(&mut context.frame, frame).locked_ahead;
         let rows = rows?;
         rows.iter().try_for_each(|row| memory.take_row(row))?;
         let skipped = running.passed as i64;
@@ -112,11 +115,13 @@ impl Portal {
         }
     }
 
-    /// Returns whether it may have locked rows that it has not returned yet.
-    pub fn has_locked_ahead(&self) -> bool {
-        let is_ahead = |it: &Running| !it.is_done && it.rows.has_locked_ahead();
-        self.described().is_some_and(|plan| plan.takes_locks)
-            && (self.stored.is_some() || self.running.as_deref().is_some_and(is_ahead))
+    /// Locks the rows again that it has locked ahead, if a rollback has released them.
+    pub async fn renew_locks(&mut self, context: &mut Context) -> Result<()> {
+        if let Some(Running { rows, frame: Some(frame), .. }) = self.running.as_deref_mut() {
+            frame.forget_returned_rows(rows);
+            return frame.locked_ahead.renew(context).await;
+        }
+        self.stored_locks.renew(context).await
     }
 
     pub fn prepared(&self) -> &Prepared {

@@ -285,6 +285,14 @@ impl Transaction {
         Ok(time)
     }
 
+    /// Returns a time that has passed, and that is after every commit that the transaction has seen.
+    pub async fn passed_time(&self) -> Result<Timestamp> {
+        match self.race(self.database.map.call(Request::Now)).await?.map_err(refusal_error)? {
+            Response::Now(earliest, _) => Ok(earliest),
+            _ => fail!(INTERNAL, "the node has not told the time"),
+        }
+    }
+
     /// Releases the locks of a reader, which goes on at the time from [`Self::find_snapshot`].
     pub fn unlock_reads(&mut self, found: Result<Timestamp, Refusal>) {
         self.locks_until = None;

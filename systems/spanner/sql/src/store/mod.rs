@@ -29,7 +29,7 @@ pub use locks::{LockSpace, Locked, key_lock, removal_lock};
 pub use memory::MemoryMap;
 pub use read_ahead::ReadAhead;
 pub use reads::Access;
-pub use savepoints::LockMark;
+pub use savepoints::{LockEra, LockMark};
 pub use signal::{Signal, first_of, within};
 pub use summary::{Measure, decode_summary, is_summary};
 pub use transaction::{Mode, Restart, Snapshot, Transaction};

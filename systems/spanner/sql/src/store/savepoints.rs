@@ -109,6 +109,10 @@ impl LockMarks {
 #[derive(Clone, Copy)]
 pub struct LockMark(usize);
 
+/// The locks between one mark of the map and the next, by the number of the first.
+#[derive(Clone, Copy)]
+pub struct LockEra(u64);
+
 impl Transaction {
     /// Returns the argument with which [`Self::release_locks`] returns to the present locks.
     pub fn mark_locks(&mut self) -> LockMark {
@@ -209,11 +213,24 @@ impl Transaction {
         Ok(())
     }
 
-    /// Makes the lock of the catalog, and those before it, stay until the transaction ends.
-    pub fn keep_catalog_lock(&mut self) {
-        while self.lock_marks.floor < self.lock_marks.catalog {
-            self.lock_marks.raise_floor();
-        }
+    /// Returns the era of the latest locks, if a rollback may release those.
+    pub fn lock_era(&self) -> Option<LockEra> {
+        self.lock_marks.marks.last().map(|it| LockEra(it.number))
+    }
+
+    /// Returns true only if no rollback has released the locks of an era.
+    pub fn has_locks_of(&self, era: LockEra) -> bool {
+        self.lock_marks.marks.binary_search_by_key(&era.0, |it| it.number).is_ok()
+    }
+
+    /// Locks a key on which no result depends, so that it is not read again after a rollback.
+    pub async fn lock_unseen(&mut self, key: &Bytes) -> Result<Option<Bytes>> {
+        self.mark_before_explicit_lock().await?;
+        self.lock_reads().await?;
+        self.lock_marks.ignores_reads = true;
+        let values = self.get_all(std::slice::from_ref(key), Lock::Exclusive).await;
+        self.lock_marks.ignores_reads = false;
+        Ok(values?.remove(0))
     }
 
     /// Notes that the transaction has just locked the catalog.
@@ -304,7 +321,7 @@ impl Transaction {
             return None;
         }
         let since = self.lock_marks.marks.get(kept)?;
-        self.has_released_locks = true;
+        self.releases += 1;
         Some(Request::Unlock(self.id, since.number))
     }
 

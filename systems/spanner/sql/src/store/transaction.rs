@@ -93,6 +93,8 @@ pub struct Transaction {
     pub(super) released_guards: Vec<ReleasedGuard>,
     /// The sequences that it has not locked, each with the table whose fence is to stand for that.
     pub unguarded: BTreeMap<u32, u32>,
+    /// The sequences whose gates it has locked. That lock can outlast a rollback.
+    pub gated: Vec<u32>,
     /// The table and the number of each index whose marker it has locked. That lock can outlast a
     /// rollback, and the batches of another index with the number would wait for it forever.
     pub staged_indexes: Vec<(u32, u8)>,
@@ -104,8 +106,8 @@ pub struct Transaction {
     pub is_replay: bool,
     pub(super) lock_marks: LockMarks,
     pub has_locks: bool,
-    /// Whether a rollback has released some of its locks.
-    pub has_released_locks: bool,
+    /// The number of rollbacks that have released some of its locks.
+    pub releases: u64,
     /// Whether it has lost its locks, so that it cannot go on.
     pub is_lost: bool,
     /// The number of reads that have checked the fences, or have found a key that it has written.
@@ -136,6 +138,7 @@ impl Transaction {
             guarded: Vec::new(),
             released_guards: Vec::new(),
             unguarded: BTreeMap::new(),
+            gated: Vec::new(),
             staged_indexes: Vec::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
             pending: Pending::new(database),
@@ -143,7 +146,7 @@ impl Transaction {
             is_replay: false,
             lock_marks: LockMarks::default(),
             has_locks: false,
-            has_released_locks: false,
+            releases: 0,
             is_lost: false,
             reads: 0,
         }
@@ -169,6 +172,7 @@ impl Transaction {
         self.restarts.clear();
         self.guarded.clear();
         self.released_guards.clear();
+        self.gated.clear();
         self.staged_indexes.clear();
         self.lock_marks.forget_reads();
         self.id.number = self.database.begin().number | self.id.number & PATIENT;

@@ -8,17 +8,22 @@ use crate::client::{TestMap, connect, run};
 
 /// Returns a session whose transactions can write a third of the table `t`.
 fn with_large_table() -> Session {
+    two_sessions().0
+}
+
+fn two_sessions() -> (Session, Session) {
     let mut sizes = Sizes::default();
     sizes.page_rows = 10;
     sizes.staged_bytes = Some(20_000);
     let limits = Limits { transaction_bytes: 40_000, ..Limits::default() };
-    let mut session = connect(&Database::with_sizes(Arc::new(TestMap::default()), limits, sizes));
+    let database = Database::with_sizes(Arc::new(TestMap::default()), limits, sizes);
+    let mut session = connect(&database);
     run(&mut session, "create table t (k int primary key, v int)");
     for first in (0..600).step_by(100) {
         let rows = format!("select i, i % 599 from generate_series({first}, {first} + 99) i");
         assert_eq!(run(&mut session, &format!("insert into t {rows}")), "INSERT 0 100");
     }
-    session
+    (session, connect(&database))
 }
 
 #[test]
@@ -48,6 +53,29 @@ fn a_column_has_only_the_values_of_the_definition_that_commits() {
     run(session, "commit");
     assert_eq!(run(session, "select count(a), sum(b), count(*) from t"), "0|1202|601");
     assert_eq!(run(session, "alter table t add c int not null default null"), "ERROR:  23502");
+}
+
+#[test]
+fn a_rollback_gives_back_the_catalog_after_a_build_in_batches_or_a_restart() {
+    let changes =
+        ["create index on t (v)", "alter table t add x int default 7", "alter sequence n restart"];
+    for level in ["read committed", "serializable"] {
+        for change in changes {
+            let (mut own, mut other) = two_sessions();
+            run(&mut own, "create sequence n; create table log (n int)");
+            run(&mut own, &format!("begin isolation level {level}; insert into log values (1)"));
+            assert!(
+                run(&mut own, &format!("savepoint s; {change}; rollback to s"))
+                    .ends_with("ROLLBACK")
+            );
+            run(&mut other, "create table u (a int)");
+            assert_eq!(
+                run(&mut own, "select nextval('n'); commit"),
+                "1\nCOMMIT",
+                "{level}: {change}"
+            );
+        }
+    }
 }
 
 #[test]

@@ -161,6 +161,19 @@ fn a_serializable_transaction_gives_back_a_table_at_a_rollback() {
 }
 
 #[test]
+fn a_cursor_checks_the_rows_that_it_has_locked_ahead_of_a_rollback() {
+    for (changed, answer) in [(3, "2"), (2, "ERROR:  40001")] {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut b, "begin isolation level read committed");
+        let rows = "select k from t where k < 3 for update";
+        run(&mut b, &format!("declare c cursor for select k from ({rows}) s order by -k desc"));
+        assert_eq!(run(&mut b, "savepoint s; fetch c; rollback to s"), "SAVEPOINT\n1\nROLLBACK");
+        run(&mut a, &format!("update t set v = 7 where k = {changed}"));
+        assert_eq!(run(&mut b, "fetch c"), answer);
+    }
+}
+
+#[test]
 fn the_lock_timeout_of_a_routine_ends_only_its_own_waits() {
     let (map, mut a, _) = on_two_nodes(Arc::new(RowLocks::default()));
     let body = "return (select v from t where k = 1 for update)";

@@ -192,3 +192,20 @@ fn the_kept_sample_of_the_catalog_opens() {
     run(&mut session, "refresh materialized view m");
     assert_eq!(run(&mut session, "table m"), "1\n7");
 }
+
+#[test]
+fn rows_that_exchange_their_keys_cascade_together_after_the_others() {
+    let session = &mut node(&Arc::default());
+    run(
+        session,
+        "create table p (id int primary key); create table log (n serial, seen text);
+         create table c (n int, p int unique references p on update cascade);
+         insert into p values (1), (2), (3), (4); insert into c select id, id from p;
+         create function note() returns trigger language plpgsql as $$ begin
+           insert into log (seen) select string_agg(p::text, '' order by n) from c; return null;
+         end $$;
+         create trigger note after update on p for each row execute function note()",
+    );
+    run(session, "update p set id = case when id < 3 then 3 - id else id + 1 end");
+    assert_eq!(run(session, "select seen from log order by n"), "1235\n1245\n2145\n2145");
+}
