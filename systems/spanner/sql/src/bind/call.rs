@@ -32,6 +32,7 @@ impl Binder<'_> {
             let is_set = matches!(&typed.expr, Expr::Routine(it, _) if it.returns_set);
             return if is_set { self.set_column(typed) } else { Ok(typed) };
         } else if let Some(record) = self.json_record(call)? {
+            self.has_open_call |= self.is_unqualified(call);
             return Ok(record);
         }
         let name = call.name.name.as_str();
@@ -81,12 +82,16 @@ impl Binder<'_> {
             "make_interval" => self.named_arguments(&call.arguments, &INTERVAL_PARTS)?,
             _ => self.exprs(&call.arguments)?,
         };
+        self.note_built_in_call(call, &arguments);
         self.reads_catalog |= crate::system::reads_catalog(name);
         if let ([only], None, Some(ty)) = (&arguments[..], &call.name.schema, Type::from_name(name))
             && (only.ty == Type::Unknown || overloads(name).is_empty())
         {
             // It is a cast.
-            self.names.refuse_hidden_types(&[ty])?;
+            if self.names.hides(ty) {
+                let to = ast::UserType { name: call.name.clone(), is_array: false };
+                return self.user_cast(&call.arguments[0], &to);
+            }
         }
         let count = arguments.len();
         if let Some(first @ Typed { ty: Type::Unknown, .. }) = arguments.first_mut()
@@ -262,6 +267,7 @@ impl Binder<'_> {
     ) -> Result<(&'static Function, Vec<Expr>, Type, Option<u32>)> {
         let is_star = matches!(call.arguments[..], [ast::Expr::Star(None, _)]);
         let arguments = if is_star { Vec::new() } else { self.exprs(&call.arguments)? };
+        self.note_built_in_call(call, &arguments);
         let given = Vec::from_iter(arguments.iter().map(|it| it.ty));
         let is_matrix = matches!(given[..], [Type::Array(_)]) && self.matrix_calls.contains(call);
         let name = if is_matrix { "array_agg/arrays" } else { &call.name.name };

@@ -296,11 +296,6 @@ impl Binder<'_> {
                 return Err(Error::unsupported("this name without its schema in a view"));
             }
             return self.system_table(table, alias);
-        } else if let Some(table) = self.standard_table(name) {
-            if self.literals.is_some() {
-                return Err(Error::unsupported("this name without its schema in a view"));
-            }
-            return self.system_table(table, alias);
         }
         let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
             it == "pg_catalog" || it == "information_schema"

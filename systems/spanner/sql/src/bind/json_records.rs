@@ -104,6 +104,8 @@ impl Binder<'_> {
             let mut value = Typed { modifier: column.modifier, ..Typed::new(expr, ty) };
             if let Some(domain) = column.domain.and_then(|it| self.catalog.object(it)) {
                 value = self.checked_by_domain(value, domain)?;
+            } else if self.catalog.domain_oid(column.element_domain()).is_some() {
+                return Err(Error::unsupported("a field with an array of a domain"));
             }
             fields.push(Field::new(&column.name, value).derived(column.derivation()));
         }

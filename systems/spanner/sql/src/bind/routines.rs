@@ -123,6 +123,30 @@ impl Binder<'_> {
         }
     }
 
+    /// Notes whether a new function of a user could take over the call of a built-in one. None can
+    /// if the arguments have just the types of the parameters, since `pg_catalog` is first.
+    pub(super) fn note_built_in_call(&mut self, call: &ast::Call, arguments: &[Typed]) {
+        if self.has_open_call || !self.is_unqualified(call) {
+            return;
+        }
+        let types = Vec::from_iter(arguments.iter().map(|it| it.ty));
+        // A literal prefers `text` to any other type.
+        let is_exact = |(given, parameter): (&Typed, Option<Type>)| {
+            let ty = if given.ty == Type::Unknown { Type::Text } else { given.ty };
+            given.declared.is_none() && parameter == Some(ty)
+        };
+        let is_settled = choose(&call.name.name, &types).is_ok_and(|(function, wanted, _)| {
+            arguments.iter().zip(built_in_parameters(function, wanted)).all(is_exact)
+        });
+        let is_named = |it: &Syntax| matches!(it, Syntax::Operator(symbol, ..) if symbol == "=>");
+        self.has_open_call = !is_settled || call.arguments.iter().any(is_named);
+    }
+
+    /// Returns whether the search path decides the meaning of a call.
+    pub(super) fn is_unqualified(&self, call: &ast::Call) -> bool {
+        call.name.schema.is_none() && !call.is_syntax && !self.names.scope.is_stored
+    }
+
     /// Returns the call, and whether it is that of a procedure.
     fn any_routine_call(
         &mut self,
@@ -132,10 +156,10 @@ impl Binder<'_> {
         let names = self.names.clone();
         let all = names.find_routines(&call.name)?;
         // With this path, a new function can hide a built-in one.
-        self.has_user_types |= names.scope.path.contains(&PG_CATALOG);
+        self.has_user_types |= names.scope.may_hide_built_ins && call.name.schema.is_none();
         let is_star = matches!(call.arguments[..], [Syntax::Star(None, _)]);
-        self.has_open_call |=
-            call.name.schema.is_none() && !call.is_syntax && !names.scope.is_stored;
+        // The arguments of a built-in function decide that later.
+        self.has_open_call |= self.is_unqualified(call) && overloads(&call.name.name).is_empty();
         if all.is_empty() || is_star || call.is_syntax && !is_call {
             return Ok(None);
         }

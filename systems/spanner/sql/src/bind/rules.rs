@@ -17,6 +17,8 @@ pub struct Rules {
     pub generated: Vec<(usize, Expr)>,
     /// The conditions of its columns' domains, each with the error of its violation.
     pub domain_checks: Vec<(Expr, Error)>,
+    /// For each array of a domain its column, and the conditions over a row of one element.
+    pub element_checks: Vec<(usize, Vec<(Expr, Error)>)>,
     pub is_referenced: bool,
     /// For a partition, its bound and those of the tables above it.
     pub bounds: Vec<BoundRule>,
@@ -60,6 +62,7 @@ impl Binder<'_> {
         let mut defaults = Vec::new();
         let mut generated = Vec::new();
         let mut domain_checks = Vec::new();
+        let mut element_checks = Vec::new();
         for (position, column) in table.columns.iter().enumerate() {
             let default = self.default(table, position)?;
             if column.is_generated {
@@ -70,6 +73,10 @@ impl Binder<'_> {
             }
             if let Some(domain) = column.domain.and_then(|it| self.catalog.object(it)) {
                 domain_checks.extend(self.domain_checks(domain, position)?);
+            } else if let Some(domain) =
+                column.element_domain().and_then(|it| self.catalog.object(it))
+            {
+                element_checks.push((position, self.domain_checks(domain, 0)?));
             }
         }
         let bounds = self.bound_rules(table)?;
@@ -84,6 +91,7 @@ impl Binder<'_> {
             defaults,
             generated,
             domain_checks,
+            element_checks,
             is_referenced,
             bounds,
         })

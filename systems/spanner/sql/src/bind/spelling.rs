@@ -63,6 +63,20 @@ impl StoredText<'_> {
 
     /// Returns the text with the names that a session needs.
     fn show(&self, names: &Arc<Namespace>) -> String {
+        let text = self.text();
+        let qualified = spanner_syntax::qualify_types(text, &names.hidden_types());
+        match *self {
+            _ if qualified == text => self.respell(names),
+            StoredText::View(view) => {
+                StoredText::View(&View { text: qualified, ..view.clone() }).respell(names)
+            }
+            StoredText::Expression(table, _) => {
+                StoredText::Expression(table, &qualified).respell(names)
+            }
+        }
+    }
+
+    fn respell(&self, names: &Arc<Namespace>) -> String {
         let stored = names.stored();
         let text = self.text();
         if names.scope.path == stored.scope.path && names.scope.temporary.is_none() {

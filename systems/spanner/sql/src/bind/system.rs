@@ -1,25 +1,15 @@
 //! The system's tables in FROM, and the column `tableoid`.
 
-use spanner_syntax::ast::{Alias, Name};
+use spanner_syntax::ast::Alias;
 use spanner_values::{Error, Expr, Result, Type, fail, overloads};
 
 use super::from::stored_fields;
 use super::{Binder, Field, Typed};
-use crate::catalog::{INFORMATION_SCHEMA, Table};
+use crate::catalog::Table;
 use crate::plan::{Plan, Source, Tree};
-use crate::system::{self, SystemTable};
+use crate::system::SystemTable;
 
 impl Binder<'_> {
-    /// Returns the table of `information_schema` that a name means by the search path.
-    pub(super) fn standard_table(&self, name: &Name) -> Option<&'static SystemTable> {
-        let has_name = |it: &u32| self.catalog.lookup(*it, &name.name).is_some();
-        let first = self.names.search_order().find(|it| *it == INFORMATION_SCHEMA || has_name(it));
-        if name.schema.is_some() || first != Some(INFORMATION_SCHEMA) {
-            return None;
-        }
-        system::find(Some("information_schema"), &name.name)
-    }
-
     /// Adds a table of the system. The column after its own is `tableoid`, which `*` leaves out.
     pub(super) fn system_table(
         &mut self,

@@ -136,6 +136,10 @@ impl Catalog {
             return Declared::of_rows(oid, relation.columns());
         } else if let Some(domain) = self.object(oid).and_then(|it| it.domain()) {
             return Ok(Declared { domain: Some(oid), ..Declared::of_column(&domain.base) });
+        } else if let Some(domain) = self.object(oid & !1).and_then(|it| it.domain())
+            && let Some(ty) = domain.base.ty().array()
+        {
+            return Ok(Declared { ty, domain: Some(oid), ..Declared::of_column(&domain.base) });
         }
         let (ty, row_type) = match (self.value_type(oid)?, element) {
             _ if oid == TRIGGER_TYPE => (Some(Type::Record), None),

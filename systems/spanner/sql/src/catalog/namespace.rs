@@ -7,7 +7,7 @@ use std::sync::Arc;
 use spanner_syntax::ast::Name;
 use spanner_values::{Error, Result, Type, error, fail, quote_name};
 
-use super::object::{ALL_DATABASES, Class, FIRST_DATABASE, Object, PG_CATALOG};
+use super::object::{ALL_DATABASES, Class, FIRST_DATABASE, INFORMATION_SCHEMA, Object, PG_CATALOG};
 use super::relation::{ForeignKey, Index, Relation, Sequence, Table, View};
 use super::rights::{PUBLIC, SUPERUSER, Securable, privilege};
 use super::stored::Catalog;
@@ -23,6 +23,23 @@ const HIDING_TABLES: &str = "pg_am pg_attrdef pg_attribute pg_auth_members pg_cl
     pg_publication_namespace pg_publication_rel pg_range pg_roles pg_sequence pg_settings \
     pg_statistic_ext pg_tables pg_tablespace pg_trigger pg_type pg_views";
 
+/// The tables of PostgreSQL's `information_schema`, which hide a relation that is later in the path.
+const STANDARD_TABLES: &str = "administrable_role_authorizations applicable_roles attributes \
+    character_sets check_constraint_routine_usage check_constraints \
+    collation_character_set_applicability collations column_column_usage column_domain_usage \
+    column_options column_privileges column_udt_usage columns constraint_column_usage \
+    constraint_table_usage data_type_privileges domain_constraints domain_udt_usage domains \
+    element_types enabled_roles foreign_data_wrapper_options foreign_data_wrappers \
+    foreign_server_options foreign_servers foreign_table_options foreign_tables \
+    information_schema_catalog_name key_column_usage parameters referential_constraints \
+    role_column_grants role_routine_grants role_table_grants role_udt_grants role_usage_grants \
+    routine_column_usage routine_privileges routine_routine_usage routine_sequence_usage \
+    routine_table_usage routines schemata sequences sql_features sql_implementation_info \
+    sql_parts sql_sizing table_constraints table_privileges tables transforms \
+    triggered_update_columns triggers udt_privileges usage_privileges user_defined_types \
+    user_mapping_options user_mappings view_column_usage view_routine_usage view_table_usage \
+    views";
+
 /// The facts of a session on which the meaning of a name depends. Equal ones can share a plan.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Scope {
@@ -35,6 +52,8 @@ pub struct Scope {
     pub temporary: Option<u32>,
     /// Whether it is that of stored texts, and not of a session.
     pub is_stored: bool,
+    /// Whether `search_path` names a schema before `pg_catalog`, even one that does not exist.
+    pub may_hide_built_ins: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -46,7 +65,14 @@ pub struct Namespace {
 impl Default for Scope {
     fn default() -> Scope {
         let path = vec![PUBLIC];
-        Scope { database: FIRST_DATABASE, role: SUPERUSER, path, temporary: None, is_stored: false }
+        Scope {
+            database: FIRST_DATABASE,
+            role: SUPERUSER,
+            path,
+            temporary: None,
+            is_stored: false,
+            may_hide_built_ins: false,
+        }
     }
 }
 
@@ -59,7 +85,7 @@ impl Namespace {
     pub fn of_stored_texts(catalog: &Arc<Catalog>, database: u32) -> Arc<Namespace> {
         let public = catalog.object_named(Class::Schema(database), "public");
         let path = public.iter().map(|it| it.oid).collect();
-        let scope = Scope { database, role: SUPERUSER, path, temporary: None, is_stored: true };
+        let scope = Scope { database, path, is_stored: true, ..Scope::default() };
         Arc::new(Namespace { catalog: catalog.clone(), scope })
     }
 
@@ -86,9 +112,8 @@ impl Namespace {
 
     /// Returns the relation that has a name, or has an index with it, and the name's own OID.
     pub fn find(&self, name: &Name) -> Result<(&Relation, u32)> {
-        let is_hiding = || HIDING_TABLES.split(' ').any(|it| it == name.name);
         let find = |schema| {
-            if schema == PG_CATALOG && name.name.starts_with("pg_") && is_hiding() {
+            if has_hiding_table(schema, &name.name) {
                 return Some(Err(Error::unsupported("this statement on a system table")));
             }
             self.catalog.lookup(schema, &name.name).map(Ok)
@@ -126,22 +151,38 @@ impl Namespace {
         Err(if name.position > 0 { error.at(name.position) } else { error })
     }
 
-    /// Fails if a type or a table that is earlier in the path has the name of a built-in type.
-    pub fn refuse_hidden_types(&self, types: &[Type]) -> Result<()> {
-        for schema in self.search_order().take_while(|it| *it != PG_CATALOG) {
-            let is_taken = |name: &String| {
-                let relation = self.catalog.lookup(schema, name);
-                self.catalog.object_named(Class::Type(schema), name).is_some()
-                    || relation.is_some_and(|(it, own)| {
-                        it.oid() == own && !matches!(it, Relation::Sequence(_))
-                    })
-            };
-            if let Some(name) = types.iter().map(|it| it.name()).find(is_taken) {
-                let what = format!("a type that hides the built-in type {name}");
-                return Err(Error::unsupported(what).with_hint("Write its schema before it."));
-            }
+    /// Returns whether a type or a table that is earlier in the path has a built-in type's name.
+    pub fn hides(&self, ty: Type) -> bool {
+        self.search_order().take_while(|it| *it != PG_CATALOG).any(|schema| {
+            let name = ty.name();
+            let relation = self.catalog.lookup(schema, &name);
+            self.catalog.object_named(Class::Type(schema), &name).is_some()
+                || relation.is_some_and(|(it, own)| {
+                    it.oid() == own && !matches!(it, Relation::Sequence(_))
+                })
+        })
+    }
+
+    /// Returns all built-in types that it hides.
+    pub fn hidden_types(&self) -> Vec<Type> {
+        let all = Type::all().flat_map(|ty| ty.array().into_iter().chain([ty]));
+        all.filter(|ty| self.hides(*ty)).collect()
+    }
+
+    /// Returns whether a text that names these types without a schema still has the meaning that
+    /// it had while the others were hidden.
+    pub fn hides_the_same(&self, named: &[Type], hidden: &[Type]) -> bool {
+        named.iter().all(|ty| self.hides(*ty) == hidden.contains(ty))
+    }
+
+    /// Returns the name of a built-in type in SQL, with its schema if it needs that.
+    pub fn built_in_name(&self, ty: Type) -> String {
+        let name = ty.to_string();
+        if !self.hides(ty.scalar()) {
+            return name;
         }
-        Ok(())
+        let is_bare = spanner_syntax::parse_bare_types(&name).is_ok_and(|it| !it.is_empty());
+        if is_bare { format!("pg_catalog.{name}") } else { name }
     }
 
     pub fn extension(&self, name: &str) -> Option<&Object> {
@@ -156,7 +197,7 @@ impl Namespace {
         };
         let has_name = |schema: &u32| match self.catalog.object(oid) {
             Some(_) => self.catalog.object_named(Class::Type(*schema), name).is_some(),
-            None => self.catalog.lookup(*schema, name).is_some(),
+            None => self.catalog.lookup(*schema, name).is_some() || has_hiding_table(*schema, name),
         };
         Some(self.search_order().find(has_name) == Some(schema))
     }
@@ -243,6 +284,15 @@ impl Namespace {
         }
         Ok(find(schema.oid))
     }
+}
+
+fn has_hiding_table(schema: u32, name: &str) -> bool {
+    let tables = match schema {
+        PG_CATALOG if name.starts_with("pg_") => HIDING_TABLES,
+        INFORMATION_SCHEMA => STANDARD_TABLES,
+        _ => return false,
+    };
+    tables.split(' ').any(|it| it == name)
 }
 
 pub fn undefined(name: &Name) -> Error {

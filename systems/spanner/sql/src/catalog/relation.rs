@@ -481,7 +481,13 @@ impl Column {
     /// Returns whether its type is an enum or a domain, or an array of that.
     pub fn has_type(&self, oid: u32) -> bool {
         let ty = self.ty();
-        !self.is_dropped && (self.domain == Some(oid) || ty.element().unwrap_or(ty).oid() == oid)
+        let has_domain = self.domain == Some(oid) || self.element_domain() == Some(oid);
+        !self.is_dropped && (has_domain || ty.element().unwrap_or(ty).oid() == oid)
+    }
+
+    /// Returns the domain of its elements, whose arrays have the next OID.
+    pub fn element_domain(&self) -> Option<u32> {
+        self.domain.filter(|oid| !oid.is_multiple_of(2)).map(|oid| oid - 1)
     }
 
     pub fn ty(&self) -> Type {

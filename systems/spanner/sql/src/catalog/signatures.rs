@@ -101,7 +101,7 @@ impl Namespace {
         let name = match type_with_oid(oid) {
             _ if oid == TRIGGER_TYPE => Some("trigger".into()),
             Some(Type::Array(Type::Any)) => Some("anyarray".into()),
-            Some(ty) if oid < FIRST_OID => Some(ty.to_string()),
+            Some(ty) if oid < FIRST_OID => Some(self.built_in_name(ty)),
             _ => self.name_of(oid).or_else(|| Some(self.name_of(oid - 1)? + "[]")),
         };
         name.unwrap_or_else(|| "???".into())

@@ -84,14 +84,11 @@ impl Context {
             columns.iter().try_for_each(|it| check_storable(it.ty()))?;
             set_collations(&mut columns, bound.fields.iter().map(|it| it.collation))?;
             binder.check_result_collations(&bound.fields)?;
-            let mut elements = bound.fields.iter().map(|it| it.value.declared_element());
-            if elements.any(|it| binder.catalog.domain_oid(it).is_some()) {
-                let error = Error::unsupported("a column with an array of a domain");
-                return Err(error.with_hint("Cast it to an array of the base type."));
-            }
-            domains = Vec::from_iter(
-                bound.fields.iter().map(|it| binder.catalog.domain_oid(it.value.declared)),
-            );
+            let domain = |it: &Field| {
+                let of_elements = binder.catalog.domain_oid(it.value.declared_element());
+                binder.catalog.domain_oid(it.value.declared).or(of_elements.map(|oid| oid + 1))
+            };
+            domains = Vec::from_iter(bound.fields.iter().map(domain));
             binder.plan(bound.query)
         };
         let mut changes = Vec::new();
@@ -107,9 +104,15 @@ impl Context {
         self.apply(&rules, &changes, false).await?;
         // The domains come after the rows, since an outer join can give any of them a NULL.
         if domains.iter().any(Option::is_some) {
+            let catalog = self.transaction.snapshot.catalog.clone();
             self.edit_table(oid, |table| {
                 for (column, domain) in table.columns.iter_mut().zip(domains) {
                     column.domain = domain;
+                    if let Some(element) =
+                        column.element_domain().and_then(|it| catalog.object(it)?.domain())
+                    {
+                        column.modifier = element.base.modifier;
+                    }
                 }
             })?;
         }
@@ -160,11 +163,12 @@ impl Context {
             ));
         }
         Ok(match object.domain() {
-            Some(_) if *is_array => return Err(Error::unsupported("an array of a domain")),
             Some(domain) => {
-                let base = Column::new(name, domain.base.ty(), domain.base.modifier);
+                let ty = if *is_array { domain.base.ty().array() } else { Some(domain.base.ty()) };
+                let ty = ty.ok_or_else(|| Error::unsupported("an array of this domain"))?;
+                let base = Column::new(name, ty, domain.base.modifier);
                 Column {
-                    domain: Some(object.oid),
+                    domain: Some(object.oid + u32::from(*is_array)),
                     collation: domain.base.collation.clone(),
                     ..base
                 }

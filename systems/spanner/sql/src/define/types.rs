@@ -198,6 +198,13 @@ impl Context {
         self.set_domain(object.oid, Domain::from_table(table))?;
         if matches!(alteration, Alteration::AddConstraint(..) | Alteration::SetNotNull(_, true)) {
             for table in self.tables_with_type(object.oid) {
+                if table.live_columns().any(|it| it.1.element_domain() == Some(object.oid)) {
+                    let (name, user) = (&object.name, &table.name);
+                    fail!(
+                        UNSUPPORTED,
+                        "cannot alter type \"{name}\" because \"{user}\" has arrays of it"
+                    );
+                }
                 for (condition, error) in self.rules(&table)?.domain_checks {
                     self.validate(&table, &condition, error).await?;
                 }

@@ -160,7 +160,8 @@ impl Context {
 
     /// Returns a view that has only its columns, its text and its relations.
     pub(super) fn bind_view(&self, aliases: &[String], text: &str) -> Result<View> {
-        let Some(Statement::Query(query)) = spanner_syntax::parse(text)?.pop() else {
+        let hidden = self.namespace().hidden_types();
+        let Statement::Query(query) = spanner_syntax::parse_among(text, 0, &hidden)? else {
             fail!(SYNTAX, "a view needs a query")
         };
         self.bind(|binder| {

@@ -223,7 +223,18 @@ impl Context {
         activation.store(target.slot, value)
     }
 
+    /// Checks a value of a domain, or of an array of one.
     async fn check_domain(&mut self, oid: u32, value: &Value) -> Result<()> {
+        if oid.is_multiple_of(2) {
+            return self.check_scalar(oid, value).await;
+        }
+        for element in value.elements() {
+            self.check_scalar(oid - 1, element).await?;
+        }
+        Ok(())
+    }
+
+    async fn check_scalar(&mut self, oid: u32, value: &Value) -> Result<()> {
         let Some(object) = self.transaction.snapshot.catalog.objects.get(&oid).cloned() else {
             fail!(UNDEFINED_OBJECT, "the domain with OID {oid} does not exist");
         };

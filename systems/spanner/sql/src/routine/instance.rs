@@ -11,8 +11,8 @@ use spanner_values::{Error, Result, Type, fail};
 use super::plans::NestedPlan;
 use crate::bind::{Binder, Typed};
 use crate::catalog::{
-    Catalog, Declared, Derivation, Element, Language, Namespace, Object, Routine, TRIGGER_TYPE,
-    Table,
+    Catalog, Declared, Derivation, Element, Language, Namespace, Object, PG_CATALOG, Routine,
+    TRIGGER_TYPE, Table,
 };
 use crate::run::Context;
 use crate::store::Budget;
@@ -55,6 +55,8 @@ pub struct Instance {
     pub returns_outputs_as_row: bool,
     /// For a body of the standard's form, the number of columns that it sees of each table.
     pub widths: Vec<(u32, usize)>,
+    /// The built-in types whose names its body has taken for those of users.
+    pub hidden_types: Vec<Type>,
     /// The last plan of each fragment.
     pub plans: Vec<Mutex<Option<Arc<NestedPlan>>>>,
     _memory: Budget,
@@ -80,9 +82,22 @@ pub struct Cache {
     rows: HashMap<u32, Declared>,
 }
 
+impl Instance {
+    /// Returns whether the names of types in its body have kept their meanings.
+    fn fits(&self, names: &Namespace) -> bool {
+        let fragments = self.program.fragments.iter().map(|it| &it.bare_types);
+        let mut all = fragments.chain([&self.program.bare_types]);
+        names.search_order().next() == Some(PG_CATALOG) && self.hidden_types.is_empty()
+            || all.all(|named| names.hides_the_same(named, &self.hidden_types))
+    }
+}
+
 impl Context {
     pub(super) fn instance(&mut self, object: &Object, variant: Variant) -> Result<Arc<Instance>> {
-        if let Some(found) = self.cache().instances.get(&(object.oid, variant)) {
+        let names = self.current_names();
+        if let Some(found) = self.cache().instances.get(&(object.oid, variant))
+            && found.fits(&names)
+        {
             return Ok(found.clone());
         }
         let routine = object.routine().expect("It is a routine.");
@@ -90,8 +105,10 @@ impl Context {
             Variant::Call(element, collation) => (element, collation),
             Variant::Trigger(..) => (None, None),
         };
-        let names = self.current_names();
-        let (heading, mut types) = heading(&names.catalog, object, routine, element)?;
+        let (mut heading, mut types) = heading(&names.catalog, object, routine, element)?;
+        if !routine.is_standard {
+            heading.hidden_types = names.hidden_types();
+        }
         let memory = self.body_memory(&routine.body)?;
         let (title, program) = match routine.language {
             Language::Sql => (
@@ -118,6 +135,7 @@ impl Context {
             outputs: routine.outputs().map(|it| it.0).collect(),
             returns_outputs_as_row: routine.returns_outputs_as_row(),
             widths: routine.widths.clone(),
+            hidden_types: heading.hidden_types,
             _memory: memory,
         });
         self.cache().instances.insert((object.oid, variant), instance.clone());
@@ -129,7 +147,9 @@ impl Context {
         self.check_language_settings()?;
         let memory = self.body_memory(body)?;
         let name = "inline_code_block".into();
-        let heading = Heading { name, variables: vec!["found".into()], ..Heading::default() };
+        let hidden_types = self.current_names().hidden_types();
+        let heading =
+            Heading { name, variables: vec!["found".into()], hidden_types, ..Heading::default() };
         let program = parse_procedural(body, &heading).map_err(without_position)?;
         let mut types = vec![Declared::of(Type::Bool)];
         add_declared_types(&self.current_names(), &program, &mut types, None)
@@ -145,6 +165,7 @@ impl Context {
             outputs: Vec::new(),
             returns_outputs_as_row: false,
             widths: Vec::new(),
+            hidden_types: heading.hidden_types,
             _memory: memory,
         }))
     }
@@ -253,7 +274,11 @@ pub fn heading(
     };
     let name = object.name.clone();
     let Routine { returns_set, is_standard, .. } = *routine;
-    Ok((Heading { name, variables, parameters, returns_set, result, is_standard }, types))
+    let hidden_types = Vec::new();
+    Ok((
+        Heading { name, variables, parameters, returns_set, result, is_standard, hidden_types },
+        types,
+    ))
 }
 
 /// Adds the types of the variables that a program declares, in a call with this collation.
@@ -263,7 +288,6 @@ fn add_declared_types(
     types: &mut Vec<Declared>,
     collation: Option<&str>,
 ) -> Result<()> {
-    names.refuse_hidden_types(&program.bare_types)?;
     for variable in &program.variables[types.len()..] {
         let mut declared = match &variable.ty {
             None => Declared::of(Type::Unknown),

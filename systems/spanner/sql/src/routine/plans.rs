@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use spanner_syntax::ast::program::FragmentId;
 use spanner_syntax::ast::{Body, Definition, Statement};
-use spanner_values::{Expr, Result, Styles};
+use spanner_values::{Error, Expr, Result, Styles};
 
 use super::activation::Activation;
 use crate::bind::{Binder, Field, Typed, Variables, Work, plan};
@@ -61,7 +61,10 @@ impl Context {
         }
         let fragment = &instance.program.fragments[id];
         let statement = fragment.statement.as_ref().map_err(Clone::clone)?;
-        self.current_names().refuse_hidden_types(&fragment.bare_types)?;
+        if !self.current_names().hides_the_same(&fragment.bare_types, &instance.hidden_types) {
+            let what = "the name of a built-in type whose meaning changes while its routine runs";
+            return Err(Error::unsupported(what).with_hint("Write its schema before it."));
+        }
         let plan = self.nested_plan(statement, activation.variables(Some(fragment)))?;
         *lock(&instance.plans[id]) = Some(plan.clone());
         Ok(plan)

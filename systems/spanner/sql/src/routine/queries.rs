@@ -129,7 +129,13 @@ impl Context {
         variables.parameters = types.len();
         let mut outcome = Outcome::empty(self);
         for ((statement, bare_types), number) in statements.iter().zip(1..) {
-            self.current_names().refuse_hidden_types(bare_types).map_err(locate)?;
+            let names = self.current_names();
+            let reparsed;
+            let mut statement = statement;
+            if !names.hides_the_same(bare_types, &[]) {
+                reparsed = spanner_syntax::parse_among(&text, number - 1, &names.hidden_types());
+                statement = reparsed.as_ref().map_err(|error| locate(error.clone()))?;
+            }
             // Unlike a written query, a computed one always runs to its end.
             let wanted = match wanted {
                 _ if number < statements.len() => Wanted::Nothing,

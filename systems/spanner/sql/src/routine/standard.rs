@@ -21,7 +21,8 @@ pub fn analyze_body(
     object: &Object,
 ) -> Result<Analysis> {
     let routine = object.routine().expect("It is a routine.");
-    let (heading, types) = heading(&names.catalog, object, routine, None)?;
+    let (mut heading, types) = heading(&names.catalog, object, routine, None)?;
+    heading.hidden_types = names.hidden_types();
     let program = parse_sql_body(&routine.body, &heading)?;
     let mut literals = Literals::default();
     let mut columns = BTreeSet::new();

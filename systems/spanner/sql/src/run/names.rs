@@ -28,8 +28,16 @@ impl Context {
             definer.or_else(|| self.session_role(catalog, self.settings.user())).unwrap_or(NO_ROLE);
         let find = |name: &str| catalog.object_named(Class::Schema(login.database), name);
         let temporary = lock(&login.temporary).as_deref().and_then(find).map(|it| it.oid);
-        let scope =
-            Scope { database: login.database, role, path: Vec::new(), temporary, is_stored: false };
+        let place = self.settings.search_path().iter().position(|it| it == "pg_catalog");
+        let may_hide_built_ins = place.is_some_and(|it| it > 0);
+        let scope = Scope {
+            database: login.database,
+            role,
+            path: Vec::new(),
+            temporary,
+            is_stored: false,
+            may_hide_built_ins,
+        };
         let mut names = Namespace { catalog: catalog.clone(), scope };
         if definer.is_none() && role != login.role && !names.is_member(login.role, role) {
             names.scope.role = NO_ROLE;

@@ -190,9 +190,10 @@ impl Context {
     }
 
     pub(super) async fn check(&mut self, rules: &Rules, row: &Row) -> Result<()> {
-        for (condition, error) in &rules.domain_checks {
-            if self.evaluate(std::slice::from_ref(condition), row).await? == [Value::Bool(false)] {
-                return Err(error.clone());
+        self.check_conditions(&rules.domain_checks, row).await?;
+        for (column, checks) in &rules.element_checks {
+            for element in row[*column].elements() {
+                self.check_conditions(checks, std::slice::from_ref(element)).await?;
             }
         }
         let table = &rules.table;
@@ -228,6 +229,15 @@ impl Context {
             .map(|(index, it)| it.ty().output(&row[index], &self.environment))
             .collect();
         Err(error.with_detail(format!("Failing row contains ({}).", values.join(", "))))
+    }
+
+    async fn check_conditions(&mut self, checks: &[(Expr, Error)], row: &[Value]) -> Result<()> {
+        for (condition, error) in checks {
+            if self.evaluate(std::slice::from_ref(condition), row).await? == [Value::Bool(false)] {
+                return Err(error.clone());
+            }
+        }
+        Ok(())
     }
 
     /// Returns the key of a row, and then its entries in the secondary indexes.

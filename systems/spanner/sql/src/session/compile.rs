@@ -8,10 +8,11 @@ use spanner_values::{Environment, Result, Styles, Type, Zone, fail};
 use super::control::Block;
 use super::copy_in::{check_copy_source, without_generated_columns};
 use super::portal::{Arguments, Portal};
+use super::source::{Source, parse_with_sources};
 use super::{Session, check_count};
 use crate::Column;
 use crate::bind::{Binder, DeclaredParameters, Field, MatrixCalls, Work, plan, text_field};
-use crate::catalog::{Catalog, PG_CATALOG, Relation, Scope};
+use crate::catalog::{Catalog, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
 use crate::statistics::PlanBasis;
@@ -23,14 +24,13 @@ pub const MAX_SHARED_TEXT: usize = 2048;
 /// The most plans of one statement. Each database, role and search path needs its own.
 const MAX_PLANS: usize = 4;
 
-/// A statement, and the built-in types that it names without a schema.
-type Parsed = (Statement, Vec<Type>);
+/// A statement, and its source if it names a built-in type without a schema.
+type Parsed = (Statement, Option<Source>);
 
 /// A parsed statement. The sessions of a node may share it.
 pub struct Prepared {
     pub(super) statement: Option<Statement>,
-    /// The built-in types that it names without a schema.
-    pub(super) bare_types: Vec<Type>,
+    pub(super) source: Option<Source>,
     declared: Vec<Type>,
     declared_oids: DeclaredParameters,
     /// Its plans for different scopes and styles, from the newest to the oldest.
@@ -98,11 +98,10 @@ impl Prepared {
         declared: Vec<Type>,
         declared_oids: DeclaredParameters,
     ) -> Arc<Prepared> {
-        let (statement, bare_types) = parsed.unzip();
-        let bare_types = bare_types.unwrap_or_default();
+        let (statement, source) = parsed.unzip();
         Arc::new(Prepared {
             statement,
-            bare_types,
+            source: source.flatten(),
             declared,
             declared_oids,
             plans: Mutex::default(),
@@ -166,7 +165,7 @@ impl Session {
         if let Some(Some(found)) = key.as_ref().and_then(|key| self.database.template(key)) {
             return Ok(found);
         }
-        let mut statements = spanner_syntax::parse_with_types(text)?;
+        let mut statements = parse_with_sources(text)?;
         if statements.len() > 1 {
             fail!(SYNTAX, "cannot insert multiple commands into a prepared statement");
         }
@@ -180,8 +179,7 @@ impl Session {
     pub(super) fn templated(&mut self, text: &str) -> Option<Portal> {
         let template = spanner_syntax::template(text)?;
         let prepared = self.database.template(&template.text).unwrap_or_else(|| {
-            let statements =
-                spanner_syntax::parse_with_types(&template.text).ok().filter(|it| it.len() == 1);
+            let statements = parse_with_sources(&template.text).ok().filter(|it| it.len() == 1);
             let prepared = statements.map(|mut it| {
                 Prepared::new(it.pop(), template.literals.iter().map(|it| it.0).collect())
             });
@@ -189,6 +187,9 @@ impl Session {
             prepared
         })?;
         self.open(&prepared).ok()?;
+        if prepared.source.as_ref().is_some_and(|it| !it.fits(&self.context.update_names())) {
+            return None;
+        }
         let compiled = self.compile(&prepared).ok().filter(|it| !it.needs_literals)?;
         let arguments = Arguments::Literals(template.literals.into_iter().map(|it| it.1).collect());
         arguments.values(&compiled, &self.context.environment).ok()?;
@@ -216,6 +217,7 @@ impl Session {
         must_be_current: bool,
     ) -> Result<Described> {
         self.open(&prepared)?;
+        let prepared = self.with_current_types(&prepared).await?.unwrap_or(prepared);
         let compiled = match self.compile(&prepared) {
             Ok(compiled) if compiled.names_no_object() && !compiled.has_unfenced_call => compiled,
             Ok(compiled) if !must_be_current || compiled.names_no_object() => {
@@ -244,13 +246,21 @@ impl Session {
         Ok(Described { prepared, compiled, memory: None, origin: None })
     }
 
-    /// Fails if the name of one of these built-in types means the type of a user.
-    pub(super) async fn refuse_hidden_types(&mut self, types: &[Type]) -> Result<()> {
-        if self.context.update_names().scope.path.contains(&PG_CATALOG) {
+    /// Parses a statement again if the name of a built-in type in it has changed its meaning.
+    pub(super) async fn with_current_types(
+        &mut self,
+        prepared: &Prepared,
+    ) -> Result<Option<Arc<Prepared>>> {
+        let Some(source) = &prepared.source else { return Ok(None) };
+        if self.context.update_names().scope.may_hide_built_ins {
             self.context.transaction.revalidate().await?;
             self.context.update_names();
         }
-        self.context.names.refuse_hidden_types(types)
+        let Some((statement, source)) = source.parse_again(&self.context.names)? else {
+            return Ok(None);
+        };
+        let (types, oids) = (prepared.declared.clone(), prepared.declared_oids.clone());
+        Ok(Some(Prepared::with_oids(Some((statement, Some(source))), types, oids)))
     }
 
     /// Reads the current catalog if values of these types are names in it.
@@ -276,7 +286,7 @@ impl Session {
             return Ok(compiled);
         }
         let oids = told.declared_parameters.clone();
-        let parsed = prepared.statement.clone().map(|it| (it, prepared.bare_types.clone()));
+        let parsed = prepared.statement.clone().map(|it| (it, prepared.source.clone()));
         let typed = Prepared::with_oids(parsed, told.parameters.clone(), oids);
         // If the old types no longer fit, the client is told to prepare the statement again.
         Ok(self.compile_in(&typed, told.literal_context.as_ref()).unwrap_or(compiled))

@@ -9,6 +9,7 @@ use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, 
 
 use super::output::Output;
 use super::portal::{Arguments, Portal};
+use super::source::Source;
 use super::{Prepared, Session, check_count, undefined_portal};
 use crate::Task;
 use crate::database::lock;
@@ -511,7 +512,8 @@ impl Session {
                     }
                     _ => fail!(INTERNAL, "only PREPARE keeps its text"),
                 };
-                let parsed = ((**statement).clone(), outer.prepared.bare_types.clone());
+                let source = outer.prepared.source.as_ref().map(Source::inner);
+                let parsed = ((**statement).clone(), source);
                 let prepared = Prepared::with_oids(Some(parsed), types, oids);
                 self.prepare(name, prepared, true).await?;
                 self.note_origin(name, text, true);

@@ -240,7 +240,7 @@ impl Session {
         loop {
             let (types, values) = outer.parameters();
             let statement = Statement::Query(query.clone().into());
-            let prepared = Prepared::new(Some((statement, Vec::new())), types);
+            let prepared = Prepared::new(Some((statement, None)), types);
             let described = self.describe(prepared, true).await?;
             if described.compiled.parameters.len() > values.len() {
                 fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", values.len() + 1);

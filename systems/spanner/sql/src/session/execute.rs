@@ -71,10 +71,14 @@ impl Session {
         output: &mut Output<'_>,
         is_last: bool,
     ) -> Result<Option<String>> {
-        let prepared = portal.prepared.clone();
+        let mut prepared = portal.prepared.clone();
         self.open(&prepared)?;
-        if !prepared.bare_types.is_empty() && portal.progress() == 0 {
-            Box::pin(self.refuse_hidden_types(&prepared.bare_types)).await?;
+        if prepared.source.is_some()
+            && portal.progress() == 0
+            && let Some(current) = Box::pin(self.with_current_types(&prepared)).await?
+        {
+            portal.prepared = current.clone();
+            prepared = current;
         }
         if portal.running.is_some() || portal.stored.is_some() {
             portal.renew_locks(&mut self.context).await?;

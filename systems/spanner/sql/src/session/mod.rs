@@ -13,6 +13,7 @@ mod output;
 mod parameters;
 mod portal;
 mod room;
+mod source;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -359,12 +360,12 @@ impl Session {
             self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
             return self.end_implicit().await;
         }
-        let statements = spanner_syntax::parse_with_types(text)?;
+        let statements = source::parse_with_sources(text)?;
         let (count, mut unflushed) = (statements.len(), 0);
         if count == 0 {
             client.send(Message::Empty);
         }
-        for (index, (statement, bare_types)) in statements.into_iter().enumerate() {
+        for (index, (statement, source)) in statements.into_iter().enumerate() {
             if let Statement::Define(tag, definition) = &statement
                 && matches!(**definition, Definition::Alone(_))
                 && count > 1
@@ -375,7 +376,7 @@ impl Session {
                 self.show_statement(text);
             }
             let mut portal = Portal::new(
-                Prepared::new(Some((statement, bare_types)), Vec::new()),
+                Prepared::new(Some((statement, source)), Vec::new()),
                 Arguments::Literals(Vec::new()),
             );
             let (mut output, is_last) = (Output::new(client, true, usize::MAX), index + 1 == count);

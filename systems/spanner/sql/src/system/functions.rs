@@ -10,7 +10,7 @@ use super::layout::{self, class};
 use super::objects::{class_of, comment};
 use super::privileges::{default_acl, has_privilege};
 use super::{Names, classes, constraints, partitions, routines, triggers, view_lines};
-use crate::catalog::{FIRST_OID, PG_CATALOG, Relation, Table};
+use crate::catalog::{FIRST_OID, Relation, Table};
 use crate::settings::Settings;
 
 const VERSION: &str = concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")");
@@ -56,19 +56,21 @@ pub fn call(
             _ => format!("unknown (OID={oid})").into(),
         },
         ("pg_table_is_visible", _) => match layout::with_oid(oid) {
-            Some(table) => (table.properties.schema == PG_CATALOG).into(),
+            Some(table) => names.shows(table).into(),
             None => names.is_visible(oid).into(),
         },
         ("pg_function_is_visible", _) => {
             let found = names.catalog.object(oid).filter(|it| it.routine().is_some());
             found.map(|it| names.is_routine_visible(it)).into()
         }
-        ("pg_type_is_visible", _) if oid < FIRST_OID => Type::from_oid(oid).map(|_| true).into(),
+        ("pg_type_is_visible", _) if oid < FIRST_OID => {
+            Type::from_oid(oid).map(|ty| !names.hides(ty.scalar())).into()
+        }
         ("pg_type_is_visible", _) if let Some(relation) = names.catalog.relation_of_type(oid) => {
             names.is_visible(relation.oid()).into()
         }
         ("pg_type_is_visible", _) if let Some(table) = layout::with_row_type(oid) => {
-            (table.properties.schema == PG_CATALOG).into()
+            names.shows(table).into()
         }
         // An array has the OID after that of its elements, which is even.
         ("pg_type_is_visible", _) => names.is_visible(oid & !1).into(),

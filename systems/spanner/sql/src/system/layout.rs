@@ -65,14 +65,6 @@ impl PartialEq for SystemTable {
 }
 
 impl SystemTable {
-    /// Returns its name, with the schema if no search path has that.
-    pub fn visible_name(&self) -> String {
-        if self.properties.schema == PG_CATALOG {
-            return self.name.into();
-        }
-        format!("information_schema.{}", self.name)
-    }
-
     /// Returns whether only a superuser may read it, because it has the verifiers of passwords.
     pub fn is_secret(&self) -> bool {
         self.oid == class::ROLE

@@ -1,14 +1,16 @@
 //! The names that `regclass` and the other aliases of `oid` stand for.
 
 use spanner_syntax::ast::Name;
-use spanner_syntax::{parse_bare_types, parse_name, parse_signature, parse_type, parse_user_type};
+use spanner_syntax::{parse_name, parse_signature, parse_type, parse_type_among};
 use spanner_values::{
     Enumeration, Error, Names, Result, Type, code, fail, is_in_postgres, overloads, quote_name,
 };
 
 use super::layout::{self, SystemTable};
 use super::types::{PROCEDURES, procedure};
-use crate::catalog::{Class, Namespace, TRIGGER_TYPE, row_type_oid};
+use crate::catalog::{
+    Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, TRIGGER_TYPE, row_type_oid,
+};
 
 /// The only built-in function with a known signature. Rails finds the types of arrays by it.
 const ARRAY_INPUT: &str = "array_in(cstring,oid,integer)";
@@ -63,7 +65,7 @@ impl Names for Namespace {
             (Type::Regtype, Some(Class::Type(_))) => self.name_of(oid),
             (Type::Regtype, _) if let Some(name) = self.row_type_name(oid) => Some(name),
             (Type::Regtype, _) if let Some(table) = layout::with_row_type(oid) => {
-                Some(table.visible_name() + if oid.is_multiple_of(2) { "" } else { "[]" })
+                Some(self.visible_name(table) + if oid.is_multiple_of(2) { "" } else { "[]" })
             }
             (Type::Regtype, _)
                 if let Some(element) = self.catalog.object(oid - 1)
@@ -72,10 +74,10 @@ impl Names for Namespace {
                 Some(self.name_of(oid - 1)? + "[]")
             }
             (Type::Regtype, _) if let Some(name) = self.citext_name(oid) => Some(name),
-            (Type::Regtype, _) => Type::from_oid(oid).map(|ty| ty.to_string()),
+            (Type::Regtype, _) => Type::from_oid(oid).map(|ty| self.built_in_name(ty)),
             (Type::Regproc, _) => PROCEDURES.iter().find(|it| it.1 == oid).map(|it| it.0.into()),
             (Type::Regclass, None) => match layout::with_oid(oid) {
-                Some(table) => Some(table.visible_name()),
+                Some(table) => Some(self.visible_name(table)),
                 None => self.name_of(oid),
             },
             _ => None,
@@ -99,9 +101,24 @@ impl Names for Namespace {
 impl Namespace {
     /// Returns the system table that a name means, unless it means a relation of a user.
     pub fn system_table(&self, name: &Name) -> Option<&'static SystemTable> {
-        let table = layout::find(name.schema.as_deref(), &name.name)?;
+        let mut table = layout::find(name.schema.as_deref(), &name.name);
+        if name.schema.is_none() && self.scope.path.contains(&INFORMATION_SCHEMA) {
+            table = table.or(layout::find(Some("information_schema"), &name.name));
+        }
+        let table = table?;
         let is_of_user = self.find(name).is_ok_and(|(it, own)| it.oid() == own);
         if is_of_user { None } else { Some(table) }
+    }
+
+    /// Returns whether a system table is found by its name alone.
+    pub(super) fn shows(&self, table: &SystemTable) -> bool {
+        let name = Name { name: table.name.into(), ..Name::default() };
+        table.properties.schema == PG_CATALOG || self.system_table(&name).is_some()
+    }
+
+    fn visible_name(&self, table: &SystemTable) -> String {
+        let schema = if self.shows(table) { "" } else { "information_schema." };
+        format!("{schema}{}", table.name)
     }
 
     /// Parses a name, which may begin with the current database.
@@ -144,12 +161,11 @@ impl Namespace {
         }
         let element = text.strip_suffix("[]");
         if let Ok(name) = parse_name(element.unwrap_or(text))
-            && let Some(table) = layout::find(name.schema.as_deref(), &name.name)
+            && let Some(table) = self.system_table(&name)
         {
             return Ok(row_type_oid(table.oid) + u32::from(element.is_some()));
         }
-        let Some(user_type) = parse_user_type(text)? else {
-            self.refuse_hidden_types(&parse_bare_types(text)?)?;
+        let Some(user_type) = parse_type_among(text, &self.hidden_types())? else {
             return Ok(parse_type(text)?.0.oid());
         };
         if let Some((_, ty)) = self.find_citext(&user_type) {

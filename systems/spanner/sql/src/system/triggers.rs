@@ -139,7 +139,8 @@ fn condition(names: &Names, table: &Table, trigger: &Trigger) -> Option<String> 
     let bound =
         spanner_syntax::parse_expression(text).and_then(|it| binder.trigger_condition(table, &it));
     let deparser = Deparser { environment: &environment, columns: &condition_columns(table) };
-    Some(bound.map_or_else(|_| text.clone(), |it| deparser.text(&it)))
+    let shown = bound.map_or_else(|_| text.clone(), |it| deparser.text(&it));
+    Some(spanner_syntax::qualify_types(&shown, &names.hidden_types()))
 }
 
 fn action(names: &Names, trigger: &Trigger) -> String {

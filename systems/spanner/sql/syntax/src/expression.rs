@@ -410,6 +410,7 @@ impl Parser<'_> {
                 _ => {
                     self.next = start;
                     self.bare_types.truncate(known_types);
+                    self.bare_places.split_off(&self.tokens[start].1.start);
                 }
             }
         }

@@ -1,5 +1,6 @@
 //! The parser's entry points, and its steps over tokens.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use spanner_values::{Error, Result, Type, error, fail, is_reserved};
@@ -49,6 +50,41 @@ pub fn parse_with_types(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
     })
 }
 
+/// Parses the statement at an index of a text again, where the names of these built-in types mean
+/// types of users.
+pub fn parse_among(text: &str, index: usize, hidden: &[Type]) -> Result<Statement> {
+    whole(text, |parser| {
+        for _ in 0..index {
+            while parser.eat(";") {}
+            parser.statement()?;
+        }
+        while parser.eat(";") {}
+        parser.hidden_types = hidden.to_vec();
+        let statement = parser.statement()?;
+        if parser.is(";") {
+            parser.next = parser.tokens.len() - 1;
+        }
+        Ok(statement)
+    })
+}
+
+/// Writes `pg_catalog` before the names of these types in a query or an expression.
+pub fn qualify_types(text: &str, types: &[Type]) -> String {
+    let mut qualified = String::from(text);
+    if types.is_empty() {
+        return qualified;
+    }
+    let places = |parser: &mut Parser| std::mem::take(&mut parser.bare_places);
+    let found = whole(text, |it| it.statement().map(|_| places(it)))
+        .or_else(|_| whole(text, |it| it.expr().map(|_| places(it))));
+    for (start, ty) in found.unwrap_or_default().into_iter().rev() {
+        if types.contains(&ty) {
+            qualified.insert_str(start, "pg_catalog.");
+        }
+    }
+    qualified
+}
+
 /// Parses one expression.
 pub fn parse_expression(text: &str) -> Result<Expr> {
     whole(text, Parser::expr)
@@ -79,9 +115,17 @@ pub fn parse_bare_types(text: &str) -> Result<Vec<Type>> {
 
 /// Parses the name of a type. Returns `None` if that is built in.
 pub fn parse_user_type(text: &str) -> Result<Option<UserType>> {
-    whole(text, |parser| match parser.user_type()? {
-        None => parser.type_name().map(|_| None),
-        found => Ok(found),
+    parse_type_among(text, &[])
+}
+
+/// Parses the name of a type. Returns `None` if that is built in, and none of the hidden ones.
+pub fn parse_type_among(text: &str, hidden: &[Type]) -> Result<Option<UserType>> {
+    whole(text, |parser| {
+        parser.hidden_types = hidden.to_vec();
+        match parser.user_type()? {
+            None => parser.type_name().map(|_| None),
+            found => Ok(found),
+        }
     })
 }
 
@@ -115,6 +159,10 @@ pub(crate) struct Parser<'a> {
     pub next: usize,
     /// The built-in types whose names so far have had no schema, and were no keywords.
     pub bare_types: Vec<Type>,
+    /// Each such name, by its first byte.
+    pub bare_places: BTreeMap<usize, Type>,
+    /// The built-in types whose names mean types of users.
+    pub hidden_types: Vec<Type>,
     depth: usize,
     /// The greatest depth within the part that is being parsed.
     deepest: usize,
@@ -122,7 +170,16 @@ pub(crate) struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     pub fn new(text: &'a str, tokens: Vec<(Token<'a>, Range<usize>, u32)>) -> Self {
-        Parser { text, tokens, next: 0, bare_types: Vec::new(), depth: 0, deepest: 0 }
+        Parser {
+            text,
+            tokens,
+            next: 0,
+            bare_types: Vec::new(),
+            bare_places: BTreeMap::new(),
+            hidden_types: Vec::new(),
+            depth: 0,
+            deepest: 0,
+        }
     }
 
     pub fn statement_with_types(&mut self) -> Result<(Statement, Vec<Type>)> {

@@ -56,8 +56,13 @@ impl Parser<'_> {
             return Ok(None);
         }
         let start = self.next;
+        let is_fixed = FIXED_NAMES.iter().any(|it| self.is(it));
         let name = self.name()?;
-        if name.schema.as_ref().map_or(is_built_in_type(&name.name), |it| it == "pg_catalog") {
+        let hidden = self.hidden_types.iter().find(|it| it.name() == name.name);
+        if let (Some(ty), None, false) = (hidden, &name.schema, is_fixed) {
+            self.note_bare_type(*ty);
+        } else if name.schema.as_ref().map_or(is_built_in_type(&name.name), |it| it == "pg_catalog")
+        {
             self.next = start;
             return Ok(None);
         }
@@ -158,10 +163,19 @@ impl Parser<'_> {
         }
         let ty = Type::from_name(&name)
             .ok_or_else(|| error!(UNDEFINED_OBJECT, "type \"{name}\" does not exist"))?;
-        if !is_fixed && !self.bare_types.contains(&ty) {
-            self.bare_types.push(ty);
+        if !is_fixed && self.hidden_types.contains(&ty) {
+            return Err(Error::unsupported("a type of a user here"));
+        } else if !is_fixed {
+            self.bare_places.insert(self.last_bytes().start, ty);
+            self.note_bare_type(ty);
         }
         Ok(ty)
+    }
+
+    fn note_bare_type(&mut self, ty: Type) {
+        if !self.bare_types.contains(&ty) {
+            self.bare_types.push(ty);
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use spanner_sql::{Client, Message, Result, Task};
 
 use crate::client::{TestMap, node, run, wait};
+use crate::tables::follow;
 
 const REFUSED: &str = "ERROR:  0A000";
 
@@ -25,49 +26,59 @@ fn a_new_overload_applies_to_a_statement_without_a_permanent_table() {
 }
 
 #[test]
-fn a_statement_without_a_table_or_a_call_needs_no_catalog() {
+fn a_statement_without_a_table_or_an_open_call_needs_no_catalog() {
     let map = Arc::<TestMap>::default();
     let mut session = node(&map);
     run(&mut session, "select 1");
     map.step.store(10_000, SeqCst);
     let calls = map.calls.load(SeqCst);
     assert_eq!(run(&mut session, "select 1 + 1, pg_catalog.abs(-1), '1'::text"), "2|1|1");
+    let exact = "select now() > '2000-01-01', lower('A'), count(*) from generate_series(1, 2)";
+    assert_eq!(run(&mut session, exact), "t|a|2");
+    run(&mut session, "set search_path = pg_catalog, public");
+    assert_eq!(run(&mut session, exact), "t|a|2");
     assert_eq!(map.calls.load(SeqCst), calls);
 }
 
 #[test]
-fn the_name_of_a_hidden_built_in_type_is_refused() {
+fn another_node_finds_a_new_type_that_hides_a_built_in_one() {
     let map = Arc::default();
     let (mut first, mut second) = (node(&map), node(&map));
     run(&mut second, "set search_path = public, pg_catalog");
-    run(&mut second, "prepare p as select '01'::text");
-    run(&mut second, "create function fixed() returns varchar return '01'::text");
-    run(&mut second, "create function f() returns varchar language sql as 'select 1::text'");
-    run(&mut first, "create domain text as int; create domain \"numeric\" as int");
-    run(&mut first, "create table date (a int)");
-    assert_eq!(run(&mut first, "select '01'::text"), "01");
+    run(&mut second, "prepare p as select '01'::text::varchar");
+    assert_eq!(run(&mut second, "execute p; select '01'::text"), "01\n01");
+    run(&mut first, "create domain text as int");
+    assert_eq!(run(&mut second, "select '01'::text"), "1");
+    assert_eq!(run(&mut second, "execute p"), "1");
+    assert_eq!(run(&mut second, "reset search_path; execute p"), "RESET\n01");
+}
+
+#[test]
+fn the_search_path_decides_between_the_names_of_users_and_of_the_system() {
+    follow(include_str!("../schema/hidden.txt"));
+}
+
+#[test]
+fn a_column_can_be_an_array_of_a_domain() {
+    follow(include_str!("../schema/domain_arrays.txt"));
+}
+
+#[test]
+fn no_statement_takes_a_table_for_one_of_information_schema_that_hides_it() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table tables (a int); create table domains (a int)");
+    run(&mut session, "set search_path = information_schema, public");
     for text in [
-        "select '01'::text",
-        "select text '01'",
-        "select text('01')",
-        "select 1.5::\"numeric\"",
-        "select null::date",
-        "select 'text'::regtype",
-        "create table t (a text[])",
-        "execute p",
-        "select f()",
-        "do $$ declare a text; begin end $$",
-        "do $$ begin execute 'select 1::text'; end $$",
+        "insert into tables values (1)",
+        "delete from tables",
+        "truncate tables",
+        "drop table if exists tables",
+        "alter table tables add b int",
+        "create table public.other (like tables)",
+        "do $$ declare r tables%rowtype; begin end $$",
+        "table domains",
     ] {
-        assert_eq!(run(&mut second, text), REFUSED, "{text}");
-    }
-    for (text, expected) in [
-        ("select '01'::pg_catalog.text, '01'::public.text, 1.5::numeric, fixed()", "01|1|1.5|01"),
-        ("select text, 'a' from (select 1 as text) t", "1|a"),
-        ("create function g(text int, date int) returns int return 1", "CREATE FUNCTION"),
-        ("do $$ declare text int; begin text := 1; end $$", "DO"),
-    ] {
-        assert_eq!(run(&mut second, text), expected, "{text}");
+        assert_eq!(run(&mut session, text), REFUSED, "{text}");
     }
 }
 
@@ -76,17 +87,12 @@ fn missing_features_are_refused_as_such() {
     let mut session = node(&Arc::default());
     run(&mut session, "create domain d as int check (value < 10); create table t (a d)");
     for text in [
-        "create table c as select array_agg(a) from t",
         "revoke all on function lower(text) from public",
         "select information_schema._pg_expandarray(array[1])",
         "select t.count from t",
     ] {
         assert_eq!(run(&mut session, text), REFUSED, "{text}");
     }
-    assert_eq!(
-        run(&mut session, "create table c as select array_agg(a)::int[] from t"),
-        "SELECT 1"
-    );
 }
 
 /// The bytes of all rows.

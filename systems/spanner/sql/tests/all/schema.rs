@@ -66,7 +66,7 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
     run(&mut a, "create domain d int; create role r; create view w as select v from t");
     for text in [
         "select '{1}'::d[]",
-        "create table u (a d[])",
+        "select null::d[]",
         "create domain e d",
         "alter domain d add check (value > 0) not valid",
         "create type c as range (subtype = int)",

@@ -10,7 +10,7 @@ use crate::client::{TestMap, node, run, wait};
 use crate::schema::stored_catalog;
 
 /// Compares with the output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-fn follow(transcript: &str) {
+pub fn follow(transcript: &str) {
     let mut session = node(&Arc::default());
     let mut expected = transcript.lines().peekable();
     let mut differences = Vec::new();

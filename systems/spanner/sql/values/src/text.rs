@@ -87,6 +87,12 @@ impl Type {
             {
                 name
             }
+            // The search path may hide it.
+            _ if let Some(name) = environment.names.name(Type::Regtype, self.oid())
+                && name.starts_with("pg_catalog.") =>
+            {
+                name
+            }
             _ => self.format(modifier),
         }
     }

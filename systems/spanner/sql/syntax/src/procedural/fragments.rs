@@ -125,7 +125,9 @@ impl<'a> Body<'_, 'a> {
         let parsed = tokens.and_then(|mut tokens| {
             let (_, bytes, position) = self.sql.tokens[self.sql.next].clone();
             tokens.push((Token::End, bytes.start..bytes.start, position));
-            Parser::new(self.sql.text, tokens).finish(Parser::statement_with_types)
+            let mut parser = Parser::new(self.sql.text, tokens);
+            parser.hidden_types.clone_from(&self.heading.hidden_types);
+            parser.finish(Parser::statement_with_types)
         });
         let (statement, bare_types) = match parsed {
             Err(error) if error.code == code::SYNTAX => return Err(error),

@@ -30,6 +30,8 @@ pub struct Heading {
     pub result: Returned,
     /// Whether its body in SQL is RETURN or BEGIN ATOMIC.
     pub is_standard: bool,
+    /// The built-in types whose names mean types of users.
+    pub hidden_types: Vec<spanner_values::Type>,
 }
 
 /// What RETURN and RETURN NEXT take.
@@ -47,6 +49,7 @@ pub enum Returned {
 /// Parses a body in PL/pgSQL.
 pub fn parse_procedural(text: &str, heading: &Heading) -> Result<Program> {
     whole(text, |parser| {
+        parser.hidden_types.clone_from(&heading.hidden_types);
         let mut body = Body::new(parser, heading);
         body.options()?;
         let line = body.line();
@@ -62,6 +65,7 @@ pub fn parse_procedural(text: &str, heading: &Heading) -> Result<Program> {
 /// Parses a body in SQL.
 pub fn parse_sql_body(text: &str, heading: &Heading) -> Result<Program> {
     whole(text, |parser| {
+        parser.hidden_types.clone_from(&heading.hidden_types);
         let mut body = Body::new(parser, heading);
         body.program.preference = Preference::Column;
         let is_atomic = heading.is_standard && body.sql.eat("begin atomic");
