@@ -4,12 +4,15 @@
 //! sizes of a tree's files fall geometrically, and both their number and the rewrites of a version
 //! grow with the logarithm of the tree's size over a memtable's.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
+use bytes::Bytes;
 use files::Files;
 use storage::tree::Position;
 
+use super::bounds::Bounds;
 use super::file::{File, FileId, Summary};
 use super::layers::{Flushed, Tree};
 use super::reader::Unreadable;
@@ -116,18 +119,20 @@ impl Flush {
             bytes: Vec::new(),
         };
         let mut collector = self.retention.collector(self.is_whole);
-        let mut stream = Stream::new(&self.inputs, Position::FIRST);
         let mut written = 0;
-        while stream.run(files, |version| {
-            if collector.keeps(&version) {
-                output.add(&version, self.block_bytes);
+        for section in self.sections() {
+            let mut stream = Stream::new(&section, Position::FIRST);
+            while stream.run(files, |version| {
+                if collector.keeps(&version) {
+                    output.add(&version, self.block_bytes);
+                }
+                match output.bytes.len() < WRITE_BYTES {
+                    true => ControlFlow::Continue(()),
+                    false => ControlFlow::Break(()),
+                }
+            })? {
+                append(files, &name, &mut written, &mut output.bytes)?;
             }
-            match output.bytes.len() < WRITE_BYTES {
-                true => ControlFlow::Continue(()),
-                false => ControlFlow::Break(()),
-            }
-        })? {
-            append(files, &name, &mut written, &mut output.bytes)?;
         }
         let replaced = self.inputs.files.iter().map(File::id).collect();
         if output.summary.is_empty() {
@@ -141,6 +146,34 @@ impl Flush {
         let offset = place.start;
         let file = Some(output.summary.into_file(self.id, place));
         Ok((Flushed { id: self.id, replaced, file }, Some((offset, index))))
+    }
+
+    /// Divides its inputs into ascending intervals, each without the files whose versions there are
+    /// all deleted. Those are not read, so they may be large or damaged.
+    fn sections(&self) -> impl Iterator<Item = Tree> {
+        let deletions = &self.retention.deletions;
+        let mut cuts = BTreeSet::from([Bytes::new()]);
+        for (keys, revision) in deletions {
+            if self.inputs.files.iter().any(|file| file.newest() < *revision) {
+                cuts.insert(keys.start.clone());
+                cuts.extend(keys.end.clone());
+            }
+        }
+        let starts = Vec::from_iter(cuts);
+        (0..starts.len()).map(move |place| {
+            let start = &starts[place];
+            let mut section = match starts.len() {
+                1 => self.inputs.clone(),
+                _ => {
+                    let end = starts.get(place + 1).cloned();
+                    self.inputs.restricted(&Bounds::new(start.clone(), end))
+                }
+            };
+            for (_, revision) in deletions.iter().filter(|(keys, _)| keys.contains(start)) {
+                section.files.retain(|file| file.newest() >= *revision);
+            }
+            section
+        })
     }
 }
 
