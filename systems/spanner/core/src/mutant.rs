@@ -31,5 +31,9 @@ named! {
         TornReads,
         /// A flush drops removals although an older file may have the removed versions.
         DropsRemovals,
+        /// A file is removed while the durable log still names it.
+        RemovesFilesEarly,
+        /// A file is removed while a transfer still needs it.
+        RemovesSentFiles,
     }
 }

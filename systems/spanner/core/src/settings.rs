@@ -123,6 +123,10 @@ pub struct Settings {
     pub memory_bytes: u64,
     /// The size of a block of its files before compression, in bytes.
     pub block_bytes: usize,
+    /// The bytes of versions that the scrub reads from its files in a tick.
+    pub scrub_bytes: u64,
+    /// The least time from the beginning of one scrub of all files to that of the next.
+    pub scrub_period: Ticks,
     /// The sizes of batches and windows.
     pub batches: Batches,
 }
@@ -157,6 +161,10 @@ impl Default for Settings {
             memory_bytes: 2 << 30,
             // A read of one row decompresses a whole block.
             block_bytes: 8 << 10,
+            // 4 MB a second, so 20 minutes for 4 GiB.
+            scrub_bytes: 200_000,
+            // An hour.
+            scrub_period: 72_000,
             batches: Batches::SERVED,
         }
     }
@@ -189,6 +197,8 @@ impl Settings {
             scan_versions: 6,
             memory_bytes: 4_000,
             block_bytes: 64,
+            scrub_bytes: 100,
+            scrub_period: 200,
             ..usual
         }
     }

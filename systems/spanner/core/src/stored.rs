@@ -22,6 +22,11 @@ impl StoredNode {
         StoredNode(node.with_directory(directory))
     }
 
+    /// Returns the node.
+    pub fn node(&self) -> &Node {
+        &self.0
+    }
+
     /// Returns the node, for a takeover.
     pub fn node_mut(&mut self) -> &mut Node {
         &mut self.0

@@ -6,12 +6,15 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
+use core::ops::ControlFlow;
 
 use bytes::Bytes;
 use files::Files;
 use groups::PartRequest;
 use lsm::table::Block;
-use lsm::tree::{BlockId, Fetch, FileId, Flush, FlushError, Flushed, Tree, Unreadable};
+use lsm::tree::{
+    BlockId, Fetch, FileId, Flush, FlushError, Flushed, Position, Stream, Tree, Unreadable,
+};
 use model::NodeId;
 
 use crate::message::RangeId;
@@ -55,6 +58,21 @@ pub(crate) enum Job {
     /// Makes a part of a transfer with about this many bytes.
     Export(Box<PartRequest<Range>>, usize),
     Offer(Box<Offer>),
+    Scrub(Box<Check>),
+    /// Reads all files of a range whose leader is about to freeze it.
+    CheckForMerge(RangeId, Box<Check>),
+}
+
+/// The key and the revision of a version.
+pub(crate) type Place = (Vec<u8>, i64);
+
+/// A read of a replica's files that only tests their checksums.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Check {
+    files: Tree,
+    from: Option<Place>,
+    /// The bytes of versions after which it ends.
+    limit: u64,
 }
 
 /// A frozen range, for the leader of the range before it.
@@ -76,6 +94,8 @@ pub(crate) enum Outcome {
     Fetched(Vec<(BlockId, Block)>),
     Exported(RangePart, Option<Bytes>),
     Offered(Vec<RangePart>),
+    /// The bytes of the versions that are sound, and the next version if there is one.
+    Checked(u64, Option<Place>),
     Unreadable(Unreadable),
     Failed(files::Error),
 }
@@ -137,8 +157,37 @@ impl Job {
             Job::Offer(offer) => {
                 offer.range.read_parts(offer.part_bytes, files).map(Outcome::Offered)
             }
+            Job::Scrub(check) | Job::CheckForMerge(_, check) => check.run(files),
         };
         read.unwrap_or_else(Outcome::Unreadable)
+    }
+}
+
+impl Check {
+    pub fn new(range: &Range, from: Option<Place>, limit: u64) -> Check {
+        let mut files = Tree::default();
+        files.set_files(range.versions.files().to_vec());
+        Check { files, from, limit }
+    }
+
+    fn run(&self, files: &impl Files) -> Result<Outcome, Unreadable> {
+        let from = match &self.from {
+            Some((name, revision)) => Position { name, revision: *revision },
+            None => Position::FIRST,
+        };
+        let mut bytes = 0;
+        let mut next = None;
+        Stream::new(&self.files, from).run(files, |version| {
+            if bytes >= self.limit.max(1) {
+                next = Some((version.key().to_vec(), version.revision()));
+                return ControlFlow::Break(());
+            }
+            bytes += (size_of::<i64>()
+                + version.key().len()
+                + version.value().map_or(0, <[u8]>::len)) as u64;
+            ControlFlow::Continue(())
+        })?;
+        Ok(Outcome::Checked(bytes, next))
     }
 }
 

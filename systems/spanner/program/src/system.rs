@@ -42,6 +42,7 @@ impl System for Spanner {
         "moves",
         "flushed_bytes",
         "fetched_blocks",
+        "scrubbed_bytes",
         "stalls",
     ];
     const NUMBER: u8 = 8;

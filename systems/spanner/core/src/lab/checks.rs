@@ -157,6 +157,9 @@ impl Protocol for Server {
                     ranges.entry(id).or_insert((range, &server.drive, Vec::new()));
                 holders.push(me);
                 check_claimant(&nodes, node, id)?;
+                if !server.drive.is_sound(range) {
+                    return Err(format!("{me} still has a damaged replica of {id}."));
+                }
                 if !are_equal((first, drive), (range, &server.drive)) {
                     return Err(format!("The replicas of {id} at {holders:?} still differ."));
                 }

@@ -3,7 +3,7 @@
 //! A job takes up to 30 ms. Its changes become records of the server's own log, so a crash keeps
 //! them in the order in which they were made. The crate `lsm` has the tests of torn files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -16,10 +16,11 @@ use model::Out;
 use served::Work as _;
 use spanner_keys::Timestamp;
 
-use super::interface::{Record, Timer};
+use super::interface::{Record, Response, Timer};
 use super::server::Server;
 use crate::range::{Range, Version};
-use crate::{Directory, Disk, Work};
+use crate::work::Job;
+use crate::{Directory, Disk, Node, Work};
 
 const LONGEST_JOB: Duration = Duration::from_millis(30);
 
@@ -38,6 +39,8 @@ pub(super) struct Drive {
     /// The running jobs, by their numbers. Of those that change files, the first runs.
     jobs: BTreeMap<u64, Work>,
     last_job: u64,
+    /// The files that nothing needs any more, each with whether the durable log agrees.
+    unlinked: BTreeMap<FileId, bool>,
 }
 
 /// A job's view of a drive.
@@ -94,6 +97,38 @@ impl Drive {
         if let Some((name, content)) = self.files.iter().nth(choice % self.files.len().max(1)) {
             self.rot.insert(name.clone(), choice % content.len().max(1));
         }
+    }
+
+    /// Returns whether a replica can read all its versions, despite the rot.
+    pub(super) fn is_sound(&self, range: &Range) -> bool {
+        let view = View { drive: self, has_rot: true, is_full: false, changes: BTreeMap::new() };
+        let mut stream = lsm::tree::Stream::new(&range.versions, Position::FIRST);
+        self.rot.is_empty() || stream.run(&view, |_| ControlFlow::Continue(())).is_ok()
+    }
+
+    /// Notes the files that a node does not need, when it begins to wait for its log.
+    pub(super) fn note_unlinked(&mut self, node: &Node) {
+        let replicas = node.replicas().map(|(_, _, range)| range);
+        let states = replicas.chain(node.groups.outgoing_states());
+        let needed = BTreeSet::from_iter(states.flat_map(Range::file_ids));
+        for file in Vec::from_iter(self.ids().filter(|file| !needed.contains(file))) {
+            self.unlinked.entry(file).or_default();
+        }
+    }
+
+    /// Notes that the log is durable up to the record after which the node has unlinked some files.
+    pub(super) fn note_durable(&mut self, files: &[FileId]) {
+        for file in files {
+            self.unlinked.entry(*file).and_modify(|is_durable| *is_durable = true);
+        }
+    }
+
+    /// Returns a file that a job must not remove. A real disk may keep a removal, and lose the
+    /// earlier records of the log.
+    fn needed_file(&mut self, job: &Job) -> Option<FileId> {
+        let Job::Remove(files) = job else { return None };
+        let mut existing = files.iter().filter(|file| self.files.contains_key(&file.name()));
+        existing.find(|file| self.unlinked.remove(file) != Some(true)).copied()
     }
 
     /// Returns the time of a key's latest version if it has a value.
@@ -172,6 +207,11 @@ impl Server {
 
     pub(super) fn end_job(&mut self, number: u64, out: &mut Out<Self>) {
         let Some(mut work) = self.drive.jobs.remove(&number) else { return };
+        if let Some(file) = self.drive.needed_file(&work.job) {
+            let me = self.node.as_ref().expect("A node has begun the job.").local.me;
+            let text = format!("{me} removes {file}, which its durable log or a transfer needs.");
+            out.indicate(Response::Misstates(text));
+        }
         let is_full = work.is_ordered() && !self.is_resting && out.choose(FULL_DISK_ODDS) == 1;
         let mut view =
             View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };

@@ -114,6 +114,9 @@ impl Server {
             if let Effect::Send(to, message) = effect {
                 self.observe_sent(*to, message, out);
             }
+            if let Effect::SendDurable(_, crate::Message::Unlinked(_)) = effect {
+                self.drive.note_unlinked(self.node.as_ref().expect("A node has sent it."));
+            }
             if let Effect::Indicate(Output::Peers(peers)) = effect {
                 self.peers = peers.clone();
                 self.callers.clear();
@@ -255,6 +258,9 @@ impl Process for Server {
             }
             Message::Node(from, to, it) if self.runs(to) => {
                 self.callers.insert(from);
+                if let crate::Message::Unlinked(files) = &it {
+                    self.drive.note_durable(files);
+                }
                 self.audit.note_received(self.node.as_ref().expect("It runs."), from, &it);
                 self.with_node(out, |node, out| node.message(from, it, out));
             }

@@ -89,6 +89,8 @@ pub struct Leader {
     pub demand: Demand,
     /// The tick before which it does not look for a split key or offer its state again.
     pause_until: Ticks,
+    /// The tick before which it takes its files for sound enough to merge.
+    sound_until: Ticks,
     /// The advice that the node has not acted on yet.
     pub advice: Option<Advice>,
     /// The replica that it has added last.
@@ -187,6 +189,7 @@ impl Leader {
             load: Load::new(now),
             demand: Demand::new(now),
             pause_until: now,
+            sound_until: 0,
             advice: None,
             newcomer: None,
             announced: Vec::new(),

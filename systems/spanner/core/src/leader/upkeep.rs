@@ -15,7 +15,7 @@ use crate::node::Advice;
 use crate::range::{Holding, RangeCommand};
 use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;
-use crate::work::{Job, Offer};
+use crate::work::{Check, Job, Offer};
 
 /// The number of keys from which a split by load takes the median.
 const SAMPLES: usize = 16;
@@ -184,19 +184,47 @@ impl Leader {
         holdings
     }
 
-    fn should_merge(&mut self, cx: &Context<'_>) -> bool {
+    fn should_merge(&mut self, cx: &mut Context<'_>) -> bool {
         let (head, settings) = (&cx.range.head, &cx.local.settings);
         let Some(left) = cx.local.routes.before(Some(&head.span.start)) else { return false };
         if !self.is_idle() || !cx.groups.is_live(left.leader) {
             return false;
         }
-        let is_advised = self.advice.take_if(|advice| *advice == Advice::Merge).is_some();
+        let is_advised = self.advice == Some(Advice::Merge);
         let is_due = !head.is_pinned
             && cx.local.now - self.load.quiet_since >= settings.merge_delay
             && left.bytes + cx.range.bytes() <= settings.split_bytes / 2;
-        (is_advised || is_due)
+        let merges = (is_advised || is_due)
             && cx.range.bytes() <= settings.merge_bytes
-            && cx.range.prepared.is_empty()
+            && cx.range.prepared.is_empty();
+        if merges && !self.has_sound_files(cx) {
+            return false;
+        }
+        if is_advised {
+            self.advice = None;
+        }
+        merges
+    }
+
+    /// Returns whether its files have just been read, or else lets them be. A frozen range serves
+    /// nothing, and stays frozen for ever if no replica can read it.
+    fn has_sound_files(&mut self, cx: &mut Context<'_>) -> bool {
+        let now = cx.local.now;
+        if cx.range.versions.files().is_empty() || now < self.sound_until {
+            return true;
+        }
+        if now >= self.pause_until {
+            self.pause_until = now + cx.local.settings.retry;
+            let check = Check::new(cx.range, None, u64::MAX);
+            cx.blocks.jobs.push_back(Job::CheckForMerge(self.id, Box::new(check)));
+        }
+        false
+    }
+
+    /// Lets it freeze for a merge, because all its files have been read.
+    pub fn note_sound_files(&mut self, cx: &Context<'_>) {
+        self.sound_until = cx.local.now + cx.local.settings.merge_delay;
+        self.pause_until = cx.local.now;
     }
 
     /// Sends a frozen range to the one before it. Its replicas end when a later route shows that.

@@ -105,6 +105,8 @@ pub struct Counts {
     pub flushed_bytes: u64,
     /// The blocks that it has read from files for requests.
     pub fetched_blocks: u64,
+    /// The bytes of versions that its scrub has read from files.
+    pub scrubbed_bytes: u64,
     /// How often writes have had to wait for flushes.
     pub stalls: u64,
 }

@@ -127,6 +127,7 @@ impl Node {
         }
         self.tick_sweeps(&turn);
         self.tick_repairs(out);
+        self.tick_scrub(out);
         turn.iter().for_each(|id| self.close_if_behind(*id, out));
         let mut due = mem::take(&mut self.upkeep.busy);
         due.extend(turn.into_iter().chain(mem::take(&mut self.upkeep.doubtful)));

@@ -29,6 +29,7 @@ impl Served for Node {
             ("damaged_files", "The data files that wait for a repair.", self.damaged_files()),
             ("flushed_bytes", "The bytes that it has written to them.", counts.flushed_bytes),
             ("fetched_blocks", "The blocks that it has read for requests.", counts.fetched_blocks),
+            ("scrubbed_bytes", "The bytes that its scrub has checked.", counts.scrubbed_bytes),
             ("stalls", "How often writes have waited for flushes.", counts.stalls),
             ("commits", "The commits of its clients.", counts.commits),
             ("aborts", "Their aborted transactions.", counts.aborts),

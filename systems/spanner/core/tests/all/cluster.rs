@@ -10,12 +10,15 @@ use protocols_order::raft::{self, Raft};
 use replica::{
     MemberChange, MemberError, Membership, Replica, ReplicatedCommand, ReplicatedReply, Setup, seat,
 };
-use served::{Input, Output, Peer, Served};
+use served::{Input, Output, Peer, Served, Work};
+use spanner::StoredNode;
 use spanner::{Call, Message, Mutant, Node, Record, Reply, Route, Settings, Timer};
 use spanner_keys::{
     Filters, Lock, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction, View,
     Write,
 };
+
+use crate::drive::directory;
 
 /// A filter passes the values that begin with its program.
 pub struct Prefixes;
@@ -32,13 +35,13 @@ pub type Outcome = Result<Response, Refusal>;
 pub type Ticket = (u16, u64);
 
 pub struct Cluster {
-    nodes: BTreeMap<u16, Host<Node>>,
+    nodes: BTreeMap<u16, Host<StoredNode>>,
     pub disks: BTreeMap<u16, Vec<Record>>,
     founders: usize,
     settings: Settings,
     mutant: Option<Mutant>,
     world: World,
-    out: Out<Node>,
+    out: Out<StoredNode>,
     last_id: u64,
     /// The time by which both clocks of a node are ahead.
     pub jumps: BTreeMap<u16, Duration>,
@@ -64,7 +67,7 @@ pub struct World {
     pub sent_by_ranges: u64,
 }
 
-impl Driver<Node> for World {
+impl Driver<StoredNode> for World {
     fn send(&mut self, to: NodeId, message: Message) {
         let packet = (self.me, to.0, message);
         self.sent_by_ranges +=
@@ -175,7 +178,7 @@ impl Cluster {
     }
 
     pub fn node(&self, node: u16) -> &Node {
-        self.nodes[&node].process()
+        self.nodes[&node].process().node()
     }
 
     pub fn running(&self) -> Vec<u16> {
@@ -188,7 +191,7 @@ impl Cluster {
 
     /// Starts a node from its disk.
     pub fn start(&mut self, node: u16) {
-        let host = Host::new(NodeId(node), self.recovered(node));
+        let host = Host::new(NodeId(node), StoredNode::new(self.recovered(node), directory(node)));
         self.nodes.insert(node, host);
         self.step(node, Event::Start);
     }
@@ -378,11 +381,11 @@ impl Cluster {
     /// replica drops old versions in its own time.
     pub fn settle(&mut self) {
         self.until("all nodes are idle", |it| {
-            it.nodes.values().all(|host| host.process().is_idle())
+            it.nodes.values().all(|host| host.process().node().is_idle())
         });
         self.until("replicas are equal", |it| {
             let mut states = BTreeMap::new();
-            let mut replicas = it.nodes.values().flat_map(|host| host.process().replicas());
+            let mut replicas = it.nodes.values().flat_map(|host| host.process().node().replicas());
             replicas.all(|(id, slot, range)| *states.entry((id, slot)).or_insert(range) == range)
         });
     }
@@ -425,17 +428,27 @@ impl Cluster {
         }
     }
 
-    fn step(&mut self, node: u16, event: Event<Node>) {
+    fn step(&mut self, node: u16, event: Event<StoredNode>) {
         let Some(host) = self.nodes.get_mut(&node) else { return };
         self.world.me = node;
         self.out.set_now(self.world.now + self.jumps.get(&node).copied().unwrap_or_default());
         host.step(event, &mut self.out, &mut self.world);
+        host.settle(&mut self.out, &mut self.world);
+        host.run(run_work, &mut self.out, &mut self.world);
         host.settle(&mut self.out, &mut self.world);
         while host.pending_frames() > 0 {
             self.disks.entry(node).or_default().append(&mut self.world.frames);
             host.synced(host.pending_frames(), &mut self.world);
             host.settle(&mut self.out, &mut self.world);
         }
+    }
+}
+
+/// Runs all jobs of a node on its files.
+fn run_work(node: &mut StoredNode, out: &mut Out<StoredNode>) {
+    while let Some(mut work) = node.take_work(true) {
+        work.run();
+        node.finish_work(work, out);
     }
 }
 

@@ -3,12 +3,14 @@
 mod clocks;
 mod cluster;
 mod commits;
+mod drive;
 mod feed;
 mod map;
 mod members;
 mod ranges;
 mod reads;
 mod savepoints;
+mod storage;
 mod takeover;
 mod waits;
 

@@ -6,6 +6,7 @@
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
+use core::ops::Bound::{Excluded, Unbounded};
 
 use lsm::tree::{Bounds, FileId, Flush, Flushed};
 use model::Out;
@@ -43,6 +44,9 @@ pub(super) struct Flushing {
     /// The number of seals since the start.
     seals: u32,
     is_running: bool,
+    /// The replica of the last merge, and whether no other flush has begun since.
+    merged: RangeId,
+    is_merge: bool,
     /// Why the last flush has failed to write, and the tick before which none begins.
     failure: Option<files::Error>,
     pause_until: Ticks,
@@ -68,10 +72,10 @@ impl Node {
         let flushing = &self.store.flushing;
         if !flushing.is_running
             && self.local.now >= flushing.pause_until
-            && let Some(id) = self.next_to_flush()
+            && let Some((id, is_merge)) = self.next_to_flush()
             && self.groups.save_applied(id, out)
         {
-            self.begin_flush(id, out);
+            self.begin_flush(id, is_merge, out);
         }
     }
 
@@ -100,12 +104,14 @@ impl Node {
 
     /// Applies the record of a flush. A split since the seal has given that to both halves.
     pub(in crate::node) fn apply_flushed(&mut self, flushed: &Flushed, purged: &[(Bounds, i64)]) {
-        let has_seal =
-            |range: &Range| range.versions.sealed().is_some_and(|it| it.1 == flushed.id());
-        let sealed = self.replicas().filter(|(_, _, range)| has_seal(range));
-        for id in Vec::from_iter(sealed.map(|(id, ..)| id)) {
+        for id in self.replicas_with_seal(flushed.id()) {
             self.groups.edit(id, |range| range.finish_flush(flushed, purged));
         }
+    }
+
+    fn replicas_with_seal(&self, file: FileId) -> Vec<RangeId> {
+        let has_seal = |range: &Range| range.versions.sealed().is_some_and(|it| it.1 == file);
+        self.replicas().filter(|(_, _, range)| has_seal(range)).map(|(id, ..)| id).collect()
     }
 
     pub(super) fn count_memory(&mut self) {
@@ -136,8 +142,11 @@ impl Node {
                 self.store.flushing.failure = None;
                 out.save(Record::Flushed(flushed, purged));
             }
-            Outcome::Unreadable(why) => self.note_damage(why.file, &format!("{why}"), out),
+            Outcome::Unreadable(why) => self.note_damage(&[why.file], &format!("{why}"), out),
             Outcome::Failed(error) => {
+                if self.store.flushing.is_merge {
+                    self.store.merging.extend(self.replicas_with_seal(flush.id()));
+                }
                 let flushing = &mut self.store.flushing;
                 flushing.pause_until = self.local.now + PAUSE_RETRIES * self.local.settings.retry;
                 let text = format!(
@@ -171,18 +180,41 @@ impl Node {
         }
     }
 
-    /// Returns the replica whose flush is due. Merges go first until the memory is urgent.
-    fn next_to_flush(&mut self) -> Option<RangeId> {
-        let settings = &self.local.settings;
-        let memory = self.store.flushing.memory;
-        let is_urgent = 2 * memory > settings.memtable_bytes() + settings.congestion_bytes();
-        while !is_urgent && let Some(&id) = self.store.merging.first() {
+    /// Returns the replica whose flush is due, and whether that merges all its layers.
+    ///
+    /// Merges go first until the memory is urgent. While flushes fail, both kinds take turns,
+    /// because a merge may free the disk, and a memtable may fit where a merge does not.
+    fn next_to_flush(&mut self) -> Option<(RangeId, bool)> {
+        let (flushing, settings) = (&self.store.flushing, &self.local.settings);
+        let is_urgent =
+            2 * flushing.memory > settings.memtable_bytes() + settings.congestion_bytes();
+        let prefers_merge =
+            if flushing.failure.is_some() { !flushing.is_merge } else { !is_urgent };
+        if prefers_merge && let Some(id) = self.next_to_merge() {
+            return Some((id, true));
+        }
+        match self.next_to_shrink() {
+            Some(id) => Some((id, false)),
+            None => Some((self.next_to_merge()?, true)),
+        }
+    }
+
+    /// Returns the next replica in a round over the merges, so that a failing one delays no other.
+    fn next_to_merge(&mut self) -> Option<RangeId> {
+        let merging = &mut self.store.merging;
+        loop {
+            let mut later = merging.range((Excluded(self.store.flushing.merged), Unbounded));
+            let id = *later.next().or(merging.first())?;
             if self.groups.get(id).is_some() {
                 return Some(id);
             }
-            self.store.merging.remove(&id);
+            merging.remove(&id);
         }
-        if memory <= settings.memtable_bytes() {
+    }
+
+    /// Returns a replica with a large memtable, if all memtables together are too large.
+    fn next_to_shrink(&mut self) -> Option<RangeId> {
+        if self.store.flushing.memory <= self.local.settings.memtable_bytes() {
             return None;
         }
         // A sweep or a replica that has left may have freed memory since the last count.
@@ -194,9 +226,10 @@ impl Node {
         large.min_by_key(|(_, _, range)| range.head.changed).map(|(id, ..)| id)
     }
 
-    fn begin_flush(&mut self, id: RangeId, out: &mut Out<Node>) {
+    fn begin_flush(&mut self, id: RangeId, is_merge: bool, out: &mut Out<Node>) {
         let flushing = &mut self.store.flushing;
         flushing.is_running = true;
+        flushing.is_merge = is_merge;
         flushing.seals += 1;
         // The number of this start is durable, so no other start has such a file.
         let file = FileId(u64::from(self.local.boot) << u32::BITS | u64::from(flushing.seals));
@@ -204,15 +237,18 @@ impl Node {
         self.groups.edit(id, |range| range.seal(file));
         let range = self.groups.get(id).expect("Only a replica is flushed.").machine();
         let tree = &range.versions;
-        let wanted = match self.store.merging.remove(&id) {
-            true => tree.files().len(),
-            false => tree.files_to_merge(),
+        let wanted = if is_merge {
+            self.store.merging.remove(&id);
+            self.store.flushing.merged = id;
+            // It also takes damaged files, whose lost versions a clear may have deleted.
+            tree.files().len()
+        } else {
+            let newest_first = tree.files().iter().rev();
+            let sound = newest_first.take_while(|it| !self.store.damaged.contains_key(&it.id()));
+            tree.files_to_merge().min(sound.count())
         };
-        let newest_first = tree.files().iter().rev();
-        let sound =
-            newest_first.take_while(|it| !self.store.damaged.contains_key(&it.id())).count();
         let settings = &self.local.settings;
-        let merged = wanted.min(sound).min(settings.batches.layers - 1);
+        let merged = wanted.min(settings.batches.layers - 1);
         let mut flush = tree.flush(merged, range.retention(), settings.block_bytes);
         if self.local.mutant == Some(Mutant::DropsRemovals) {
             flush.pretend_to_be_whole();

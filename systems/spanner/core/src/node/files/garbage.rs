@@ -7,9 +7,10 @@ use lsm::tree::FileId;
 use model::Out;
 
 use crate::message::{Message, RangeId};
+use crate::mutant::Mutant;
 use crate::node::Node;
 use crate::range::Range;
-use crate::work::Job;
+use crate::work::{Job, Outcome};
 
 /// The steps of sweeps in one tick. With the usual settings they pass a million versions a second.
 const SWEEP_STEPS: usize = 6;
@@ -47,11 +48,18 @@ impl Node {
         }
         self.count_memory();
         let replicas = self.replicas().map(|(_, _, range)| range);
-        let states = replicas.chain(self.groups.outgoing_states());
-        let used = BTreeSet::from_iter(states.flat_map(Range::file_ids));
+        let mut used = BTreeSet::from_iter(replicas.flat_map(Range::file_ids));
+        if self.local.mutant != Some(Mutant::RemovesSentFiles) {
+            used.extend(self.groups.outgoing_states().flat_map(Range::file_ids));
+        }
         let unused =
             Vec::from_iter(self.store.files.keys().copied().filter(|it| !used.contains(it)));
-        if !unused.is_empty() {
+        if unused.is_empty() {
+            return;
+        }
+        if self.local.mutant == Some(Mutant::RemovesFilesEarly) {
+            self.remove_files(unused);
+        } else {
             out.send_durable(self.local.me, Message::Unlinked(unused));
         }
     }
@@ -62,5 +70,21 @@ impl Node {
         }
         self.blocks.cache.forget(files.iter().copied());
         self.store.changes.push_back(Job::Remove(files));
+    }
+
+    /// Lets the next round find the files again if their removal has failed.
+    pub(super) fn end_removal(
+        &mut self,
+        files: Vec<FileId>,
+        outcome: Outcome,
+        out: &mut Out<Node>,
+    ) {
+        let has_failed = outcome != Outcome::Removed;
+        if has_failed {
+            self.store.files.extend(files.into_iter().map(|file| (file, 0)));
+        }
+        if !core::mem::replace(&mut self.store.cannot_remove, has_failed) {
+            self.note_failure(outcome, out);
+        }
     }
 }

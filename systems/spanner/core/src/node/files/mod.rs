@@ -7,12 +7,14 @@
 //! - `flushing.rs` keeps the memtables within their share of the memory.
 //! - `garbage.rs` drops old versions, and removes the files that no replica has.
 //! - `repair.rs` replaces a replica whose file is damaged.
+//! - `scrub.rs` finds damage that no read meets.
 //!
 //! A node without a [`Directory`] keeps everything in memory.
 
 mod flushing;
 mod garbage;
 mod repair;
+mod scrub;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -27,9 +29,11 @@ use served::Output;
 
 use super::Node;
 use crate::message::{Message, RangeId, RangeRequest};
+use crate::settings::Ticks;
 use crate::work::{Directory, Job, Outcome, Work, describe};
 use flushing::Flushing;
 use repair::Damage;
+use scrub::Scrub;
 
 /// A node's files, and the state of the work on them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -45,6 +49,11 @@ pub(crate) struct Store {
     /// The replicas whose layers should all be merged.
     merging: BTreeSet<RangeId>,
     damaged: BTreeMap<FileId, Damage>,
+    /// The last tick at which a file has joined those, or has left them.
+    damage_changed_at: Ticks,
+    scrub: Scrub,
+    /// Whether the last removal of files has failed.
+    cannot_remove: bool,
 }
 
 impl Node {
@@ -98,13 +107,31 @@ impl Node {
                 // Harmless to forget: it states only what a log has committed.
                 out.send(leader, Message::Request(range, None, request));
             }
-            (_, Outcome::Tidied(missing)) => {
-                for file in missing {
-                    self.note_damage(file, &format!("the file {file} is missing"), out);
-                }
+            (Job::Scrub(_), Outcome::Checked(bytes, next)) => self.end_scrub_step(bytes, next),
+            (Job::Scrub(_), outcome) => {
+                self.end_scrub_step(0, None);
+                self.note_failure(outcome, out);
             }
-            (_, Outcome::Unreadable(why)) => self.note_damage(why.file, &format!("{why}"), out),
-            (_, Outcome::Failed(error)) => {
+            (Job::CheckForMerge(id, _), Outcome::Checked(..)) => {
+                self.with_leader(id, out, |leader, cx| leader.note_sound_files(cx));
+            }
+            (Job::Remove(files), outcome) => self.end_removal(files, outcome, out),
+            (_, Outcome::Tidied(missing)) => {
+                let Some(first) = missing.first() else { return };
+                let why = match missing.len() - 1 {
+                    0 => format!("the file {first} is missing"),
+                    others => format!("the file {first} and {others} more are missing"),
+                };
+                self.note_damage(&missing, &why, out);
+            }
+            (_, outcome) => self.note_failure(outcome, out),
+        }
+    }
+
+    fn note_failure(&mut self, outcome: Outcome, out: &mut Out<Node>) {
+        match outcome {
+            Outcome::Unreadable(why) => self.note_damage(&[why.file], &format!("{why}"), out),
+            Outcome::Failed(error) => {
                 let text = format!("The data files cannot be used: {}.", describe(&error));
                 out.indicate(Output::Warning { event: "files".into(), text });
             }

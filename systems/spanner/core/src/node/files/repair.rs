@@ -3,6 +3,8 @@
 //! Files differ between nodes, so the unit of a repair is the range. Until then the replica stays,
 //! because its other blocks may be the last sound ones. It only hands its leadership over.
 
+use alloc::collections::btree_map::Entry;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -12,19 +14,26 @@ use model::Out;
 use served::Output;
 
 use crate::message::RangeId;
-use crate::node::{Advice, Node};
+use crate::node::Node;
 use crate::settings::Ticks;
 use crate::work::{Outcome, describe};
 
-/// The retry periods between two attempts at a repair.
+/// The least and the most retry periods between two attempts at a repair: 2 s and a minute.
 const REPAIR_RETRIES: Ticks = 4;
+const MAX_REPAIR_RETRIES: Ticks = 120;
 
 /// The attempts after which the only replica takes a file for sound again.
-const LONE_ATTEMPTS: u64 = 30;
+const LONE_ATTEMPTS: u64 = 10;
+
+/// The entries that the successor of a damaged leader may lack.
+const MAX_SUCCESSOR_LAG: u64 = 64;
 
 /// The retry periods for which reads wait for another leader, before they fail. All replicas may
 /// have lost the same rows.
 const PATIENT_RETRIES: Ticks = 12;
+
+/// The most ranges that a warning names.
+const MAX_NAMED_RANGES: usize = 8;
 
 /// The repair of the replicas that have a damaged file.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -50,24 +59,37 @@ impl Damage {
 impl Node {
     /// Makes the next attempt for each damaged file that is due.
     pub(in crate::node) fn tick_repairs(&mut self, out: &mut Out<Node>) {
-        let now = self.local.now;
+        let (now, retry) = (self.local.now, self.local.settings.retry);
         let due = self.store.damaged.iter().filter(|(_, damage)| damage.next_attempt <= now);
-        for (file, attempt) in Vec::from_iter(due.map(|(file, it)| (*file, it.attempts))) {
-            let ranges = self.replicas_with(file);
+        let due = Vec::from_iter(due.map(|(file, _)| *file));
+        if due.is_empty() {
+            return;
+        }
+        let mut holders = self.replicas_with(&due);
+        let mut attempts = BTreeMap::new();
+        for file in &due {
+            let ranges = holders.remove(file).unwrap_or_default();
+            let attempt = self.store.damaged[file].attempts;
             let has_peers = |id| self.groups.get(id).is_some_and(|it| it.members().len() > 1);
             // Without another replica, the only hope is that the disk recovers.
             let is_given_up = attempt >= LONE_ATTEMPTS && !ranges.iter().copied().any(has_peers);
             if ranges.is_empty() || is_given_up {
-                self.store.damaged.remove(&file);
-                continue;
+                self.store.damaged.remove(file);
+                self.store.damage_changed_at = now;
+            } else {
+                attempts.extend(ranges.into_iter().map(|id| (id, attempt)));
             }
-            let damage = self.store.damaged.entry(file).or_default();
+        }
+        // Each attempt disturbs its range, so they become rare while none succeeds.
+        let pause = (now - self.store.damage_changed_at) / 2;
+        let pause = pause.clamp(REPAIR_RETRIES * retry, MAX_REPAIR_RETRIES * retry);
+        for damage in self.store.damaged.values_mut().filter(|it| it.next_attempt <= now) {
             damage.attempts += 1;
-            damage.next_attempt = now + REPAIR_RETRIES * self.local.settings.retry;
-            for id in ranges {
-                self.step_down(id, out);
-                self.groups.repair(id, attempt, out);
-            }
+            damage.next_attempt = now + pause;
+        }
+        for (id, attempt) in attempts {
+            self.step_down(id, out);
+            self.groups.repair(id, attempt, out);
         }
     }
 
@@ -75,14 +97,24 @@ impl Node {
         self.store.damaged.len() as u64
     }
 
-    /// Begins the repair of the replicas with a file, if there still are any.
-    pub(super) fn note_damage(&mut self, file: FileId, why: &str, out: &mut Out<Node>) {
-        let ranges = self.replicas_with(file);
-        if ranges.is_empty() || self.store.damaged.contains_key(&file) {
+    /// Begins the repair of the replicas with some files, if there still are any.
+    pub(super) fn note_damage(&mut self, files: &[FileId], why: &str, out: &mut Out<Node>) {
+        let mut ranges = BTreeSet::new();
+        for (file, holders) in self.replicas_with(files) {
+            if let Entry::Vacant(entry) = self.store.damaged.entry(file) {
+                entry.insert(Damage::default());
+                ranges.extend(holders);
+            }
+        }
+        if ranges.is_empty() {
             return;
         }
-        self.store.damaged.insert(file, Damage::default());
-        let names = Vec::from_iter(ranges.iter().map(RangeId::to_string)).join(", ");
+        self.store.damage_changed_at = self.local.now;
+        let mut names =
+            Vec::from_iter(ranges.iter().take(MAX_NAMED_RANGES).map(RangeId::to_string)).join(", ");
+        if ranges.len() > MAX_NAMED_RANGES {
+            names += &format!(" and {} more ranges", ranges.len() - MAX_NAMED_RANGES);
+        }
         let text = format!(
             "The data of {names} is damaged on this node: {why}. Another replica replaces it. If \
              there is none, restore a backup."
@@ -98,7 +130,7 @@ impl Node {
             Outcome::Failed(error) => describe(&error),
             _ => unreachable!("A fetch has no other outcome."),
         };
-        self.note_damage(file, &why, out);
+        self.note_damage(&[file], &why, out);
         let patience = PATIENT_RETRIES * self.local.settings.retry;
         let damage = self.store.damaged.get_mut(&file);
         let is_hopeless = damage.map(|damage| damage.outlasts(patience, self.local.now));
@@ -113,23 +145,45 @@ impl Node {
         }
     }
 
-    /// Hands the leadership of a range over. Returns false if there is none, or no successor.
+    /// Hands the leadership of a range over, as soon as it can. Returns false if there is none, or
+    /// no successor.
+    ///
+    /// It does not wait for the end of a move or a merge, since those need the damaged files.
     fn step_down(&mut self, id: RangeId, out: &mut Out<Node>) -> bool {
-        let voters = self.groups.get(id).map(|group| group.steady_voters()).unwrap_or_default();
-        let is_other = |node: &_| *node != self.local.me && self.groups.is_live(*node);
-        let others = Vec::from_iter(voters.into_iter().filter(is_other));
-        let Some(leader) = self.leaders.get_mut(&id) else { return false };
+        let Some((leader, group)) = self.leaders.get(&id).zip(self.groups.get(id)) else {
+            return false;
+        };
+        let mut others = group.steady_voters();
+        others.retain(|node| *node != self.local.me && self.groups.is_live(*node));
         if others.is_empty() {
             return false;
         }
+        others.retain(|node| {
+            let is_willing = self.statuses.get(node).is_some_and(|status| !status.is_stopping);
+            is_willing && group.has_caught_up(*node, MAX_SUCCESSOR_LAG)
+        });
+        // A frozen range has neither locks nor a lease to hand over.
+        let is_frozen = group.machine().head.is_frozen;
+        if others.is_empty() || !(is_frozen || leader.is_serving()) {
+            return true;
+        }
+        if !is_frozen {
+            self.with_leader(id, out, |leader, cx| leader.abdicate(cx));
+        }
         // Any other replica may be damaged too.
-        leader.advice = Some(Advice::LeadAt(others[out.choose(others.len() as u32) as usize]));
-        self.upkeep.busy.insert(id);
+        self.groups.transfer(id, others[out.choose(others.len() as u32) as usize]);
         true
     }
 
-    fn replicas_with(&self, file: FileId) -> Vec<RangeId> {
-        let ranges = self.replicas().filter(|(_, _, range)| range.file_ids().any(|id| id == file));
-        ranges.map(|(id, ..)| id).collect()
+    /// Returns the replicas of those among some files that have any.
+    fn replicas_with(&self, files: &[FileId]) -> BTreeMap<FileId, Vec<RangeId>> {
+        let files = BTreeSet::from_iter(files);
+        let mut holders = BTreeMap::<FileId, Vec<RangeId>>::new();
+        for (id, _, range) in self.replicas() {
+            for file in range.file_ids().filter(|file| files.contains(file)) {
+                holders.entry(file).or_default().push(id);
+            }
+        }
+        holders
     }
 }
