@@ -19,7 +19,7 @@ use spanner_keys::Timestamp;
 use super::interface::{Record, Response, Timer};
 use super::server::Server;
 use crate::range::{Range, Version};
-use crate::work::Job;
+use crate::work::{Job, Outcome};
 use crate::{Directory, Disk, Node, Work};
 
 const LONGEST_JOB: Duration = Duration::from_millis(30);
@@ -125,10 +125,10 @@ impl Drive {
 
     /// Returns a file that a job must not remove. A real disk may keep a removal, and lose the
     /// earlier records of the log.
-    fn needed_file(&mut self, job: &Job) -> Option<FileId> {
+    fn needed_file(&self, job: &Job) -> Option<FileId> {
         let Job::Remove(files) = job else { return None };
         let mut existing = files.iter().filter(|file| self.files.contains_key(&file.name()));
-        existing.find(|file| self.unlinked.remove(file) != Some(true)).copied()
+        existing.find(|file| self.unlinked.get(file) != Some(&true)).copied()
     }
 
     /// Returns the time of a key's latest version if it has a value.
@@ -216,7 +216,13 @@ impl Server {
         let mut view =
             View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };
         work.outcome = Some(work.job.run(&mut view));
-        for (name, content) in view.changes {
+        let changes = view.changes;
+        if let Job::Flush(flush) = &work.job
+            && !matches!(work.outcome, Some(Outcome::Flushed(..)))
+        {
+            self.drive.unlinked.insert(flush.id(), true);
+        }
+        for (name, content) in changes {
             let content = content.map(Bytes::from);
             self.drive.recover(name.clone(), content.clone());
             out.save(Record::File(name, content));

@@ -72,11 +72,9 @@ impl Files for Mount {
 
     fn write(&mut self, name: &str, _: u64, bytes: &[u8]) -> Result<(), Error> {
         with_drive(self.0, |drive| {
-            if drive.capacity.is_some_and(|capacity| drive.used() + bytes.len() > capacity) {
-                return Err(Error::Full);
-            }
-            drive.files.get_mut(name).ok_or(Error::Missing)?.extend_from_slice(bytes);
-            Ok(())
+            let room = drive.capacity.map_or(usize::MAX, |it| it.saturating_sub(drive.used()));
+            drive.files.get_mut(name).ok_or(Error::Missing)?.extend(bytes.iter().take(room));
+            if room < bytes.len() { Err(Error::Full) } else { Ok(()) }
         })
     }
 

@@ -147,9 +147,12 @@ fn a_clear_frees_a_full_disk_for_the_memtables_that_wait() {
 fn garbage_leaves_the_disk_after_failures_to_merge_and_to_remove() {
     let mut cluster = with_files(1, settings());
     let before = used(0);
-    with_drive(0, |drive| drive.capacity = Some(before));
+    with_drive(0, |drive| drive.capacity = Some(before + 10));
     cluster.write(0, vec![Write::Clear(span("m05", "n"))]);
-    cluster.run_for(6_000);
+    for _ in 0..60 {
+        cluster.run_for(100);
+        assert_eq!(used(0), before, "A part of a file takes the room that the log needs.");
+    }
     with_drive(0, |drive| drive.capacity = None);
     with_drive(0, |drive| drive.keeps_files = true);
     cluster.until("the rest is in a new file", |_| used(0) > before);

@@ -64,6 +64,7 @@ fn rows_in_files_survive_a_kill_and_leave_the_disk_with_their_table() {
     );
     assert!(client.query("INSERT INTO t VALUES (6)").responses().ends_with("E:23505 Z:I"));
     assert!(gauge(cluster.base_port(), "fetched_blocks_total") > 0);
+    wait_for("a scrub", || (gauge(cluster.base_port(), "scrubbed_bytes_total") > 0).then_some(()));
 
     client.rows("DROP TABLE t");
     let size = |path: &PathBuf| path.metadata().map_or(0, |file| file.len());

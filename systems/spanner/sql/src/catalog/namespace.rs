@@ -23,7 +23,7 @@ const HIDING_TABLES: &str = "pg_am pg_attrdef pg_attribute pg_auth_members pg_cl
     pg_publication_namespace pg_publication_rel pg_range pg_roles pg_sequence pg_settings \
     pg_statistic_ext pg_tables pg_tablespace pg_trigger pg_type pg_views";
 
-/// The tables of PostgreSQL's `information_schema`, which hide a relation that is later in the path.
+/// The tables of PostgreSQL's `information_schema`. They hide a relation later in the path.
 const STANDARD_TABLES: &str = "administrable_role_authorizations applicable_roles attributes \
     character_sets check_constraint_routine_usage check_constraints \
     collation_character_set_applicability collations column_column_usage column_domain_usage \

@@ -285,7 +285,7 @@ impl Transaction {
         Ok(time)
     }
 
-    /// Returns a time that has passed, and that is after every commit that the transaction has seen.
+    /// Returns a time that has passed, after every commit that the transaction has seen.
     pub async fn passed_time(&self) -> Result<Timestamp> {
         match self.race(self.database.map.call(Request::Now)).await?.map_err(refusal_error)? {
             Response::Now(earliest, _) => Ok(earliest),

@@ -126,8 +126,10 @@ impl Node {
 
     pub(super) fn end_flush(&mut self, flush: &Flush, outcome: Outcome, out: &mut Out<Node>) {
         self.store.flushing.is_running = false;
-        // A flush that fails may leave a part of its file.
-        self.store.files.insert(flush.id(), 0);
+        if !matches!(outcome, Outcome::Flushed(..)) {
+            // It may have left a part of its file, which no record names. The log needs the room.
+            self.remove_files(Vec::from([flush.id()]));
+        }
         match outcome {
             Outcome::Flushed(flushed, index) => {
                 let purged = flush.whole_retention().map(|it| it.deletions.clone());
