@@ -3,6 +3,7 @@
 mod clocks;
 mod cluster;
 mod commits;
+mod drive;
 mod feed;
 mod map;
 mod members;
@@ -10,6 +11,7 @@ mod ranges;
 mod reads;
 mod regions;
 mod savepoints;
+mod storage;
 mod takeover;
 mod waits;
 
