@@ -56,7 +56,8 @@ pub struct Spanner {
     #[arg(long, value_name = "BYTES", default_value_t = usual().max_transaction_bytes,
         value_parser = value_parser!(u64).range(1024..=2 << 30))]
     max_transaction_bytes: u64,
-    /// The memory of one statement, for sorts, joins, groups and results
+    /// The memory of one statement, for sorts, joins, groups and results. Above half of it,
+    /// they use temporary files
     #[arg(long, value_name = "BYTES", default_value_t = Limits::default().statement_bytes)]
     max_statement_bytes: usize,
     /// The memory of all statements and transactions of a node

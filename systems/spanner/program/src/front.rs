@@ -15,6 +15,7 @@ use crate::map::Ranges;
 use crate::protocol::{CancelKey, Reader};
 use crate::questions::{self, Asker};
 use crate::sessions::{Sessions, may_own};
+use crate::temporary_files::UnnamedFiles;
 
 /// The first byte of the question that cancels a statement. The key follows it.
 pub const CANCEL: u8 = 1;
@@ -45,7 +46,8 @@ impl Front {
     /// Returns the front of a node that has started.
     pub fn new(node: Handle<StoredNode>, config: Config, limits: Limits) -> Front {
         node.queue().leave_sampling_to_front();
-        let ranges = Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config) });
+        let files = UnnamedFiles::new(&config.data, node.clone());
+        let ranges = Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config), files });
         let database = Database::new(ranges.clone(), limits);
         let holder = database.clone();
         tokio::spawn(async move { holder.hold_snapshots().await });

@@ -20,6 +20,7 @@ mod quorums;
 pub mod scram;
 mod sessions;
 mod system;
+mod temporary_files;
 mod users;
 
 use std::process::ExitCode;

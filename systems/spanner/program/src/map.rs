@@ -8,12 +8,13 @@ use node::request_queue::RequestError;
 use node::{Handle, Url};
 use spanner::{Call, Reply, StoredNode};
 use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
-use spanner_sql::{Map, Task};
+use spanner_sql::{Map, Task, TemporaryFiles};
 use truetime::MachineTime;
 
 use crate::machine_time::{error_bound, time_of_day};
 use crate::questions::Asker;
 use crate::scram::Verifier;
+use crate::temporary_files::UnnamedFiles;
 
 /// The time between two readings of the machine's time service: a fifth of their lease.
 const READING_INTERVAL: Duration = Duration::from_millis(200);
@@ -28,6 +29,7 @@ pub struct Ranges {
     pub node: Handle<StoredNode>,
     pub me: NodeId,
     pub asker: Asker,
+    pub files: UnnamedFiles,
 }
 
 impl Map for Ranges {
@@ -58,6 +60,10 @@ impl Map for Ranges {
 
     fn lack_of_room(&self) -> Option<String> {
         self.node.status().health().check_room().err().map(|why| why.to_string())
+    }
+
+    fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {
+        Some(&self.files)
     }
 
     fn password_verifier(&self, password: &str) -> Option<String> {

@@ -69,6 +69,8 @@ pub struct Sizes {
     /// The bytes of writes above which a new index or column is filled in batches, unless that
     /// follows from [`Limits::transaction_bytes`].
     pub staged_bytes: Option<usize>,
+    /// The memory above which a step of a plan moves its rows to a file, in place of `work_mem`.
+    pub work_bytes: Option<usize>,
 }
 
 impl Default for Sizes {
@@ -83,6 +85,7 @@ impl Default for Sizes {
             window_bytes: MAX_WINDOW_BYTES,
             queued_bytes: MAX_QUEUED_BYTES,
             staged_bytes: None,
+            work_bytes: None,
         }
     }
 }

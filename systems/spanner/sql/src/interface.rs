@@ -7,7 +7,7 @@ use bytes::Bytes;
 use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
 use spanner_values::{Report, Result};
 
-use crate::Encoding;
+use crate::{Encoding, TemporaryFiles};
 
 /// A boxed future.
 pub type Task<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -23,6 +23,10 @@ pub trait Map: Send + Sync {
     fn now(&self) -> Timestamp;
     /// Returns why statements must not add data now.
     fn lack_of_room(&self) -> Option<String> {
+        None
+    }
+    /// Returns the place for temporary files. Without one, a statement must fit into its memory.
+    fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {
         None
     }
     /// Returns the verifier of SCRAM for a password, or for a text that is a verifier already.

@@ -13,7 +13,7 @@ use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS, SECONDS};
 use spanner::{Call, Reply};
 use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, Write, feed};
-use spanner_sql::{Database, INDEX_PREFIX_BYTES, Map, Task};
+use spanner_sql::{Database, INDEX_PREFIX_BYTES, Map, MemoryFiles, Task, TemporaryFiles};
 
 use super::executor::Clock;
 use super::history::{Commit, Fate, History};
@@ -78,6 +78,7 @@ pub struct Shared(Arc<Mutex<World>>);
 pub struct Link {
     pub world: Shared,
     pub node: NodeId,
+    pub files: MemoryFiles,
 }
 
 /// A call that a node has got.
@@ -328,6 +329,10 @@ impl Map for Link {
             })
             .await
         })
+    }
+
+    fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {
+        Some(&self.files)
     }
 
     fn abort(&self, number: TransactionNumber) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use model::{NodeId, Random};
 use simulator::{HistoryVerdict, catch_panic};
-use spanner_sql::{Database, Limits, Sizes};
+use spanner_sql::{Database, Limits, MemoryFiles, Sizes};
 
 use super::executor::Task;
 use super::history::History;
@@ -40,6 +40,8 @@ pub struct Sessions {
     /// The task of each client that is connected and has not ended.
     tasks: BTreeMap<usize, Task>,
     databases: Vec<Database>,
+    /// The temporary files of all nodes.
+    files: MemoryFiles,
 }
 
 impl Sessions {
@@ -52,14 +54,15 @@ impl Sessions {
         let application = Box::new(application);
         world.lock().databases.resize(nodes, None);
         let (tasks, databases) = Default::default();
-        let mut sessions = Sessions { world, application, nodes, count, tasks, databases };
+        let files = MemoryFiles::new(u64::MAX);
+        let mut sessions = Sessions { world, application, nodes, count, tasks, databases, files };
         NodeId::first(nodes).for_each(|node| sessions.connect(node));
         sessions
     }
 
     /// Starts SQL on a node, with empty caches, and connects its clients.
     pub fn connect(&mut self, node: NodeId) {
-        let link = Link { world: self.world.clone(), node };
+        let link = Link { world: self.world.clone(), node, files: self.files.clone() };
         let mut random = Random::new(self.world.lock().random.bits());
         let mut sizes = Sizes::default();
         sizes.page_rows = pick(&mut random, &[1, 2, 3, sizes.page_rows, sizes.page_rows]);
@@ -71,6 +74,7 @@ impl Sessions {
             pick(&mut random, &[2, sizes.reserved_values, sizes.reserved_values]);
         sizes.logged_bytes = pick(&mut random, &[0, 200, sizes.logged_bytes, sizes.logged_bytes]);
         sizes.window_bytes = pick(&mut random, &[1, 30, sizes.window_bytes]);
+        sizes.work_bytes = pick(&mut random, &[Some(0), Some(300), None, None]);
         if self.application.allows_batches() {
             sizes.staged_bytes = pick(&mut random, &[None, Some(0)]);
         }
@@ -121,7 +125,7 @@ impl Sessions {
         self.tasks.is_empty()
     }
 
-    /// Checks that all clients have ended, and that their sessions have left no memory counted.
+    /// Checks that all clients have ended, and that their sessions have left no memory or file.
     pub fn check_end(&self) -> Result<(), String> {
         if let Some(client) = self.tasks.keys().next() {
             let history = &self.world.lock().history;
@@ -130,6 +134,7 @@ impl Sessions {
         }
         match self.databases.iter().map(Database::held_bytes).max() {
             Some(bytes @ 1..) => Err(format!("A node without sessions counts {bytes} bytes.")),
+            _ if self.files.used_bytes() > 0 => Err("A temporary file has no session.".into()),
             _ => Ok(()),
         }
     }

@@ -4,11 +4,13 @@
 //! asks all nodes at once, and joins their answers. Nothing is stored, and no quorum is needed.
 
 mod locks;
+mod progress;
 mod questions;
 mod registry;
 mod survey;
 
 pub use locks::{Lockable, SessionLock};
+pub use progress::{BuildPhase, IndexBuild, Progress};
 pub use questions::Interruption;
 pub use registry::{Activity, Registration, Registry, State, shorten_query};
 pub use survey::{Found, Survey};

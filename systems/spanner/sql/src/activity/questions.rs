@@ -7,6 +7,7 @@ use spanner_keys::report::Locks;
 use spanner_keys::{Request, Response, SessionNumber};
 use spanner_values::error;
 
+use super::IndexBuild;
 use super::registry::Activity;
 use crate::catalog::{decode, encode};
 use crate::store::within;
@@ -22,6 +23,8 @@ pub(super) enum Question {
     SessionsAndLocks,
     /// Interrupts the session with this number and start. The answer has no sessions.
     Interrupt(SessionNumber, i64, Interruption),
+    /// Its answer is a list of the sessions that build an index, each with that build.
+    IndexBuilds,
 }
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -40,7 +43,12 @@ impl Database {
     /// Answers a question that another node has passed to [`Map::ask`](crate::Map::ask). That
     /// node has checked the rights of its client.
     pub async fn answer(&self, question: &[u8]) -> Option<Vec<u8>> {
-        let answer = self.answer_here(decode(question).ok()?).await?;
+        let question = decode(question).ok()?;
+        let answer = self.answer_here(question).await?;
+        if let Question::IndexBuilds = question {
+            let builds = answer.sessions.iter().filter_map(|it| Some((it, it.build?)));
+            return Some(encode(&Vec::from_iter(builds)).into());
+        }
         Some(encode(&answer).into())
     }
 
@@ -50,7 +58,12 @@ impl Database {
             if node == self.map.node() {
                 return self.answer_here(question).await;
             }
-            decode(&self.map.ask(node, encode(&question).into()).await?).ok()
+            let bytes = self.map.ask(node, encode(&question).into()).await?;
+            let Question::IndexBuilds = question else { return decode(&bytes).ok() };
+            let builds: Vec<(Activity, IndexBuild)> = decode(&bytes).ok()?;
+            let sessions =
+                builds.into_iter().map(|(it, build)| Activity { build: Some(build), ..it });
+            Some(Answer { sessions: sessions.collect(), ..Answer::default() })
         };
         within(&*self.map, PATIENCE, Box::pin(ask)).await?
     }
@@ -63,7 +76,7 @@ impl Database {
     async fn answer_here(&self, question: Question) -> Option<Answer> {
         let mut answer = Answer::default();
         match question {
-            Question::Sessions => answer.sessions = self.registry.all(),
+            Question::Sessions | Question::IndexBuilds => answer.sessions = self.registry.all(),
             Question::SessionsAndLocks => {
                 let locks = self.map.call(Request::Locks(CATALOG_END.into())).await;
                 let Ok(Response::Locks(locks)) = locks else { return None };

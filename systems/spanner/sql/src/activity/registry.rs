@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use serde::{Deserialize, Serialize};
 use spanner_keys::SessionNumber;
 
+use super::IndexBuild;
 use crate::Database;
 use crate::database::lock;
 use crate::store::Signal;
@@ -35,6 +36,9 @@ pub struct Activity {
     pub query: String,
     /// Whether it was terminated, and is about to end.
     pub is_ending: bool,
+    /// Nodes of earlier releases do not know it, so it travels only when it is asked for.
+    #[serde(skip)]
+    pub build: Option<IndexBuild>,
 }
 
 #[derive(Clone, Copy, PartialEq, Default, Serialize, Deserialize)]
@@ -67,6 +71,12 @@ impl Registry {
             ..lock(&entry.activity).clone()
         };
         lock(&self.0).values().map(current).collect()
+    }
+
+    pub(super) fn show_build(&self, session: SessionNumber, build: Option<IndexBuild>) {
+        if let Some(entry) = lock(&self.0).get(&session) {
+            lock(&entry.activity).build = build;
+        }
     }
 
     /// Returns the signal of a session. Its start tells it from one of an earlier process.

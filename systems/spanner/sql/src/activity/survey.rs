@@ -88,6 +88,11 @@ impl Database {
         self.ask_all(Question::SessionsAndLocks, &|_| false).await
     }
 
+    /// Returns at least the sessions that build an index.
+    pub(crate) async fn find_index_builds(&self) -> Survey {
+        self.ask_all(Question::IndexBuilds, &|_| false).await
+    }
+
     /// Returns the sessions without their locks. It waits for no further node once one has a
     /// session that suffices.
     pub(crate) async fn find_sessions(

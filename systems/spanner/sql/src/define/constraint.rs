@@ -8,7 +8,7 @@ use spanner_values::{Error, Expr, Result, Type, Value, error, fail};
 use super::decoded;
 use super::index::Purpose;
 use crate::catalog::{Check, ForeignKey, Index, OnCommit, Relation, Table, Timing, privilege};
-use crate::run::{Context, RowChange};
+use crate::run::{Context, RowChange, TablePages};
 
 impl Context {
     pub(super) async fn add_constraint(
@@ -69,7 +69,8 @@ impl Context {
             return Ok(());
         }
         let place = foreign_key_place(table, name)?;
-        for page in self.entries_of(table.oid).await?.chunks(self.transaction.page_rows()) {
+        let mut pages = TablePages::new(table.oid);
+        while let Some(page) = self.lock_page(&mut pages).await? {
             let row = |value| Ok(RowChange { old: None, new: Some(decoded(table, value)?) });
             let rows = page.iter().map(|it| row(&it.1)).collect::<Result<Vec<_>>>()?;
             self.check_parents(table, &table.foreign_keys[place], &rows).await?;
@@ -271,13 +272,16 @@ impl Context {
         condition: &Expr,
         error: Error,
     ) -> Result<()> {
-        for (_, value) in self.entries_of(table.oid).await? {
-            if self.evaluate(std::slice::from_ref(condition), &decoded(table, &value)?).await?
-                == [Value::Bool(false)]
-            {
-                return Err(error);
+        let mut pages = self.current_pages(table.oid)?;
+        while let Some(page) = self.lock_page(&mut pages).await? {
+            for (_, value) in page {
+                let row = decoded(table, &value)?;
+                if self.evaluate(std::slice::from_ref(condition), &row).await?
+                    == [Value::Bool(false)]
+                {
+                    return Err(error);
+                }
             }
-            self.tick(1).await?;
         }
         Ok(())
     }

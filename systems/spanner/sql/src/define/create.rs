@@ -6,7 +6,7 @@ use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 use super::places::Place;
 use crate::bind::{Binder, Field};
 use crate::catalog::{Column, Derivation, Relation, Table};
-use crate::run::{Context, RowChange};
+use crate::run::{Context, Spool};
 
 /// PostgreSQL's limit, which also counts dropped columns.
 pub(super) const MAX_COLUMNS: usize = 1600;
@@ -94,17 +94,16 @@ impl Context {
             );
             binder.plan(bound.query)
         };
-        let mut changes = Vec::new();
+        let mut rows = Spool::default();
         if new.has_data {
-            let rows = self.rows_of(plan).await?.into_iter();
-            changes.extend(rows.map(|row| RowChange { old: None, new: Some(row) }));
+            rows = self.rows_of(plan).await?;
         } else {
             self.bind(&mut plan)?;
         }
         let oid = self.new_table(&place, columns)?;
         new.parts.iter().try_for_each(|part| self.set_table_option(oid, part))?;
         let rules = self.rules(&self.table(oid)?)?;
-        self.apply(&rules, &changes, false).await?;
+        let count = self.insert_spool(&rules, rows).await?;
         // The domains come after the rows, since an outer join can give any of them a NULL.
         if domains.iter().any(Option::is_some) {
             self.edit_table(oid, |table| {
@@ -113,7 +112,7 @@ impl Context {
                 }
             })?;
         }
-        Ok(new.has_data.then_some(changes.len()))
+        Ok(new.has_data.then_some(count))
     }
 
     /// Adds a column without its constraints and its generation, and returns its position.

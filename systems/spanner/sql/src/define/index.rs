@@ -6,9 +6,11 @@ use spanner_values::{Collation, Error, Expr, Result, Type, Volatility, code, fai
 use super::decoded;
 use super::inheritance::index_in;
 use super::methods::{check_class, find_class, find_method, set_parameters};
+use crate::activity::{BuildPhase, Progress};
 use crate::bind::{Typed, without_collate};
 use crate::catalog::{Index, Key, Method, Relation, Table, Timing, index_prefix};
-use crate::run::Context;
+use crate::run::{Context, TablePages, index_bytes};
+use crate::store::Entry;
 
 /// PostgreSQL's limit.
 const MAX_INDEX_KEYS: usize = 32;
@@ -324,19 +326,66 @@ impl Context {
         let table = self.table(oid)?;
         let rules = self.rules(&table)?;
         let index = &rules.indexes[position];
-        let mut rows = if index.has_entries { self.entries_of(oid).await? } else { Vec::new() };
-        if Box::pin(self.stage_index(&rules, position, &rows)).await? {
+        let prefix = index_prefix(oid, index.number);
+        if !index.has_entries {
+            self.transaction.buffer.clear(&prefix);
             return Ok(());
         }
-        self.transaction.buffer.clear(&index_prefix(oid, index.number));
-        if Box::pin(self.write_sorted_index(&rules, position, &mut rows)).await? {
+        let owner = (&self.transaction.database, self.transaction.signal.session);
+        let is_concurrent = self.frame.is_concurrent;
+        let progress =
+            &mut Progress::begin(owner, (oid, table.indexes[position].oid), is_concurrent);
+        let may_stage = self.may_stage_index(&rules, position);
+        if may_stage
+            && is_concurrent
+            && Box::pin(self.stage_index_concurrently(&rules, position, progress)).await?
+        {
             return Ok(());
         }
-        for (key, value) in rows {
-            self.index_row(&rules, position, key, &decoded(&table, &value)?)?;
-            self.tick(1).await?;
+        let mut rest = TablePages::new(oid);
+        let (mut rows, is_whole) = self.first_rows(&mut rest, may_stage, progress).await?;
+        progress.begin_phase(if is_whole { BuildPhase::Loading } else { BuildPhase::Scanning });
+        if may_stage && !is_whole {
+            return Box::pin(self.stage_index((&rules, position), (rows, rest), progress)).await;
         }
-        Ok(())
+        self.transaction.buffer.clear(&prefix);
+        if is_whole && Box::pin(self.write_sorted_index(&rules, position, &mut rows)).await? {
+            return Ok(());
+        }
+        loop {
+            progress.advance(rows.len());
+            for (key, value) in rows {
+                self.index_row(&rules, position, key, &decoded(&table, &value)?)?;
+                self.tick(1).await?;
+            }
+            let Some(page) = self.lock_page(&mut rest).await? else { return Ok(()) };
+            rows = page;
+        }
+    }
+
+    /// Locks and returns the first rows of a table, and whether those are all. It stops when they
+    /// fill half of the statement's memory, or when their entries should be staged.
+    async fn first_rows(
+        &mut self,
+        pages: &mut TablePages,
+        may_stage: bool,
+        progress: &mut Progress,
+    ) -> Result<(Vec<Entry>, bool)> {
+        let mut memory = self.transaction.database.budget(usize::MAX);
+        let most_held = self.transaction.database.limits.statement_bytes / 2;
+        let mut rows = Vec::new();
+        let mut written = 0;
+        while let Some(page) = self.lock_page(pages).await? {
+            let bytes = page.iter().map(|(key, row)| size_of::<Entry>() + key.len() + row.len());
+            let is_full = memory.take(bytes.sum()).is_err() || memory.used > most_held;
+            written += index_bytes(&page);
+            progress.advance(page.len());
+            rows.extend(page);
+            if is_full || may_stage && written > self.most_buffered_bytes() {
+                return Ok((rows, false));
+            }
+        }
+        Ok((rows, true))
     }
 }
 

@@ -7,7 +7,7 @@ use spanner_values::{Result, error, fail};
 
 use super::create::check_storable;
 use crate::catalog::{Materialized, Table, View};
-use crate::run::{Context, RowChange};
+use crate::run::Context;
 
 impl Context {
     /// Returns the number of rows, if the query has run.
@@ -75,13 +75,8 @@ impl Context {
             fail!(OBJECT_IN_USE, "cannot change \"{name}\" while its query runs");
         }
         self.transaction.buffer.clear(&table.oid.to_be_bytes());
-        let insertion = |mut row: spanner_values::Row| {
-            row.truncate(table.columns.len());
-            RowChange { old: None, new: Some(row) }
-        };
-        let changes = Vec::from_iter(rows.into_iter().map(insertion));
         let rules = self.rules(table)?;
-        self.apply(&rules, &changes, false).await.map(|()| changes.len())
+        self.insert_spool(&rules, rows).await
     }
 }
 

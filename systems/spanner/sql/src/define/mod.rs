@@ -38,8 +38,8 @@ use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fai
 pub use self::upgrades::OldNodes;
 use crate::bind::{Binder, Rules, check_stored_constant};
 use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
-use crate::run::{Context, Frame, Operator, RowChange};
-use crate::store::{Cursor, Entry, PAGE_ROWS, listing_conflict, prefix_span, refusal_error};
+use crate::run::{Context, Frame, Operator, RowChange, Spool, TablePages};
+use crate::store::{listing_conflict, refusal_error};
 
 /// The classes of the errors that another catalog may not cause.
 const DEFINITION_ERRORS: [&str; 4] = ["0A", "23", "2B", "42"];
@@ -105,6 +105,7 @@ impl Context {
     async fn define(&mut self, mut definition: &Definition) -> Result<Option<usize>> {
         if let Definition::Alone(inner) = definition {
             self.check_concurrent(inner)?;
+            self.frame.is_concurrent = true;
             definition = inner;
         }
         match definition {
@@ -307,18 +308,18 @@ impl Context {
         self.transaction.lock_rows(table, Lock::Exclusive.into()).await
     }
 
-    /// Locks a table, and returns its keys and encoded rows.
-    async fn entries_of(&mut self, table: u32) -> Result<Vec<Entry>> {
-        let (mut cursor, mut entries) =
-            ([Cursor::scan(prefix_span(&index_prefix(table, 0)), false, None)], Vec::new());
-        while !cursor[0].is_done() {
-            let access = Lock::Exclusive.into();
-            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, access).await?.remove(0);
-            self.frame.budget.take(page.len() * size_of::<Entry>())?;
-            self.tick(page.len()).await?;
-            entries.extend(page);
+    /// Inserts rows that have a value for each column, and maybe more. Returns their number.
+    async fn insert_spool(&mut self, rules: &Rules, rows: Spool) -> Result<usize> {
+        let count = rows.len();
+        let mut rows = rows.into_stream();
+        while let page @ [_, ..] = &mut rows.take(self.transaction.page_rows(), self).await?[..] {
+            let insertion = |row: &mut Vec<Value>| {
+                row.truncate(rules.table.columns.len());
+                RowChange { old: None, new: Some(std::mem::take(row)) }
+            };
+            self.apply(rules, &Vec::from_iter(page.iter_mut().map(insertion)), false).await?;
         }
-        Ok(entries)
+        Ok(count)
     }
 
     /// Writes a table again under its current definition, which checks every row. The expressions
@@ -331,7 +332,13 @@ impl Context {
     }
 
     async fn rewrite_rows(&mut self, oid: u32, assignments: &[(usize, Expr)]) -> Result<()> {
-        let (table, entries) = (self.table(oid)?, self.entries_of(oid).await?);
+        let table = self.table(oid)?;
+        let mut pages = TablePages::new(oid);
+        let mut stored = Spool::default();
+        while let Some(page) = self.lock_page(&mut pages).await? {
+            let rows = page.iter().map(|(_, row)| vec![Value::Bytes(row[..].into())]);
+            stored.extend(rows, self).await?;
+        }
         let mut rules: Rules = self.rules(&table)?;
         // A function of a user may read the table, and has accepted the values that stay.
         let is_settled = |check: &Expr| {
@@ -347,9 +354,10 @@ impl Context {
         let mut exprs: Vec<_> = (0..table.columns.len()).map(Expr::Column).collect();
         assignments.iter().for_each(|(column, expr)| exprs[*column] = expr.clone());
         self.transaction.buffer.clear(&oid.to_be_bytes());
-        for page in entries.chunks(self.transaction.page_rows()) {
+        let mut stored = stored.into_stream();
+        while let page @ [_, ..] = &stored.take(self.transaction.page_rows(), self).await?[..] {
             let mut rows =
-                page.iter().map(|it| decoded(&table, &it.1)).collect::<Result<Vec<_>>>()?;
+                page.iter().map(|it| decoded(&table, it[0].bytes())).collect::<Result<Vec<_>>>()?;
             if !assignments.is_empty() {
                 rows = self.complete_rows(&rules, &exprs, rows).await?;
             }
@@ -365,7 +373,7 @@ impl Context {
     async fn rows_of(
         &mut self,
         plan: impl FnOnce(&mut Binder) -> Result<crate::plan::Plan>,
-    ) -> Result<Vec<Vec<Value>>> {
+    ) -> Result<Spool> {
         let (plan, frame) = self.bind(|binder| {
             let plan = plan(binder)?;
             if binder.variables.as_ref().is_some_and(|it| !it.table_slots.is_empty()) {
@@ -382,7 +390,7 @@ impl Context {
         self.frame = frame;
         let command = self.transaction.buffer.begin_command()?;
         self.frame.view = Some(command);
-        let rows = Operator::new(&plan.into()).collect(self, usize::MAX).await;
+        let rows = Operator::new(&plan.into()).spool(self).await;
         self.frame.view = None;
         self.transaction.buffer.end_command(command);
         rows
@@ -405,7 +413,8 @@ impl Context {
                 Ok(binder.cast(typed, (table.columns[columns[index]].ty(), -1))?.expr)
             })
         };
-        for row in self.rows_of(plan).await? {
+        let mut rows = self.rows_of(plan).await?.into_stream();
+        while let Some(row) = rows.next(self).await? {
             let mut key = index_prefix(table.oid, 0);
             row.iter().for_each(|value| encode_key(value, &mut key));
             let call = self.transaction.database.map.call(Request::Split(key.into()));

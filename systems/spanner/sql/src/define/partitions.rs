@@ -13,7 +13,7 @@ use crate::catalog::{
     Column, Datum, ForeignKey, Key, Limit, Method, Partition, PartitionBound, Partitioning,
     Strategy, Table, has_partition_hash,
 };
-use crate::run::{Context, RowChange, pick};
+use crate::run::{Context, RowChange, TablePages, pick};
 
 /// PostgreSQL's limit.
 const MAX_KEY_COLUMNS: usize = 32;
@@ -117,9 +117,10 @@ impl Context {
         if key.is_not_valid {
             lost = Some(self.referable_values(detached, key).await?);
         }
-        for page in self.entries_of(child.oid).await?.chunks(self.transaction.page_rows()) {
+        let mut pages = TablePages::new(child.oid);
+        while let Some(page) = self.lock_page(&mut pages).await? {
             let mut rows = Vec::new();
-            for (_, value) in page {
+            for (_, value) in &page {
                 let row = decoded(child, value)?;
                 if lost.as_ref().is_none_or(|lost| lost.contains(&pick(&row, &key.columns))) {
                     rows.push(RowChange { old: None, new: Some(row) });
@@ -136,11 +137,13 @@ impl Context {
         let mut values = BTreeSet::new();
         for member in self.catalog().family(part.oid) {
             let columns = parent.columns_in(&member, &key.parent_columns);
-            for (_, value) in self.entries_of(member.oid).await? {
-                let own = pick(&decoded(&member, &value)?, &columns);
-                self.frame.budget.take_row(&own)?;
-                values.insert(own);
-                self.tick(1).await?;
+            let mut pages = TablePages::new(member.oid);
+            while let Some(page) = self.lock_page(&mut pages).await? {
+                for (_, value) in page {
+                    let own = pick(&decoded(&member, &value)?, &columns);
+                    self.frame.budget.take_row(&own)?;
+                    values.insert(own);
+                }
             }
         }
         Ok(values)
@@ -256,15 +259,17 @@ impl Context {
     async fn check_placement(&mut self, oid: u32) -> Result<()> {
         for table in self.catalog().family(oid) {
             let rules = self.rules(&table)?;
-            for (_, value) in self.entries_of(table.oid).await? {
-                if !self.is_within_bounds(&rules, &decoded(&table, &value)?)? {
-                    fail!(
-                        CHECK,
-                        "partition constraint of relation \"{}\" is violated by some row",
-                        table.name
-                    );
+            let mut pages = TablePages::new(table.oid);
+            while let Some(page) = self.lock_page(&mut pages).await? {
+                for (_, value) in page {
+                    if !self.is_within_bounds(&rules, &decoded(&table, &value)?)? {
+                        fail!(
+                            CHECK,
+                            "partition constraint of relation \"{}\" is violated by some row",
+                            table.name
+                        );
+                    }
                 }
-                self.tick(1).await?;
             }
         }
         Ok(())

@@ -28,6 +28,10 @@ pub struct Profile {
     /// They are found by the address of their node.
     nodes: HashMap<usize, Actual>,
     pub has_timing: bool,
+    /// The bytes of the session's temporary files that are older, or that a node has claimed.
+    pub claimed_bytes: u64,
+    /// The bytes that the statement has written outside all nodes, as a large change does.
+    pub unclaimed_bytes: u64,
     pub micros: u64,
 }
 
@@ -39,6 +43,8 @@ pub struct Actual {
     /// The time up to the first batch of rows.
     pub first_micros: u64,
     pub micros: u64,
+    /// The bytes that it has written to temporary files, without those of its inputs.
+    pub disk_bytes: u64,
 }
 
 pub struct Explanation<'a> {
@@ -56,6 +62,7 @@ struct Node {
     /// Pairs of a label and a text.
     details: Vec<(&'static str, String)>,
     actual: Option<Actual>,
+    disk_bytes: u64,
     inputs: Vec<Node>,
 }
 
@@ -84,6 +91,7 @@ impl<'a> Explanation<'a> {
             Subject::Query(plan) => self.node(plan),
             Subject::Change(change) => self.change(change),
         }];
+        roots[0].disk_bytes += self.profile.map_or(0, |it| it.unclaimed_bytes);
         // A subquery can join only earlier ones.
         for (index, subquery) in subqueries.iter().enumerate().rev() {
             if !self.joined.contains(&index) {
@@ -122,11 +130,16 @@ impl<'a> Explanation<'a> {
     fn node(&mut self, plan: &Plan) -> Node {
         self.nodes += 1;
         let mut node = match plan {
-            Plan::Widen(input, ..) | Plan::Project(input, _) => return self.node(input),
+            Plan::Widen(input, ..) | Plan::Project(input, _) => {
+                let mut node = self.node(input);
+                node.disk_bytes += self.profile.map_or(0, |it| it.get(plan).disk_bytes);
+                return node;
+            }
             Plan::Scan(scan) => self.scan(scan),
             _ => Node { title: title(plan), ..Node::default() },
         };
         node.actual = self.profile.map(|it| it.get(plan));
+        node.disk_bytes = node.actual.map_or(0, |it| it.disk_bytes);
         if self.nodes > MAX_NODES {
             return node;
         }
@@ -204,8 +217,12 @@ impl<'a> Explanation<'a> {
             }
         };
         lines.push(format!("{arrow:>0$}{1}{actual}", 6 * depth, node.title));
+        let indent = " ".repeat(6 * depth);
         for (label, text) in &node.details {
-            lines.push(format!("{}  {label}: {text}", " ".repeat(6 * depth)));
+            lines.push(format!("{indent}  {label}: {text}"));
+        }
+        if node.disk_bytes > 0 {
+            lines.push(format!("{indent}  Disk Usage: {}kB", kilobytes(node.disk_bytes)));
         }
         node.inputs.iter().for_each(|input| self.add_text(input, depth + 1, lines));
     }
@@ -227,6 +244,9 @@ impl<'a> Explanation<'a> {
             object["Actual Rows"] = rows.into();
             object["Actual Loops"] = actual.loops.into();
         }
+        if node.disk_bytes > 0 {
+            object["Disk Usage"] = kilobytes(node.disk_bytes).into();
+        }
         if !node.inputs.is_empty() {
             object["Plans"] = node.inputs.iter().map(|input| self.json(input)).collect();
         }
@@ -241,6 +261,10 @@ impl Actual {
         let millis = |micros: u64| (micros / loops as u64) as f64 / MICROS_PER_MILLI;
         ([self.first_micros, self.micros].map(millis), (self.rows + loops / 2) / loops)
     }
+}
+
+fn kilobytes(bytes: u64) -> u64 {
+    bytes.div_ceil(1 << 10)
 }
 
 fn title(plan: &Plan) -> String {

@@ -308,7 +308,20 @@ impl Plan {
     }
 }
 
+impl Aggregate {
+    /// Returns whether it needs all its inputs before it can add the first.
+    #[inline]
+    pub fn sorts_inputs(&self) -> bool {
+        self.is_distinct || !self.order.is_empty()
+    }
+}
+
 impl SortKey {
+    /// Returns the key that has the order of a column's values.
+    pub fn ascending(column: usize) -> SortKey {
+        SortKey { column, is_descending: false, has_nulls_first: false }
+    }
+
     pub fn new(column: usize, order: &ast::Order) -> SortKey {
         SortKey {
             column,

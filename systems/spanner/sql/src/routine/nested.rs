@@ -275,7 +275,13 @@ impl Context {
                 }
                 Ok((count, Vec::new()))
             }
-            (Work::Change(change), _) => Box::pin(self.change(change, false)).await,
+            (Work::Change(change), _) => {
+                let (count, mut returned) = Box::pin(self.change(change, false)).await?;
+                Ok(match returned.in_memory() {
+                    Some(rows) => (count, std::mem::take(rows)),
+                    None => (count, Operator::of_spool(returned).collect(self, usize::MAX).await?),
+                })
+            }
             (Work::CopyOut(..), _) => fail!(UNSUPPORTED, "cannot COPY to the client in a function"),
             (Work::Direct, _) => Ok((Box::pin(self.direct(statement, plan)).await?, Vec::new())),
         }

@@ -69,6 +69,17 @@ impl Context {
     }
 
     pub(super) async fn surveyed_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {
+        if table.shows_index_builds() && !self.transaction.is_replay {
+            let database = self.transaction.database.clone();
+            let survey = self.transaction.race(Box::pin(database.find_index_builds())).await?;
+            self.warn_of_gaps(&survey);
+            return table.surveyed_rows(
+                &survey,
+                &self.namespace(),
+                &self.environment,
+                self.clock(),
+            );
+        }
         let (survey, time) = self.survey().await?;
         table.surveyed_rows(&survey, &self.namespace(), &self.environment, time)
     }

@@ -12,7 +12,8 @@ use spanner_keys::{Lock, Refusal};
 use spanner_values::stored::{decode_row, encode_row};
 use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
 
-use super::{Context, duplicate_error};
+use super::{Context, TablePages, duplicate_error};
+use crate::activity::Progress;
 use crate::bind::Rules;
 use crate::catalog::{Table, index_prefix};
 use crate::store::{
@@ -23,33 +24,56 @@ use crate::store::{
 const WRITE_BYTES: usize = 200;
 
 /// The bytes of writes below which a table is never filled in batches.
-const LEAST_STAGED_BYTES: usize = 1 << 20;
+pub(super) const LEAST_STAGED_BYTES: usize = 1 << 20;
 
 /// The pages of rows whose index entries are one batch.
 const BATCH_PAGES: usize = 4;
 
+/// The bytes of rows above which a batch does not wait for further pages.
+const BATCH_BYTES: usize = 4 << 20;
+
+/// An index whose entries are being written in batches.
+pub(super) struct Staging<'a> {
+    rules: &'a Rules,
+    place: usize,
+    marker: Bytes,
+    /// The value of the marker while no other build has begun.
+    own: Locked,
+    /// The rows that wait for a batch.
+    rows: Vec<Entry>,
+}
+
 impl Context {
-    /// Writes the entries of a new index in batches, if the table needs and allows that. Returns
-    /// whether it has. The transaction has locked the rows, and has not touched the index.
+    /// Returns whether the entries of a new index may be written in batches.
+    pub fn may_stage_index(&self, rules: &Rules, place: usize) -> bool {
+        let (table, index) = (&rules.table, &rules.indexes[place]);
+        let committed = self.transaction.committed_catalog().table(table.oid);
+        committed.is_ok_and(|it| it.indexes.iter().all(|it| it.number != index.number))
+            && !index.is_deferrable
+            && !self.transaction.buffer.is_cleared(&index_prefix(table.oid, index.number))
+    }
+
+    /// Writes the entries of such an index, for the first rows of its table and then for the rest.
     pub async fn stage_index(
         &mut self,
-        rules: &Rules,
-        place: usize,
-        rows: &[Entry],
-    ) -> Result<bool> {
-        let (table, index) = (&rules.table, &rules.indexes[place]);
-        let marker = Bytes::from(index_prefix(table.oid, index.number));
-        let committed = self.transaction.committed_catalog().table(table.oid);
-        let is_unused =
-            committed.is_ok_and(|it| it.indexes.iter().all(|it| it.number != index.number));
-        let bytes: usize = rows.iter().map(|(key, _)| WRITE_BYTES + 3 * key.len()).sum();
-        if bytes <= self.most_buffered_bytes()
-            || !is_unused
-            || index.is_deferrable
-            || self.transaction.buffer.is_cleared(&marker)
-        {
-            return Ok(false);
+        (rules, place): (&Rules, usize),
+        (rows, mut rest): (Vec<Entry>, TablePages),
+        progress: &mut Progress,
+    ) -> Result<()> {
+        let mut staging = self.begin_staging(rules, place, rows).await?;
+        while let Some(page) = self.lock_page(&mut rest).await? {
+            self.stage_rows(&mut staging, page, progress).await?;
         }
+        self.end_staging(staging, progress).await
+    }
+
+    pub(super) async fn begin_staging<'a>(
+        &mut self,
+        rules: &'a Rules,
+        place: usize,
+        rows: Vec<Entry>,
+    ) -> Result<Staging<'a>> {
+        let marker = Bytes::from(index_prefix(rules.table.oid, rules.indexes[place].number));
         // The batches of another transaction could wait for a marker that a rollback has left.
         self.transaction.keep_catalog_lock();
         // The marker names the build, because a stale one may begin after this one.
@@ -58,25 +82,59 @@ impl Context {
         first.buffer.clear(&marker);
         first.buffer.write(marker.clone(), Some(token.clone()), false)?;
         first.commit().await?.map_err(batch_error)?;
-        let own = Locked::Found(Some(token));
-        for rows in rows.chunks(BATCH_PAGES * self.transaction.page_rows()) {
-            let (batch, found) = self.begin_batch(&marker, Lock::Exclusive.into()).await?;
-            if found != own {
-                return Err(displaced());
-            }
-            let outcome = self.stage_entries(batch, rules, place, rows).await;
-            if outcome.as_ref().is_err_and(|error| error.code == code::UNIQUE) {
-                // Otherwise the table's next index removes the entries.
-                _ = self.remove_entries(&marker, &own).await;
-            }
-            outcome?;
+        Ok(Staging { rules, place, marker, own: Locked::Found(Some(token)), rows })
+    }
+
+    /// Adds rows, and writes the entries once they fill a batch.
+    pub(super) async fn stage_rows(
+        &mut self,
+        staging: &mut Staging<'_>,
+        rows: Vec<Entry>,
+        progress: &mut Progress,
+    ) -> Result<()> {
+        staging.rows.extend(rows);
+        let bytes: usize = staging.rows.iter().map(|(_, row)| row.len()).sum();
+        let is_full = staging.rows.len() >= BATCH_PAGES * self.transaction.page_rows();
+        if is_full || bytes > BATCH_BYTES {
+            self.write_batches(staging, progress).await
+        } else {
+            Ok(())
         }
+    }
+
+    /// Writes the last entries, and makes the transaction remove the marker.
+    pub(super) async fn end_staging(
+        &mut self,
+        mut staging: Staging<'_>,
+        progress: &mut Progress,
+    ) -> Result<()> {
+        self.write_batches(&mut staging, progress).await?;
+        let Staging { rules, place, marker, own, .. } = staging;
         let markers = [marker.clone()];
-        self.transaction.staged_indexes.push((table.oid, index.number));
+        self.transaction.staged_indexes.push((rules.table.oid, rules.indexes[place].number));
         if self.transaction.lock_all(&markers, Lock::Exclusive.into()).await? != [own] {
             return Err(displaced());
         }
-        self.transaction.buffer.write(marker, None, false).map(|()| true)
+        self.transaction.buffer.write(marker, None, false)
+    }
+
+    /// Returns the key of a stored row in an index, and the row if no other may have that key.
+    pub(super) fn entry_of(
+        &self,
+        rules: &Rules,
+        place: usize,
+        (row_key, value): &Entry,
+    ) -> Result<Option<(Bytes, Option<Row>)>> {
+        let mut row = vec![Value::Null; rules.table.columns.len()];
+        decode_row(value, |column| !rules.table.columns[column].is_dropped, &mut row)?;
+        Ok(match self.index_key(rules, &rules.indexes[place], &row)? {
+            None => None,
+            Some((key, true)) => Some((key.into(), Some(row))),
+            Some((mut key, false)) => {
+                key.extend_from_slice(&row_key[crate::INDEX_PREFIX_BYTES..]);
+                Some((key.into(), None))
+            }
+        })
     }
 
     /// Gives all rows their value of a new column in place, if the table needs and allows that.
@@ -125,6 +183,28 @@ impl Context {
         self.transaction.buffer.write(marker, None, false).map(|()| true)
     }
 
+    async fn write_batches(
+        &mut self,
+        staging: &mut Staging<'_>,
+        progress: &mut Progress,
+    ) -> Result<()> {
+        let Staging { rules, place, marker, own, rows } = staging;
+        for rows in std::mem::take(rows).chunks(BATCH_PAGES * self.transaction.page_rows()) {
+            let (batch, found) = self.begin_batch(marker, Lock::Exclusive.into()).await?;
+            if found != *own {
+                return Err(displaced());
+            }
+            let outcome = self.stage_entries(batch, rules, *place, rows).await;
+            if outcome.as_ref().is_err_and(|error| error.code == code::UNIQUE) {
+                // Otherwise the table's next index removes the entries.
+                _ = self.remove_entries(marker, own).await;
+            }
+            outcome?;
+            progress.advance(rows.len());
+        }
+        Ok(())
+    }
+
     async fn stage_entries(
         &mut self,
         mut batch: Transaction,
@@ -134,21 +214,17 @@ impl Context {
     ) -> Result<()> {
         let index = &rules.indexes[place];
         let mut keyed = Vec::new();
-        for (row_key, value) in rows {
-            let mut row = vec![Value::Null; rules.table.columns.len()];
-            decode_row(value, |column| !rules.table.columns[column].is_dropped, &mut row)?;
+        for stored in rows {
             self.tick(1).await?;
-            let Some((mut key, is_unique)) = self.index_key(rules, index, &row)? else { continue };
-            if !is_unique {
-                key.extend_from_slice(&row_key[crate::INDEX_PREFIX_BYTES..]);
-            } else if batch.buffer.get(&key).is_some() {
-                return Err(duplicate_error(rules, index, &row, &self.environment));
+            let Some((key, unique)) = self.entry_of(rules, place, stored)? else { continue };
+            let is_unique = unique.is_some();
+            if let Some(row) = unique {
+                if batch.buffer.get(&key).is_some() {
+                    return Err(duplicate_error(rules, index, &row, &self.environment));
+                }
+                keyed.push((key.clone(), row));
             }
-            let key = Bytes::from(key);
-            batch.buffer.write(key.clone(), Some(row_key.clone()), is_unique)?;
-            if is_unique {
-                keyed.push((key, row));
-            }
+            batch.buffer.write(key, Some(stored.0.clone()), is_unique)?;
         }
         match batch.commit().await? {
             Err(Refusal::Exists(key))
@@ -227,7 +303,7 @@ impl Context {
         Ok(bytes > self.most_buffered_bytes() && self.transaction.has_feed().await?)
     }
 
-    fn most_buffered_bytes(&self) -> usize {
+    pub fn most_buffered_bytes(&self) -> usize {
         let database = &self.transaction.database;
         let usual = LEAST_STAGED_BYTES.max(database.limits.transaction_bytes / 2);
         database.sizes.staged_bytes.unwrap_or(usual)
@@ -246,6 +322,11 @@ impl Context {
         self.transaction.check_catalog_lock(&batch.snapshot.catalog)?;
         Ok((batch, found))
     }
+}
+
+/// Estimates the memory of the buffered index entries of some rows.
+pub fn index_bytes(rows: &[Entry]) -> usize {
+    rows.iter().map(|(key, _)| WRITE_BYTES + 3 * key.len()).sum()
 }
 
 fn rows_of(table: &Table) -> Cursor {

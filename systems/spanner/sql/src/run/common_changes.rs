@@ -11,7 +11,7 @@ use bytes::Bytes;
 use spanner_values::{Error, Result, Row};
 
 use super::writer::{Batch, Writer};
-use super::{Context, Operator};
+use super::{Context, Operator, Spool};
 use crate::bind::{Action, Change, CommonChange};
 use crate::catalog::Table;
 
@@ -63,8 +63,8 @@ impl Operator {
         context: &mut Context,
     ) -> Result<()> {
         context.compute_parts(with, true).await?;
-        self.output = self.inputs[0].collect(context, usize::MAX).await?.into();
-        self.is_done = true;
+        let rows = self.inputs[0].spool(context).await?;
+        self.return_spool(rows);
         context.compute_parts(with, false).await?;
         let parts = std::mem::take(&mut context.frame.kept.computed).parts;
         context.finish_parts(parts).await
@@ -78,7 +78,7 @@ impl Context {
         change: &Change,
     ) -> Result<(usize, Vec<Row>)> {
         self.compute_parts(&change.with, true).await?;
-        let (writer, returned) = self.compute(change).await?;
+        let (writer, returned) = self.compute(change, false).await?;
         let is_own_upsert = |it: &CommonChange| {
             matches!(it.change.action, Action::Insert(_, Some(_)))
                 && it.change.rules.table.oid == change.rules.table.oid
@@ -120,8 +120,8 @@ impl Context {
             chosen.reverse();
         }
         for CommonChange { slot, change, .. } in chosen {
-            let (writer, returned) = self.compute(change).await?;
-            self.frame.tables.insert(*slot, (returned, None));
+            let (writer, returned) = self.compute(change, false).await?;
+            self.frame.tables.insert(*slot, (Spool::of_rows(returned, 0), None));
             let computed = &mut self.frame.kept.computed;
             computed.note_keys(&writer);
             computed.parts.push(writer);

@@ -13,7 +13,9 @@ impl Operator {
         options: ExplainOptions,
         context: &mut Context,
     ) -> Result<()> {
-        context.frame.kept.profile.insert(Profile::default()).has_timing = options.has_timing;
+        let profile = context.frame.kept.profile.insert(Profile::default());
+        profile.has_timing = options.has_timing;
+        profile.claimed_bytes = context.disk.written;
         let began = context.clock();
         match subject {
             Subject::Query(plan) => {
@@ -24,6 +26,7 @@ impl Operator {
         }
         let mut profile = context.frame.kept.profile.take().unwrap_or_default();
         profile.micros = context.micros_since(began);
+        profile.unclaimed_bytes = context.disk.written - profile.claimed_bytes;
         let explanation = Explanation::new(&context.environment, options, Some(&profile));
         let lines = explanation.lines(subject, &context.frame.subqueries);
         self.output = lines.into_iter().map(|line| vec![line.into()]).collect();
@@ -50,6 +53,20 @@ impl Context {
         if loops > 0 {
             actual.first_micros += micros;
         }
+    }
+
+    /// Returns the bytes of temporary files that no node has claimed, if the statement is measured.
+    #[inline]
+    pub(super) fn unclaimed_bytes(&self) -> Option<u64> {
+        Some(self.disk.written - self.frame.kept.profile.as_ref()?.claimed_bytes)
+    }
+
+    /// Notes the bytes that a node has written since an earlier [`Self::unclaimed_bytes`].
+    pub(super) fn claim_bytes(&mut self, plan: &Plan, earlier: u64) {
+        let Some(profile) = &mut self.frame.kept.profile else { return };
+        let own = self.disk.written - profile.claimed_bytes - earlier;
+        profile.claimed_bytes += own;
+        profile.of(plan).disk_bytes += own;
     }
 
     fn micros_since(&self, began: i64) -> u64 {

@@ -6,20 +6,25 @@ use std::ops::Range;
 use spanner_syntax::ast::{FrameBound, FrameExclusion, FrameUnits};
 use spanner_values::{Environment, Error, Evaluator, Numeric, Result, Row, Stop, Value, fail};
 
-use super::sort::compare;
+use super::Context;
+use super::spill::{Spool, compare};
 use crate::plan::Window;
 
 const INVALID_FRAME_SIZE: &str = "22013";
 
-/// The inputs of a window's call for the rows of one partition, in their order.
+/// The rows of one partition, in their order. Each begins with the inputs of the window's call.
 pub struct Partition<'a> {
     pub window: &'a Window,
-    pub rows: &'a [Row],
+    /// The rows of all partitions, and the number of those before this one.
+    pub all: &'a mut Spool,
+    pub first: usize,
     /// The values of the frame's offsets.
     offsets: &'a [Value; 2],
     environment: &'a Environment,
     /// The first row of each group of peers, and then the number of rows.
     starts: Vec<usize>,
+    /// The last edges of a RANGE with offsets. The next ones are near them.
+    edges: [usize; 2],
 }
 
 /// A value at the distance of an offset from the key of a row.
@@ -47,17 +52,51 @@ pub fn check_offsets(window: &Window, offsets: &[Value; 2]) -> Result<()> {
 }
 
 impl<'a> Partition<'a> {
-    pub fn new(
+    /// Returns the partition that begins with a row.
+    pub async fn find(
         window: &'a Window,
-        rows: &'a [Row],
+        (all, first): (&'a mut Spool, usize),
         offsets: &'a [Value; 2],
         environment: &'a Environment,
-    ) -> Self {
+        context: &mut Context,
+    ) -> Result<Self> {
+        let (partition_keys, order_keys) = window.keys.split_at(window.partition_keys);
         let mut starts = vec![0];
-        for peers in rows.chunk_by(|a, b| compare(&window.keys, a, b).is_eq()) {
-            starts.push(starts[starts.len() - 1] + peers.len());
+        let mut next = first;
+        // The last row of the slice before.
+        let mut carried = None;
+        'slices: while next < all.len() {
+            let rows = all.slice(next..all.len(), context).await?;
+            let mut before = carried.as_ref().unwrap_or(&rows[0]);
+            for row in rows {
+                if compare(partition_keys, before, row).is_ne() {
+                    break 'slices;
+                } else if compare(order_keys, before, row).is_ne() {
+                    starts.push(next - first);
+                }
+                before = row;
+                next += 1;
+            }
+            carried = rows.last().cloned();
         }
-        Partition { window, rows, offsets, environment, starts }
+        starts.push(next - first);
+        context.frame.budget.check(size_of_val(&starts[..]))?;
+        Ok(Partition { window, all, first, offsets, environment, starts, edges: [0; 2] })
+    }
+
+    pub fn len(&self) -> usize {
+        self.starts[self.starts.len() - 1]
+    }
+
+    /// Returns the first rows of a range: at least one, unless the range is empty.
+    #[inline]
+    pub async fn slice(&mut self, range: Range<usize>, context: &Context) -> Result<&[Row]> {
+        self.all.slice(self.first + range.start..self.first + range.end, context).await
+    }
+
+    #[inline]
+    pub async fn row(&mut self, at: usize, context: &Context) -> Result<&Row> {
+        self.all.get(self.first + at, context).await
     }
 
     /// Returns the number of groups of peers before a row.
@@ -71,9 +110,9 @@ impl<'a> Partition<'a> {
     }
 
     /// Returns the parts of a row's frame in their order. Only EXCLUDE makes several.
-    pub fn frame(&self, at: usize) -> Result<[Range<usize>; 3]> {
-        let start = self.edge(at, false)?;
-        let end = self.edge(at, true)?.max(start);
+    pub async fn frame(&mut self, at: usize, context: &Context) -> Result<[Range<usize>; 3]> {
+        let start = self.edge(at, false, context).await?;
+        let end = self.edge(at, true, context).await?.max(start);
         let (excluded, spared) = match self.window.frame.exclusion {
             FrameExclusion::Nothing => return Ok([start..end, 0..0, 0..0]),
             FrameExclusion::Row => (at..at + 1, 0..0),
@@ -85,12 +124,12 @@ impl<'a> Partition<'a> {
     }
 
     /// Returns the first row of a frame, or the first row after it.
-    fn edge(&self, at: usize, is_end: bool) -> Result<usize> {
+    async fn edge(&mut self, at: usize, is_end: bool, context: &Context) -> Result<usize> {
         let side = usize::from(is_end);
         let offset = &self.offsets[side];
         let sign = match self.window.frame.bounds[side] {
             FrameBound::First => return Ok(0),
-            FrameBound::Last => return Ok(self.rows.len()),
+            FrameBound::Last => return Ok(self.len()),
             FrameBound::Preceding(_) => -1,
             FrameBound::Current => 0,
             FrameBound::Following(_) => 1,
@@ -100,20 +139,26 @@ impl<'a> Partition<'a> {
             place.clamp(0, most as i128) as usize
         };
         match self.window.frame.units {
-            FrameUnits::Rows => Ok(moved(at, self.rows.len())),
-            FrameUnits::Range if sign != 0 => self.range_edge(at, is_end, sign < 0),
+            FrameUnits::Rows => Ok(moved(at, self.len())),
+            FrameUnits::Range if sign != 0 => self.range_edge(at, is_end, sign < 0, context).await,
             _ => Ok(self.starts[moved(self.group(at), self.starts.len() - 1)]),
         }
     }
 
-    fn range_edge(&self, at: usize, is_end: bool, is_preceding: bool) -> Result<usize> {
+    async fn range_edge(
+        &mut self,
+        at: usize,
+        is_end: bool,
+        is_preceding: bool,
+        context: &Context,
+    ) -> Result<usize> {
         let key = self.window.keys[self.window.partition_keys];
-        let base = &self.rows[at][key.column];
+        let base = self.row(at, context).await?[key.column].clone();
         if base.is_null() {
             return Ok(self.starts[self.group(at) + usize::from(is_end)]);
         }
         let offset = &self.offsets[usize::from(is_end)];
-        let limit = self.limit(base, offset, is_preceding != key.is_descending)?;
+        let limit = self.limit(&base, offset, is_preceding != key.is_descending)?;
         let is_before_edge = |row: &Row| {
             let value = &row[key.column];
             if value.is_null() {
@@ -123,7 +168,15 @@ impl<'a> Partition<'a> {
             let order = if key.is_descending { order.reverse() } else { order };
             if is_end { order.is_le() } else { order.is_lt() }
         };
-        Ok(self.rows.partition_point(is_before_edge))
+        let mut edge = self.edges[usize::from(is_end)];
+        while edge < self.len() && is_before_edge(self.row(edge, context).await?) {
+            edge += 1;
+        }
+        while edge > 0 && !is_before_edge(self.row(edge - 1, context).await?) {
+            edge -= 1;
+        }
+        self.edges[usize::from(is_end)] = edge;
+        Ok(edge)
     }
 
     fn limit(&self, base: &Value, offset: &Value, subtracts: bool) -> Result<Limit> {

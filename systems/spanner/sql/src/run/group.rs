@@ -1,49 +1,12 @@
 //! Groups rows, for all grouping sets in one pass.
 
-use std::borrow::Borrow;
-use std::cmp::Ordering;
-use std::collections::HashSet;
+use spanner_values::{Expr, Result, Row, Value};
 
-use spanner_values::{Accumulator, Expr, Result, Row, Value, error};
-
-use super::record_keys::RecordKeys;
-use super::sort::{check_sorted, compare};
+use super::group_overflow::Overflow;
+use super::groups::{Groups, key_in_set};
 use super::summary::Summaries;
 use super::{Context, Operator, bare_values};
-use crate::plan::{Aggregate, Grouping};
-use crate::store::{KeyMap, KeyValues};
-
-/// The memory of a group besides its values, and of each of its aggregates.
-const GROUP_BYTES: usize = 150;
-const AGGREGATE_BYTES: usize = 130;
-
-struct Group {
-    /// It has room for the rest of the grouped row.
-    first_row: Row,
-    /// The keys that its set lacks are NULL.
-    key: KeyValues,
-}
-
-#[derive(Clone, Default)]
-struct AggregateState {
-    accumulator: Accumulator,
-    /// An aggregate with DISTINCT or ORDER BY keeps its inputs until the end.
-    inputs: Vec<Row>,
-}
-
-/// The groups of one grouping set, in the order of their first rows.
-#[derive(Default)]
-struct Groups {
-    all: Vec<Group>,
-    /// The states of all aggregates, one group after the other.
-    states: Vec<AggregateState>,
-    by_key: KeyMap<usize>,
-    record_keys: RecordKeys,
-    /// Whether its set has no key, and so exactly one group.
-    is_total: bool,
-    /// The group of the current row.
-    current: usize,
-}
+use crate::plan::Grouping;
 
 impl Operator {
     pub(super) async fn group(
@@ -81,20 +44,42 @@ impl Operator {
             {
                 groups.merge(&summary, grouping)?;
             }
+            if context.must_spill(sets.iter().map(|groups| groups.bytes).sum()) {
+                return Box::pin(self.group_by_sorting(grouping, sets, summaries, context)).await;
+            }
         }
         self.is_done = true;
         for (set, groups) in grouping.sets.iter().zip(sets) {
             let mut states = groups.states.into_iter();
-            for Group { first_row: mut row, key } in groups.all {
-                for (aggregate, state) in grouping.aggregates.iter().zip(&mut states) {
-                    row.push(state.finish(aggregate)?);
-                }
-                row.extend_from_slice(key.borrow());
-                row.extend(set.masks.iter().map(|mask| Value::Int(*mask)));
-                self.output.push_back(row);
+            for group in groups.all {
+                let own = grouping.aggregates.iter().zip(&mut states);
+                let results = own.map(|(aggregate, state)| state.finish(aggregate));
+                self.output.push_back(group.into_row(set, results)?);
                 context.tick(1).await?;
             }
         }
+        Ok(())
+    }
+
+    /// Groups the rest of the input, although memory has no room for further groups.
+    async fn group_by_sorting(
+        &mut self,
+        grouping: &Grouping,
+        sets: Vec<Groups>,
+        mut summaries: Summaries,
+        context: &mut Context,
+    ) -> Result<()> {
+        let mut overflow = Overflow::begin(grouping, sets, context).await?;
+        while let Some(rows) = self.inputs[0].next_page(context).await? {
+            for row in &rows {
+                overflow.add_row(row, context).await?;
+            }
+            self.inputs[0].give_back(rows);
+            for summary in summaries.take(&mut self.inputs[0], grouping, usize::MAX, context)? {
+                overflow.add_summary(summary, context).await?;
+            }
+        }
+        self.return_stream(overflow.finish(context).await?);
         Ok(())
     }
 }
@@ -113,10 +98,7 @@ impl Context {
         }
         for (set, groups) in grouping.sets.iter().zip(&mut *sets).filter(|it| !it.1.is_total) {
             if set.has_key.contains(&false) {
-                let own =
-                    |(value, has): (&Value, &bool)| if *has { value.clone() } else { Value::Null };
-                let key = Vec::from_iter(values.iter().zip(&set.has_key).map(own));
-                groups.select(&key, row, grouping, self)?;
+                groups.select(&key_in_set(set, values), row, grouping, self)?;
             } else {
                 groups.select(values, row, grouping, self)?;
             }
@@ -134,113 +116,13 @@ impl Context {
             };
             for groups in &mut *sets {
                 let first = groups.current * grouping.aggregates.len();
-                groups.states[first + index].add(aggregate, inputs, self)?;
+                groups.bytes += groups.states[first + index].add(aggregate, inputs, self)?;
             }
         }
         if sets.len() > 1 {
             self.tick(sets.len()).await?;
         }
         Ok(())
-    }
-}
-
-impl Groups {
-    /// Adds rows for a grouping that [`is_bare`]. It finds all groups before it touches any, so the
-    /// processor can wait for several cache misses at once.
-    fn add_page(&mut self, rows: &[Row], grouping: &Grouping, context: &mut Context) -> Result<()> {
-        let mut places = Vec::with_capacity(rows.len());
-        for row in rows {
-            if !self.is_total {
-                let key = bare_values(&grouping.keys, row).unwrap_or(&[Value::Null]);
-                self.select(key, row, grouping, context)?;
-            }
-            places.push(self.current);
-        }
-        for (row, place) in rows.iter().zip(places) {
-            let states = &mut self.states[place * grouping.aggregates.len()..];
-            for (state, aggregate) in states.iter_mut().zip(&grouping.aggregates) {
-                let inputs = bare_values(&aggregate.inputs, row).unwrap_or(&[Value::Null]);
-                state.add(aggregate, inputs, context)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Adds the rows that a replica has summarized for one group.
-    fn merge(&mut self, summary: &[Value], grouping: &Grouping) -> Result<()> {
-        let (key, states) = summary.split_at(grouping.keys.len());
-        let place =
-            self.by_key.get(key).ok_or_else(|| error!(INTERNAL, "a summary has no group"))?;
-        let first = place * grouping.aggregates.len();
-        let own = self.states[first..].iter_mut().zip(&grouping.aggregates);
-        for ((own, aggregate), state) in own.zip(states.chunks(Accumulator::STATE_VALUES)) {
-            own.accumulator.merge(aggregate.kind, aggregate.result, state)?;
-        }
-        Ok(())
-    }
-
-    /// Makes the group with a key the current one, and begins it with this row if it is new.
-    #[inline]
-    fn select(
-        &mut self,
-        key: &[Value],
-        row: &Row,
-        grouping: &Grouping,
-        context: &mut Context,
-    ) -> Result<()> {
-        if let Some(index) = self.by_key.get(key) {
-            self.current = *index;
-            return Ok(());
-        }
-        let count = grouping.aggregates.len();
-        let bytes = row.iter().chain(key).chain(key).map(Value::size).sum::<usize>();
-        context.frame.budget.take(GROUP_BYTES + bytes + AGGREGATE_BYTES * count)?;
-        self.current = self.all.len();
-        self.record_keys.add(key)?;
-        self.by_key.insert(key.into(), self.current);
-        self.states.resize_with(self.states.len() + count, AggregateState::default);
-        let mut first_row = Vec::with_capacity(row.len() + count + key.len());
-        first_row.extend_from_slice(row);
-        self.all.push(Group { first_row, key: key.into() });
-        Ok(())
-    }
-}
-
-impl AggregateState {
-    #[inline]
-    fn add(
-        &mut self,
-        aggregate: &Aggregate,
-        inputs: &[Value],
-        context: &mut Context,
-    ) -> Result<()> {
-        if aggregate.is_distinct || !aggregate.order.is_empty() {
-            self.inputs.push(inputs.to_vec());
-            return context.frame.budget.take_row(inputs);
-        }
-        match self.accumulator.add(aggregate.kind, aggregate.result, inputs)? {
-            0 => Ok(()),
-            bytes => context.frame.budget.take(bytes),
-        }
-    }
-
-    fn finish(mut self, aggregate: &Aggregate) -> Result<Value> {
-        self.inputs.sort_by(|a, b| {
-            let by_value = || if aggregate.is_distinct { a.cmp(b) } else { Ordering::Equal };
-            compare(&aggregate.order, a, b).then_with(by_value)
-        });
-        check_sorted(&aggregate.order, self.inputs.iter())?;
-        let mut record_keys = RecordKeys::default();
-        let mut seen = HashSet::new();
-        for arguments in self.inputs.iter().map(|row| &row[..aggregate.count]) {
-            if aggregate.is_distinct {
-                record_keys.add(arguments)?;
-            }
-            if !aggregate.is_distinct || seen.insert(arguments) {
-                self.accumulator.add(aggregate.kind, aggregate.result, arguments)?;
-            }
-        }
-        self.accumulator.result(aggregate.kind, aggregate.result)
     }
 }
 

@@ -1,13 +1,14 @@
 //! The rows of one side of a join, by their keys.
 
+use std::borrow::Borrow;
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use spanner_values::{Result, Value};
+use spanner_values::{Result, Row, Value};
 
 use super::record_keys::RecordKeys;
 use crate::plan::HashSide;
-use crate::store::KeyMap;
+use crate::store::{KeyMap, KeyValues};
 
 /// The memory of a key besides its values, with the free places of the map.
 const KEY_BYTES: usize = 96;
@@ -84,6 +85,27 @@ impl HashTable {
         }
     }
 
+    /// Returns its rows in the form of [`spilled_row`], in their order.
+    pub fn into_spilled_rows(self, side: &HashSide) -> impl Iterator<Item = Row> {
+        let integers = self.integer_chains.into_iter().map(|(key, ends)| (Value::Int(key), ends));
+        let chains = integers.map(|(key, ends)| (KeyValues::One(key), ends)).chain(self.chains);
+        let mut keys = Vec::new();
+        // For each row, the place of its key among those.
+        let mut places = vec![None; self.next.len()];
+        for (key, (first, _)) in chains {
+            for index in std::iter::successors(Some(first), |index| self.next[*index]) {
+                places[index] = Some(keys.len());
+            }
+            keys.push(key);
+        }
+        let nulls = vec![Value::Null; side.keys.len()];
+        let mut values = self.values.into_iter();
+        places.into_iter().enumerate().map(move |(index, place)| {
+            let key = place.map_or(&nulls[..], |place: usize| keys[place].borrow());
+            spilled_row(key, index, values.by_ref().take(side.columns.len()))
+        })
+    }
+
     fn begin_chain(&mut self, key: &[Value], index: usize) {
         self.bytes += KEY_BYTES + key.iter().map(Value::size).sum::<usize>();
         match key {
@@ -92,4 +114,17 @@ impl HashTable {
         };
         self.record_keys.insert(key);
     }
+}
+
+/// Returns the row that a file has in place of a hash table's: its key, its index, and its columns.
+pub fn spilled_row(key: &[Value], index: usize, columns: impl Iterator<Item = Value>) -> Row {
+    key.iter().cloned().chain([index.into()]).chain(columns).collect()
+}
+
+/// Copies such a row, without its key, to its columns of a wide row. Returns its index.
+pub fn copy_spilled_row(side: &HashSide, values: &[Value], row: &mut [Value]) -> usize {
+    for (column, value) in side.columns.iter().zip(&values[1..]) {
+        row[*column] = value.clone();
+    }
+    values[0].int() as usize
 }

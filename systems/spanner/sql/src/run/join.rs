@@ -7,6 +7,8 @@ use spanner_syntax::ast::JoinKind;
 use spanner_values::{Comparison, Expr, Result, Row, Type, Value};
 
 use super::hash_table::HashTable;
+use super::kept::Table;
+use super::merge_join::MergeJoin;
 use super::scan::{Lookups, is_data_error};
 use super::{Context, Operator, bare_values};
 use crate::plan::{HashSide, Join, MAX_NARROWING_ROWS, Method, Plan, conjuncts};
@@ -26,6 +28,8 @@ pub struct JoinState {
     table: Option<Arc<HashTable>>,
     /// In a full join, whether each row of the table has found a partner.
     is_matched: Vec<bool>,
+    /// It replaces all the rest once the table has moved to a file.
+    merge: Option<Box<MergeJoin>>,
 }
 
 /// The right rows that may match a left row. Each has only the join's columns.
@@ -55,19 +59,35 @@ impl Operator {
         want: usize,
     ) -> Result<()> {
         let mut state = self.join.take().unwrap_or_default();
-        if state.pending.is_empty() {
+        if state.pending.is_empty() && state.merge.is_none() {
             let mut rows = self.pull(context, want.max(state.count)).await?;
-            if let Method::Hash { side, is_narrowed: true, .. } = &join.method
+            let is_needed = !self.is_done || join.kind == JoinKind::Full;
+            if let Method::Hash { side, is_kept, is_narrowed } = &join.method
                 && state.table.is_none()
-                && !self.is_done
-                && want >= context.transaction.page_rows()
+                && is_needed
             {
-                state.table = Box::pin(self.narrow_table(side, &mut rows, context)).await?;
+                let mut table = None;
+                if *is_narrowed && !self.is_done && want >= context.transaction.page_rows() {
+                    table = Box::pin(self.narrow_table(side, &mut rows, context)).await?;
+                }
+                let table = match table {
+                    Some(table) => table,
+                    None => context.whole_table(side, *is_kept).await?,
+                };
+                state.set_table(join, table, context)?;
             }
             state.count += rows.len();
-            if !self.is_done || join.kind == JoinKind::Full {
+            if state.merge.is_some() {
+                rows.into_iter().rev().for_each(|row| self.inputs[0].output.push_front(row));
+                self.is_done = false;
+            } else if is_needed {
                 state.prepare(join, rows, context, want).await?;
             }
+        }
+        if let (Some(merge), Some(side)) = (&mut state.merge, hash_side(join)) {
+            Box::pin(self.merge_join((join, side), merge, context, want)).await?;
+            self.join = if self.is_complete() { None } else { Some(state) };
+            return Ok(());
         }
         while self.output.len() < want
             && let Some((left, matches)) = state.pending.pop_front()
@@ -94,7 +114,7 @@ impl Operator {
         side: &HashSide,
         rows: &mut Vec<Row>,
         context: &mut Context,
-    ) -> Result<Option<Arc<HashTable>>> {
+    ) -> Result<Option<Table>> {
         if context.frame.is_row_by_row || !context.begin_narrow_table(side) {
             return Ok(None);
         }
@@ -224,6 +244,19 @@ impl OpenLookup {
 }
 
 impl JoinState {
+    fn set_table(&mut self, join: &Join, table: Table, context: &mut Context) -> Result<()> {
+        match table {
+            Table::Memory(table) => {
+                if join.kind == JoinKind::Full {
+                    self.is_matched = vec![false; table.row_count()];
+                }
+                self.table = Some(table);
+            }
+            Table::File(table) => self.merge = Some(MergeJoin::new(join, table, context)?.into()),
+        }
+        Ok(())
+    }
+
     /// Makes a batch of left rows wait, and reads what they need of the right side.
     async fn prepare(
         &mut self,
@@ -232,18 +265,11 @@ impl JoinState {
         context: &mut Context,
         want: usize,
     ) -> Result<()> {
-        let budget = &mut context.frame.budget;
-        budget.shrink(budget.used.saturating_sub(std::mem::take(&mut self.bytes)));
-        match &join.method {
-            Method::Hash { side, is_kept, .. } if self.table.is_none() => {
-                let table = context.whole_table(side, *is_kept).await?;
-                if join.kind == JoinKind::Full {
-                    self.is_matched = vec![false; table.row_count()];
-                }
-                self.table = Some(table);
-            }
-            Method::Lookup(Some(side)) => self.table = context.optional_table(side).await?,
-            _ => {}
+        context.frame.budget.release(std::mem::take(&mut self.bytes));
+        if let Method::Lookup(Some(side)) = &join.method
+            && let Some(Table::Memory(table)) = context.optional_table(side).await?
+        {
+            self.table = Some(table);
         }
         let Method::Lookup(side) = &join.method else {
             self.pending = rows.into_iter().map(|row| (row, Matches::Unknown)).collect();

@@ -12,9 +12,11 @@ use foldhash::fast::RandomState;
 use spanner_values::{Expr, Result, Value};
 
 use super::common_changes::Computed;
-use super::hash_table::HashTable;
+use super::hash_table::{HashTable, spilled_row};
 use super::last_reads::LastReads;
-use super::subquery::{Results, RowSet};
+use super::spill::{SortedTable, Sorter};
+use super::subquery::Results;
+use super::value_set::ValueSet;
 use super::{Context, Operator, bare_values};
 use crate::plan::{HashSide, Plan, Profile};
 use crate::store::{Isolation, Mode};
@@ -28,8 +30,8 @@ pub struct Kept {
     tables: HashMap<usize, (Arc<Plan>, Stage), RandomState>,
     /// The results of correlated subqueries, by their numbers.
     pub results: HashMap<usize, Results>,
-    /// The rows of the subqueries of the kind `HasRow` that run once.
-    pub row_sets: HashMap<usize, RowSet>,
+    /// The rows of the subqueries that run once, and whose results depend on a compared value.
+    pub sets: HashMap<usize, Arc<ValueSet>>,
     pub last_reads: LastReads,
     /// The part of the statement's memory that stays until its end.
     pub bytes: usize,
@@ -39,9 +41,16 @@ pub struct Kept {
     pub profile: Option<Profile>,
 }
 
+/// All rows of one side of a join.
+#[derive(Clone)]
+pub enum Table {
+    Memory(Arc<HashTable>),
+    File(Arc<SortedTable>),
+}
+
 enum Stage {
     Building(Box<Build>),
-    Complete(Arc<HashTable>),
+    Complete(Table),
     GivenUp,
     /// One run has built a table for its own keys. The next one builds the whole.
     Narrowed,
@@ -58,6 +67,12 @@ struct Build {
 /// The memory that a statement held at some moment, besides what it keeps.
 #[derive(Clone, Copy)]
 pub struct MemoryMark(usize);
+
+impl MemoryMark {
+    pub fn without(self, bytes: usize) -> MemoryMark {
+        MemoryMark(self.0.saturating_sub(bytes))
+    }
+}
 
 impl Context {
     pub(super) fn memory_mark(&self) -> MemoryMark {
@@ -83,21 +98,20 @@ impl Context {
 
     pub(super) fn release_kept(&mut self, bytes: usize) {
         self.frame.kept.bytes -= bytes;
-        self.frame.budget.shrink(self.frame.budget.used.saturating_sub(bytes));
+        self.frame.budget.release(bytes);
     }
 
     /// Returns a whole hash table. If `is_kept`, the statement builds it only once.
-    pub(super) async fn whole_table(
-        &mut self,
-        side: &HashSide,
-        is_kept: bool,
-    ) -> Result<Arc<HashTable>> {
+    pub(super) async fn whole_table(&mut self, side: &HashSide, is_kept: bool) -> Result<Table> {
         if let Some((_, Stage::Complete(table))) = self.frame.kept.tables.get(&address(side)) {
             return Ok(table.clone());
         }
         let table = self.build_table(side, None).await?;
         if is_kept {
-            self.frame.kept.bytes += table.bytes;
+            self.frame.kept.bytes += match &table {
+                Table::Memory(table) => table.bytes,
+                Table::File(table) => table.bytes,
+            };
             self.set_stage(side, Stage::Complete(table.clone()));
         }
         Ok(table)
@@ -118,7 +132,7 @@ impl Context {
         &mut self,
         side: &HashSide,
         term: Option<Expr>,
-    ) -> Result<Arc<HashTable>> {
+    ) -> Result<Table> {
         let mut source = Operator::new(&side.plan);
         source.scan.first_term = term;
         let mut table = HashTable::default();
@@ -130,10 +144,15 @@ impl Context {
                     None => table.insert(side, &self.evaluate(&side.keys, row).await?, row),
                 }
             }
-            self.frame.budget.take(table.bytes - held)?;
+            let taken = self.frame.budget.take(table.bytes - held);
+            if self.must_spill(table.bytes) {
+                let file = Box::pin(self.spill_table(side, table, source, false)).await?;
+                return Ok(Table::File(file.expect("Only an optional table is given up.").into()));
+            }
+            taken?;
             source.give_back(rows);
         }
-        Ok(Arc::new(table))
+        Ok(Table::Memory(table.into()))
     }
 
     /// Notes that only the existence of a row matters to the readers of an optional hash table.
@@ -145,10 +164,7 @@ impl Context {
     }
 
     /// Builds as much of an optional hash table as is paid for. Returns it if it is complete.
-    pub(super) async fn optional_table(
-        &mut self,
-        side: &HashSide,
-    ) -> Result<Option<Arc<HashTable>>> {
+    pub(super) async fn optional_table(&mut self, side: &HashSide) -> Result<Option<Table>> {
         let Some((_, stage)) = self.frame.kept.tables.get_mut(&address(side)) else {
             return Ok(None);
         };
@@ -168,6 +184,12 @@ impl Context {
         let table = if let Stage::Complete(table) = &stage { Some(table.clone()) } else { None };
         self.set_stage(side, stage);
         Ok(table)
+    }
+
+    /// Returns whether an optional hash table is complete, and is in a file.
+    pub(super) fn is_in_file(&self, side: &HashSide) -> bool {
+        let stage = self.frame.kept.tables.get(&address(side));
+        matches!(stage, Some((_, Stage::Complete(Table::File(_)))))
     }
 
     /// Notes reads that an optional hash table would have spared. The cost of a whole scan
@@ -207,7 +229,7 @@ impl Context {
     async fn continue_build(&mut self, side: &HashSide, mut build: Box<Build>) -> Result<Stage> {
         while build.spent < build.earned {
             let Some(rows) = build.source.next_page(self).await? else {
-                return Ok(Stage::Complete(build.table.into()));
+                return Ok(Stage::Complete(Table::Memory(build.table.into())));
             };
             let is_scan = matches!(*side.plan, Plan::Scan(_));
             build.spent += if is_scan { self.transaction.page_rows() } else { rows.len() };
@@ -216,17 +238,63 @@ impl Context {
                 build.table.insert(side, &self.try_key(&side.keys, row)?, row);
                 Some(())
             });
-            if has_keys.is_none() || !self.try_to_keep(build.table.bytes - held) {
+            // Without an index, each further read would scan the whole table.
+            let may_spill = has_keys.is_some() && !side.is_indexed && self.has_temporary_files();
+            let fits = has_keys.is_some()
+                && !(may_spill && self.must_spill(build.table.bytes))
+                && self.try_to_keep(build.table.bytes - held);
+            if !fits && may_spill {
+                self.frame.kept.bytes -= held;
+                build.table.bytes = held;
+                let spill = self.spill_table(side, build.table, build.source, true);
+                let Some(file) = Box::pin(spill).await? else { return Ok(Stage::GivenUp) };
+                self.frame.kept.bytes += file.bytes;
+                return Ok(Stage::Complete(Table::File(file.into())));
+            } else if !fits {
                 self.release_kept(held);
                 return Ok(Stage::GivenUp);
             }
             build.source.give_back(rows);
         }
         Ok(if build.source.is_exhausted() {
-            Stage::Complete(build.table.into())
+            Stage::Complete(Table::Memory(build.table.into()))
         } else {
             Stage::Building(build)
         })
+    }
+
+    /// Writes the rows of a hash table to a file, with the rest of its source. An optional table is
+    /// given up if one of its keys cannot be evaluated.
+    async fn spill_table(
+        &mut self,
+        side: &HashSide,
+        table: HashTable,
+        mut source: Operator,
+        is_optional: bool,
+    ) -> Result<Option<SortedTable>> {
+        let mut sorter = Sorter::by_columns(0..side.keys.len());
+        let mut index = table.row_count();
+        // The table may have taken all the room, so the sorter begins with small runs.
+        self.frame.budget.release(table.bytes);
+        sorter.begin_file(self).await?;
+        for row in table.into_spilled_rows(side) {
+            sorter.push(row, self).await?;
+        }
+        while let Some(rows) = source.next_page(self).await? {
+            for row in &rows {
+                let key = match self.try_key(&side.keys, row) {
+                    Some(key) => key,
+                    None if is_optional => return Ok(None),
+                    None => self.evaluate(&side.keys, row).await?.into(),
+                };
+                let columns = side.columns.iter().map(|column| row[*column].clone());
+                sorter.push(spilled_row(&key, index, columns), self).await?;
+                index += 1;
+            }
+            source.give_back(rows);
+        }
+        let rows = sorter.finish(self).await?;
+        SortedTable::write(rows, side.keys.len(), self).await.map(Some)
     }
 
     fn set_stage(&mut self, side: &HashSide, stage: Stage) {

@@ -29,6 +29,7 @@ impl Operator {
             return false;
         }
         !self.output.is_empty()
+            || self.rest.is_some()
             || match &*self.plan {
                 Plan::Project(..) | Plan::Limit(..) => self.inputs[0].has_locked_ahead(),
                 Plan::Lock(input, locking) => {

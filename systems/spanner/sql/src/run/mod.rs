@@ -7,6 +7,7 @@ mod backfill;
 mod channels;
 mod checkpoint;
 mod common_changes;
+mod concurrent_index;
 mod conflict;
 mod deferred;
 mod explain;
@@ -14,13 +15,17 @@ mod exported_snapshot;
 mod foreign;
 mod frames;
 mod group;
+mod group_overflow;
+mod groups;
 mod hash_table;
 mod index_build;
 mod join;
 mod kept;
+mod large_change;
 mod last_reads;
 mod lock;
 mod merge;
+mod merge_join;
 mod names;
 mod operator;
 mod partitions;
@@ -30,13 +35,17 @@ mod rows;
 mod scan;
 mod semi_join;
 mod sequence;
+mod sets;
 mod sort;
+mod spill;
 mod subquery;
 mod summary;
 mod suspension;
 mod system;
+mod table_pages;
 mod transaction_id;
 mod unique;
+mod value_set;
 mod window;
 mod write;
 mod writer;
@@ -46,6 +55,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use advisory::{Advisory, CONFIRMED_AT_ONCE, release};
+pub use backfill::index_bytes;
 pub use checkpoint::Checkpoint;
 pub use deferred::{Deferred, Timings};
 pub use foreign::pick;
@@ -56,6 +66,8 @@ use spanner_values::{
     Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value,
     fail,
 };
+pub use spill::Spool;
+pub use table_pages::TablePages;
 
 pub use self::suspension::Suspensions;
 use crate::Task;
@@ -104,6 +116,7 @@ pub struct Context {
     pub routines: Routines,
     pub notices: Vec<(&'static str, Report)>,
     pub frame: Frame,
+    disk: spill::DiskUsage,
     /// The rows since the last pause.
     pub work: usize,
     /// The time at which that pause has ended.
@@ -118,6 +131,8 @@ pub struct Frame {
     /// Whether each row passes all operators before the next one is computed.
     pub is_row_by_row: bool,
     pub calls_volatile_routine: bool,
+    /// Whether it is a definition with CONCURRENTLY.
+    pub is_concurrent: bool,
     /// The state of the transaction's writes that its scans see, unless that is the latest.
     pub view: Option<Command>,
     pub suspension: Option<suspension::Suspension>,
@@ -131,7 +146,7 @@ pub struct Frame {
     slots: Vec<Value>,
     known: Vec<Option<Value>>,
     /// The rows of each query of WITH so far, and the operator for the rest.
-    tables: HashMap<usize, (Vec<Row>, Option<Operator>)>,
+    tables: HashMap<usize, (Spool, Option<Operator>)>,
     kept: kept::Kept,
 }
 
@@ -147,6 +162,7 @@ impl Frame {
             budget: database.budget(database.limits.statement_bytes),
             is_row_by_row: false,
             calls_volatile_routine: false,
+            is_concurrent: false,
             view: None,
             suspension: None,
             triggers: StatementTriggers::default(),
@@ -164,7 +180,7 @@ impl Frame {
     /// Provides the rows that a plan reads from a slot.
     pub fn give_rows(&mut self, slot: usize, rows: Vec<Row>) -> Result<()> {
         rows.iter().try_for_each(|row| self.budget.take_row(row))?;
-        self.tables.insert(slot, (rows, None));
+        self.tables.insert(slot, (Spool::of_rows(rows, 0), None));
         Ok(())
     }
 }
@@ -198,6 +214,7 @@ impl Context {
             sequences: Sequences::default(),
             routines: Routines::default(),
             notices: Vec::new(),
+            disk: spill::DiskUsage::default(),
             work: 0,
             resumed: 0,
             evaluations: 0,

@@ -1,16 +1,16 @@
 //! A running plan.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use spanner_syntax::ast::SetOperator;
 use spanner_values::{Body, Expr, Result, Row, Series, Value, fail};
 
 use super::Context;
 use super::join::JoinState;
-use super::record_keys::RecordKeys;
 use super::scan::ScanState;
 use super::semi_join::Chain;
+use super::sets::Seen;
+use super::spill::{Spool, Stream};
 use crate::Task;
 use crate::plan::Plan;
 use crate::store::PAGE_ROWS;
@@ -21,6 +21,8 @@ pub struct Operator {
     pub(super) inputs: Vec<Operator>,
     /// The rows that are ready.
     pub(super) output: VecDeque<Row>,
+    /// The rows after those, if it has computed them all and they are not all in memory.
+    pub(super) rest: Option<Box<Stream>>,
     pub(super) is_done: bool,
     pub(super) has_started: bool,
     /// Whether a sort ignores LIMIT, because its reader may drop rows.
@@ -31,10 +33,10 @@ pub struct Operator {
     /// The rows returned so far, or the rows that LIMIT still allows.
     pub(super) count: usize,
     pub(super) skipped: usize,
-    seen: HashMap<Row, usize>,
-    record_keys: RecordKeys,
-    /// The rows of the current round of a recursion, the row that is being expanded, or the last
-    /// row within a limit with ties.
+    pub(super) seen: Seen,
+    /// The rows of the current round of a recursion.
+    round: Option<Box<Spool>>,
+    /// The row that is being expanded, or the last row within a limit with ties.
     pub(super) held: Vec<Row>,
     series: Vec<Series>,
 }
@@ -45,6 +47,7 @@ impl Operator {
             plan: plan.clone(),
             inputs: Vec::new(),
             output: VecDeque::new(),
+            rest: None,
             is_done: false,
             has_started: false,
             keeps_all: false,
@@ -53,8 +56,8 @@ impl Operator {
             chain: None,
             count: 0,
             skipped: 0,
-            seen: HashMap::new(),
-            record_keys: RecordKeys::default(),
+            seen: Seen::default(),
+            round: None,
             held: Vec::new(),
             series: Vec::new(),
         }
@@ -66,8 +69,15 @@ impl Operator {
         Operator { output: rows.into(), is_done: true, ..Operator::new(&EMPTY) }
     }
 
+    pub fn of_spool(rows: Spool) -> Operator {
+        let mut operator = Operator::of_rows(Vec::new());
+        operator.return_spool(rows);
+        operator
+    }
+
+    /// Returns whether it has computed all its rows.
     pub fn is_complete(&self) -> bool {
-        self.is_done
+        self.is_done || self.rest.is_some()
     }
 
     /// Returns at most `want` rows, and none only at the end.
@@ -85,6 +95,7 @@ impl Operator {
             let reads_ahead = is_row_by_row && matches!(*plan, Plan::Scan(_));
             let batch = if reads_ahead { PAGE_ROWS } else { want };
             let began = context.begin_measuring();
+            let unclaimed = context.unclaimed_bytes();
             let loops = usize::from(!self.has_started);
             if !self.has_started {
                 self.inputs = plan.inputs().iter().map(Operator::new).collect();
@@ -96,6 +107,9 @@ impl Operator {
             }
             let count = want.min(self.output.len());
             context.measure(&plan, began, loops, count);
+            if let Some(earlier) = unclaimed {
+                context.claim_bytes(&plan, earlier);
+            }
             if count == self.output.len() {
                 return Ok(std::mem::take(&mut self.output).into());
             }
@@ -106,7 +120,8 @@ impl Operator {
     /// Returns further rows, or `None` at the end. A scan reads one page, which may have no row.
     pub(super) async fn next_page(&mut self, context: &mut Context) -> Result<Option<Vec<Row>>> {
         let plan = self.plan.clone();
-        let Plan::Scan(scan) = &*plan else {
+        // A scan may hold rows from an earlier call of `next`.
+        let (Plan::Scan(scan), true) = (&*plan, self.output.is_empty()) else {
             let rows = self.next(context, PAGE_ROWS).await?;
             return Ok(if rows.is_empty() { None } else { Some(rows) });
         };
@@ -147,10 +162,40 @@ impl Operator {
         Ok(rows)
     }
 
+    /// Returns all remaining rows.
+    pub async fn spool(&mut self, context: &mut Context) -> Result<Spool> {
+        let mut spool = Spool::default();
+        loop {
+            let batch = self.next(context, usize::MAX).await?;
+            if batch.is_empty() {
+                return Ok(spool);
+            }
+            spool.extend(batch, context).await?;
+        }
+    }
+
     /// Computes all remaining rows now, so that later writes do not change them.
     pub async fn complete(&mut self, context: &mut Context) -> Result<()> {
-        self.output = self.collect(context, usize::MAX).await?.into();
+        let rows = self.spool(context).await?;
+        self.return_spool(rows);
         Ok(())
+    }
+
+    /// Makes some rows its whole output.
+    pub(super) fn return_spool(&mut self, mut rows: Spool) {
+        match rows.in_memory() {
+            Some(rows) => {
+                self.output = std::mem::take(rows).into();
+                self.is_done = true;
+            }
+            None => self.return_stream(rows.into_stream()),
+        }
+    }
+
+    /// Makes some rows the rest of its output.
+    pub(super) fn return_stream(&mut self, rows: Stream) {
+        self.rest = Some(rows.into());
+        self.is_done = false;
     }
 
     /// Computes all rows of the input of a projection that has not started.
@@ -175,6 +220,7 @@ impl Operator {
         want: usize,
     ) -> Task<'a, Result<()>> {
         match plan {
+            _ if self.rest.is_some() => Box::pin(self.read_rest(context, want)),
             Plan::Scan(scan) => Box::pin(self.scan(scan, context, want)),
             Plan::Join(join) => Box::pin(self.join(join, context, want)),
             Plan::Semi(_, join) => Box::pin(self.semi_join(join, context, want)),
@@ -193,6 +239,9 @@ impl Operator {
                 Box::pin(self.expand(calls, *is_numbered, context, want))
             }
             Plan::Limit(_, counts) => Box::pin(self.limit(counts, context, want)),
+            Plan::Distinct(_, columns) => {
+                Box::pin(self.distinct(columns.as_deref(), context, want))
+            }
             Plan::Set(operator, is_all, _) => Box::pin(self.set(*operator, *is_all, context, want)),
             Plan::Recursive { slot, is_all, pair } => {
                 Box::pin(self.recurse(*slot, *is_all, &pair[1], context, want))
@@ -202,6 +251,16 @@ impl Operator {
             }
             _ => Box::pin(self.transform(plan, context, want)),
         }
+    }
+
+    async fn read_rest(&mut self, context: &mut Context, want: usize) -> Result<()> {
+        let rest = self.rest.as_mut().expect("The caller has checked it.");
+        self.output = rest.take(want, context).await?.into();
+        if self.output.len() < want {
+            self.rest = None;
+            self.is_done = true;
+        }
+        Ok(())
     }
 
     async fn produce(&mut self, plan: &Plan, context: &mut Context, want: usize) -> Result<()> {
@@ -223,11 +282,13 @@ impl Operator {
                     .frame
                     .tables
                     .remove(slot)
-                    .unwrap_or_else(|| (Vec::new(), self.inputs.pop()));
+                    .unwrap_or_else(|| (Spool::default(), self.inputs.pop()));
                 if let Some(rest) = rest.as_mut().filter(|_| rows.len() == self.count) {
-                    rows.extend(rest.collect(context, want).await?);
+                    let batch = rest.next(context, want).await?;
+                    rows.extend(batch, context).await?;
                 }
-                self.output.extend(rows.iter().skip(self.count).take(want).cloned());
+                let end = rows.len().min(self.count + want);
+                self.output.extend(rows.slice(self.count.min(end)..end, context).await?.to_vec());
                 self.is_done = self.output.is_empty();
                 context.frame.tables.insert(*slot, (rows, rest));
             }
@@ -239,7 +300,7 @@ impl Operator {
 
     async fn transform(&mut self, plan: &Plan, context: &mut Context, want: usize) -> Result<()> {
         // A selective filter asks for more rows each time, so it needs few calls.
-        let is_selective = matches!(plan, Plan::Filter(..) | Plan::Distinct(..));
+        let is_selective = matches!(plan, Plan::Filter(..));
         let rows =
             self.pull(context, if is_selective { want.max(self.count) } else { want }).await?;
         self.count += rows.len();
@@ -260,31 +321,11 @@ impl Operator {
                     bytes += row.iter().map(Value::size).sum::<usize>();
                     context.frame.budget.check(bytes)?;
                 }
-                Plan::Distinct(_, columns) => {
-                    let key = columns.as_ref().map_or_else(
-                        || row.clone(),
-                        |it| it.iter().map(|it| row[*it].clone()).collect(),
-                    );
-                    if !self.is_new(key, context)? {
-                        continue;
-                    }
-                }
                 _ => {}
             }
             self.output.push_back(row);
         }
         Ok(())
-    }
-
-    /// Counts a row, and returns whether it is the first of its value.
-    fn is_new(&mut self, row: Row, context: &mut Context) -> Result<bool> {
-        if let Some(count) = self.seen.get_mut(&row) {
-            *count += 1;
-            return Ok(false);
-        }
-        context.frame.budget.take_row(&row)?;
-        self.record_keys.add(&row)?;
-        Ok(self.seen.insert(row, 1).is_none())
     }
 
     async fn limit(&mut self, counts: &[Expr], context: &mut Context, want: usize) -> Result<()> {
@@ -302,35 +343,6 @@ impl Operator {
         Ok(())
     }
 
-    async fn set(
-        &mut self,
-        operator: SetOperator,
-        is_all: bool,
-        context: &mut Context,
-        want: usize,
-    ) -> Result<()> {
-        if operator == SetOperator::Union {
-            self.output = self.pull(context, want).await?.into();
-            if self.is_done {
-                self.inputs.remove(0);
-                self.is_done = self.inputs.is_empty();
-            }
-            return Ok(());
-        } else if !self.has_started {
-            for row in self.inputs[1].collect(context, usize::MAX).await? {
-                self.record_keys.add(&row)?;
-                *self.seen.entry(row).or_default() += 1;
-            }
-        }
-        for row in self.pull(context, PAGE_ROWS).await? {
-            self.record_keys.check(&row)?;
-            let count = self.seen.get_mut(&row).filter(|count| **count > 0);
-            let is_matched = count.map(|count| *count -= usize::from(is_all)).is_some();
-            self.output.extend((is_matched == (operator == SetOperator::Intersect)).then_some(row));
-        }
-        Ok(())
-    }
-
     async fn recurse(
         &mut self,
         slot: usize,
@@ -340,16 +352,24 @@ impl Operator {
         want: usize,
     ) -> Result<()> {
         for row in self.pull(context, want).await? {
-            if is_all || self.is_new(row.clone(), context)? {
-                context.frame.budget.take_row(&row)?;
-                self.held.push(row.clone());
+            if is_all || self.seen.is_new(row.clone(), context)? {
                 self.output.push_back(row);
             }
         }
-        if self.is_done && !self.held.is_empty() {
-            context.frame.tables.insert(slot, (std::mem::take(&mut self.held), None));
-            (self.inputs[0], self.is_done) = (Operator::new(step), false);
+        let mut round = self.round.take().unwrap_or_default();
+        round.extend(self.output.iter().cloned(), context).await?;
+        if !self.is_done || round.is_empty() {
+            self.round = Some(round);
+            return Ok(());
         }
+        if let Some((earlier, _)) = context.frame.tables.insert(slot, (*round, None))
+            && context.has_temporary_files()
+        {
+            // Without files, the count of all rounds is the only bound of a recursion.
+            context.frame.budget.release(earlier.bytes());
+        }
+        self.inputs[0] = Operator::new(step);
+        self.is_done = false;
         Ok(())
     }
 

@@ -27,6 +27,18 @@ pub struct RowChange {
     pub new: Option<Row>,
 }
 
+/// The part of some changes that is applied.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Pass {
+    Both,
+    /// It also checks the new rows, and takes the locks of the keys that need not be new.
+    Removals,
+    Additions,
+}
+
+/// A key, its value, and if it must be new, the position of its index and its row.
+type Addition<'a> = (Bytes, Bytes, Option<(usize, &'a Row)>);
+
 impl RowChange {
     /// Returns the values of some columns in the new row, unless the old row has had them.
     pub(super) fn new_values(&self, columns: &[usize]) -> Option<Row> {
@@ -65,8 +77,17 @@ impl Context {
         changes: &[RowChange],
         may_defer: bool,
     ) -> Result<()> {
+        self.apply_pass(rules, changes, Pass::Both, may_defer).await
+    }
+
+    pub(super) async fn apply_pass(
+        &mut self,
+        rules: &Rules,
+        changes: &[RowChange],
+        pass: Pass,
+        may_defer: bool,
+    ) -> Result<()> {
         assert!(self.is_single || !may_defer, "No later statement sees an unchecked key.");
-        // Each addition is a key, its value, and if it must be new, its index and its row.
         let mut additions = Vec::new();
         let mut removals = Vec::new();
         let mut locks = Vec::new();
@@ -78,7 +99,9 @@ impl Context {
                 .unwrap_or_default();
             let mut after = Vec::new();
             if let Some(row) = new {
-                self.check(rules, row).await?;
+                if pass != Pass::Additions {
+                    self.check(rules, row).await?;
+                }
                 after = self.entries(rules, row, old.as_ref().map(|it| &it.0))?;
                 for (position, entry) in
                     after.iter().enumerate().filter(|(at, it)| *at == 0 || !before.contains(it))
@@ -108,7 +131,9 @@ impl Context {
             }
             self.tick(1).await?;
         }
-        if self.transaction.mode != Mode::Locking && !may_defer {
+        if pass == Pass::Additions {
+            return self.add_keys(rules, &additions, may_defer).await;
+        } else if self.transaction.mode != Mode::Locking && !may_defer {
             // It waits in the statement, as in PostgreSQL, and not in its commit.
             let old_keys: HashSet<_> =
                 changes.iter().flat_map(|it| &it.old).map(|it| &it.0).collect();
@@ -119,6 +144,15 @@ impl Context {
         for key in removals {
             self.transaction.buffer.write(key, None, false)?;
         }
+        if pass == Pass::Both { self.add_keys(rules, &additions, may_defer).await } else { Ok(()) }
+    }
+
+    async fn add_keys(
+        &mut self,
+        rules: &Rules,
+        additions: &[Addition<'_>],
+        may_defer: bool,
+    ) -> Result<()> {
         for additions in additions.chunks(self.transaction.page_rows()) {
             let unknown: Vec<_> = additions
                 .iter()

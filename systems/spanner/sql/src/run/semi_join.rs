@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use spanner_values::{Result, Row, Value};
 
-use super::hash_table::HashTable;
+use super::hash_table::{HashTable, copy_spilled_row};
+use super::kept::Table;
 use super::operator::limit_and_offset;
 use super::scan::Lookups;
+use super::spill::{Matches, Sorter, prefixed};
 use super::{Context, Operator, null_row};
 use crate::plan::{HashSide, Plan, Scan, SemiJoin};
 
@@ -19,9 +21,9 @@ const SCANS_PER_TABLE: usize = 4;
 const SEARCHES_PER_TABLE: usize = 16;
 
 /// The rows of one key that are not yet returned.
-pub struct Chain {
-    table: Arc<HashTable>,
-    next: Option<usize>,
+pub enum Chain {
+    Memory(Arc<HashTable>, Option<usize>),
+    File(Box<Matches>),
 }
 
 impl Operator {
@@ -52,7 +54,7 @@ impl Operator {
         {
             self.output.push_back(row);
         }
-        self.is_done = chain.next.is_none();
+        self.is_done = self.output.len() < want || matches!(chain, Chain::Memory(_, None));
         Ok(())
     }
 
@@ -62,52 +64,84 @@ impl Operator {
         context: &mut Context,
         want: usize,
     ) -> Result<()> {
+        if let Plan::Probe(_, side) = &*join.plan
+            && context.is_in_file(side)
+            && self.count >= context.transaction.page_rows()
+        {
+            return Box::pin(self.semi_join_by_sorting(join, side, context)).await;
+        }
         // Few rows may pass, so each batch is larger than the last.
         let rows = self.pull(context, want.max(self.count)).await?;
         self.count += rows.len();
         if rows.is_empty() {
             return Ok(());
         }
-        let (limit, offset) = limit_and_offset(&join.counts, context).await?;
-        let mut searches = Vec::with_capacity(rows.len());
-        let mut needs_term = Vec::with_capacity(rows.len());
-        for row in &rows {
-            let arguments = context.evaluate(&join.arguments, row).await?;
-            let has_null = arguments.iter().rev().take(join.nullable).any(Value::is_null);
-            let is_special = has_null || limit == 0 || offset > 0;
-            needs_term.push(is_special);
-            if !is_special {
-                searches.push(arguments);
-            }
-        }
-        let mut found = context.search(join, &searches).await?.into_iter();
-        for (row, needs_term) in rows.into_iter().zip(needs_term) {
-            let passes = if needs_term {
-                context.passes(std::slice::from_ref(&join.term), &row).await?
-            } else {
-                found.next() == Some(!join.is_anti)
-            };
-            if passes {
-                self.output.push_back(row);
-            }
-        }
+        let verdicts = context.test_rows(join, &rows).await?;
+        self.output.extend(rows.into_iter().zip(verdicts).filter(|it| it.1).map(|it| it.0));
         Ok(())
+    }
+
+    /// Tests the rest of the input in the order of its keys, so that the probes pass through their
+    /// file once.
+    async fn semi_join_by_sorting(
+        &mut self,
+        join: &SemiJoin,
+        side: &HashSide,
+        context: &mut Context,
+    ) -> Result<()> {
+        let width = side.values.len();
+        let mut sorter = Sorter::by_columns(1..=width);
+        while let Some(rows) = self.inputs[0].next_page(context).await? {
+            for row in rows {
+                let arguments = context.evaluate(&join.arguments, &row).await?;
+                context.set_slots(&join.slots, &arguments);
+                let key = context.try_key(&side.values, &[]).map_or(null_row(width), Row::from);
+                sorter.push(self.numbered(prefixed(key, row)), context).await?;
+            }
+        }
+        let mut sorted = sorter.finish(context).await?;
+        let mut results = Sorter::by_columns([0]);
+        loop {
+            let mut heads = sorted.take(context.transaction.page_rows(), context).await?;
+            if heads.is_empty() {
+                return self.return_in_order(results, context).await;
+            }
+            let rows = Vec::from_iter(heads.iter_mut().map(|head| head.split_off(1 + width)));
+            let verdicts = context.test_rows(join, &rows).await?;
+            for ((head, row), passes) in heads.into_iter().zip(rows).zip(verdicts) {
+                if passes {
+                    results.push(prefixed(head.into_iter().take(1), row), context).await?;
+                }
+            }
+        }
     }
 }
 
 impl Chain {
     /// Returns the next row that passes the remaining terms.
     async fn next_row(&mut self, side: &HashSide, context: &mut Context) -> Result<Option<Row>> {
-        while let Some(index) = self.next {
-            self.next = self.table.after(index);
-            let mut row = null_row(side.width);
-            self.table.copy(side, index, &mut row);
-            context.tick(1).await?;
+        loop {
+            let mut row;
+            match self {
+                Chain::Memory(table, next) => {
+                    let Some(index) = *next else { return Ok(None) };
+                    *next = table.after(index);
+                    row = null_row(side.width);
+                    table.copy(side, index, &mut row);
+                    context.tick(1).await?;
+                }
+                Chain::File(matches) => {
+                    let Some(values) = Box::pin(matches.next(context)).await? else {
+                        return Ok(None);
+                    };
+                    row = null_row(side.width);
+                    copy_spilled_row(side, values, &mut row);
+                }
+            }
             if context.passes(&side.terms, &row).await? {
                 return Ok(Some(row));
             }
         }
-        Ok(None)
     }
 }
 
@@ -118,11 +152,43 @@ impl Context {
         }
     }
 
+    /// Returns for each row whether it passes a semi-join.
+    async fn test_rows(&mut self, join: &SemiJoin, rows: &[Row]) -> Result<Vec<bool>> {
+        let (limit, offset) = limit_and_offset(&join.counts, self).await?;
+        let mut searches = Vec::with_capacity(rows.len());
+        let mut needs_term = Vec::with_capacity(rows.len());
+        for row in rows {
+            let arguments = self.evaluate(&join.arguments, row).await?;
+            let has_null = arguments.iter().rev().take(join.nullable).any(Value::is_null);
+            let is_special = has_null || limit == 0 || offset > 0;
+            needs_term.push(is_special);
+            if !is_special {
+                searches.push(arguments);
+            }
+        }
+        let mut found = self.search(join, &searches).await?.into_iter();
+        let mut verdicts = Vec::with_capacity(rows.len());
+        for (row, needs_term) in rows.iter().zip(needs_term) {
+            verdicts.push(if needs_term {
+                self.passes(std::slice::from_ref(&join.term), row).await?
+            } else {
+                found.next() == Some(!join.is_anti)
+            });
+        }
+        Ok(verdicts)
+    }
+
     /// Returns the rows of a probe for the current slots, if its hash table is complete.
     async fn find_chain(&mut self, side: &HashSide) -> Result<Option<Chain>> {
         let Some(table) = self.optional_table(side).await? else { return Ok(None) };
         let Some(key) = self.try_key(&side.values, &[]) else { return Ok(None) };
-        Ok(Some(Chain { next: table.first(&key)?, table }))
+        Ok(Some(match table {
+            Table::Memory(table) => {
+                let first = table.first(&key)?;
+                Chain::Memory(table, first)
+            }
+            Table::File(table) => Chain::File(Box::pin(table.find(&key, self)).await?.into()),
+        }))
     }
 
     /// Returns for each list of arguments whether the plan of a semi-join has a row.

@@ -1,16 +1,12 @@
 //! Sorts, and FETCH FIRST WITH TIES.
 
-use std::cmp::Ordering;
-
-use spanner_values::{Comparison, Expr, Result, Row, Type, Value, Volatility};
+use spanner_values::{Comparison, Expr, Result, Row, Type, Volatility};
 
 use super::operator::limit_and_offset;
+use super::spill::{Sorter, compare};
 use super::{Context, Operator};
 use crate::plan::{Plan, SortKey};
 use crate::store::PAGE_ROWS;
-
-/// The rows that are sorted without a pause.
-const RUN_ROWS: usize = 8 * PAGE_ROWS;
 
 impl Operator {
     /// Sorts its input. With counts, it holds at most twice the rows they allow, and a batch.
@@ -22,37 +18,29 @@ impl Operator {
     ) -> Result<()> {
         let (limit, offset) = limit_and_offset(counts, context).await?;
         let kept = limit.saturating_add(offset);
-        let mut rows = Vec::new();
+        let mut sorter = Sorter::new(keys.to_vec());
         // Enough rows are at least as good as this one.
         let mut worst: Option<Row> = None;
         while !self.is_done {
             let mut batch = self.pull(context, PAGE_ROWS).await?;
             if let Some(worst) = &worst {
                 batch.retain(|row| compare(keys, row, worst).is_lt());
-            } else if rows.len() < kept {
-                // Once the rows are cut again and again, their memory stays the same.
-                batch.iter().try_for_each(|row| context.frame.budget.take_row(row))?;
             }
-            rows.extend(batch);
-            if rows.len() / 2 > kept {
-                rows.sort_by(|a, b| compare(keys, a, b));
-                check_sorted(keys, rows.iter())?;
-                rows.truncate(kept);
-                worst = rows.last().cloned();
-                if let Some(worst) = &worst {
-                    self.skip_worse_rows(keys, worst, context);
-                }
+            if (sorter.rows_in_memory() + batch.len()) / 2 <= kept {
+                sorter.extend(batch, context).await?;
+                continue;
+            }
+            worst = sorter.keep_best(batch, kept, context)?.cloned();
+            if let Some(worst) = &worst {
+                self.skip_worse_rows(keys, worst, context);
             }
         }
-        // Runs are sorted with pauses between them, and the last sort only merges them.
-        for run in rows.chunks_mut(RUN_ROWS) {
-            run.sort_by(|a, b| compare(keys, a, b));
-            context.tick(run.len()).await?;
+        if sorter.has_spilled() {
+            self.return_stream(Box::pin(sorter.finish(context)).await?);
+        } else {
+            self.return_spool(sorter.into_spool(context).await?);
+            self.output.truncate(kept);
         }
-        rows.sort_by(|a, b| compare(keys, a, b));
-        check_sorted(keys, rows.iter())?;
-        rows.truncate(kept);
-        self.output = rows.into();
         Ok(())
     }
 
@@ -113,27 +101,4 @@ impl Operator {
         }
         projection.inputs[0].scan.narrow(scan, &term, context);
     }
-}
-
-/// Fails if the keys of sorted rows have records that cannot be compared.
-pub(super) fn check_sorted<'a>(
-    keys: &[SortKey],
-    rows: impl Iterator<Item = &'a Row> + Clone,
-) -> Result<()> {
-    if !rows.clone().any(|row| keys.iter().any(|key| row[key.column].has_records())) {
-        return Ok(());
-    }
-    rows.clone().zip(rows.skip(1)).try_for_each(|(a, b)| {
-        Value::check_alike(keys.iter().map(|key| (&a[key.column], &b[key.column])))
-    })
-}
-
-pub(super) fn compare(keys: &[SortKey], a: &Row, b: &Row) -> Ordering {
-    let by_key = |key: &SortKey| {
-        let (a, b) = (&a[key.column], &b[key.column]);
-        let is_reversed =
-            if a.is_null() || b.is_null() { key.has_nulls_first } else { key.is_descending };
-        if is_reversed { b.cmp(a) } else { a.cmp(b) }
-    };
-    keys.iter().map(by_key).find(|it| it.is_ne()).unwrap_or(Ordering::Equal)
 }

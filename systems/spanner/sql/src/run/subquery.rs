@@ -1,10 +1,11 @@
 //! Subqueries in expressions.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 
-use spanner_values::{Comparison, Result, Row, Value, fail};
+use spanner_values::{Result, Row, Value, fail};
 
-use super::record_keys::RecordKeys;
+use super::value_set::{Collected, has_row};
 use super::{Context, Operator};
 use crate::plan::{Subquery, SubqueryKind};
 
@@ -21,13 +22,6 @@ pub struct Results {
     bytes: usize,
 }
 
-/// The rows of a subquery with which rows are compared.
-pub struct RowSet {
-    complete: HashSet<Row>,
-    with_null: Vec<Row>,
-    record_keys: RecordKeys,
-}
-
 impl Context {
     /// Runs a subquery. It returns `None` if it has made the result known for all rows.
     pub(super) async fn subquery(
@@ -39,7 +33,11 @@ impl Context {
         let subquery = &all[number];
         if !subquery.is_correlated {
             return self.run_once(number, subquery, arguments).await;
-        } else if let Some(results) = self.frame.kept.results.get(&number)
+        }
+        // A whole set is the same for every compared value.
+        let is_set = subquery.kind == SubqueryKind::Set;
+        let arguments = if is_set { &arguments[..subquery.slots.len()] } else { arguments };
+        if let Some(results) = self.frame.kept.results.get(&number)
             && let Some((known, value)) = results.by_arguments.get_key_value(arguments)
             && known.iter().zip(arguments).all(|(a, b)| a.is_identical(b))
         {
@@ -62,31 +60,26 @@ impl Context {
         subquery: &Subquery,
         wanted: &[Value],
     ) -> Result<Option<Value>> {
-        if !self.frame.kept.row_sets.contains_key(&number) {
+        if !matches!(subquery.kind, SubqueryKind::Set | SubqueryKind::HasRow) {
             let rows = self.subquery_rows(subquery).await?;
-            if subquery.kind != SubqueryKind::HasRow {
-                self.frame.known[number] = Some(result(subquery.kind, rows, wanted)?);
+            self.frame.known[number] = Some(result(subquery.kind, rows, wanted)?);
+            return Ok(None);
+        }
+        if !self.frame.kept.sets.contains_key(&number) {
+            let rows = Box::pin(Collected::run(Operator::new(&subquery.plan), self)).await?;
+            if subquery.kind == SubqueryKind::Set && !rows.has_spilled() {
+                self.frame.known[number] = Some(result(subquery.kind, rows.into_rows(), wanted)?);
                 return Ok(None);
             }
-            let mut record_keys = RecordKeys::default();
-            rows.iter().for_each(|row| record_keys.insert(row));
-            let (with_null, complete): (Vec<_>, Vec<_>) =
-                rows.into_iter().partition(|it| has_null(it));
-            let set = RowSet { complete: complete.into_iter().collect(), with_null, record_keys };
-            self.frame.kept.row_sets.insert(number, set);
+            let set = Arc::new(Box::pin(rows.into_set(self)).await?);
+            self.frame.kept.sets.insert(number, set);
         }
-        let RowSet { complete, with_null, record_keys } = &self.frame.kept.row_sets[&number];
-        record_keys.check(wanted)?;
-        let (value, work) = if has_null(wanted) {
-            (has_row(with_null.iter().chain(complete), wanted), with_null.len() + complete.len())
-        } else if complete.contains(wanted) {
-            (true.into(), 0)
-        } else {
-            (has_row(with_null, wanted), with_null.len())
-        };
-        // A comparison is far cheaper than the step of an operator.
-        self.tick(work / 16).await?;
-        Ok(Some(value))
+        let set = self.frame.kept.sets[&number].clone();
+        if subquery.kind == SubqueryKind::HasRow {
+            return set.has_row(wanted, self).await.map(Some);
+        }
+        // The set never becomes known: an evaluation that is repeated must ask for it again.
+        Box::pin(set.array_for(wanted.first(), self)).await.map(Some)
     }
 
     async fn subquery_rows(&mut self, subquery: &Subquery) -> Result<Vec<Row>> {
@@ -131,25 +124,4 @@ fn result(kind: SubqueryKind, rows: Vec<Row>, wanted: &[Value]) -> Result<Value>
             has_row(&rows, wanted)
         }
     })
-}
-
-fn has_null(row: &[Value]) -> bool {
-    row.iter().any(Value::is_null)
-}
-
-/// Returns whether some row equals the wanted one, or NULL if that is unknown.
-fn has_row<'a>(rows: impl IntoIterator<Item = &'a Row>, wanted: &[Value]) -> Value {
-    let mut result = Value::Bool(false);
-    for row in rows {
-        let mut tests = row.iter().zip(wanted).map(|(a, b)| Comparison::Equal.apply(a, b));
-        if tests.clone().all(|it| it.is_true()) {
-            return true.into();
-        } else if tests.all(|it| it != Value::Bool(false)) {
-            result = Value::Null;
-            if has_null(wanted) {
-                break;
-            }
-        }
-    }
-    result
 }

@@ -75,7 +75,7 @@ impl Context {
         let always = || Expr::Constant(true.into(), Type::Bool);
         let mut measures = Vec::new();
         for aggregate in &grouping.aggregates {
-            if aggregate.is_distinct || !aggregate.order.is_empty() || aggregate.inputs.len() > 1 {
+            if aggregate.sorts_inputs() || aggregate.inputs.len() > 1 {
                 return None;
             }
             measures.push(Measure {

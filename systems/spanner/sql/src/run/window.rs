@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use spanner_syntax::ast::{FrameBound, FrameExclusion};
-use spanner_values::{Accumulator, AggregateKind, Body, Error, Result, Row, Type, Value};
+use spanner_values::{Accumulator, AggregateKind, Body, Error, Result, Type, Value};
 
 use super::frames::{Partition, check_offsets};
-use super::sort::{check_sorted, compare};
+use super::spill::{Sorter, prefixed};
 use super::{Context, Operator};
 use crate::plan::Window;
 
@@ -22,82 +22,121 @@ impl Operator {
             }
         }
         check_offsets(window, &offsets)?;
-        let mut pairs = Vec::new();
-        for row in self.inputs[0].collect(context, usize::MAX).await? {
-            let inputs = context.evaluate(&window.inputs, &row).await?;
-            context.frame.budget.take_row(&inputs)?;
-            context.tick(1).await?;
-            pairs.push((inputs, row));
+        let mut sorter = Sorter::new(window.keys.clone());
+        while let Some(mut rows) = self.inputs[0].next_page(context).await? {
+            for row in &mut rows {
+                let mut wide = Vec::with_capacity(window.inputs.len() + row.len() + 1);
+                wide.append(&mut context.evaluate(&window.inputs, row).await?);
+                wide.append(row);
+                *row = wide;
+            }
+            sorter.extend(rows, context).await?;
         }
-        pairs.sort_by(|a, b| compare(&window.keys, &a.0, &b.0));
-        let (inputs, mut rows): (Vec<Row>, Vec<Row>) = pairs.into_iter().unzip();
-        check_sorted(&window.keys, inputs.iter())?;
-        let keys = &window.keys[..window.partition_keys];
+        let mut rows = sorter.into_spool(context).await?;
         let environment = context.environment.clone();
-        let mut values = Vec::new();
-        for own in inputs.chunk_by(|a, b| compare(keys, a, b).is_eq()) {
-            let partition = Partition::new(window, own, &offsets, &environment);
+        let mut results = Results(Sorter::by_columns([0]));
+        let mut first = 0;
+        while first < rows.len() {
+            let found =
+                Partition::find(window, (&mut rows, first), &offsets, &environment, context);
+            let mut partition = found.await?;
             if let Body::Aggregate(kind) = window.function.body {
-                values.extend(aggregates(&partition, kind, context).await?);
+                add_aggregates(&mut partition, kind, &mut results, context).await?;
             } else if window.function.name == "ntile" {
-                values.extend(tiles(own)?);
+                add_tiles(&mut partition, &mut results, context).await?;
             } else {
-                for at in 0..own.len() {
-                    values.push(result(&partition, at)?);
-                    context.tick(1).await?;
+                for at in 0..partition.len() {
+                    let value = result(&mut partition, at, context).await?;
+                    results.add(&mut partition, at, value, context).await?;
                 }
             }
+            first += partition.len();
         }
-        rows.iter_mut().zip(values).for_each(|(row, value)| row.push(value));
-        self.output = rows.into();
-        self.is_done = true;
+        let Some(all) = rows.in_memory() else {
+            context.frame.budget.release(rows.bytes());
+            return Box::pin(self.return_in_order(results.0, context)).await;
+        };
+        all.iter_mut().for_each(|row| drop(row.drain(..window.inputs.len())));
+        self.return_spool(rows);
         Ok(())
     }
 }
 
-/// Returns an aggregate over the frame of each row. It adds only the new rows to a frame that has
+/// The rows of a file with their results, each after its number. Rows in memory get theirs in place.
+struct Results(Sorter);
+
+impl Results {
+    #[inline]
+    async fn add(
+        &mut self,
+        partition: &mut Partition<'_>,
+        at: usize,
+        value: Value,
+        context: &mut Context,
+    ) -> Result<()> {
+        let number = partition.first + at;
+        if let Some(rows) = partition.all.in_memory() {
+            if let Body::Aggregate(_) = partition.window.function.body {
+                context.frame.budget.take(value.size())?;
+            }
+            rows[number].push(value);
+        } else {
+            let inputs = partition.window.inputs.len();
+            let mut row = partition.row(at, context).await?[inputs..].to_vec();
+            row.push(value);
+            self.0.push(prefixed([number.into()], row), context).await?;
+        }
+        context.tick(1).await
+    }
+}
+
+/// Computes an aggregate over the frame of each row. It adds only the new rows to a frame that has
 /// grown, and begins again for one that has lost a row.
-async fn aggregates(
-    partition: &Partition<'_>,
+async fn add_aggregates(
+    partition: &mut Partition<'_>,
     kind: AggregateKind,
+    results: &mut Results,
     context: &mut Context,
-) -> Result<Vec<Value>> {
+) -> Result<()> {
     let Window { frame, result, count, .. } = partition.window;
-    let length = partition.rows.len();
+    let length = partition.len();
     // Frames that all reach the end grow from the last row to the first.
     let is_backward = frame.bounds[1] == FrameBound::Last && ignores_order(kind, *result);
-    let mut values = vec![Value::Null; length];
+    let mut value = Value::Null;
     let mut state = Accumulator::default();
-    let mut covered: Option<(Range<usize>, usize)> = None;
+    let mut covered: Option<Range<usize>> = None;
     for step in 0..length {
         let at = if is_backward { length - 1 - step } else { step };
-        let mut parts = partition.frame(at)?;
+        let mut parts = partition.frame(at, context).await?;
         let whole = parts[0].clone();
-        match covered {
-            Some((old, earlier)) if old == whole => {
-                values[at] = values[earlier].clone();
-                covered = Some((old, at));
+        match &covered {
+            Some(old) if *old == whole => {
+                results.add(partition, at, value.clone(), context).await?;
                 continue;
             }
-            Some((old, _)) if old.start == whole.start && old.end < whole.end => {
+            Some(old) if old.start == whole.start && old.end < whole.end => {
                 parts[0].start = old.end;
             }
-            Some((old, _)) if is_backward && old.end == whole.end && whole.start < old.start => {
+            Some(old) if is_backward && old.end == whole.end && whole.start < old.start => {
                 parts[0].end = old.start;
             }
             _ => state = Accumulator::default(),
         }
-        for part in parts {
-            for row in partition.rows[part.clone()].iter().filter(|row| row[*count].is_true()) {
-                state.add(kind, *result, &row[..*count])?;
+        for mut part in parts {
+            while !part.is_empty() {
+                let rows = partition.slice(part.clone(), context).await?;
+                for row in rows.iter().filter(|row| row[*count].is_true()) {
+                    state.add(kind, *result, &row[..*count])?;
+                }
+                part.start += rows.len();
+                context.tick(rows.len()).await?;
             }
-            context.tick(part.len()).await?;
         }
-        values[at] = state.result(kind, *result)?;
-        context.frame.budget.take(values[at].size())?;
-        covered = (frame.exclusion == FrameExclusion::Nothing).then_some((whole, at));
+        value = state.result(kind, *result)?;
+        results.add(partition, at, value.clone(), context).await?;
+        covered = (frame.exclusion == FrameExclusion::Nothing).then_some(whole);
     }
-    Ok(values)
+    Ok(())
 }
 
 /// Returns whether an aggregate has the very same result for its rows in any order. Floats round,
@@ -115,59 +154,82 @@ fn ignores_order(kind: AggregateKind, result: Type) -> bool {
 }
 
 /// Returns the result of a window function for one row.
-fn result(partition: &Partition, at: usize) -> Result<Value> {
-    let Partition { window, rows, .. } = *partition;
-    let framed = || partition.frame(at).map(|parts| parts.into_iter().flatten());
-    let argument_of = |index: Option<usize>| index.map_or(Value::Null, |it| rows[it][0].clone());
-    Ok(match window.function.name {
-        "row_number" => (at + 1).into(),
-        "rank" => (partition.peers(at).start + 1).into(),
-        "dense_rank" => (partition.group(at) + 1).into(),
+async fn result(partition: &mut Partition<'_>, at: usize, context: &Context) -> Result<Value> {
+    let length = partition.len();
+    let source = match partition.window.function.name {
+        "row_number" => return Ok((at + 1).into()),
+        "rank" => return Ok((partition.peers(at).start + 1).into()),
+        "dense_rank" => return Ok((partition.group(at) + 1).into()),
         "percent_rank" => {
-            (partition.peers(at).start as f64 / (rows.len() - 1).max(1) as f64).into()
+            return Ok((partition.peers(at).start as f64 / (length - 1).max(1) as f64).into());
         }
-        "cume_dist" => (partition.peers(at).end as f64 / rows.len() as f64).into(),
-        "first_value" => argument_of(framed()?.next()),
-        "last_value" => argument_of(framed()?.next_back()),
-        "nth_value" => match rows[at][1] {
-            Value::Int(number @ 1..) => argument_of(framed()?.nth(number as usize - 1)),
-            Value::Null => Value::Null,
+        "cume_dist" => return Ok((partition.peers(at).end as f64 / length as f64).into()),
+        "lag" => return shifted(partition, at, -1, context).await,
+        "lead" => return shifted(partition, at, 1, context).await,
+        "first_value" => partition.frame(at, context).await?.into_iter().flatten().next(),
+        "last_value" => partition.frame(at, context).await?.into_iter().flatten().next_back(),
+        "nth_value" => match partition.row(at, context).await?[1] {
+            Value::Int(number @ 1..) => {
+                partition.frame(at, context).await?.into_iter().flatten().nth(number as usize - 1)
+            }
+            Value::Null => None,
             _ => {
                 let message = "argument of nth_value must be greater than zero";
                 return Err(Error::new(INVALID_NTH_VALUE, message));
             }
         },
-        "lag" => shifted(rows, at, window.count, -1),
-        "lead" => shifted(rows, at, window.count, 1),
         name => return Err(Error::unsupported(format!("the window function {name}"))),
-    })
+    };
+    match source {
+        Some(source) => Ok(partition.row(source, context).await?[0].clone()),
+        None => Ok(Value::Null),
+    }
 }
 
-/// Returns the results of `ntile`. As in PostgreSQL, its first argument that is not NULL counts.
-fn tiles(rows: &[Row]) -> Result<Vec<Value>> {
-    let mut values = vec![Value::Null; rows.len()];
-    let Some(first) = rows.iter().position(|row| !row[0].is_null()) else { return Ok(values) };
-    let Ok(count @ 1..) = usize::try_from(rows[first][0].int()) else {
+/// Computes `ntile`. As in PostgreSQL, its first argument that is not NULL counts.
+async fn add_tiles(
+    partition: &mut Partition<'_>,
+    results: &mut Results,
+    context: &mut Context,
+) -> Result<()> {
+    let length = partition.len();
+    let mut first = 0;
+    while first < length && partition.row(first, context).await?[0].is_null() {
+        results.add(partition, first, Value::Null, context).await?;
+        first += 1;
+    }
+    if first == length {
+        return Ok(());
+    }
+    let Ok(count @ 1..) = usize::try_from(partition.row(first, context).await?[0].int()) else {
         return Err(Error::new(INVALID_NTILE, "argument of ntile must be greater than zero"));
     };
-    let size = rows.len() / count;
+    let size = length / count;
     // The first tiles have one row more.
-    let large_tiles = rows.len() % count;
-    for (place, value) in values[first..].iter_mut().enumerate() {
+    let large_tiles = length % count;
+    for place in 0..length - first {
         let is_in_large = place < large_tiles * (size + 1);
         let tile = if is_in_large { place / (size + 1) } else { (place - large_tiles) / size };
-        *value = (tile + 1).into();
+        results.add(partition, first + place, (tile + 1).into(), context).await?;
     }
-    Ok(values)
+    Ok(())
 }
 
 /// Returns the result of `lag` or `lead`, whose further arguments are a distance and a default.
-fn shifted(partition: &[Row], at: usize, count: usize, direction: i64) -> Value {
-    let arguments = &partition[at][..count];
-    let Value::Int(distance) = arguments.get(1).unwrap_or(&Value::Int(1)) else {
-        return Value::Null;
+async fn shifted(
+    partition: &mut Partition<'_>,
+    at: usize,
+    direction: i64,
+    context: &Context,
+) -> Result<Value> {
+    let count = partition.window.count;
+    let arguments = &partition.row(at, context).await?[..count];
+    let Value::Int(distance) = *arguments.get(1).unwrap_or(&Value::Int(1)) else {
+        return Ok(Value::Null);
     };
-    let other =
-        usize::try_from(at as i64 + direction * distance).ok().and_then(|it| partition.get(it));
-    other.map(|it| &it[0]).or(arguments.get(2)).cloned().unwrap_or_default()
+    let default = arguments.get(2).cloned().unwrap_or_default();
+    match usize::try_from(at as i64 + direction * distance) {
+        Ok(other) if other < partition.len() => Ok(partition.row(other, context).await?[0].clone()),
+        _ => Ok(default),
+    }
 }

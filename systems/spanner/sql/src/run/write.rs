@@ -9,31 +9,46 @@ use bytes::Bytes;
 use spanner_values::{Error, Expr, Result, Row, Value, fail};
 
 use super::conflict::Claims;
+use super::large_change::may_repeat_rows;
 use super::writer::Writer;
-use super::{Context, Operator};
+use super::{Context, Operator, Spool};
 use crate::bind::{Action, Change, Conflict};
 use crate::store::Mode;
+
+/// The memory of a short key in a set.
+const SEEN_KEY_BYTES: usize = 64;
 
 impl Context {
     /// Runs a change. Returns the number of rows, and those of RETURNING.
     /// If `may_defer`, the commit follows at once, and checks that new keys are unique.
-    pub async fn change(&mut self, change: &Change, may_defer: bool) -> Result<(usize, Vec<Row>)> {
+    pub async fn change(&mut self, change: &Change, may_defer: bool) -> Result<(usize, Spool)> {
         if !change.with.is_empty() {
-            return Box::pin(self.change_with_others(change)).await;
+            let (count, returned) = Box::pin(self.change_with_others(change)).await?;
+            return Ok((count, Spool::of_rows(returned, 0)));
         }
-        let (mut writer, returned) = self.compute(change).await?;
+        let (mut writer, returned) = self.compute(change, true).await?;
         // The locks of a parent must not be taken before a wait for the row's own key.
         let may_defer = may_defer
             && matches!(change.action, Action::Insert(_, None))
             && (self.transaction.mode == Mode::Locking || !writer.has_foreign_keys());
-        self.flush(&mut writer, may_defer).await?;
         let count = writer.count;
-        self.end_change(vec![writer]).await.map(|()| (count, returned))
+        if writer.spilled.is_some() {
+            let returned = Box::pin(self.finish_in_parts(writer, &change.action, may_defer));
+            return Ok((count, returned.await?));
+        }
+        self.flush(&mut writer, may_defer).await?;
+        self.end_change(vec![writer]).await.map(|()| (count, Spool::of_rows(returned, 0)))
     }
 
-    /// Returns the changes of a statement, and the rows of RETURNING.
-    pub(super) async fn compute(&mut self, change: &Change) -> Result<(Writer, Vec<Row>)> {
+    /// Returns the changes of a statement, and the rows of RETURNING. If it `is_alone`, without
+    /// others in a WITH, both may be in the writer's files instead.
+    pub(super) async fn compute(
+        &mut self,
+        change: &Change,
+        is_alone: bool,
+    ) -> Result<(Writer, Vec<Row>)> {
         let mut writer = self.writer(change.rules.clone(), change.family.clone()).await?;
+        writer.is_alone = is_alone;
         self.begin_action(&mut writer, &change.action).await?;
         let returned = match &change.action {
             Action::Insert(exprs, None) => self.insert_all(&mut writer, change, exprs).await?,
@@ -116,13 +131,14 @@ impl Context {
     ) -> Result<Vec<Row>> {
         let mut source = Operator::new(&change.source);
         let mut returned = Vec::new();
-        while let Some(batch) = self.next_batch(&mut source, writer).await? {
+        while let Some((batch, mark)) = self.next_part(&mut source, (writer, change)).await? {
             for (left, values) in (1..=batch.len()).rev().zip(batch) {
                 let row = self.new_row(exprs, &values, left).await?;
                 if self.insert_row(writer, row).await? {
                     self.add_returned((writer, change), &[], &mut returned).await?;
                 }
             }
+            self.end_part(writer, &mut returned, mark).await?;
         }
         Ok(returned)
     }
@@ -159,12 +175,14 @@ impl Context {
     async fn change_all(&mut self, writer: &mut Writer, change: &Change) -> Result<Vec<Row>> {
         let mut source = Operator::new(&change.source);
         let width = change.rules.table.columns.len();
+        let may_repeat = may_repeat_rows(&change.source);
         let mut seen = HashSet::new();
         let mut returned = Vec::new();
-        while let Some(batch) = self.next_batch(&mut source, writer).await? {
+        while let Some((batch, mark)) = self.next_part(&mut source, (writer, change)).await? {
+            let known = seen.len();
             for row in batch {
                 let key = Bytes::copy_from_slice(row[width].bytes());
-                if seen.insert(key.clone())
+                if (!may_repeat || seen.insert(key.clone()))
                     && !self.frame.kept.computed.has_changed(&key)
                     && self.change_row(writer, &change.action, key, &row).await?
                 {
@@ -172,6 +190,10 @@ impl Context {
                     self.add_returned((writer, change), rest, &mut returned).await?;
                 }
                 self.tick(1).await?;
+            }
+            self.end_part(writer, &mut returned, mark).await?;
+            if writer.spilled.is_some() {
+                self.frame.budget.take((seen.len() - known) * SEEN_KEY_BYTES)?;
             }
         }
         Ok(returned)

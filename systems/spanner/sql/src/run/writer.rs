@@ -13,6 +13,7 @@ use bytes::Bytes;
 use spanner_syntax::ast::Operation;
 use spanner_values::{Expr, Result, Row, Value};
 
+use super::large_change::Spilled;
 use super::rows::generate;
 use super::{Context, RowChange};
 use crate::bind::{Action, Family, Member, Rules};
@@ -38,6 +39,10 @@ pub struct Writer {
     pub(super) events: Vec<RowEvent>,
     /// The triggers AFTER the whole statement.
     pub(super) closing: Vec<Firing>,
+    /// Whether its statement has no other change in a WITH.
+    pub(super) is_alone: bool,
+    /// Its earlier changes, if they have moved to a file.
+    pub spilled: Option<Box<Spilled>>,
 }
 
 /// Some changes of a writer.
@@ -67,6 +72,20 @@ pub struct Batch {
 impl Writer {
     pub fn has_foreign_keys(&self) -> bool {
         self.batches.values().any(|it| !it.rules.table.foreign_keys.is_empty())
+    }
+
+    /// Returns a writer for the same tables, if it has no routines.
+    pub(super) fn without_changes(&self) -> Writer {
+        let empty = |(place, batch): (&usize, &Batch)| (*place, Batch::new(batch.rules.clone()));
+        Writer {
+            rules: self.rules.clone(),
+            family: self.family.clone(),
+            batches: self.batches.iter().map(empty).collect(),
+            events: Vec::new(),
+            closing: Vec::new(),
+            spilled: None,
+            ..*self
+        }
     }
 
     /// Returns whether the end of the statement may have to do anything for it.
@@ -138,6 +157,15 @@ impl Writer {
 }
 
 impl Batch {
+    fn new(rules: Arc<Rules>) -> Batch {
+        Batch { rules, rows: Vec::new(), moved: BTreeMap::new(), applied: 0 }
+    }
+
+    /// Removes its changes, whose moves no foreign key may need.
+    pub(super) fn take_rows(&mut self) -> Vec<RowChange> {
+        std::mem::replace(self, Batch::new(self.rules.clone())).rows
+    }
+
     /// Returns whether its rows are rows of a table, which may be one above its own.
     pub(super) fn is_part_of(&self, table: u32) -> bool {
         self.rules.table.oid == table || self.rules.bounds.iter().any(|it| it.parent.oid == table)
@@ -174,6 +202,8 @@ impl Context {
             last: 0,
             events: Vec::new(),
             closing: Vec::new(),
+            is_alone: false,
+            spilled: None,
         })
     }
 
@@ -324,9 +354,7 @@ impl Context {
             Some(member) => self.partition_rules(member)?,
             None => writer.rules.clone(),
         };
-        let batch =
-            Batch { rules: rules.clone(), rows: Vec::new(), moved: BTreeMap::new(), applied: 0 };
-        writer.batches.insert(place, batch);
+        writer.batches.insert(place, Batch::new(rules.clone()));
         Ok(rules)
     }
 

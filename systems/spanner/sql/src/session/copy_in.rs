@@ -9,6 +9,7 @@ use crate::Message;
 use crate::bind::Action;
 use crate::catalog::{Namespace, Relation, Table, privilege};
 use crate::copy::{Fields, Format, Reader};
+use crate::store::row_bytes;
 
 impl Session {
     pub(super) async fn copy_in(
@@ -53,6 +54,7 @@ impl Session {
         self.context.begin_action(&mut writer, &Action::Insert(Vec::new(), None)).await?;
         let may_defer = is_single && !writer.has_routines;
         let mut rows = Vec::new();
+        let mut kept_bytes = 0;
         let mut is_at_end = false;
         while !is_at_end {
             let chunk = self.context.transaction.race(output.client.receive()).await??;
@@ -73,13 +75,21 @@ impl Session {
                 if self.context.insert_row(&mut writer, row).await?
                     && let Some(kept) = writer.last_kept_row()
                 {
+                    kept_bytes += row_bytes(kept);
                     self.context.frame.budget.take_row(kept)?;
                 }
             }
             self.context.flush(&mut writer, may_defer).await?;
             writer.forget_checked_rows();
+            if !writer.has_routines && self.context.must_spill(kept_bytes) {
+                self.context.frame.budget.release(std::mem::take(&mut kept_bytes));
+                self.context.spill_changes(&mut writer, Vec::new()).await?;
+            }
         }
         let count = writer.count;
+        if let Some(mut spilled) = writer.spilled.take() {
+            self.context.check_in_parts(&writer, &mut spilled).await?;
+        }
         self.context.end_change(vec![writer]).await.map(|()| count)
     }
 

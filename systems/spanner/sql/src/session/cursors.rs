@@ -6,13 +6,14 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Direction, Statement};
-use spanner_values::{Error, Result, Row, Value, error, fail};
+use spanner_values::{Error, Result, Value, error, fail};
 
 use super::control::Block;
 use super::output::Output;
 use super::portal::{Arguments, Portal};
 use super::{Prepared, Session, undefined_portal};
 use crate::activity::shorten_query;
+use crate::run::Spool;
 use crate::store::Budget;
 use crate::system::SessionRows;
 use crate::{CHANGED_RESULT, Client};
@@ -37,7 +38,7 @@ pub struct Origin {
 pub struct StoredRows {
     /// The number of rows that the client had got before.
     pub skipped: i64,
-    pub rows: Vec<Row>,
+    pub rows: Spool,
     /// The number of the current row from 1. It can be one before the first, or one after the last.
     pub position: i64,
     pub _memory: Budget,
@@ -167,7 +168,8 @@ impl Session {
         output.elements = elements;
         for step in 0..count {
             let number = if is_backward { last - step } else { first + step };
-            let row = &stored.rows[(number - stored.skipped - 1) as usize];
+            let row =
+                stored.rows.get((number - stored.skipped - 1) as usize, &self.context).await?;
             output.add_row(row, &types, &portal.formats, &self.context.environment)?;
             if output.bytes.len() >= self.database.sizes.packet_bytes {
                 output.release();

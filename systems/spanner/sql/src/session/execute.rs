@@ -424,10 +424,10 @@ impl Session {
                 }
             }
             (Work::Change(change), _) => {
-                let (count, returned) =
+                let (count, mut returned) =
                     self.context.change(change, is_single && !compiled.calls_routines).await?;
-                output.check_rows(&returned, &types, &self.context.environment)?;
-                rows = Operator::of_rows(returned);
+                output.check_rows(&mut returned, &types, &self.context).await?;
+                rows = Operator::of_spool(returned);
                 let oid = if let Action::Insert(..) = change.action { " 0" } else { "" };
                 let verb = change.action.name().to_uppercase();
                 match compiled.fields {

@@ -1,9 +1,10 @@
 //! The messages of one execution, which are held back until they fill a packet.
 
-use spanner_values::{Environment, Result, Row, Type, Value};
+use spanner_values::{Environment, Result, Type, Value};
 
 use super::compile::Compiled;
 use crate::copy::{Format, binary};
+use crate::run::{Context, Spool};
 use crate::{Client, Column, Encoding, Message};
 
 pub const PACKET_BYTES: usize = 64 << 10;
@@ -63,15 +64,17 @@ impl<'a> Output<'a> {
     }
 
     /// Fails if the client's encoding lacks a character of rows that are sent after their commit.
-    pub fn check_rows(
-        &self,
-        rows: &[Row],
+    pub async fn check_rows(
+        &mut self,
+        rows: &mut Spool,
         types: &[Type],
-        environment: &Environment,
+        context: &Context,
     ) -> Result<()> {
         if self.encoding.converts() {
-            for (value, ty) in rows.iter().flat_map(|row| row.iter().zip(types)) {
-                self.encoding.check(&ty.output(value, environment))?;
+            for number in 0..rows.len() {
+                for (value, ty) in rows.get(number, context).await?.iter().zip(types) {
+                    self.encoding.check(&ty.output(value, &context.environment))?;
+                }
             }
         }
         Ok(())

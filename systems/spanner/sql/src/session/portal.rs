@@ -74,11 +74,11 @@ impl Portal {
         let mut memory = database.budget(database.limits.statement_bytes);
         std::mem::swap(&mut frame, &mut context.frame);
         let time = std::mem::replace(&mut context.transaction.statement_time, running.time);
-        let rows = running.rows.collect(context, usize::MAX).await;
+        let rows = running.rows.spool(context).await;
         context.transaction.statement_time = time;
         context.frame = frame;
         let rows = rows?;
-        rows.iter().try_for_each(|row| memory.take_row(row))?;
+        memory.take(rows.bytes())?;
         let skipped = running.passed as i64;
         let position = skipped + i64::from(running.is_done);
         self.stored = Some(StoredRows { skipped, rows, position, _memory: memory });

@@ -98,10 +98,12 @@ const OBEYED: &[Definition] = &[
     ("server_version_num", "150000", Kind::Fixed),
     ("session_replication_role", "origin", Kind::Word(&["origin", "replica", "local"])),
     ("statement_timeout", "0", TIMEOUT),
+    ("temp_file_limit", "-1", Kind::Integer(Unit::Kilobyte, -1, i32::MAX)),
     ("temp_tablespaces", "", Kind::Only),
     ("transaction_isolation", "serializable", Kind::Isolation),
     ("transaction_read_only", "off", Kind::Bool),
     ("transform_null_equals", "off", Kind::Only),
+    ("work_mem", "4MB", Kind::Integer(Unit::Kilobyte, 64, i32::MAX)),
 ];
 
 /// The settings that can change no result here. They tune PostgreSQL's planner and its memory,
@@ -164,7 +166,6 @@ const WITHOUT_EFFECT: &[Definition] = &[
     ("temp_buffers", "8MB", Kind::Integer(Unit::Page, 100, i32::MAX / 2)),
     ("transaction_deferrable", "off", Kind::Bool),
     ("vacuum_cost_delay", "0", Kind::Integer(Unit::Millisecond, 0, 100)),
-    ("work_mem", "4MB", Kind::Integer(Unit::Kilobyte, 64, i32::MAX)),
     ("xmlbinary", "base64", Kind::Word(&["base64", "hex"])),
     ("xmloption", "content", Kind::Word(&["content", "document"])),
 ];

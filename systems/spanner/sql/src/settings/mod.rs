@@ -71,6 +71,9 @@ struct Values {
     search_path: Arc<[String]>,
     statement_timeout: Option<Duration>,
     lock_timeout: Option<Duration>,
+    /// The value of `work_mem`, unless that is the default.
+    work_bytes: Option<usize>,
+    temporary_bytes: Option<u64>,
     isolation: Isolation,
     /// The limits of an idle session, outside a transaction and inside one.
     idle_timeouts: [Option<Duration>; 2],
@@ -237,6 +240,16 @@ impl Settings {
         self.current.lock_timeout
     }
 
+    /// Returns `work_mem` in bytes, if somebody has set it.
+    pub fn work_bytes(&self) -> Option<usize> {
+        self.current.work_bytes
+    }
+
+    /// Returns `temp_file_limit` in bytes.
+    pub fn temporary_bytes(&self) -> Option<u64> {
+        self.current.temporary_bytes
+    }
+
     /// Returns the level of new transactions.
     pub fn isolation(&self) -> Isolation {
         self.current.isolation
@@ -277,6 +290,11 @@ pub fn is_identity(key: &str) -> bool {
 /// Returns the name of a setting in PostgreSQL's spelling, such as `TimeZone`.
 pub fn spelling(name: &str) -> &str {
     find(&name.to_ascii_lowercase()).map_or(name, |it| it.0)
+}
+
+/// Returns the bytes of a size in kilobytes, unless it is negative.
+fn bytes_in(text: &str) -> Option<u64> {
+    Some(u64::try_from(Unit::Kilobyte.parse(text)?).ok()? << 10)
 }
 
 impl Values {
@@ -334,6 +352,9 @@ impl Values {
             "client_encoding" => self.encoding = Encoding::parse(value).unwrap_or_default(),
             "statement_timeout" => self.statement_timeout = time,
             "lock_timeout" => self.lock_timeout = time,
+            "work_mem" if source == Source::Default => self.work_bytes = None,
+            "work_mem" => self.work_bytes = bytes_in(&text).map(|it| it as usize),
+            "temp_file_limit" => self.temporary_bytes = bytes_in(&text),
             "default_transaction_isolation" => self.isolation = parse_isolation(key, &text)?,
             "idle_session_timeout" => self.idle_timeouts[0] = time,
             "idle_in_transaction_session_timeout" => self.idle_timeouts[1] = time,

@@ -19,6 +19,9 @@ use super::prefix_span;
 /// The memory of a buffered write beside its key and value: its place in the tree and the log.
 const ENTRY_BYTES: usize = 176;
 
+/// The memory of a row besides its values.
+const ROW_BYTES: usize = 40;
+
 /// Counts memory against a limit of its own, and against the limit of the node.
 pub struct Budget {
     pub used: usize,
@@ -54,7 +57,16 @@ impl Budget {
     }
 
     pub fn take_row(&mut self, row: &[Value]) -> Result<()> {
-        self.take(40 + row.iter().map(Value::size).sum::<usize>())
+        self.take(row_bytes(row))
+    }
+
+    /// Returns whether it has passed half of its own limit, or three quarters of the node's.
+    pub fn is_tight(&self) -> bool {
+        self.used > self.limit / 2 || self.node.load(Relaxed) > self.node_limit / 4 * 3
+    }
+
+    pub fn release(&mut self, bytes: usize) {
+        self.shrink(self.used.saturating_sub(bytes));
     }
 
     /// Releases all but this many bytes.
@@ -322,6 +334,12 @@ impl Buffer {
             },
         ));
     }
+}
+
+/// Estimates the memory of a row.
+#[inline]
+pub fn row_bytes(row: &[Value]) -> usize {
+    ROW_BYTES + row.iter().map(Value::size).sum::<usize>()
 }
 
 fn entry_bytes(key: &[u8], value: Option<&Bytes>) -> usize {

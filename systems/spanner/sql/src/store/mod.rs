@@ -19,7 +19,7 @@ mod signal;
 mod summary;
 mod transaction;
 
-pub use buffer::{Budget, Command, Mark};
+pub use buffer::{Budget, Command, Mark, row_bytes};
 pub use cursor::{Cursor, Entry, PAGE_ROWS, after_prefix, prefix_span};
 pub use errors::{concurrent_update, listing_conflict, refusal_error, row_is_locked};
 pub use filter::{RowFilters, encode_filter, encode_summary, is_true_of};

@@ -1,9 +1,9 @@
-//! The rows of `pg_stat_activity` and `pg_locks`.
+//! The rows of `pg_stat_activity`, `pg_locks` and `pg_stat_progress_create_index`.
 
 use spanner_values::{Environment, Result, Row, Type, Value};
 
 use super::SystemTable;
-use crate::activity::{Activity, Lockable, SessionLock, State, Survey};
+use crate::activity::{Activity, BuildPhase, Lockable, SessionLock, State, Survey};
 use crate::catalog::{Namespace, READ_ALL_STATS};
 
 /// The columns between `application_name` and `query` that depend on the session.
@@ -12,7 +12,11 @@ const PRIVATE_COLUMNS: usize = 9;
 impl SystemTable {
     /// Returns whether its rows come from all nodes.
     pub fn needs_survey(&self) -> bool {
-        matches!(self.name, "pg_stat_activity" | "pg_locks")
+        matches!(self.name, "pg_stat_activity" | "pg_locks") || self.shows_index_builds()
+    }
+
+    pub fn shows_index_builds(&self) -> bool {
+        self.name == "pg_stat_progress_create_index"
     }
 
     /// Returns the rows of such a table. `now` is the time of the survey.
@@ -27,6 +31,11 @@ impl SystemTable {
             return Ok(self.complete(locks(survey, now)));
         }
         let sessions = survey.sessions.iter();
+        if self.shows_index_builds() {
+            return Ok(
+                self.complete(sessions.filter_map(|it| build(&it.activity, names)).collect())
+            );
+        }
         let rows = sessions.map(|it| session(&it.activity, survey, names, environment));
         Ok(self.complete(rows.collect::<Result<_>>()?))
     }
@@ -71,6 +80,33 @@ fn session(
         "client backend",
     ]);
     Ok(row)
+}
+
+/// Returns the progress of a session, if it builds an index.
+fn build(session: &Activity, names: &Namespace) -> Option<Row> {
+    /// The columns after `datname`.
+    const PROGRESS_COLUMNS: usize = 13;
+    let build = session.build?;
+    let database = names.catalog.object(session.database).map(|database| &database.name);
+    let mut row = row![session.process_id, session.database, database];
+    let may_read = |role| names.has_rights_of(names.scope.role, role);
+    if !may_read(session.role) && !may_read(READ_ALL_STATS) {
+        row.extend(vec![Value::Null; PROGRESS_COLUMNS]);
+        return Some(row);
+    }
+    let (index, command) = match build.is_concurrent {
+        true => (build.index, "CREATE INDEX CONCURRENTLY"),
+        false => (0, "CREATE INDEX"),
+    };
+    let phase = match build.phase {
+        BuildPhase::Scanning => "building index: scanning table",
+        BuildPhase::Loading => "building index: loading tuples in tree",
+        BuildPhase::Validating => "index validation: scanning table",
+    };
+    // It counts no lockers, blocks or partitions.
+    row.extend(row![build.table, index, command, phase, 0, 0, 0, 0, 0]);
+    row.extend(row![build.rows_total as i64, build.rows_done as i64, 0, 0]);
+    Some(row)
 }
 
 fn locks(survey: &Survey, now: i64) -> Vec<Row> {

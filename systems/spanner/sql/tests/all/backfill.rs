@@ -1,6 +1,6 @@
 //! Definitions that fill a table's index or column: at once, or in batches if the table is large.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use spanner_sql::{Database, Limits, Session, Sizes};
 
@@ -8,17 +8,62 @@ use crate::client::{TestMap, connect, run};
 
 /// Returns a session whose transactions can write a third of the table `t`.
 fn with_large_table() -> Session {
+    connect(&large_database(&Arc::default()))
+}
+
+fn large_database(map: &Arc<TestMap>) -> Database {
     let mut sizes = Sizes::default();
     sizes.page_rows = 10;
     sizes.staged_bytes = Some(20_000);
     let limits = Limits { transaction_bytes: 40_000, ..Limits::default() };
-    let mut session = connect(&Database::with_sizes(Arc::new(TestMap::default()), limits, sizes));
+    let database = Database::with_sizes(map.clone(), limits, sizes);
+    let mut session = connect(&database);
     run(&mut session, "create table t (k int primary key, v int)");
     for first in (0..600).step_by(100) {
         let rows = format!("select i, i % 599 from generate_series({first}, {first} + 99) i");
         assert_eq!(run(&mut session, &format!("insert into t {rows}")), "INSERT 0 100");
     }
-    session
+    database
+}
+
+/// Builds an index concurrently, while another client runs a statement after the third batch.
+/// Returns the answers of both.
+fn build_during(index: &str, statement: &'static str) -> (Session, [String; 2]) {
+    let map = Arc::<TestMap>::default();
+    let database = large_database(&map);
+    let [mut builder, mut other] = [connect(&database), connect(&database)];
+    run(&mut builder, "delete from t where k = 599");
+    let answer = Arc::new(Mutex::new(String::new()));
+    let shared = answer.clone();
+    let action = move || *shared.lock().unwrap() = run(&mut other, statement);
+    // The first commit writes the marker.
+    *map.before_commit.lock().unwrap() = Some((4, Box::new(action)));
+    let built = run(&mut builder, &format!("create unique index concurrently on t {index}"));
+    let answer = answer.lock().unwrap().clone();
+    (builder, [built, answer])
+}
+
+#[test]
+fn clients_write_while_an_index_is_built_concurrently() {
+    let writes = "update t set v = 550 - v where k in (10, 540); delete from t where k % 299 = 0;
+        insert into t values (-1, 299), (700, 0); update t set v = null where k = 20";
+    let (mut session, answers) = build_during("(v)", writes);
+    assert_eq!(answers, ["CREATE INDEX", "UPDATE 2\nDELETE 3\nINSERT 0 2\nUPDATE 1"]);
+    let ordered = |key| format!("select k, v from t order by {key}");
+    assert!(run(&mut session, &format!("explain {}", ordered("v"))).contains("t_v_idx"));
+    assert_eq!(run(&mut session, &ordered("v")), run(&mut session, &ordered("v + 0")));
+    for duplicate in ["update t set v = 500 where k = 1", "update t set v = -1 where k < 2"] {
+        assert_eq!(build_during("(v)", duplicate).1[0], "ERROR:  23505");
+    }
+}
+
+#[test]
+fn a_build_shows_its_progress() {
+    let query = "select relid::regclass, command, phase, tuples_done
+        from pg_stat_progress_create_index";
+    let (mut session, [_, shown]) = build_during("(v)", query);
+    assert_eq!(shown, "t|CREATE INDEX CONCURRENTLY|building index: scanning table|100");
+    assert_eq!(run(&mut session, query), "");
 }
 
 #[test]

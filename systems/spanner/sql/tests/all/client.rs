@@ -7,14 +7,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use spanner_keys::{Refusal, Request, Response, Timestamp};
-use spanner_sql::{Client, Database, Limits, Map, MemoryMap, Message, Result, Session, Task};
+use spanner_sql::{
+    Client, Database, Limits, Map, MemoryMap, Message, Result, Session, Sizes, Task, TemporaryFiles,
+};
 
 /// More than the calls of one statement that yield.
 const MAX_POLLS: usize = 10;
 
+type Action = Box<dyn FnOnce() + Send>;
+
 #[derive(Default)]
 pub struct TestMap {
     pub inner: MemoryMap,
+    pub files: Option<Box<dyn TemporaryFiles>>,
     pub calls: AtomicUsize,
     /// The microseconds that pass between two readings of the clock.
     pub step: AtomicU64,
@@ -36,12 +41,14 @@ pub struct TestMap {
     /// The answer to the next scan without locks.
     pub scan_refusal: Mutex<Option<Refusal>>,
     /// What happens while the next read waits for its locks.
-    pub during_wait: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    pub during_wait: Mutex<Option<Action>>,
     /// If set, the first exclusive read after a shared scan of rows aborts. It holds whether
     /// that scan has come.
     pub aborts_after_scan: Mutex<Option<bool>>,
     /// What happens before the next read that only tries to lock.
-    pub during_try: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    pub during_try: Mutex<Option<Action>>,
+    /// What happens before a commit, and the number of commits before that one.
+    pub before_commit: Mutex<Option<(usize, Action)>>,
 }
 
 impl Map for TestMap {
@@ -62,6 +69,14 @@ impl Map for TestMap {
         }
         if let Request::Commit { transaction, .. } = &request {
             self.ages.lock().unwrap().push(transaction.age);
+            let planned = self.before_commit.lock().unwrap().take();
+            match planned {
+                Some((0, action)) => action(),
+                Some((left, action)) => {
+                    *self.before_commit.lock().unwrap() = Some((left - 1, action))
+                }
+                None => {}
+            }
         }
         if let Request::Read { view: spanner_keys::View::Locked(..), .. } = &request {
             let action = self.during_wait.lock().unwrap().take();
@@ -108,6 +123,10 @@ impl Map for TestMap {
         self.inner.now()
     }
 
+    fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {
+        self.files.as_deref()
+    }
+
     fn random(&self) -> u64 {
         self.inner.random()
     }
@@ -117,9 +136,9 @@ impl Map for TestMap {
     }
 }
 
-/// The lines so far, and whether the current statement returns rows.
+/// The lines so far, whether the current statement returns rows, and the data of COPY in reverse.
 #[derive(Default)]
-pub struct Lines(Vec<String>, bool);
+pub struct Lines(Vec<String>, bool, Vec<Bytes>);
 
 impl Client for Lines {
     fn send(&mut self, message: Message<'_>) {
@@ -153,7 +172,7 @@ impl Client for Lines {
     }
 
     fn receive(&mut self) -> Task<'_, Result<Option<Bytes>>> {
-        Box::pin(async { Ok(None) })
+        Box::pin(async { Ok(self.2.pop()) })
     }
 }
 
@@ -166,6 +185,21 @@ pub fn node(map: &Arc<TestMap>) -> Session {
         database.begin();
     }
     connect(&database)
+}
+
+/// Connects to a new database whose steps move their rows to files above some bytes.
+pub fn spilling(
+    files: impl TemporaryFiles + 'static,
+    limits: Limits,
+    bytes: Option<usize>,
+) -> Session {
+    let mut sizes = Sizes::default();
+    sizes.work_bytes = bytes;
+    if bytes.is_some() {
+        sizes.page_rows = 7;
+    }
+    let map = TestMap { files: Some(Box::new(files)), ..TestMap::default() };
+    connect(&Database::with_sizes(Arc::new(map), limits, sizes))
 }
 
 pub fn connect(database: &Database) -> Session {
@@ -193,7 +227,12 @@ pub async fn yield_once() {
 }
 
 pub fn run(session: &mut Session, text: &str) -> String {
-    let mut lines = Lines(Vec::new(), false);
+    run_with_input(session, text, Vec::new())
+}
+
+/// Runs a statement that may ask for the data of COPY.
+pub fn run_with_input(session: &mut Session, text: &str, input: Vec<String>) -> String {
+    let mut lines = Lines(Vec::new(), false, input.into_iter().rev().map(Bytes::from).collect());
     if let Err(error) = wait(session.query(text, &mut lines)) {
         lines.0.push(format!("ERROR:  {}", error.code));
     }

@@ -14,5 +14,6 @@ mod plans;
 mod routines;
 mod schema;
 mod sequences;
+mod spilling;
 mod tables;
 mod transactions;

@@ -231,7 +231,7 @@ impl Environment {
 /// Work that an expression cannot do by itself.
 #[derive(Debug)]
 pub enum Effect {
-    /// Runs a subquery with these arguments.
+    /// Runs a subquery with these arguments. One of ANY that has none gets the compared value.
     Subquery(usize, Vec<Value>),
     /// Calls a function of the session.
     Call(&'static Function, Vec<Value>),
@@ -288,7 +288,14 @@ impl<'a> Evaluator<'a> {
             Expr::Compare(how, pair) => self.compare(*how, pair)?,
             Expr::Record(shape, fields) => Record::value(shape, self.all(fields)?)?,
             Expr::Any(how, is_sorted, pair) => {
-                any(*how, *is_sorted, &self.evaluate(&pair[0])?, &self.evaluate(&pair[1])?)?
+                let value = self.evaluate(&pair[0])?;
+                let array = match &pair[1] {
+                    Expr::Subquery(number, arguments) if *is_sorted && arguments.is_empty() => {
+                        self.set_for(*number, &value)?
+                    }
+                    array => self.evaluate(array)?,
+                };
+                any(*how, *is_sorted, &value, &array)?
             }
             Expr::Distinct(pair) => {
                 let (left, right) = (self.evaluate(&pair[0])?, self.evaluate(&pair[1])?);
@@ -401,6 +408,14 @@ impl<'a> Evaluator<'a> {
             }
         }
         Ok(result)
+    }
+
+    /// Returns the sorted array of a subquery, or the part of it that a comparison needs.
+    fn set_for(&mut self, number: usize, value: &Value) -> Result<Value, Stop> {
+        match self.known.get(number) {
+            Some(Some(array)) => Ok(array.clone()),
+            _ => self.replay(Effect::Subquery(number, vec![value.clone()])),
+        }
     }
 
     fn replay(&mut self, effect: Effect) -> Result<Value, Stop> {

@@ -29,6 +29,7 @@ pub mod stored;
 mod styled;
 mod styles;
 mod text;
+mod transient;
 mod types;
 mod value;
 mod varint;
@@ -53,6 +54,7 @@ pub use record::{Columns, Identity, Origin, Record, Shape};
 pub use regression::Regression;
 pub use styles::{DateOrder, DateStyle, IntervalStyle, Styles};
 pub use text::parse_bool;
+pub use transient::TransientFormat;
 pub use types::{Category, Type};
 pub use value::{Row, Value};
 

@@ -28,7 +28,7 @@ pub const PRESENT: u8 = 1;
 pub const ABSENT: u8 = 2;
 
 /// The first byte of a value in a row.
-mod tag {
+pub(crate) mod tag {
     pub const NULL: u8 = 0;
     pub const FALSE: u8 = 1;
     pub const TRUE: u8 = 2;
@@ -45,7 +45,7 @@ mod tag {
     pub const ARRAY: u8 = 13;
     pub const JSONB: u8 = 14;
     pub const CASELESS: u8 = 15;
-    /// No column holds a record, and nothing reads this tag: a replica ignores such a filter.
+    /// No column holds a record, and no stored row has this tag: a replica ignores such a filter.
     pub const RECORD: u8 = 0xff;
 }
 
@@ -145,7 +145,7 @@ fn version_of(values: &[Value]) -> u8 {
     values.iter().map(version).fold(VERSION, u8::max)
 }
 
-fn encode_value(value: &Value, out: &mut Vec<u8>) {
+pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) {
     let mut put = |tag: u8, numbers: &[i64], bytes: &[u8]| {
         out.push(tag);
         numbers.iter().for_each(|number| put_number(*number, out));
@@ -257,7 +257,7 @@ fn decode_into(rest: &mut &[u8], place: &mut Value) -> Option<()> {
 }
 
 /// Reads the value after a tag.
-fn decode_value(tag: u8, rest: &mut &[u8], may_be_array: bool) -> Option<Value> {
+pub(crate) fn decode_value(tag: u8, rest: &mut &[u8], may_be_array: bool) -> Option<Value> {
     Some(match tag {
         tag::NULL => Value::Null,
         tag::FALSE => Value::Bool(false),

@@ -42,7 +42,7 @@ const SCHEMA_CHANGES: [&str; 9] = [
     "analyze",
     "create index if not exists account_v on account (v)",
     "drop index if exists account_v",
-    "create index if not exists child_p on child (p)",
+    "create index concurrently if not exists child_p on child (p)",
     "drop index if exists child_p",
     "alter table account add column if not exists w int default 1",
     "alter table account drop column if exists w",

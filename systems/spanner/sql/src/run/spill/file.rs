@@ -1,0 +1,188 @@
+//! A temporary file of rows, in blocks.
+//!
+//! The places and the checksums of the blocks stay in memory, so the file has only the rows.
+
+use std::collections::VecDeque;
+use std::io;
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+
+use spanner_values::{Error, Result, Row, TransientFormat, code, error};
+
+use crate::TemporaryFile;
+use crate::database::lock;
+use crate::run::Context;
+use crate::store::row_bytes;
+
+const CONFIGURATION_LIMIT_EXCEEDED: &str = "53400";
+const IO_ERROR: &str = "58030";
+
+/// The bytes of blocks that one call writes.
+const WRITE_BYTES: usize = 256 << 10;
+
+/// The decoded blocks that a file keeps. A window reads at its row, at both edges of its frame, and
+/// at both sides of the rows that it excludes.
+const CACHED_BLOCKS: usize = 6;
+
+/// The temporary files of one session.
+#[derive(Default)]
+pub struct DiskUsage {
+    /// The bytes of the files that exist.
+    current: Arc<AtomicU64>,
+    /// The bytes of all writes so far.
+    pub written: u64,
+}
+
+pub struct RowFile {
+    file: Box<dyn TemporaryFile>,
+    format: TransientFormat,
+    blocks: Vec<Block>,
+    row_count: usize,
+    length: u64,
+    usage: Arc<AtomicU64>,
+    /// The memory of the rows of its largest block.
+    pub largest_block: usize,
+    /// The last blocks that were shared, with their numbers, from the latest.
+    cache: Mutex<VecDeque<(usize, Arc<[Row]>)>>,
+}
+
+#[derive(Clone, Copy)]
+struct Block {
+    offset: u64,
+    length: usize,
+    checksum: u32,
+    /// The number of rows before it.
+    first_row: usize,
+}
+
+impl RowFile {
+    pub async fn create(context: &Context) -> Result<RowFile> {
+        let files = context.transaction.database.map.temporary_files();
+        let files = files.expect("Without files, no step spills.");
+        Ok(RowFile {
+            file: context.transaction.race(files.create()).await?.map_err(file_error)?,
+            format: TransientFormat::default(),
+            blocks: Vec::new(),
+            row_count: 0,
+            length: 0,
+            usage: context.disk.current.clone(),
+            largest_block: 0,
+            cache: Mutex::default(),
+        })
+    }
+
+    pub fn block_count(&self) -> usize {
+        self.blocks.len()
+    }
+
+    pub fn row_count(&self) -> usize {
+        self.row_count
+    }
+
+    /// Returns the number of the block with a row.
+    pub fn block_of(&self, row: usize) -> usize {
+        self.blocks.partition_point(|block| block.first_row <= row) - 1
+    }
+
+    /// Returns the number of rows before a block.
+    pub fn first_row(&self, block: usize) -> usize {
+        self.blocks[block].first_row
+    }
+
+    /// Appends rows as new blocks, and returns the numbers of those. After a failure, the file has
+    /// none of the rows.
+    pub async fn append(&mut self, rows: &[Row], context: &mut Context) -> Result<Range<usize>> {
+        let block_bytes = context.block_bytes();
+        let mut blocks = Vec::new();
+        let mut bytes = Vec::new();
+        let mut next = 0;
+        while next < rows.len() {
+            let start = bytes.len();
+            let first = next;
+            let mut memory = 0;
+            while next < rows.len() && memory <= block_bytes {
+                memory += row_bytes(&rows[next]);
+                self.format.encode(&rows[next], &mut bytes);
+                next += 1;
+            }
+            self.largest_block = self.largest_block.max(memory);
+            blocks.push(Block {
+                offset: self.length + start as u64,
+                length: bytes.len() - start,
+                checksum: crc32c::crc32c(&bytes[start..]),
+                first_row: self.row_count + first,
+            });
+            if bytes.len() >= WRITE_BYTES || next == rows.len() {
+                self.write(std::mem::take(&mut bytes), context).await?;
+            }
+        }
+        let first = self.blocks.len();
+        self.blocks.append(&mut blocks);
+        self.row_count += rows.len();
+        Ok(first..self.blocks.len())
+    }
+
+    pub async fn read(&self, number: usize, context: &Context) -> Result<Vec<Row>> {
+        let Block { offset, length, checksum, .. } = self.blocks[number];
+        let read = context.transaction.race(self.file.read(offset, length));
+        let bytes = read.await?.map_err(file_error)?;
+        if crc32c::crc32c(&bytes) != checksum {
+            let error = error!(DATA_CORRUPTED, "a temporary file has a wrong checksum");
+            return Err(error.with_hint("Check the disk of this node."));
+        }
+        let mut rest = &bytes[..];
+        let mut rows = Vec::new();
+        while !rest.is_empty() {
+            let row = self.format.decode(&mut rest);
+            rows.push(row.ok_or_else(|| error!(INTERNAL, "a temporary file has an invalid row"))?);
+        }
+        Ok(rows)
+    }
+
+    /// Reads a block through the cache.
+    pub async fn share(&self, number: usize, context: &Context) -> Result<Arc<[Row]>> {
+        let cached = {
+            let mut cache = lock(&self.cache);
+            cache.iter().position(|it| it.0 == number).and_then(|place| cache.remove(place))
+        };
+        let rows = match cached {
+            Some((_, rows)) => rows,
+            None => self.read(number, context).await?.into(),
+        };
+        let mut cache = lock(&self.cache);
+        cache.push_front((number, rows.clone()));
+        cache.truncate(CACHED_BLOCKS);
+        Ok(rows)
+    }
+
+    async fn write(&mut self, bytes: Vec<u8>, context: &mut Context) -> Result<()> {
+        let length = bytes.len() as u64;
+        if let Some(limit) = context.settings.temporary_bytes()
+            && self.usage.load(Relaxed) + length > limit
+        {
+            let message =
+                format!("temporary file size exceeds temp_file_limit ({}kB)", limit >> 10);
+            return Err(Error::new(CONFIGURATION_LIMIT_EXCEEDED, message));
+        }
+        context.transaction.race(self.file.write(self.length, bytes)).await?.map_err(file_error)?;
+        self.length += length;
+        self.usage.fetch_add(length, Relaxed);
+        context.disk.written += length;
+        Ok(())
+    }
+}
+
+impl Drop for RowFile {
+    fn drop(&mut self) {
+        self.usage.fetch_sub(self.length, Relaxed);
+    }
+}
+
+fn file_error(error: io::Error) -> Error {
+    if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
+        return Error::new(code::DISK_FULL, "the disk has no room for a temporary file")
+            .with_hint("Free some space on this node, or divide the work into smaller parts.");
+    }
+    Error::new(IO_ERROR, format!("could not use a temporary file: {error}"))
+}

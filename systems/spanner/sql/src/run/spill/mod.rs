@@ -1,0 +1,82 @@
+//! Rows that move to temporary files when their statement lacks memory.
+//!
+//! | type | holds | serves |
+//! |---|---|---|
+//! | [`Spool`] | rows in the order of their arrival | WITH, cursors, windows, large changes |
+//! | [`Sorter`] | sorted runs, which a [`Stream`] merges | sorts, groups, DISTINCT, sets |
+//! | [`SortedTable`] | sorted rows, and the first key of each block | joins, subqueries |
+//!
+//! A step that would hash its rows sorts them by their keys instead, which no skew can defeat. It
+//! numbers them first, and sorts its results by those numbers. So a step returns the same rows in
+//! the same order, whatever its memory is.
+
+mod file;
+mod sorted_table;
+mod sorter;
+mod spool;
+mod stream;
+
+pub use file::DiskUsage;
+pub use sorted_table::{Matches, SortedTable};
+pub use sorter::{Sorter, check_sorted, compare};
+pub use spool::Spool;
+pub use stream::Stream;
+
+use spanner_values::{Row, Value};
+
+use super::Context;
+
+/// A step never spills less than these parts of the memory of a statement and of a node: 16 MiB by
+/// default. The other half of a statement's memory has room for 16 steps of that size.
+const STATEMENT_DIVISOR: usize = 32;
+const NODE_DIVISOR: usize = 256;
+
+/// The most memory of the rows of one block, unless one row has more. That is about 500 short rows,
+/// whose decoding takes longer than the call that reads them.
+const MAX_BLOCK_BYTES: usize = 64 << 10;
+
+/// The fewest blocks that fit into the memory of a step.
+const MIN_BLOCKS: usize = 16;
+
+impl Context {
+    /// Returns whether a step that holds this much memory must move its rows to a file.
+    #[inline]
+    pub fn must_spill(&self, held: usize) -> bool {
+        held > self.step_bytes() && self.lacks_memory(held)
+    }
+
+    /// Returns the memory that a step may always use.
+    #[inline]
+    pub fn step_bytes(&self) -> usize {
+        let limits = &self.transaction.database.limits;
+        let share = limits.statement_bytes / STATEMENT_DIVISOR;
+        share.min(limits.node_bytes / NODE_DIVISOR).min(self.work_bytes())
+    }
+
+    pub fn has_temporary_files(&self) -> bool {
+        self.transaction.database.map.temporary_files().is_some()
+    }
+
+    fn lacks_memory(&self, held: usize) -> bool {
+        let half = self.transaction.database.limits.statement_bytes / 2;
+        (held > half.min(self.work_bytes()) || self.frame.budget.is_tight())
+            && self.has_temporary_files()
+    }
+
+    /// Returns the memory above which a step spills although its statement has room.
+    #[inline]
+    fn work_bytes(&self) -> usize {
+        let forced = self.transaction.database.sizes.work_bytes;
+        forced.or(self.settings.work_bytes()).unwrap_or(usize::MAX)
+    }
+
+    fn block_bytes(&self) -> usize {
+        MAX_BLOCK_BYTES.min(self.step_bytes() / MIN_BLOCKS)
+    }
+}
+
+/// Returns a row after some further values.
+pub fn prefixed(prefix: impl IntoIterator<Item = Value>, mut row: Row) -> Row {
+    row.splice(..0, prefix);
+    row
+}
