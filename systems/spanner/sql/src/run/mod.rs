@@ -24,6 +24,7 @@ mod kept;
 mod large_change;
 mod last_reads;
 mod lock;
+mod locked_ahead;
 mod merge;
 mod merge_join;
 mod names;
@@ -59,6 +60,7 @@ pub use backfill::index_bytes;
 pub use checkpoint::Checkpoint;
 pub use deferred::{Deferred, Timings};
 pub use foreign::pick;
+pub use locked_ahead::LockedAhead;
 pub use operator::Operator;
 pub use rows::{RowChange, duplicate_error};
 pub use sequence::Sequences;
@@ -136,6 +138,7 @@ pub struct Frame {
     /// The state of the transaction's writes that its scans see, unless that is the latest.
     pub view: Option<Command>,
     pub suspension: Option<suspension::Suspension>,
+    pub locked_ahead: LockedAhead,
     pub triggers: StatementTriggers,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
@@ -165,6 +168,7 @@ impl Frame {
             is_concurrent: false,
             view: None,
             suspension: None,
+            locked_ahead: LockedAhead::default(),
             triggers: StatementTriggers::default(),
             listed: None,
             session: SessionRows::default(),

@@ -11,6 +11,11 @@ fn with_large_table() -> Session {
     connect(&large_database(&Arc::default()))
 }
 
+fn two_sessions() -> (Session, Session) {
+    let database = large_database(&Arc::default());
+    (connect(&database), connect(&database))
+}
+
 fn large_database(map: &Arc<TestMap>) -> Database {
     let mut sizes = Sizes::default();
     sizes.page_rows = 10;
@@ -93,6 +98,29 @@ fn a_column_has_only_the_values_of_the_definition_that_commits() {
     run(session, "commit");
     assert_eq!(run(session, "select count(a), sum(b), count(*) from t"), "0|1202|601");
     assert_eq!(run(session, "alter table t add c int not null default null"), "ERROR:  23502");
+}
+
+#[test]
+fn a_rollback_gives_back_the_catalog_after_a_build_in_batches_or_a_restart() {
+    let changes =
+        ["create index on t (v)", "alter table t add x int default 7", "alter sequence n restart"];
+    for level in ["read committed", "serializable"] {
+        for change in changes {
+            let (mut own, mut other) = two_sessions();
+            run(&mut own, "create sequence n; create table log (n int)");
+            run(&mut own, &format!("begin isolation level {level}; insert into log values (1)"));
+            assert!(
+                run(&mut own, &format!("savepoint s; {change}; rollback to s"))
+                    .ends_with("ROLLBACK")
+            );
+            run(&mut other, "create table u (a int)");
+            assert_eq!(
+                run(&mut own, "select nextval('n'); commit"),
+                "1\nCOMMIT",
+                "{level}: {change}"
+            );
+        }
+    }
 }
 
 #[test]
