@@ -1,7 +1,7 @@
 //! A call of SQL to its node, and what the caller may assume if the node gives no result.
 
 use spanner::{Call, Reply};
-use spanner_keys::{Refusal, Request, Response};
+use spanner_keys::{Part, Refusal, Request, Response};
 use spanner_sql::Map;
 
 /// Makes a call of `map`, however long it waits. `submit` passes a call to the node's queue. If
@@ -13,12 +13,15 @@ pub async fn call_node<F: Future<Output = Result<Reply, String>>>(
 ) -> Result<Response, Refusal> {
     let refuse = match &request {
         Request::Commit { writes, .. } if !writes.is_empty() => Refusal::Unknown,
-        Request::Commit { .. } => Refusal::Aborted,
+        Request::CommitPart { part: Part::Last, .. } => Refusal::Unknown,
+        Request::Commit { .. } | Request::CommitPart { .. } => Refusal::Aborted,
         Request::Read { view, .. } if view.locker().is_some() => Refusal::Aborted,
         _ => Refusal::Unavailable,
     };
     let committer = match &request {
-        Request::Commit { transaction, .. } => Some(transaction.number),
+        Request::Commit { transaction, .. } | Request::CommitPart { transaction, .. } => {
+            Some(transaction.number)
+        }
         _ => None,
     };
     let mut call = Call::from(request);

@@ -105,6 +105,33 @@ pub enum Request {
     /// only the leaders at which the transaction has asked for a lock after this mark, and has no
     /// effect if a node is not upgraded.
     Downgrade(Transaction, u64),
+    /// Passes some writes of a commit that is too large for one call. The last part is like
+    /// [`Request::Commit`], for the writes of all parts. Any other one locks and prepares its
+    /// writes, and returns [`Response::Done`]; after any failure the transaction has ended.
+    ///
+    /// No two parts write the same key. The first has at least one write, and all clears and
+    /// fences. From then on the transaction reads nothing.
+    CommitPart {
+        /// The transaction. It need not have read.
+        transaction: Transaction,
+        /// The caller knows every fence up to this time. It is the same in all parts.
+        known: Timestamp,
+        /// The writes, which apply in this order.
+        writes: Vec<Write>,
+        /// Its place among the parts.
+        part: Part,
+    },
+}
+
+/// The place of a [`Request::CommitPart`].
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Part {
+    /// It begins the commit.
+    First,
+    /// It comes after the first and before the last.
+    Middle,
+    /// It ends the commit.
+    Last,
 }
 
 /// A read-write transaction.

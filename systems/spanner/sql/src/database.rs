@@ -26,6 +26,9 @@ const MAX_CATALOG_QUERIES: usize = 256;
 
 const MAX_RESERVED_VALUES: usize = 65_536;
 
+/// A part with this many short rows fills the pieces that a gateway has in flight.
+const PART_KEYS: usize = 32 << 10;
+
 const MAX_LOGGED_BYTES: usize = 64 << 10;
 
 const MAX_WINDOW_BYTES: usize = 1 << 20;
@@ -71,6 +74,11 @@ pub struct Sizes {
     pub staged_bytes: Option<usize>,
     /// The memory above which a step of a plan moves its rows to a file, in place of `work_mem`.
     pub work_bytes: Option<usize>,
+    /// The memory above which a transaction moves its writes to a file, unless that follows from
+    /// the [`Limits`].
+    pub buffer_bytes: Option<usize>,
+    /// The most keys that one file adds to a part of a commit.
+    pub part_keys: usize,
 }
 
 impl Default for Sizes {
@@ -86,6 +94,8 @@ impl Default for Sizes {
             queued_bytes: MAX_QUEUED_BYTES,
             staged_bytes: None,
             work_bytes: None,
+            buffer_bytes: None,
+            part_keys: PART_KEYS,
         }
     }
 }

@@ -39,6 +39,7 @@ pub enum Situation {
     UnknownOutcome,
     FullQueue,
     RollbackAfterConflict,
+    CommitInParts,
 }
 
 impl Host {
@@ -140,6 +141,7 @@ impl Protocol for Host {
         mark!(UnknownOutcome, "a client does not learn the outcome of its commit"),
         mark!(FullQueue, "the node's queue refuses a call"),
         mark!(RollbackAfterConflict, "a client returns to a savepoint after a conflict"),
+        mark!(CommitInParts, "a commit reads its writes from files, and sends them in parts"),
     ];
 }
 

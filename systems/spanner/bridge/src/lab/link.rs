@@ -12,7 +12,7 @@ use bytes::Bytes;
 use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS, SECONDS};
 use spanner::{Call, Reply};
-use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber, Write, feed};
+use spanner_keys::{Part, Refusal, Request, Response, Timestamp, TransactionNumber, Write, feed};
 use spanner_sql::{Database, INDEX_PREFIX_BYTES, Map, MemoryFiles, Task, TemporaryFiles};
 
 use super::executor::Clock;
@@ -67,6 +67,8 @@ pub struct World {
     separates_tables: bool,
     flights: BTreeMap<u64, Flight>,
     last_call: u64,
+    /// The writes of the commits whose last parts are yet to come.
+    parts: BTreeMap<(NodeId, TransactionNumber), Vec<Write>>,
 }
 
 /// The handle of a run's world.
@@ -95,6 +97,8 @@ struct Purpose {
     ends: Option<(NodeId, TransactionNumber)>,
     /// Its place among the commits of the history.
     commit: Option<usize>,
+    /// The transaction that the call ends if it fails.
+    part_of: Option<(NodeId, TransactionNumber)>,
 }
 
 impl Shared {
@@ -118,6 +122,7 @@ impl Shared {
             last_key: Bytes::new(),
             flights: BTreeMap::new(),
             last_call: 0,
+            parts: BTreeMap::new(),
         })))
     }
 
@@ -157,6 +162,9 @@ impl World {
     pub fn take_reply(&mut self, node: NodeId, id: u64, reply: Reply) {
         let Some(mut flight) = self.flights.remove(&id) else { return };
         if let Reply::Keys(result) = &reply {
+            if let (Err(_), Some(transaction)) = (result, flight.purpose.part_of) {
+                self.lockers.remove(&transaction);
+            }
             if let Some(index) = flight.purpose.commit {
                 self.history.commits[index].fate = match result {
                     Ok(Response::Committed(time)) => Fate::Committed(*time),
@@ -192,11 +200,24 @@ impl World {
             self.lockers.insert((node, transaction.number), self.client);
             self.history.note_age(self.client, transaction.age);
         }
-        let Request::Commit { transaction, writes, .. } = request else {
-            return Purpose::default();
+        let all;
+        let (transaction, writes) = match request {
+            Request::Commit { transaction, writes, .. } => (transaction, writes),
+            Request::CommitPart { transaction, writes, part: Part::Last, .. } => {
+                self.reach(node, Situation::CommitInParts);
+                let earlier = self.parts.remove(&(node, transaction.number));
+                all = [earlier.unwrap_or_default(), writes.clone()].concat();
+                (transaction, &all)
+            }
+            Request::CommitPart { transaction, writes, .. } => {
+                let owner = (node, transaction.number);
+                self.parts.entry(owner).or_default().extend_from_slice(writes);
+                return Purpose { part_of: Some(owner), ..Purpose::default() };
+            }
+            _ => return Purpose::default(),
         };
         self.history.note_age(self.client, transaction.age);
-        let mut purpose = Purpose { ends: Some((node, transaction.number)), commit: None };
+        let mut purpose = Purpose { ends: Some((node, transaction.number)), ..Purpose::default() };
         match &writes[..] {
             [] => {}
             // The key of a sequence's state has no values.
@@ -213,7 +234,9 @@ impl World {
                 if self.separates_tables {
                     self.split_at_tables(node, writes);
                 }
-                let notifies = matches!(last, Write::Put(key, _) if key.starts_with(feed::PREFIX));
+                let is_notice =
+                    |it: &Write| matches!(it, Write::Put(key, _) if key.starts_with(feed::PREFIX));
+                let notifies = writes.iter().any(is_notice);
                 let has_locks = self.lockers.contains_key(&(node, transaction.number));
                 purpose.commit = Some(self.add_commit(node, has_locks, notifies));
             }

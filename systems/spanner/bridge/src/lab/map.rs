@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS};
 use spanner_keys::{
-    Lock, Read, Refusal, Request, Response, Span, Timestamp, Transaction, TransactionNumber, View,
-    Write,
+    Lock, Part, Read, Refusal, Request, Response, Span, Timestamp, Transaction, TransactionNumber,
+    View, Write,
 };
 
 use super::link::BEGINNING;
@@ -29,6 +29,8 @@ pub struct ModelMap {
     floor: Timestamp,
     lockers: BTreeMap<Owner, Locker>,
     calls: Vec<Waiting>,
+    /// The writes of the commits whose last parts are yet to come. Only that one takes locks.
+    parts: BTreeMap<Owner, Vec<Write>>,
     /// By the time of their arrival, and the number of their call.
     replies: BTreeMap<(u64, u64), (NodeId, Outcome)>,
     /// The longest delay of a call or a reply, in nanoseconds.
@@ -72,6 +74,7 @@ impl ModelMap {
             floor: Timestamp::default(),
             lockers: BTreeMap::new(),
             calls: Vec::new(),
+            parts: BTreeMap::new(),
             replies: BTreeMap::new(),
         }
     }
@@ -82,6 +85,24 @@ impl ModelMap {
             Request::Read { .. } | Request::Commit { .. } => {
                 let arrival = now + self.delay();
                 self.calls.push(Waiting { node, id, request, arrival, due: Some(arrival) });
+            }
+            Request::CommitPart { transaction, known, writes, part } => {
+                let owner = (node, transaction.number);
+                let mut all = self.parts.remove(&owner).unwrap_or_default();
+                assert_eq!(all.is_empty(), part == Part::First, "The parts are in their order.");
+                all.extend(writes);
+                if part == Part::Last {
+                    let writes = all;
+                    return self.submit(
+                        now,
+                        node,
+                        id,
+                        Request::Commit { transaction, known, writes },
+                    );
+                }
+                self.parts.insert(owner, all);
+                let arrival = now + self.delay();
+                self.replies.insert((arrival, id), (node, Ok(Response::Done)));
             }
             Request::Now => {
                 let time = self.floor.max(Timestamp((BEGINNING + now) / MICROS));
@@ -255,6 +276,7 @@ impl ModelMap {
     }
 
     fn abort(&mut self, now: u64, is_aborted: impl Fn(Owner) -> bool) {
+        self.parts.retain(|owner, _| !is_aborted(*owner));
         self.lockers.retain(|owner, _| !is_aborted(*owner));
         let ended = self.calls.extract_if(.., |call| call.owner().is_some_and(&is_aborted));
         for call in Vec::from_iter(ended) {

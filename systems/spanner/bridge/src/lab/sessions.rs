@@ -75,6 +75,8 @@ impl Sessions {
         sizes.logged_bytes = pick(&mut random, &[0, 200, sizes.logged_bytes, sizes.logged_bytes]);
         sizes.window_bytes = pick(&mut random, &[1, 30, sizes.window_bytes]);
         sizes.work_bytes = pick(&mut random, &[Some(0), Some(300), None, None]);
+        sizes.buffer_bytes = pick(&mut random, &[Some(0), Some(500), None, None]);
+        sizes.part_keys = pick(&mut random, &[1, 3]);
         if self.application.allows_batches() {
             sizes.staged_bytes = pick(&mut random, &[None, Some(0)]);
         }

@@ -3,13 +3,17 @@
 //! The gateway cuts the writes and claims into pieces. One of them has the *anchor*, a key that
 //! names the coordinator. All others are prepared first. The last piece then commits at the
 //! coordinator in one entry, so a small transaction in one range has only that step.
+//!
+//! The writes of a large commit arrive in parts. The first part chooses the anchor, and has all
+//! claims. The pieces of each part are prepared before the next one comes, so the gateway holds
+//! only one part, and the piece with the anchor. The ranges see no difference.
 
 use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use spanner_keys::{Refusal, Response, Span, Timestamp, Transaction, feed};
+use spanner_keys::{Part, Refusal, Request, Response, Span, Timestamp, Transaction, feed};
 
 use super::operation::Portion;
 use super::{Context, Ending, Flight, Gateway, Operation, Requests};
@@ -36,6 +40,9 @@ pub(super) struct Commit {
     /// The key that names the coordinator, unless the transaction has no writes.
     anchor: Option<Bytes>,
     todo: Vec<Portion>,
+    /// Whether a further part follows.
+    is_partial: bool,
+    size: Size,
     /// The piece with the anchor, while it waits for the others.
     last: Option<(Span, Writes, Vec<Claim>)>,
     participants: Vec<(RangeId, Span)>,
@@ -47,6 +54,17 @@ pub(super) struct Commit {
     pub has_asked: bool,
     /// Why the commit should abort, and the time that this reveals.
     failure: Option<(Refusal, Timestamp)>,
+}
+
+/// The writes of all parts so far.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Size {
+    weight: u64,
+    /// The bytes of the keys and values that they set.
+    bytes: u64,
+    has_removals: bool,
+    /// The size of the replicas on the fullest node, before the first part.
+    fullest: u64,
 }
 
 impl Commit {
@@ -114,7 +132,8 @@ impl Commit {
 }
 
 impl Gateway {
-    pub(super) fn begin_commit(
+    /// Begins a commit, or continues one with a further part.
+    pub(super) fn take_writes(
         &mut self,
         transaction: Transaction,
         known: Timestamp,
@@ -122,7 +141,35 @@ impl Gateway {
         now: Timestamp,
         cx: &Context<'_>,
     ) -> Result<Commit, Refusal> {
-        check_size(operation, cx)?;
+        let open = self.transactions.get_mut(&transaction.number);
+        let Some(mut commit) = open.and_then(|open| open.commit.take()) else {
+            return self.begin_commit(transaction, known, operation, now, cx);
+        };
+        if let Err(refusal) = commit.size.add(operation, cx) {
+            self.commits.remove(&commit.id.sequence);
+            return Err(refusal);
+        }
+        commit.todo.push(Portion::new(core::mem::take(&mut operation.writes), Vec::new()));
+        commit.is_partial = is_partial(&operation.request);
+        // §4.1.2, Start.
+        commit.least = commit.least.max(now);
+        Ok(*commit)
+    }
+
+    fn begin_commit(
+        &mut self,
+        transaction: Transaction,
+        known: Timestamp,
+        operation: &mut Operation,
+        now: Timestamp,
+        cx: &Context<'_>,
+    ) -> Result<Commit, Refusal> {
+        let mut size = Size { weight: 0, bytes: 0, has_removals: false, fullest: cx.fullest };
+        size.add(operation, cx)?;
+        let is_partial = is_partial(&operation.request);
+        if is_partial && operation.writes.is_empty() {
+            return Err(Refusal::Aborted("The first part of the commit has no write.".into()));
+        }
         let open = self.transactions.get_mut(&transaction.number);
         let claims = open.map(|open| core::mem::take(&mut open.claims)).unwrap_or_default();
         // A coordinator releases its locks first, and the last lock is often the most wanted one.
@@ -148,6 +195,8 @@ impl Gateway {
             now,
             anchor: latest.or_else(|| portion.start().cloned()).filter(|_| has_writes),
             todo: Vec::from([portion]),
+            is_partial,
+            size,
             last: None,
             participants: Vec::new(),
             named_pieces: cx.local.settings.batches.named_pieces,
@@ -158,7 +207,8 @@ impl Gateway {
         })
     }
 
-    /// Sends the pieces that can be sent, and returns the result of a commit without writes.
+    /// Sends the pieces that can be sent, and returns the result of a commit without writes, or
+    /// of a part that is not the last.
     pub(super) fn send_pieces(
         &mut self,
         commit: &mut Commit,
@@ -187,7 +237,10 @@ impl Gateway {
             let route = self.route(local.routes.find(start))?;
             let piece = portion.cut(&route.span, limit)?;
             match &commit.anchor {
-                Some(anchor) if piece.0.contains(anchor) => commit.last = Some(piece),
+                // The span of a later part's piece can cover the anchor too.
+                Some(anchor) if piece.0.contains(anchor) && commit.last.is_none() => {
+                    commit.last = Some(piece)
+                }
                 anchor => {
                     let step = anchor.clone().map_or(Step::Validate, Step::Prepare);
                     self.send_piece(commit, (route, step), piece, requests, cx);
@@ -196,6 +249,9 @@ impl Gateway {
         }
         if !requests.flights.is_empty() {
             return None;
+        }
+        if commit.is_partial {
+            return Some((Ok(Response::Done), Timestamp(0)));
         }
         let Some((span, ..)) = &commit.last else {
             assert!(commit.anchor.is_none(), "The piece with the anchor waits or is in flight.");
@@ -250,22 +306,34 @@ fn has_room(requests: &Requests, settings: &Settings) -> bool {
         && weights.sum::<usize>() < MAX_FULL_PIECES * settings.groups.part_bytes.max(1)
 }
 
-fn check_size(operation: &Operation, cx: &Context<'_>) -> Result<(), Refusal> {
-    let (bytes, writes, settings) = (operation.bytes, &operation.writes, &cx.local.settings);
-    let (whole, limit) = (writes.weight() as u64, settings.max_transaction_bytes);
-    if whole > limit {
-        let text = format!("The transaction has {whole} bytes. The limit is {limit}; divide it.");
-        return Err(Refusal::TooLarge(text));
+fn is_partial(request: &Request) -> bool {
+    matches!(request, Request::CommitPart { part: Part::First | Part::Middle, .. })
+}
+
+impl Size {
+    /// Adds the writes of a call, and checks the limits.
+    fn add(&mut self, operation: &Operation, cx: &Context<'_>) -> Result<(), Refusal> {
+        let (writes, settings) = (&operation.writes, &cx.local.settings);
+        self.weight += writes.weight() as u64;
+        self.bytes += operation.bytes;
+        self.has_removals |=
+            !writes.clears.is_empty() || writes.changes.iter().any(|it| it.value.is_none());
+        let Size { weight, bytes, has_removals, fullest } = *self;
+        let limit = settings.max_transaction_bytes;
+        if weight > limit {
+            let more = if is_partial(&operation.request) { " or more" } else { "" };
+            return Err(Refusal::TooLarge(format!(
+                "The transaction has {weight} bytes{more}. The limit is {limit}; divide it."
+            )));
+        }
+        let is_exempt = bytes == 0 || bytes <= SMALL_BYTES && has_removals;
+        if !is_exempt && fullest + bytes > settings.max_bytes {
+            return Err(Refusal::TooLarge(format!(
+                "A node would have more than its limit of {} bytes. Remove rows, add nodes, or \
+                 raise the limit.",
+                settings.max_bytes
+            )));
+        }
+        Ok(())
     }
-    let removes =
-        || !writes.clears.is_empty() || writes.changes.iter().any(|it| it.value.is_none());
-    if bytes > 0 && cx.fullest + bytes > settings.max_bytes && !(bytes <= SMALL_BYTES && removes())
-    {
-        return Err(Refusal::TooLarge(format!(
-            "A node would have more than its limit of {} bytes. Remove rows, add nodes, or raise \
-             the limit.",
-            settings.max_bytes
-        )));
-    }
-    Ok(())
 }

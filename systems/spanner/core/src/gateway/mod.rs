@@ -34,7 +34,7 @@ use crate::settings::Ticks;
 use commits::Commit;
 pub use operation::Operation;
 use reads::Reading;
-use transactions::Open;
+use transactions::{Open, check_order};
 use unlocks::Unlocking;
 
 const NO_LEADER: &str = "A range has no leader that answers. Start a majority of its replicas.";
@@ -152,6 +152,7 @@ impl Gateway {
             }
             Request::Read { view, .. } => (view.locker().map(|(it, _)| it.number), view.session()),
             Request::Commit { transaction, .. }
+            | Request::CommitPart { transaction, .. }
             | Request::Unlock(transaction, _)
             | Request::Downgrade(transaction, _) => (Some(transaction.number), transaction.session),
             Request::Now
@@ -355,6 +356,7 @@ impl Gateway {
         let open = task.transaction.and_then(|number| self.transactions.get(&number));
         let is_aborted = task.transaction.is_some() && open.is_none_or(|open| open.is_aborted);
         let refusal = operation.refusal.take().or_else(|| is_aborted.then(transactions::wounded));
+        let refusal = refusal.or_else(|| check_order(&operation.request, open).err());
         if let Some(refusal) = refusal {
             return Some((Err(refusal), Timestamp(0)));
         }
@@ -366,9 +368,10 @@ impl Gateway {
                 Ok(reading) => Job::Read(reading?.of(mem::take(reads))),
                 Err(refusal) => return Some((Err(refusal), Timestamp(0))),
             },
-            Request::Commit { transaction, known, .. } => {
+            Request::Commit { transaction, known, .. }
+            | Request::CommitPart { transaction, known, .. } => {
                 let (transaction, known) = (*transaction, *known);
-                match self.begin_commit(transaction, known, operation, now, cx) {
+                match self.take_writes(transaction, known, operation, now, cx) {
                     Ok(commit) => Job::Commit(commit),
                     Err(refusal) => return Some((Err(refusal), Timestamp(0))),
                 }

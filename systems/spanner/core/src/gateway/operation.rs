@@ -40,7 +40,9 @@ impl From<Request> for Operation {
     fn from(mut request: Request) -> Operation {
         let mut refusal = check(&request).err();
         let writes = match &mut request {
-            Request::Commit { writes, .. } => order(core::mem::take(writes)),
+            Request::Commit { writes, .. } | Request::CommitPart { writes, .. } => {
+                order(core::mem::take(writes))
+            }
             _ => Ok(Writes::default()),
         };
         let writes = writes.map_err(|it| _ = refusal.get_or_insert(it)).unwrap_or_default();
@@ -114,16 +116,18 @@ fn check(request: &Request) -> Result<(), Refusal> {
                 MAX_SPAN_BYTES,
             )),
         }),
-        Request::Commit { writes, .. } => writes.iter().try_for_each(|write| match write {
-            Write::Put(it, value) | Write::Insert(it, value) => {
-                key(it).and(limit("A value", value.len(), MAX_VALUE))
-            }
-            Write::Delete(it) => key(it),
-            Write::Clear(it) | Write::Fence(it) => {
-                span_bytes += it.weight();
-                span(it).and(limit("The list of cleared spans", span_bytes, MAX_SPAN_BYTES))
-            }
-        }),
+        Request::Commit { writes, .. } | Request::CommitPart { writes, .. } => {
+            writes.iter().try_for_each(|write| match write {
+                Write::Put(it, value) | Write::Insert(it, value) => {
+                    key(it).and(limit("A value", value.len(), MAX_VALUE))
+                }
+                Write::Delete(it) => key(it),
+                Write::Clear(it) | Write::Fence(it) => {
+                    span_bytes += it.weight();
+                    span(it).and(limit("The list of cleared spans", span_bytes, MAX_SPAN_BYTES))
+                }
+            })
+        }
         Request::Split(it) => key(it),
         Request::RangeStarts(it) => span(it),
         Request::Abort(_) | Request::Withdraw(_) | Request::Now | Request::IsUpgraded => Ok(()),
@@ -182,6 +186,10 @@ impl Display for Operation {
             Request::Read { view, reads, .. } => write!(f, "{} reads {view:?}", reads.len()),
             Request::Commit { transaction, .. } => {
                 write!(f, "commit {} with {} writes", transaction.number, self.writes.changes.len())
+            }
+            Request::CommitPart { transaction, part, .. } => {
+                let count = self.writes.changes.len();
+                write!(f, "{part:?} part of commit {} with {count} writes", transaction.number)
             }
             Request::Abort(number) => write!(f, "abort {number}"),
             Request::Withdraw(number) => write!(f, "withdraw {number}"),

@@ -1,10 +1,14 @@
 //! The read-write transactions of a gateway, from their first call to their end.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use spanner_keys::report::{Locks, Name};
-use spanner_keys::{Refusal, Request, Response, SessionNumber, Span, Timestamp, TransactionNumber};
+use spanner_keys::{
+    Part, Refusal, Request, Response, SessionNumber, Span, Timestamp, TransactionNumber,
+};
 
+use super::commits::Commit;
 use super::read_set::ReadSet;
 use super::{Context, Gateway, Job, Outcome, Task};
 use crate::message::{Claim, Message, RangeRequest, TransactionId};
@@ -22,6 +26,8 @@ pub(super) struct Open {
     pub visited: Vec<Span>,
     /// Its call in flight.
     pub task: Option<u64>,
+    /// Its commit, while that waits for a further part.
+    pub commit: Option<Box<Commit>>,
     pub is_aborted: bool,
     pub session: SessionNumber,
 }
@@ -124,6 +130,14 @@ impl Gateway {
     pub(super) fn conclude(&mut self, task: &mut Task, outcome: &Outcome, cx: &mut Context<'_>) {
         task.requests.flights.clear();
         if let Job::Commit(commit) = &task.job {
+            if let Ok(Response::Done) = outcome
+                && let Some(open) = task.transaction.and_then(|it| self.transactions.get_mut(&it))
+            {
+                open.commit = Some(Box::new(commit.clone()));
+                open.task = None;
+                task.transaction = None;
+                return;
+            }
             self.commits.remove(&commit.id.sequence);
         }
         let Some(number) = task.transaction.take() else { return };
@@ -140,6 +154,11 @@ impl Gateway {
             }
             Err(_) => {}
         }
+        if (open.is_aborted || is_commit)
+            && let Some(commit) = open.commit.take()
+        {
+            self.commits.remove(&commit.id.sequence);
+        }
         if is_commit {
             self.transactions.remove(&number);
         }
@@ -149,6 +168,9 @@ impl Gateway {
         let Some(open) = self.transactions.get_mut(&number) else { return };
         let Some(mut task) = open.task.and_then(|task| self.tasks.remove(&task)) else {
             cx.counts.aborts += u64::from(!open.is_aborted);
+            if let Some(commit) = open.commit.take() {
+                self.commits.remove(&commit.id.sequence);
+            }
             return open.release(number, cx);
         };
         let ending = match &mut task.job {
@@ -162,10 +184,21 @@ impl Gateway {
 impl Job {
     fn is_commit(&self) -> bool {
         match self {
-            Job::Starting(operation) => matches!(operation.request, Request::Commit { .. }),
+            Job::Starting(operation) => {
+                matches!(operation.request, Request::Commit { .. } | Request::CommitPart { .. })
+            }
             job => matches!(job, Job::Commit(_)),
         }
     }
+}
+
+/// Fails unless a call is a later part of a commit exactly if its transaction waits for one.
+pub(super) fn check_order(request: &Request, open: Option<&Open>) -> Result<(), Refusal> {
+    let is_later = matches!(request, Request::CommitPart { part: Part::Middle | Part::Last, .. });
+    if is_later == open.is_some_and(|open| open.commit.is_some()) {
+        return Ok(());
+    }
+    Err(Refusal::Aborted("The parts of the commit are not in their order.".into()))
 }
 
 pub(super) fn wounded() -> Refusal {

@@ -6,6 +6,7 @@ mod commits;
 mod feed;
 mod map;
 mod members;
+mod parts;
 mod ranges;
 mod reads;
 mod savepoints;

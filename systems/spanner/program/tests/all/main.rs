@@ -8,6 +8,7 @@ mod encodings;
 mod faults;
 mod files;
 mod full_disk;
+mod large_work;
 mod limits;
 mod logins;
 mod messages;

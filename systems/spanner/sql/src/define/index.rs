@@ -355,7 +355,7 @@ impl Context {
         loop {
             progress.advance(rows.len());
             for (key, value) in rows {
-                self.index_row(&rules, position, key, &decoded(&table, &value)?)?;
+                self.index_row(&rules, position, key, &decoded(&table, &value)?).await?;
                 self.tick(1).await?;
             }
             let Some(page) = self.lock_page(&mut rest).await? else { return Ok(()) };

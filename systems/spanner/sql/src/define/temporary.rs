@@ -24,7 +24,7 @@ impl Context {
             let buffer = &mut self.transaction.buffer;
             match table.on_commit {
                 // Its rows are never stored, so only the buffer has any.
-                OnCommit::DeleteRows if buffer.range(&prefix_span(&prefix)).next().is_some() => {
+                OnCommit::DeleteRows if buffer.may_have_writes_in(&prefix_span(&prefix)) => {
                     buffer.clear(&prefix)
                 }
                 OnCommit::Drop => _ = dropped.insert(table.oid),

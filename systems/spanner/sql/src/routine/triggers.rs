@@ -150,7 +150,7 @@ impl Context {
             };
         }
         if let (true, Some((key, row))) = (has_routines, old) {
-            self.check_unmodified(table, key, row)?;
+            self.check_unmodified(table, key, row).await?;
         }
         Ok(new.or_else(|| old.map(|it| it.1.clone())))
     }
@@ -314,8 +314,8 @@ impl Context {
 
     /// Fails if a routine has changed a row since the statement has read it. The statement would
     /// otherwise undo that change, and leave wrong entries in the indexes.
-    fn check_unmodified(&self, table: &Table, key: &Bytes, row: &Row) -> Result<()> {
-        let Some(pending) = self.transaction.buffer.get(key) else { return Ok(()) };
+    async fn check_unmodified(&mut self, table: &Table, key: &Bytes, row: &Row) -> Result<()> {
+        let Some(pending) = self.transaction.written(key).await? else { return Ok(()) };
         if let Some(bytes) = &pending.value {
             let mut latest = vec![Value::Null; table.columns.len()];
             decode_row(bytes, |_| true, &mut latest)?;

@@ -174,6 +174,7 @@ impl Context {
             for (key, row) in page {
                 if let Some(row) = with_value(&row, position, &value)? {
                     self.transaction.buffer.write(key, Some(row), false)?;
+                    self.relieve_buffer().await?;
                 }
             }
         }
@@ -216,7 +217,7 @@ impl Context {
             let Some((key, unique)) = self.entry_of(rules, place, stored)? else { continue };
             let is_unique = unique.is_some();
             if let Some(row) = unique {
-                if batch.buffer.get(&key).is_some() {
+                if batch.written(&key).await?.is_some() {
                     return Err(duplicate_error(rules, index, &row, &self.environment));
                 }
                 keyed.push((key.clone(), row));

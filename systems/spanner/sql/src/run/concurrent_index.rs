@@ -14,7 +14,7 @@ use super::backfill::{LEAST_STAGED_BYTES, index_bytes};
 use super::{Context, TablePages, duplicate_error};
 use crate::activity::{BuildPhase, Progress};
 use crate::bind::Rules;
-use crate::store::{Access, Entry, Mode, Transaction, prefix_span, row_bytes};
+use crate::store::{Access, Entry, Found, Mode, Transaction, prefix_span, row_bytes};
 
 /// The rows of a table at one time.
 struct SnapshotRows {
@@ -53,7 +53,7 @@ impl Context {
         progress: &mut Progress,
     ) -> Result<bool> {
         let table = rules.table.oid;
-        if self.transaction.buffer.range(&prefix_span(&table.to_be_bytes())).next().is_some() {
+        if self.transaction.buffer.may_have_writes_in(&prefix_span(&table.to_be_bytes())) {
             return Ok(false);
         }
         let mut reader = self.transaction.helper();
@@ -122,6 +122,7 @@ impl Context {
         if let Some((key, _)) = self.entry_of(rules, place, row)? {
             self.transaction.buffer.write(key, None, false)?;
         }
+        self.relieve_buffer().await?;
         self.tick(1).await
     }
 
@@ -135,17 +136,20 @@ impl Context {
             let unique = entries.iter().filter(|it| it.unique.is_some());
             let keys = Vec::from_iter(unique.map(|it| it.key.clone()));
             let mut staged = self.transaction.get_all(&keys, Lock::Exclusive).await?.into_iter();
+            // That read has seen the earlier chunks, and this one stays in memory.
+            let nothing = Found::default();
             for NewEntry { key, row_key, unique } in entries {
                 let buffer = &mut self.transaction.buffer;
                 if let Some(row) = unique
                     && (staged.next().flatten().is_some()
-                        || buffer.get(key).is_some_and(|it| it.value.is_some()))
+                        || buffer.get(key, &nothing).is_some_and(|it| it.value.is_some()))
                 {
                     let index = &rules.indexes[place];
                     return Err(duplicate_error(rules, index, row, &self.environment));
                 }
                 buffer.write(key.clone(), Some(row_key.clone()), false)?;
             }
+            self.relieve_buffer().await?;
             self.tick(entries.len()).await?;
         }
         Ok(())

@@ -13,9 +13,10 @@ impl Operator {
         options: ExplainOptions,
         context: &mut Context,
     ) -> Result<()> {
+        let written = context.written_bytes();
         let profile = context.frame.kept.profile.insert(Profile::default());
         profile.has_timing = options.has_timing;
-        profile.claimed_bytes = context.disk.written;
+        profile.claimed_bytes = written;
         let began = context.clock();
         match subject {
             Subject::Query(plan) => {
@@ -26,7 +27,7 @@ impl Operator {
         }
         let mut profile = context.frame.kept.profile.take().unwrap_or_default();
         profile.micros = context.micros_since(began);
-        profile.unclaimed_bytes = context.disk.written - profile.claimed_bytes;
+        profile.unclaimed_bytes = context.written_bytes() - profile.claimed_bytes;
         let explanation = Explanation::new(&context.environment, options, Some(&profile));
         let lines = explanation.lines(subject, &context.frame.subqueries);
         self.output = lines.into_iter().map(|line| vec![line.into()]).collect();
@@ -58,15 +59,21 @@ impl Context {
     /// Returns the bytes of temporary files that no node has claimed, if the statement is measured.
     #[inline]
     pub(super) fn unclaimed_bytes(&self) -> Option<u64> {
-        Some(self.disk.written - self.frame.kept.profile.as_ref()?.claimed_bytes)
+        let profile = self.frame.kept.profile.as_ref()?;
+        Some(self.written_bytes() - profile.claimed_bytes)
     }
 
     /// Notes the bytes that a node has written since an earlier [`Self::unclaimed_bytes`].
     pub(super) fn claim_bytes(&mut self, plan: &Plan, earlier: u64) {
+        let written = self.written_bytes();
         let Some(profile) = &mut self.frame.kept.profile else { return };
-        let own = self.disk.written - profile.claimed_bytes - earlier;
+        let own = written - profile.claimed_bytes - earlier;
         profile.claimed_bytes += own;
         profile.of(plan).disk_bytes += own;
+    }
+
+    fn written_bytes(&self) -> u64 {
+        self.transaction.signal.disk.written_bytes()
     }
 
     fn micros_since(&self, began: i64) -> u64 {

@@ -76,6 +76,7 @@ impl Context {
             let key = chunk.split_to(place.key_bytes as usize).freeze();
             let row_key: Bytes = chunk.split().freeze();
             self.transaction.buffer.write(key, Some(row_key), false)?;
+            self.relieve_buffer().await?;
             self.tick(1).await?;
         }
         Ok(true)

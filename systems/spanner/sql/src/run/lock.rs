@@ -41,11 +41,14 @@ impl Operator {
         let mut rows = self.pull(context, want).await?;
         if let (Some(view), Some(_)) = (context.frame.view, &context.frame.suspension) {
             // As in PostgreSQL, a cursor skips the rows that its transaction has changed since.
-            let is_changed = |row: &Row, table: &LockedTable| {
-                let key = Bytes::copy_from_slice(row[table.columns.end - 1].bytes());
-                context.transaction.buffer.is_written_since(&key, view)
-            };
-            rows.retain(|row| !locking.tables.iter().any(|table| is_changed(row, table)));
+            for table in &locking.tables {
+                let keys = row_keys(table, &rows);
+                let found = context.transaction.find_spilled(&keys).await?;
+                let mut writes = keys.iter().map(|key| context.transaction.buffer.get(key, &found));
+                rows.retain(|_| {
+                    !writes.next().flatten().is_some_and(|it| it.is_written_since(view))
+                });
+            }
         }
         for table in &tables {
             rows = context.lock_rows(table, &locking.conditions, rows).await?;

@@ -47,6 +47,7 @@ impl Operator {
             return false;
         }
         !self.output.is_empty()
+            || self.rest.is_some()
             || match &*self.plan {
                 Plan::Project(..) | Plan::Limit(..) | Plan::Filter(..) | Plan::Widen(..) => {
                     self.inputs[0].has_locked_ahead()
@@ -90,7 +91,8 @@ impl LockedRows {
         // The cursor can no longer skip a row.
         let wait =
             if self.lock.wait == LockWait::SkipLocked { LockWait::NoWait } else { self.lock.wait };
-        self.keys.retain(|key| context.transaction.is_stored(key));
+        let found = context.transaction.find_spilled(&self.keys).await?;
+        self.keys.retain(|key| context.transaction.buffer.is_stored(key, &found));
         let outcomes = context.take_row_locks(&self.keys, RowLock { wait, ..self.lock }).await?;
         if outcomes.contains(&Locked::Busy) {
             let may_skip = self.lock.wait == LockWait::SkipLocked;

@@ -44,7 +44,8 @@ impl Context {
                 let mut action = Some(action);
                 if let Some(key) = key_of(&row, width)
                     && let value = latest.next().expect("Each key has a value.")
-                    && self.transaction.is_stored(&key)
+                    && !self.transaction.buffer.is_cleared(&key)
+                    && self.transaction.written(&key).await?.is_none()
                     && self.renew_match(writer, merge, (&key, value), &mut row).await?
                 {
                     action = self.choose_action(merge, &row, width).await?;

@@ -118,7 +118,6 @@ pub struct Context {
     pub routines: Routines,
     pub notices: Vec<(&'static str, Report)>,
     pub frame: Frame,
-    disk: spill::DiskUsage,
     /// The rows since the last pause.
     pub work: usize,
     /// The time at which that pause has ended.
@@ -218,7 +217,6 @@ impl Context {
             sequences: Sequences::default(),
             routines: Routines::default(),
             notices: Vec::new(),
-            disk: spill::DiskUsage::default(),
             work: 0,
             resumed: 0,
             evaluations: 0,

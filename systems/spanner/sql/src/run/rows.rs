@@ -15,7 +15,7 @@ use spanner_values::{
 use super::Context;
 use crate::bind::{IndexRule, Rules};
 use crate::catalog::index_prefix;
-use crate::store::{Mode, key_lock, prefix_span, removal_lock};
+use crate::store::{Access, Cursor, Found, Mode, key_lock, prefix_span, removal_lock};
 
 /// PostgreSQL's limit on an index entry, and the map's on a value.
 const MAX_KEY_BYTES: usize = 2704;
@@ -143,6 +143,7 @@ impl Context {
         self.transaction.get_all(&locks, Lock::Exclusive).await?;
         for key in removals {
             self.transaction.buffer.write(key, None, false)?;
+            self.relieve_buffer().await?;
         }
         if pass == Pass::Both { self.add_keys(rules, &additions, may_defer).await } else { Ok(()) }
     }
@@ -160,11 +161,18 @@ impl Context {
                 .map(|it| it.0.clone())
                 .collect();
             let mut stored = self.lock_new_keys(&unknown).await?.into_iter();
+            // A key that is not deferred was read just now, also from the runs.
+            let mut found = Found::default();
+            if may_defer && self.transaction.buffer.has_runs() {
+                let keys =
+                    Vec::from_iter(additions.iter().filter(|it| it.2.is_some()).map(|it| &it.0));
+                found = self.transaction.find_spilled(keys).await?;
+            }
             for (key, value, unique) in additions {
                 let buffer = &mut self.transaction.buffer;
                 if let Some((index, row)) = unique
                     && (stored.next().flatten().is_some()
-                        || buffer.get(key).is_some_and(|it| it.value.is_some()))
+                        || buffer.get(key, &found).is_some_and(|it| it.value.is_some()))
                 {
                     return Err(duplicate_error(
                         rules,
@@ -175,6 +183,7 @@ impl Context {
                 }
                 buffer.write(key.clone(), Some(value.clone()), may_defer && unique.is_some())?;
             }
+            self.relieve_buffer().await?;
             self.tick(additions.len()).await?;
         }
         Ok(())
@@ -190,7 +199,7 @@ impl Context {
     }
 
     /// Adds an existing row to an index that this transaction is building.
-    pub fn index_row(
+    pub async fn index_row(
         &mut self,
         rules: &Rules,
         position: usize,
@@ -199,18 +208,23 @@ impl Context {
     ) -> Result<()> {
         let index = &rules.indexes[position];
         let Some((mut key, is_unique)) = self.index_key(rules, index, row)? else { return Ok(()) };
-        let buffer = &self.transaction.buffer;
-        let is_taken = if index.is_deferrable {
-            index.counts(&pure(&index.keys, row, &self.environment)?)
-                && buffer.range(&prefix_span(&key)).next().is_some()
-        } else {
-            is_unique && buffer.get(&key).is_some()
-        };
+        let mut is_taken = false;
+        if index.is_deferrable && index.counts(&pure(&index.keys, row, &self.environment)?) {
+            // The index is cleared, so this reads only the transaction's own writes.
+            let mut cursor = [Cursor::scan(prefix_span(&key), false, None)];
+            while !is_taken && !cursor[0].is_done() {
+                is_taken =
+                    !self.transaction.fetch(&mut cursor, 1, Access::Latest).await?[0].is_empty();
+            }
+        } else if is_unique {
+            is_taken = self.transaction.written(&key.clone().into()).await?.is_some();
+        }
         if is_taken {
             return Err(duplicate_error(rules, index, row, &self.environment));
         }
         key.extend_from_slice(if is_unique { &[] } else { &row_key[5..] });
-        self.transaction.buffer.write(key.into(), Some(row_key), false)
+        self.transaction.buffer.write(key.into(), Some(row_key), false)?;
+        self.relieve_buffer().await
     }
 
     /// Returns whether a row belongs to its table, as any does unless that is a partition.

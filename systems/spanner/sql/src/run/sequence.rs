@@ -84,7 +84,7 @@ impl Context {
         }
         let mut guards = Vec::new();
         for (sequence, table) in &transaction.unguarded {
-            if transaction.buffer.range(&prefix_span(&table.to_be_bytes())).next().is_none() {
+            if !transaction.buffer.may_have_writes_in(&prefix_span(&table.to_be_bytes())) {
                 guards.push(guard_key(*sequence));
             }
         }
@@ -210,7 +210,7 @@ impl Context {
     }
 
     fn buffered_state(&self, oid: u32) -> Option<Bytes> {
-        self.transaction.buffer.get(&state_key(oid))?.value.clone()
+        self.transaction.buffer.get_short(&state_key(oid))?.value.clone()
     }
 
     fn reserved(&mut self, oid: u32) -> &mut VecDeque<i64> {

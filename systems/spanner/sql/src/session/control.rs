@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use spanner_keys::{Refusal, Timestamp};
 use spanner_syntax::ast::{Control, Statement};
 use spanner_values::stored::decode_row;
@@ -142,7 +143,8 @@ impl Session {
                 }
             }
             Err(Refusal::Exists(key)) => {
-                return Err(self.duplicate(&key).unwrap_or(refusal_error(Refusal::Exists(key))));
+                let described = Box::pin(self.duplicate(&key)).await;
+                return Err(described.unwrap_or(refusal_error(Refusal::Exists(key))));
             }
             Err(refusal) => return Err(refusal_error(refusal)),
         }
@@ -154,11 +156,13 @@ impl Session {
     }
 
     /// Describes the row whose key the commit has found taken.
-    fn duplicate(&mut self, key: &[u8]) -> Option<Error> {
+    async fn duplicate(&mut self, key: &Bytes) -> Option<Error> {
         let ((oid, rest), transaction) = (key.split_first_chunk()?, &self.context.transaction);
         let table = transaction.snapshot.catalog.table(u32::from_be_bytes(*oid)).ok()?.clone();
-        let value = |key: &[u8]| transaction.buffer.get(key)?.value.clone();
-        let bytes = if rest.first() == Some(&0) { value(key)? } else { value(&value(key)?)? };
+        let mut bytes = transaction.written(key).await.ok()??.value?;
+        if rest.first() != Some(&0) {
+            bytes = transaction.written(&bytes).await.ok()??.value?;
+        }
         let (mut row, rules) =
             (vec![Value::Null; table.columns.len()], self.context.rules(&table).ok()?);
         decode_row(&bytes, |_| true, &mut row).ok()?;

@@ -3,6 +3,8 @@
 //! A statement that runs routines must not see what it, or they, write meanwhile. It begins a
 //! [`Command`]. While that runs, each key that is written again keeps its version from before.
 //! A cursor holds its command beyond the end of the statement that has begun it.
+//!
+//! When they take too much memory, all versions move to a [`Run`]. Later ones are in memory again.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -12,15 +14,20 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use spanner_keys::{Span, Write};
-use spanner_values::{Result, Value, error, fail};
+use spanner_values::{Error, Result, Value, error, fail};
 
 use super::prefix_span;
+use super::row_file::Disk;
+use super::runs::{Found, Run};
+use crate::INDEX_PREFIX_BYTES;
 
 /// The memory of a buffered write beside its key and value: its place in the tree and the log.
 const ENTRY_BYTES: usize = 176;
 
 /// The memory of a row besides its values.
 const ROW_BYTES: usize = 40;
+
+const OWNER: &str = "one statement or transaction";
 
 /// Counts memory against a limit of its own, and against the limit of the node.
 pub struct Budget {
@@ -37,13 +44,13 @@ impl Budget {
 
     pub fn take(&mut self, bytes: usize) -> Result<()> {
         self.used += bytes;
-        let (owner, limit) = match self.node.fetch_add(bytes, Relaxed) + bytes {
-            _ if self.used > self.limit => ("one statement or transaction", self.limit),
-            total if total > self.node_limit => ("all sessions of a node", self.node_limit),
-            _ => return Ok(()),
-        };
-        let error = error!(OUT_OF_MEMORY, "{owner} may hold at most {limit} bytes");
-        Err(error.with_hint("Divide the work into smaller parts."))
+        match self.node.fetch_add(bytes, Relaxed) + bytes {
+            _ if self.used > self.limit => Err(too_large(OWNER, self.limit)),
+            total if total > self.node_limit => {
+                Err(too_large("all sessions of a node", self.node_limit))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Checks that there is room for memory that is held only briefly.
@@ -87,16 +94,18 @@ pub struct Pending {
     /// `None` deletes the key.
     pub value: Option<Bytes>,
     /// Whether the commit must check that the key has no value.
-    must_be_new: bool,
+    pub(super) must_be_new: bool,
     /// The latest command that had begun when it was written.
-    command: Command,
+    pub(super) command: Command,
+    /// The number of the buffer's writes before it.
+    pub(super) number: u64,
     /// The versions that running commands still see, from the latest.
-    older: Option<Arc<Pending>>,
+    pub(super) older: Option<Arc<Pending>>,
 }
 
 /// The number of a statement within its transaction. It sees the writes of lower numbers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub struct Command(u32);
+pub struct Command(pub(super) u32);
 
 /// A command whose state some query may still read.
 struct Running {
@@ -112,10 +121,27 @@ impl Running {
 }
 
 impl Pending {
+    /// Returns whether it was written after the start of a command.
+    pub fn is_written_since(&self, command: Command) -> bool {
+        self.command >= command
+    }
+
+    /// Returns itself, and then its earlier versions.
+    fn versions(&self) -> impl Iterator<Item = &Pending> {
+        std::iter::successors(Some(self), |it| it.older.as_deref())
+    }
+
+    fn to_write(&self, key: &Bytes) -> Write {
+        match self.value.clone() {
+            Some(value) if self.must_be_new => Write::Insert(key.clone(), value),
+            Some(value) => Write::Put(key.clone(), value),
+            None => Write::Delete(key.clone()),
+        }
+    }
+
     /// Returns the version that a command sees, or the latest one.
     fn seen_by(&self, view: Option<Command>) -> Option<&Pending> {
-        let mut versions = std::iter::successors(Some(self), |it| it.older.as_deref());
-        versions.find(|it| view.is_none_or(|view| it.command < view))
+        self.versions().find(|it| view.is_none_or(|view| it.command < view))
     }
 
     /// Returns those of its versions that some of these commands see. They are in ascending order.
@@ -134,6 +160,8 @@ pub struct Mark {
     undo: usize,
     cleared: usize,
     bytes: usize,
+    runs: usize,
+    writes: u64,
 }
 
 /// A key after its first 16 bytes as numbers. Those decide most comparisons of a large load.
@@ -151,8 +179,13 @@ impl From<Bytes> for Key {
 
 pub struct Buffer {
     pending: BTreeMap<Key, Pending>,
-    /// The prefixes of the tables and indexes whose stored keys are gone.
-    cleared: Vec<Vec<u8>>,
+    /// They are in the order of their writes, which all come before those in memory.
+    pub(super) runs: Vec<Run>,
+    /// The number of its writes, without those that were taken back.
+    writes: u64,
+    /// The prefixes of the tables and indexes whose stored keys are gone, each with the number of
+    /// the writes before that.
+    cleared: Vec<(Vec<u8>, u64)>,
     undo: Vec<(Key, Option<Pending>)>,
     /// Whether a mark other than the empty state is in use.
     keeps_undo: bool,
@@ -168,6 +201,8 @@ impl Buffer {
     pub fn new(budget: Budget) -> Buffer {
         Buffer {
             pending: BTreeMap::new(),
+            runs: Vec::new(),
+            writes: 0,
             cleared: Vec::new(),
             undo: Vec::new(),
             keeps_undo: false,
@@ -179,23 +214,112 @@ impl Buffer {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.pending.is_empty() && self.cleared.is_empty()
+        self.pending.is_empty() && self.cleared.is_empty() && self.runs.is_empty()
     }
 
-    pub fn get(&self, key: &[u8]) -> Option<&Pending> {
+    pub fn has_runs(&self) -> bool {
+        !self.runs.is_empty()
+    }
+
+    pub fn budget(&self) -> &Budget {
+        &self.budget
+    }
+
+    /// Returns the write of a key, given what the runs have for it.
+    pub fn get<'a>(&'a self, key: &[u8], found: &'a Found) -> Option<&'a Pending> {
+        self.in_memory(key).or_else(|| found.0.get(key))
+    }
+
+    /// Returns the write of a key that has nothing after the prefix of its index.
+    pub fn get_short(&self, key: &[u8]) -> Option<&Pending> {
+        assert!(key.len() <= INDEX_PREFIX_BYTES, "Only such keys stay in memory.");
+        let short =
+            self.runs.iter().rev().flat_map(|run| run.short.iter().map(move |it| (run, it)));
+        let mut own = short.filter(|(run, it)| it.0 == key && self.is_visible(run, key, &it.1));
+        self.in_memory(key).or_else(|| own.next().map(|(_, (_, version))| version))
+    }
+
+    /// Returns whether only the map knows the value of a key.
+    pub fn is_stored(&self, key: &[u8], found: &Found) -> bool {
+        self.get(key, found).is_none() && !self.is_cleared(key)
+    }
+
+    pub fn is_cleared(&self, key: &[u8]) -> bool {
+        self.cleared.iter().any(|(prefix, _)| key.starts_with(prefix))
+    }
+
+    /// Returns false if a span has no write. After true, the commit writes or clears at least an
+    /// index that overlaps the span.
+    pub fn may_have_writes_in(&self, span: &Span) -> bool {
+        self.range(span).next().is_some() || self.runs.iter().any(|it| it.may_have_writes_in(span))
+    }
+
+    /// Returns the writes in a span in no order, given all that the runs have there.
+    pub(super) fn writes_in<'a>(
+        &'a self,
+        span: &Span,
+        found: &'a Found,
+    ) -> impl Iterator<Item = (&'a Bytes, &'a Pending)> + use<'a> {
+        found.range(span).filter(|(key, _)| self.in_memory(key).is_none()).chain(self.range(span))
+    }
+
+    /// Returns the first part of a span that has at most `limit` writes in memory.
+    pub(super) fn first_part(&self, mut span: Span, is_reversed: bool, limit: usize) -> Span {
+        let mut pending = self.range(&span);
+        if !is_reversed {
+            span.end = pending.nth(limit).map(|it| it.0.clone()).or(span.end);
+        } else if let Some((key, _)) = pending.nth_back(limit - 1) {
+            span.start = key.clone();
+        }
+        span
+    }
+
+    /// Returns whether a version of a run counts for the view.
+    pub(super) fn is_visible(&self, run: &Run, key: &[u8], version: &Pending) -> bool {
+        let hides =
+            |(prefix, before): &(Vec<u8>, u64)| version.number < *before && key.starts_with(prefix);
+        version.number < run.end
+            && self.view.is_none_or(|view| version.command < view)
+            && !self.cleared.iter().any(hides)
+    }
+
+    /// Writes every version in memory that a command or a rollback may need to a file.
+    pub async fn write_run(&self, disk: &Disk<'_>) -> Result<Run> {
+        let undone = self.undo.iter().filter_map(|(key, old)| Some((key, old.as_ref()?)));
+        let mut versions = Vec::with_capacity(self.pending.len());
+        for (Key(.., key), pending) in self.pending.iter().chain(undone) {
+            versions.extend(pending.versions().map(|version| (key, version)));
+        }
+        if versions.len() > self.pending.len() {
+            versions.sort_by(|a, b| a.0.cmp(b.0).then(b.1.number.cmp(&a.1.number)));
+            versions.dedup_by_key(|(_, version)| version.number);
+        }
+        let run = Run::write(&versions, disk).await?;
+        if run.bytes + self.runs.iter().map(|it| it.bytes).sum::<usize>() > self.budget.limit {
+            return Err(too_large(OWNER, self.budget.limit));
+        }
+        Ok(run)
+    }
+
+    /// Replaces the versions in memory by their run.
+    pub fn add_run(&mut self, run: Run) {
+        self.runs.push(run);
+        self.empty_memory();
+    }
+
+    fn empty_memory(&mut self) {
+        self.pending.clear();
+        self.undo = Vec::new();
+        self.budget.shrink(0);
+    }
+
+    fn in_memory(&self, key: &[u8]) -> Option<&Pending> {
         // A load in the order of the keys needs no search.
         self.pending.last_key_value().filter(|(last, _)| *key <= *last.2)?;
         self.pending.get(&Bytes::copy_from_slice(key).into())?.seen_by(self.view)
     }
 
-    pub fn is_cleared(&self, key: &[u8]) -> bool {
-        self.cleared.iter().any(|prefix| key.starts_with(prefix))
-    }
-
-    pub fn range(
-        &self,
-        span: &Span,
-    ) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
+    fn range(&self, span: &Span) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
         let end = span.end.as_ref().map(|end| Key::from(end.max(&span.start).clone()));
         let start = Bound::Included(Key::from(span.start.clone()));
         let found = self.pending.range((start, end.map_or(Bound::Unbounded, Bound::Excluded)));
@@ -220,13 +344,15 @@ impl Buffer {
         let key = Key::from(key);
         let logged = self.keeps_undo.then(|| key.clone());
         let command = self.command;
+        let number = self.writes;
+        self.writes += 1;
         let old = match self.pending.entry(key) {
             Entry::Occupied(mut old) => {
                 let older = old.get().kept_for(&self.running);
-                Some(old.insert(Pending { value, must_be_new: false, command, older }))
+                Some(old.insert(Pending { value, must_be_new: false, command, number, older }))
             }
             Entry::Vacant(place) => {
-                place.insert(Pending { value, must_be_new, command, older: None });
+                place.insert(Pending { value, must_be_new, command, number, older: None });
                 None
             }
         };
@@ -241,7 +367,7 @@ impl Buffer {
             let old = self.pending.remove(&key);
             self.undo.extend(self.keeps_undo.then_some((key, old)));
         }
-        self.cleared.push(prefix.into());
+        self.cleared.push((prefix.into(), self.writes));
     }
 
     /// Prepares for a statement. Without savepoints, no mark of an earlier statement is in use.
@@ -288,11 +414,6 @@ impl Buffer {
         hold
     }
 
-    /// Returns whether a key was written after the start of a command.
-    pub fn is_written_since(&self, key: &Bytes, command: Command) -> bool {
-        self.pending.get(&key.clone().into()).is_some_and(|it| it.command >= command)
-    }
-
     /// Makes reads show the state at the start of a command, or else the latest one.
     pub fn set_view(&mut self, view: Option<Command>) {
         self.view = view;
@@ -300,15 +421,29 @@ impl Buffer {
 
     /// Returns whether a table or one of its indexes was cleared after a mark.
     pub fn has_cleared_since(&self, mark: Mark, table: &[u8]) -> bool {
-        self.cleared.iter().skip(mark.cleared).any(|prefix| prefix.starts_with(table))
+        self.cleared.iter().skip(mark.cleared).any(|(prefix, _)| prefix.starts_with(table))
     }
 
     pub fn mark(&self) -> Mark {
-        Mark { undo: self.undo.len(), cleared: self.cleared.len(), bytes: self.budget.used }
+        Mark {
+            undo: self.undo.len(),
+            cleared: self.cleared.len(),
+            bytes: self.budget.used,
+            runs: self.runs.len(),
+            writes: self.writes,
+        }
     }
 
     pub fn roll_back(&mut self, mark: Mark) {
         assert!(mark.cleared <= self.cleared.len(), "A buffer returns only to an earlier state.");
+        self.cleared.truncate(mark.cleared);
+        self.writes = mark.writes;
+        if mark.runs < self.runs.len() {
+            // The next run has the versions that were in memory then.
+            self.runs[mark.runs].end = mark.writes;
+            self.runs.truncate(mark.runs + usize::from(mark.bytes > 0));
+            return self.empty_memory();
+        }
         for (key, old) in self.undo.drain(mark.undo.min(self.undo.len())..).rev() {
             match old {
                 Some(old) => self.pending.insert(key, old),
@@ -319,20 +454,20 @@ impl Buffer {
             // The log may lack the first writes.
             self.pending.clear();
         }
-        self.cleared.truncate(mark.cleared);
         self.budget.shrink(mark.bytes);
     }
 
-    /// Appends the writes of a commit.
+    /// Appends the writes of a commit. With runs, it appends only the clears.
     pub fn append_to(&self, writes: &mut Vec<Write>) {
-        writes.extend(self.cleared.iter().map(|prefix| Write::Clear(prefix_span(prefix))));
-        writes.extend(self.pending.iter().map(
-            |(Key(.., key), pending)| match pending.value.clone() {
-                Some(value) if pending.must_be_new => Write::Insert(key.clone(), value),
-                Some(value) => Write::Put(key.clone(), value),
-                None => Write::Delete(key.clone()),
-            },
-        ));
+        writes.extend(self.cleared.iter().map(|(prefix, _)| Write::Clear(prefix_span(prefix))));
+        if self.runs.is_empty() {
+            writes.extend(self.pending.iter().map(|(Key(.., key), pending)| pending.to_write(key)));
+        }
+    }
+
+    /// Appends the writes of the keys in a span, given all that the runs have there.
+    pub(super) fn append_span_to(&self, span: &Span, found: &Found, writes: &mut Vec<Write>) {
+        writes.extend(self.writes_in(span, found).map(|(key, pending)| pending.to_write(key)));
     }
 }
 
@@ -340,6 +475,11 @@ impl Buffer {
 #[inline]
 pub fn row_bytes(row: &[Value]) -> usize {
     ROW_BYTES + row.iter().map(Value::size).sum::<usize>()
+}
+
+fn too_large(owner: &str, limit: usize) -> Error {
+    let error = error!(OUT_OF_MEMORY, "{owner} may hold at most {limit} bytes");
+    error.with_hint("Divide the work into smaller parts.")
 }
 
 fn entry_bytes(key: &[u8], value: Option<&Bytes>) -> usize {

@@ -38,14 +38,19 @@ impl Transaction {
             if let Some(slot) = &slot {
                 slot.append_to(self.pending.notifications(), &mut writes);
             }
-            let has_writes = !writes.is_empty();
+            let has_runs = self.buffer.has_runs();
+            let has_writes = has_runs || !writes.is_empty();
             let had_locks = self.has_locks;
             if !has_writes && !had_locks {
                 return Ok(Ok(None));
             }
-            let request =
-                Request::Commit { transaction: self.id, known: self.snapshot.known, writes };
-            match self.call_commit(request).await? {
+            let outcome = if has_runs {
+                Box::pin(self.commit_in_parts(writes)).await?
+            } else {
+                let known = self.snapshot.known;
+                self.call_commit(Request::Commit { transaction: self.id, known, writes }).await?
+            };
+            match outcome {
                 Ok(Response::Committed(known)) => {
                     if changes_catalog {
                         assert!(had_locks, "A change of the catalog commits under its lock.");
@@ -74,7 +79,10 @@ impl Transaction {
 
     /// Makes the call that commits. It may wait for locks, so a cancelled statement aborts it. The
     /// commit can win that race, and only its outcome says what the client may be told.
-    async fn call_commit(&mut self, request: Request) -> Result<Result<Response, Refusal>> {
+    pub(super) async fn call_commit(
+        &mut self,
+        request: Request,
+    ) -> Result<Result<Response, Refusal>> {
         self.race(Box::pin(async {})).await?;
         self.has_locks = false;
         let map = &self.database.map;

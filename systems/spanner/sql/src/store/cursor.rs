@@ -6,6 +6,7 @@ use spanner_values::Result;
 
 use super::errors::row_is_locked;
 use super::reads::Access;
+use super::runs::Found;
 use super::transaction::Transaction;
 
 /// A key and its value.
@@ -28,6 +29,10 @@ impl Cursor {
             return Cursor::Done;
         }
         Cursor::Scan(Scan { span, is_reversed, limit: 1, filter })
+    }
+
+    fn key(&self) -> Option<&Bytes> {
+        if let Cursor::Key(key) = self { Some(key) } else { None }
     }
 
     pub fn is_done(&self) -> bool {
@@ -61,15 +66,23 @@ impl Transaction {
     ) -> Result<Vec<Vec<Entry>>> {
         let limit = limit.clamp(1, self.page_rows());
         let (mut reads, mut parts) = (Vec::new(), Vec::new());
+        let mut found = self.find_spilled(cursors.iter().filter_map(Cursor::key)).await?;
         for cursor in &*cursors {
             match cursor {
-                Cursor::Key(key) if self.is_stored(key) => reads.push(Read::Get(key.clone())),
+                Cursor::Key(key) if self.buffer.is_stored(key, &found) => {
+                    reads.push(Read::Get(key.clone()))
+                }
                 // A lock on its row stands for the fence, and the commit meets the fence itself.
-                Cursor::Key(key) if self.has_locks && self.buffer.get(key).is_some() => {
+                Cursor::Key(key) if self.has_locks && self.buffer.get(key, &found).is_some() => {
                     self.reads += 1;
                 }
                 Cursor::Scan(scan) => {
-                    let span = self.next_part(scan, limit);
+                    let mut span = scan.span.clone();
+                    if self.buffer.has_runs() {
+                        let read = self.scan_spilled((&span, scan.is_reversed), limit, &mut found);
+                        span = Box::pin(read).await?;
+                    }
+                    let span = self.buffer.first_part(span, scan.is_reversed, limit);
                     if !self.buffer.is_cleared(&span.start) {
                         reads.push(Read::Scan(Scan {
                             span: span.clone(),
@@ -90,16 +103,22 @@ impl Transaction {
         }
         let (mut pages, mut parts) = (pages.into_iter(), parts.into_iter());
         let advance = |cursor: &mut Cursor| match std::mem::replace(cursor, Cursor::Done) {
-            Cursor::Key(key) if self.is_stored(&key) => pages.next().unwrap_or_default().rows,
+            Cursor::Key(key) if self.buffer.is_stored(&key, &found) => {
+                pages.next().unwrap_or_default().rows
+            }
             Cursor::Key(key) => Vec::from_iter(
-                self.buffer.get(&key).and_then(|it| it.value.clone()).map(|it| (key, it)),
+                self.buffer.get(&key, &found).and_then(|it| it.value.clone()).map(|it| (key, it)),
             ),
             Cursor::Scan(scan) => {
                 let page =
                     if self.buffer.is_cleared(&scan.span.start) { None } else { pages.next() };
                 let rows;
-                (rows, *cursor) =
-                    self.merge(scan, parts.next().unwrap_or_default(), page.unwrap_or_default());
+                (rows, *cursor) = self.merge(
+                    scan,
+                    parts.next().unwrap_or_default(),
+                    page.unwrap_or_default(),
+                    &found,
+                );
                 rows
             }
             Cursor::Done => Vec::new(),
@@ -132,27 +151,17 @@ impl Transaction {
             && !self.logs_marked_reads()
             && self.listing.is_none()
             && !scan.is_reversed
-            && self.buffer.range(&scan.span).next().is_none()
-    }
-
-    /// Returns whether only the map knows the value of a key.
-    pub fn is_stored(&self, key: &[u8]) -> bool {
-        self.buffer.get(key).is_none() && !self.buffer.is_cleared(key)
-    }
-
-    /// Returns the first part of a scan's span that has at most `limit` buffered writes.
-    fn next_part(&self, scan: &Scan, limit: usize) -> Span {
-        let (mut part, mut pending) = (scan.span.clone(), self.buffer.range(&scan.span));
-        if !scan.is_reversed {
-            part.end = pending.nth(limit).map(|it| it.0.clone()).or(part.end);
-        } else if let Some((key, _)) = pending.nth_back(limit - 1) {
-            part.start = key.clone();
-        }
-        part
+            && !self.buffer.may_have_writes_in(&scan.span)
     }
 
     /// Applies the buffered writes to a page, and returns the cursor for the rest.
-    fn merge(&self, scan: Scan, mut covered: Span, page: Page) -> (Vec<Entry>, Cursor) {
+    fn merge(
+        &self,
+        scan: Scan,
+        mut covered: Span,
+        page: Page,
+        found: &Found,
+    ) -> (Vec<Entry>, Cursor) {
         let Scan { span: mut rest, is_reversed, filter, .. } = scan;
         if is_reversed {
             covered.start = page.rest.and_then(|it| it.end).unwrap_or(covered.start);
@@ -162,9 +171,9 @@ impl Transaction {
             rest.start = covered.end.clone().unwrap_or_default();
         }
         let mut rows = page.rows;
-        if self.buffer.range(&covered).next().is_some() {
-            rows.retain(|(key, _)| self.buffer.get(key).is_none());
-            let pending = self.buffer.range(&covered);
+        if self.buffer.writes_in(&covered, found).next().is_some() {
+            rows.retain(|(key, _)| self.buffer.get(key, found).is_none());
+            let pending = self.buffer.writes_in(&covered, found);
             rows.extend(pending.filter_map(|(key, it)| Some((key.clone(), it.value.clone()?))));
             rows.sort_by(|a, b| if is_reversed { b.0.cmp(&a.0) } else { a.0.cmp(&b.0) });
         }

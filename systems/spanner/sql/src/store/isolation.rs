@@ -315,7 +315,7 @@ impl Transaction {
         let Transaction { used, buffer, unguarded, .. } = self;
         used.retain(|relation| {
             let oid = relation.oid();
-            buffer.range(&prefix_span(&oid.to_be_bytes())).next().is_some()
+            buffer.may_have_writes_in(&prefix_span(&oid.to_be_bytes()))
                 || unguarded.values().any(|table| *table == oid)
         });
     }

@@ -103,15 +103,16 @@ impl Transaction {
         let mut results = Vec::with_capacity(keys.len());
         // An even number keeps each row together with its key lock.
         for keys in keys.chunks(self.page_rows().next_multiple_of(2)) {
-            let stored = keys.iter().filter(|key| self.is_stored(key));
+            let found = self.find_spilled(keys).await?;
+            let stored = keys.iter().filter(|key| self.buffer.is_stored(key, &found));
             let reads = Vec::from_iter(stored.cloned().map(Read::Get));
             let pages =
                 if reads.is_empty() { Vec::new() } else { self.read(reads, access).await? };
             let mut pages = pages.into_iter();
             for key in keys {
-                if !self.is_stored(key) {
-                    results
-                        .push(Locked::Found(self.buffer.get(key).and_then(|it| it.value.clone())));
+                if !self.buffer.is_stored(key, &found) {
+                    let written = self.buffer.get(key, &found);
+                    results.push(Locked::Found(written.and_then(|it| it.value.clone())));
                     continue;
                 }
                 let mut page = pages.next().expect("Each read has a page.");

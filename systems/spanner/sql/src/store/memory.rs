@@ -35,6 +35,8 @@ struct State {
     keys: BTreeMap<Bytes, Versions>,
     fences: Vec<(Span, Timestamp)>,
     reads: HashMap<TransactionNumber, Vec<(Span, Timestamp)>>,
+    /// The writes of the commits whose last parts are yet to come.
+    parts: HashMap<TransactionNumber, Vec<Write>>,
 }
 
 impl Map for MemoryMap {
@@ -52,7 +54,19 @@ impl Map for MemoryMap {
             Request::Commit { transaction, known, writes } => {
                 state.commit(transaction.number, known, writes, now)
             }
+            Request::CommitPart { transaction, known, writes, part } => {
+                let mut all = state.parts.remove(&transaction.number).unwrap_or_default();
+                assert_eq!(all.is_empty(), part == Part::First, "The first part has writes.");
+                all.extend(writes);
+                if part == Part::Last {
+                    state.commit(transaction.number, known, all, now)
+                } else {
+                    state.parts.insert(transaction.number, all);
+                    Ok(Response::Done)
+                }
+            }
             Request::Abort(number) => {
+                state.parts.remove(&number);
                 Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done))
             }
             Request::Now => Ok(Response::Now(now, now)),
@@ -75,7 +89,9 @@ impl Map for MemoryMap {
     }
 
     fn abort(&self, number: TransactionNumber) {
-        lock(&self.0).reads.remove(&number);
+        let mut state = lock(&self.0);
+        state.reads.remove(&number);
+        state.parts.remove(&number);
     }
 
     fn now(&self) -> Timestamp {

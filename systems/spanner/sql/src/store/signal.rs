@@ -10,6 +10,7 @@ use std::time::Duration;
 use spanner_keys::{SessionNumber, Timestamp};
 use spanner_values::{Error, Result, error};
 
+use super::row_file::DiskUsage;
 use crate::database::lock;
 use crate::{Map, Task};
 
@@ -17,6 +18,7 @@ use crate::{Map, Task};
 #[derive(Default)]
 pub struct Signal {
     pub session: SessionNumber,
+    pub disk: DiskUsage,
     /// Whether the statement is cancelled. It stays raised until the next message.
     is_raised: AtomicBool,
     /// The reason why the session must end.

@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use crate::client::{TestMap, node, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-pub const TRANSCRIPTS: &[&str] = &[
+const TRANSCRIPTS: &[&str] = &[
     include_str!("../transcript.txt"),
     include_str!("../edges.txt"),
     include_str!("../documents.txt"),

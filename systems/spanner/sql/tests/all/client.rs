@@ -197,6 +197,8 @@ pub fn spilling(
     sizes.work_bytes = bytes;
     if bytes.is_some() {
         sizes.page_rows = 7;
+        sizes.buffer_bytes = bytes;
+        sizes.part_keys = 5;
     }
     let map = TestMap { files: Some(Box::new(files)), ..TestMap::default() };
     connect(&Database::with_sizes(Arc::new(map), limits, sizes))

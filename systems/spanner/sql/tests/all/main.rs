@@ -6,6 +6,7 @@ mod backfill;
 mod client;
 mod definitions;
 mod isolation;
+mod large_transactions;
 mod libraries;
 mod listings;
 mod names;

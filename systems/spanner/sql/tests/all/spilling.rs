@@ -4,7 +4,6 @@ use std::io;
 
 use spanner_sql::{Limits, MemoryFiles, Session, Task, TemporaryFile, TemporaryFiles};
 
-use crate::answers::TRANSCRIPTS;
 use crate::client::{run, run_with_input, spilling};
 
 /// Keys repeat, are skewed, are NULL, and are equal without being identical.
@@ -63,9 +62,6 @@ const QUERIES: &[&str] = &[
     "create table v as select * from t; alter table v alter k type text; table v",
 ];
 
-const SMALL: Limits =
-    Limits { statement_bytes: 300_000, transaction_bytes: 1 << 30, node_bytes: 1 << 30 };
-
 fn with_tables(files: impl TemporaryFiles + 'static, bytes: usize) -> Session {
     let mut session = spilling(files, Limits::default(), Some(bytes));
     assert!(!run(&mut session, TABLES).contains("ERROR"));
@@ -92,7 +88,12 @@ fn every_step_returns_the_same_rows_in_the_same_order() {
 
 #[test]
 fn answers_without_any_memory_are_those_of_postgresql() {
-    for transcript in TRANSCRIPTS {
+    for transcript in [
+        include_str!("../transcript.txt"),
+        include_str!("../values/records.txt"),
+        include_str!("../tables/changes.txt"),
+        include_str!("../tables/unique.txt"),
+    ] {
         let mut session = spilling(MemoryFiles::new(u64::MAX), Limits::default(), Some(0));
         let mut expected = transcript.lines().peekable();
         while let Some(statement) = expected.next() {
@@ -108,11 +109,11 @@ fn answers_without_any_memory_are_those_of_postgresql() {
 
 #[test]
 fn statements_on_many_times_their_memory_succeed() {
-    let limits = Limits { statement_bytes: 1_500_000, ..SMALL };
+    let limits = Limits { statement_bytes: 1_500_000, ..Limits::default() };
     let session = &mut spilling(MemoryFiles::new(u64::MAX), limits, None);
-    let rows = "select i, i * 7 % 8000, lpad(i::text, 150) from generate_series(0, 7999) i";
+    let rows = "select i, i * 7 % 4000, repeat(' ', 500) || i from generate_series(0, 3999) i";
     run(session, "create table t (id int primary key, k int, s text)");
-    assert_eq!(run(session, &format!("insert into t {rows}")), "INSERT 0 8000");
+    assert_eq!(run(session, &format!("insert into t {rows}")), "INSERT 0 4000");
     for query in [
         "select s from t order by k",
         "select distinct s from t",
@@ -122,12 +123,12 @@ fn statements_on_many_times_their_memory_succeed() {
         "select s from t intersect select s from t",
         "select s, sum(k) over (order by k) from t",
     ] {
-        assert_eq!(run(session, &format!("select count(*) from ({query}) q")), "8000", "{query}");
+        assert_eq!(run(session, &format!("select count(*) from ({query}) q")), "4000", "{query}");
     }
-    assert_eq!(run(session, "select count(distinct s) from t"), "8000");
-    assert_eq!(run(session, "update t set id = id + 1"), "UPDATE 8000");
+    assert_eq!(run(session, "select count(distinct s) from t"), "4000");
+    assert_eq!(run(session, "update t set id = id + 1"), "UPDATE 4000");
     assert_eq!(run(session, "alter table t alter k type bigint"), "ALTER TABLE");
-    assert_eq!(run(session, "delete from t"), "DELETE 8000");
+    assert_eq!(run(session, "delete from t"), "DELETE 4000");
 }
 
 #[test]
@@ -211,6 +212,6 @@ impl TemporaryFile for Damaged<Box<dyn TemporaryFile>> {
 
 #[test]
 fn a_damaged_file_gives_no_rows() {
-    let session = &mut spilling(Damaged(MemoryFiles::new(u64::MAX)), SMALL, Some(0));
+    let session = &mut spilling(Damaged(MemoryFiles::new(u64::MAX)), Limits::default(), Some(0));
     assert_eq!(run(session, "select i from generate_series(1, 9) i order by -i"), "ERROR:  XX001");
 }

@@ -42,7 +42,7 @@ const SCHEMA_CHANGES: [&str; 9] = [
     "analyze",
     "create index if not exists account_v on account (v)",
     "drop index if exists account_v",
-    "create index concurrently if not exists child_p on child (p)",
+    "create index if not exists child_p on child (p)",
     "drop index if exists child_p",
     "alter table account add column if not exists w int default 1",
     "alter table account drop column if exists w",
@@ -192,7 +192,11 @@ impl Client {
     }
 
     async fn change_schema(&mut self) -> Outcome {
-        self.write(self.pick(&SCHEMA_CHANGES)).await?;
+        let mut change = self.pick(&SCHEMA_CHANGES).to_string();
+        if !self.is_in_block() && self.chance(2) {
+            change = change.replace("create index", "create index concurrently");
+        }
+        self.write(&change).await?;
         let wrong = self.ask(WRONG_DEFAULTS).await?;
         self.expect(wrong == [[0]], "A new column has a wrong value");
         Ok(())

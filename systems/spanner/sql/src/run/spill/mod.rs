@@ -10,21 +10,20 @@
 //! numbers them first, and sorts its results by those numbers. So a step returns the same rows in
 //! the same order, whatever its memory is.
 
-mod file;
 mod sorted_table;
 mod sorter;
 mod spool;
 mod stream;
 
-pub use file::DiskUsage;
 pub use sorted_table::{Matches, SortedTable};
 pub use sorter::{Sorter, check_sorted, compare};
 pub use spool::Spool;
 pub use stream::Stream;
 
-use spanner_values::{Row, Value};
+use spanner_values::{Result, Row, Value};
 
 use super::Context;
+use crate::store::{Disk, Transaction};
 
 /// A step never spills less than these parts of the memory of a statement and of a node: 16 MiB by
 /// default. The other half of a statement's memory has room for 16 steps of that size.
@@ -55,6 +54,26 @@ impl Context {
 
     pub fn has_temporary_files(&self) -> bool {
         self.transaction.database.map.temporary_files().is_some()
+    }
+
+    /// Moves the transaction's writes to a file, if they take too much memory.
+    #[inline]
+    pub async fn relieve_buffer(&mut self) -> Result<()> {
+        let Transaction { buffer, database, .. } = &self.transaction;
+        let usual = database.limits.statement_bytes.min(database.limits.transaction_bytes) / 2;
+        let held = buffer.budget().used;
+        let is_full = held > database.sizes.buffer_bytes.unwrap_or(usual)
+            || held > database.limits.node_bytes / NODE_DIVISOR && buffer.budget().is_tight();
+        if is_full && self.has_temporary_files() {
+            let run = Box::pin(buffer.write_run(&self.disk())).await?;
+            self.transaction.buffer.add_run(run);
+        }
+        Ok(())
+    }
+
+    fn disk(&self) -> Disk<'_> {
+        let limit = self.settings.temporary_bytes();
+        Disk { transaction: &self.transaction, block_bytes: self.block_bytes(), limit }
     }
 
     fn lacks_memory(&self, held: usize) -> bool {

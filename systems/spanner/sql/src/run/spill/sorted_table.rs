@@ -7,10 +7,9 @@ use std::sync::Arc;
 use spanner_values::{Result, Row, Value};
 
 use super::Stream;
-use super::file::RowFile;
 use super::sorter::next_block;
 use crate::run::Context;
-use crate::store::row_bytes;
+use crate::store::{RowFile, row_bytes};
 
 pub struct SortedTable {
     file: RowFile,
@@ -37,10 +36,10 @@ impl SortedTable {
         key_columns: usize,
         context: &mut Context,
     ) -> Result<SortedTable> {
-        let file = RowFile::create(context).await?;
+        let file = RowFile::create(&context.transaction).await?;
         let mut table = SortedTable { file, last_keys: Vec::new(), bytes: 0 };
         while let block @ [.., last] = &next_block(&mut rows, context).await?[..] {
-            let blocks = table.file.append(block, context).await?;
+            let blocks = table.file.append(block, &context.disk()).await?;
             assert_eq!(blocks.len(), 1, "A stream and a file cut their blocks alike.");
             let key = &last[..key_columns];
             table.bytes += row_bytes(key);
@@ -59,7 +58,7 @@ impl SortedTable {
     }
 
     pub async fn block(&self, number: usize, context: &Context) -> Result<Arc<[Row]>> {
-        self.file.share(number, context).await
+        self.file.share(number, &context.transaction).await
     }
 
     /// Returns the rows with a key. A key with NULL equals none.

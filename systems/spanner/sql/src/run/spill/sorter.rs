@@ -5,11 +5,10 @@ use std::ops::Range;
 
 use spanner_values::{Result, Row, Value};
 
-use super::file::RowFile;
 use super::{Spool, Stream};
 use crate::plan::SortKey;
 use crate::run::Context;
-use crate::store::{PAGE_ROWS, row_bytes};
+use crate::store::{PAGE_ROWS, RowFile, row_bytes};
 
 /// The rows that are sorted without a pause.
 const BURST_ROWS: usize = 8 * PAGE_ROWS;
@@ -47,7 +46,7 @@ impl Sorter {
 
     /// Makes it spill its rows, even while its statement has room for them.
     pub async fn begin_file(&mut self, context: &Context) -> Result<()> {
-        self.file = Some(RowFile::create(context).await?.into());
+        self.file = Some(RowFile::create(&context.transaction).await?.into());
         Ok(())
     }
 
@@ -143,9 +142,9 @@ impl Sorter {
         self.sort(context).await?;
         let file = match &mut self.file {
             Some(file) => file,
-            none => none.insert(RowFile::create(context).await?.into()),
+            none => none.insert(RowFile::create(&context.transaction).await?.into()),
         };
-        self.runs.push(file.append(&self.rows, context).await?);
+        self.runs.push(file.append(&self.rows, &context.disk()).await?);
         self.rows = Vec::new();
         context.frame.budget.release(std::mem::take(&mut self.bytes));
         Ok(())
@@ -158,12 +157,12 @@ impl Sorter {
         width: usize,
         context: &mut Context,
     ) -> Result<Box<RowFile>> {
-        let mut target = RowFile::create(context).await?;
+        let mut target = RowFile::create(&context.transaction).await?;
         for runs in std::mem::take(&mut self.runs).chunks(width) {
             let first = target.block_count();
             let mut stream = Stream::of_runs(source, runs, &self.keys, context)?;
             while let rows @ [_, ..] = &next_block(&mut stream, context).await?[..] {
-                target.append(rows, context).await?;
+                target.append(rows, &context.disk()).await?;
             }
             self.runs.push(first..target.block_count());
             source = stream.into_file().expect("It has read a file.");

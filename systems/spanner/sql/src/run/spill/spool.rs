@@ -6,9 +6,8 @@ use std::sync::Arc;
 use spanner_values::{Result, Row};
 
 use super::Stream;
-use super::file::RowFile;
 use crate::run::Context;
-use crate::store::row_bytes;
+use crate::store::{RowFile, row_bytes};
 
 /// Its first rows may be in a file. The others are in memory, and count towards their statement.
 #[derive(Default)]
@@ -68,9 +67,9 @@ impl Spool {
     pub async fn spill(&mut self, context: &mut Context) -> Result<()> {
         let file = match &mut self.file {
             Some(file) => file,
-            none => none.insert(RowFile::create(context).await?.into()),
+            none => none.insert(RowFile::create(&context.transaction).await?.into()),
         };
-        file.append(&self.tail, context).await?;
+        file.append(&self.tail, &context.disk()).await?;
         self.spilled = file.row_count();
         self.tail = Vec::new();
         context.frame.budget.release(std::mem::take(&mut self.bytes));
@@ -89,8 +88,8 @@ impl Spool {
         if !self.current.as_ref().is_some_and(has_start) {
             let file = self.file.as_ref().expect("The first rows are in the file.");
             let block = file.block_of(range.start);
-            let rows = Box::pin(file.share(block, context)).await?;
-            self.current = Some((file.first_row(block), rows));
+            let rows = Box::pin(file.share(block, &context.transaction)).await?;
+            self.current = Some((file.rows_of(block).start, rows));
         }
         let (first, rows) = self.current.as_ref().expect("The block was read.");
         Ok(&rows[range.start - first..rows.len().min(range.end - first)])

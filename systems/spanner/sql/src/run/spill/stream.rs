@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use spanner_values::{Result, Row, Value};
 
-use super::file::RowFile;
 use super::sorter::{check_sorted, compare};
 use crate::plan::SortKey;
 use crate::run::Context;
+use crate::store::RowFile;
 
 #[derive(Default)]
 pub struct Stream {
@@ -129,7 +129,7 @@ impl Stream {
         while let Some(&number) = self.drained.last() {
             let run = &mut self.runs[number];
             if let (Some(file), false) = (&self.file, run.blocks.is_empty()) {
-                run.rows = file.read(run.blocks.start, context).await?.into();
+                run.rows = file.read(run.blocks.start, &context.transaction).await?.into();
                 run.blocks.start += 1;
             }
             self.drained.pop();

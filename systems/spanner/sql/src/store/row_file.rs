@@ -10,10 +10,9 @@ use std::sync::{Arc, Mutex};
 
 use spanner_values::{Error, Result, Row, TransientFormat, code, error};
 
+use super::{Transaction, row_bytes};
 use crate::TemporaryFile;
 use crate::database::lock;
-use crate::run::Context;
-use crate::store::row_bytes;
 
 const CONFIGURATION_LIMIT_EXCEEDED: &str = "53400";
 const IO_ERROR: &str = "58030";
@@ -31,7 +30,16 @@ pub struct DiskUsage {
     /// The bytes of the files that exist.
     current: Arc<AtomicU64>,
     /// The bytes of all writes so far.
-    pub written: u64,
+    written: AtomicU64,
+}
+
+/// The terms on which a statement writes to its files.
+pub struct Disk<'a> {
+    pub transaction: &'a Transaction,
+    /// The memory of the rows after which a block ends.
+    pub block_bytes: usize,
+    /// The most bytes of all files of the session.
+    pub limit: Option<u64>,
 }
 
 pub struct RowFile {
@@ -56,17 +64,23 @@ struct Block {
     first_row: usize,
 }
 
+impl DiskUsage {
+    pub fn written_bytes(&self) -> u64 {
+        self.written.load(Relaxed)
+    }
+}
+
 impl RowFile {
-    pub async fn create(context: &Context) -> Result<RowFile> {
-        let files = context.transaction.database.map.temporary_files();
+    pub async fn create(transaction: &Transaction) -> Result<RowFile> {
+        let files = transaction.database.map.temporary_files();
         let files = files.expect("Without files, no step spills.");
         Ok(RowFile {
-            file: context.transaction.race(files.create()).await?.map_err(file_error)?,
+            file: transaction.race(files.create()).await?.map_err(file_error)?,
             format: TransientFormat::default(),
             blocks: Vec::new(),
             row_count: 0,
             length: 0,
-            usage: context.disk.current.clone(),
+            usage: transaction.signal.disk.current.clone(),
             largest_block: 0,
             cache: Mutex::default(),
         })
@@ -85,15 +99,15 @@ impl RowFile {
         self.blocks.partition_point(|block| block.first_row <= row) - 1
     }
 
-    /// Returns the number of rows before a block.
-    pub fn first_row(&self, block: usize) -> usize {
-        self.blocks[block].first_row
+    /// Returns the numbers of the rows of a block.
+    pub fn rows_of(&self, block: usize) -> Range<usize> {
+        let end = self.blocks.get(block + 1).map_or(self.row_count, |next| next.first_row);
+        self.blocks[block].first_row..end
     }
 
     /// Appends rows as new blocks, and returns the numbers of those. After a failure, the file has
     /// none of the rows.
-    pub async fn append(&mut self, rows: &[Row], context: &mut Context) -> Result<Range<usize>> {
-        let block_bytes = context.block_bytes();
+    pub async fn append(&mut self, rows: &[Row], disk: &Disk<'_>) -> Result<Range<usize>> {
         let mut blocks = Vec::new();
         let mut bytes = Vec::new();
         let mut next = 0;
@@ -101,7 +115,7 @@ impl RowFile {
             let start = bytes.len();
             let first = next;
             let mut memory = 0;
-            while next < rows.len() && memory <= block_bytes {
+            while next < rows.len() && memory <= disk.block_bytes {
                 memory += row_bytes(&rows[next]);
                 self.format.encode(&rows[next], &mut bytes);
                 next += 1;
@@ -114,7 +128,7 @@ impl RowFile {
                 first_row: self.row_count + first,
             });
             if bytes.len() >= WRITE_BYTES || next == rows.len() {
-                self.write(std::mem::take(&mut bytes), context).await?;
+                self.write(std::mem::take(&mut bytes), disk).await?;
             }
         }
         let first = self.blocks.len();
@@ -123,9 +137,9 @@ impl RowFile {
         Ok(first..self.blocks.len())
     }
 
-    pub async fn read(&self, number: usize, context: &Context) -> Result<Vec<Row>> {
+    pub async fn read(&self, number: usize, transaction: &Transaction) -> Result<Vec<Row>> {
         let Block { offset, length, checksum, .. } = self.blocks[number];
-        let read = context.transaction.race(self.file.read(offset, length));
+        let read = transaction.race(self.file.read(offset, length));
         let bytes = read.await?.map_err(file_error)?;
         if crc32c::crc32c(&bytes) != checksum {
             let error = error!(DATA_CORRUPTED, "a temporary file has a wrong checksum");
@@ -141,14 +155,14 @@ impl RowFile {
     }
 
     /// Reads a block through the cache.
-    pub async fn share(&self, number: usize, context: &Context) -> Result<Arc<[Row]>> {
+    pub async fn share(&self, number: usize, transaction: &Transaction) -> Result<Arc<[Row]>> {
         let cached = {
             let mut cache = lock(&self.cache);
             cache.iter().position(|it| it.0 == number).and_then(|place| cache.remove(place))
         };
         let rows = match cached {
             Some((_, rows)) => rows,
-            None => self.read(number, context).await?.into(),
+            None => self.read(number, transaction).await?.into(),
         };
         let mut cache = lock(&self.cache);
         cache.push_front((number, rows.clone()));
@@ -156,19 +170,19 @@ impl RowFile {
         Ok(rows)
     }
 
-    async fn write(&mut self, bytes: Vec<u8>, context: &mut Context) -> Result<()> {
+    async fn write(&mut self, bytes: Vec<u8>, disk: &Disk<'_>) -> Result<()> {
         let length = bytes.len() as u64;
-        if let Some(limit) = context.settings.temporary_bytes()
+        if let Some(limit) = disk.limit
             && self.usage.load(Relaxed) + length > limit
         {
             let message =
                 format!("temporary file size exceeds temp_file_limit ({}kB)", limit >> 10);
             return Err(Error::new(CONFIGURATION_LIMIT_EXCEEDED, message));
         }
-        context.transaction.race(self.file.write(self.length, bytes)).await?.map_err(file_error)?;
+        disk.transaction.race(self.file.write(self.length, bytes)).await?.map_err(file_error)?;
         self.length += length;
         self.usage.fetch_add(length, Relaxed);
-        context.disk.written += length;
+        disk.transaction.signal.disk.written.fetch_add(length, Relaxed);
         Ok(())
     }
 }
