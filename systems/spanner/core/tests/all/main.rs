@@ -7,6 +7,7 @@ mod drive;
 mod feed;
 mod map;
 mod members;
+mod parts;
 mod ranges;
 mod reads;
 mod regions;
