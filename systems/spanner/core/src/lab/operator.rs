@@ -14,6 +14,9 @@ const FIRST_ID: Id = 1_000_000;
 /// The time after which a request without a response is repeated.
 const TIMEOUT: u64 = SECONDS;
 
+/// The same for a transaction. Its copies would wait for each other's locks, and delay the end.
+const TRANSACTION_TIMEOUT: u64 = 10 * SECONDS;
+
 /// The time after which a request that has failed is repeated.
 const PAUSE: u64 = 100 * MILLIS;
 
@@ -78,7 +81,8 @@ impl Operator {
         let id = self.attempts.end;
         self.attempts.end += 1;
         let node = self.address_of(members.start + (id % members.len() as u64) as u16);
-        self.due = now + if up.contains(node) { TIMEOUT } else { PAUSE };
+        let timeout = if matches!(action, Action::Run(_)) { TRANSACTION_TIMEOUT } else { TIMEOUT };
+        self.due = now + if up.contains(node) { timeout } else { PAUSE };
         up.contains(node).then(|| (node, Request { id, action: action.clone() }))
     }
 
