@@ -257,6 +257,12 @@ impl Exhibit for Server {
         Scale { faults: 8 * SECONDS, settle: 6 * SECONDS, operations: 300, max_faults: 40 }
     }
 
+    /// With the smallest pages, a scan of all keys from a far region takes several seconds.
+    fn scale_of(lab: &Lab<Self>) -> Scale {
+        let settle = if lab.own.regions > 1 { 20 * SECONDS } else { Self::scale().settle };
+        Scale { settle, ..Self::scale() }
+    }
+
     const THEORY_SIZES: &'static [usize] = &[3, 6, 12, 30];
 
     fn theory(nodes: usize) -> Vec<Measure> {
