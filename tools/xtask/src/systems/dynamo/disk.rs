@@ -35,7 +35,7 @@ const MIB: f64 = (1 << 20) as f64;
 /// Memory, restarts and rates with data on disk.
 pub const DISK: Benchmark = Benchmark {
     name: "disk",
-    about: "--mib of values of 1 KiB, 3072 by default, on nodes with 256 MiB of memory for them",
+    about: "--mib of values of 1 KiB, 3072 by default, on nodes with up to 256 MiB for them",
     has_peer: false,
     round: |round, samples| round.contenders.iter().try_for_each(|it| measure(round, it, samples)),
 };
