@@ -4,6 +4,8 @@ use core::time::Duration;
 
 pub use groups::Ticks;
 
+use crate::locality::Locality;
+
 /// The size of the largest key in bytes.
 pub const MAX_KEY: usize = 16 << 10;
 
@@ -69,7 +71,7 @@ impl Batches {
     }
 }
 
-/// The settings of a node. All nodes of a cluster should have the same.
+/// The settings of a node. All nodes of a cluster should have the same, but for the locality.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Settings {
     /// The settings of TrueTime.
@@ -79,6 +81,8 @@ pub struct Settings {
     pub groups: groups::Settings,
     /// The number of replicas of a range, if the cluster has that many members.
     pub replication: usize,
+    /// Where the node is. The replicas of a range keep apart, as far as localities allow.
+    pub locality: Option<Locality>,
     /// The length of a leader's lease. Writes wait at most that long after an election.
     pub lease: Duration,
     /// The time for which an old version stays readable.
@@ -123,6 +127,10 @@ pub struct Settings {
     pub memory_bytes: u64,
     /// The size of a block of its files before compression, in bytes.
     pub block_bytes: usize,
+    /// The bytes of versions that the scrub reads from its files in a tick.
+    pub scrub_bytes: u64,
+    /// The least time from the beginning of one scrub of all files to that of the next.
+    pub scrub_period: Ticks,
     /// The sizes of batches and windows.
     pub batches: Batches,
 }
@@ -133,6 +141,7 @@ impl Default for Settings {
             clock: truetime::Settings::USUAL,
             groups: groups::Settings::default(),
             replication: 3,
+            locality: None,
             lease: Duration::from_secs(2),
             retention: Duration::from_secs(60),
             retry: 10,
@@ -157,6 +166,10 @@ impl Default for Settings {
             memory_bytes: 2 << 30,
             // A read of one row decompresses a whole block.
             block_bytes: 8 << 10,
+            // 4 MB a second, so 20 minutes for 4 GiB.
+            scrub_bytes: 200_000,
+            // An hour.
+            scrub_period: 72_000,
             batches: Batches::SERVED,
         }
     }
@@ -189,6 +202,8 @@ impl Settings {
             scan_versions: 6,
             memory_bytes: 4_000,
             block_bytes: 64,
+            scrub_bytes: 100,
+            scrub_period: 200,
             ..usual
         }
     }

@@ -1,11 +1,11 @@
 //! What the connections of a node share.
 
-use std::cell::Cell;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use node::peers::Question;
+use node::request_queue::lock;
 use node::{Config, Handle, Url};
 use spanner::{Node, StoredNode};
 use spanner_sql::{Database, Error, Limits};
@@ -15,6 +15,7 @@ use crate::map::Ranges;
 use crate::protocol::{CancelKey, Reader};
 use crate::questions::{self, Asker};
 use crate::sessions::{Sessions, may_own};
+use crate::temporary_files::UnnamedFiles;
 
 /// The first byte of the question that cancels a statement. The key follows it.
 pub const CANCEL: u8 = 1;
@@ -38,14 +39,15 @@ pub struct Front {
     /// The long answers about sessions, which must not displace the steps of a backup.
     answers: Arc<Buffers>,
     config: Config,
-    warned_at: Cell<Option<Instant>>,
+    warned_at: Mutex<Option<Instant>>,
 }
 
 impl Front {
     /// Returns the front of a node that has started.
     pub fn new(node: Handle<StoredNode>, config: Config, limits: Limits) -> Front {
         node.queue().leave_sampling_to_front();
-        let ranges = Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config) });
+        let files = UnnamedFiles::new(&config.data, node.clone());
+        let ranges = Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config), files });
         let database = Database::new(ranges.clone(), limits);
         let holder = database.clone();
         tokio::spawn(async move { holder.hold_snapshots().await });
@@ -64,7 +66,7 @@ impl Front {
             buffers: Arc::default(),
             answers: Arc::default(),
             config,
-            warned_at: Cell::default(),
+            warned_at: Mutex::default(),
         }
     }
 
@@ -137,8 +139,9 @@ impl Front {
 
     /// Logs a failed login, unless another one was logged just now.
     pub fn log_failed_login(&self, remote: SocketAddr) {
-        if self.warned_at.get().is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-            self.warned_at.set(Some(Instant::now()));
+        let mut warned_at = lock(&self.warned_at);
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
             tracing::warn!(event = "login", "{remote} has given a wrong user or password");
         }
     }

@@ -20,6 +20,8 @@ mod quorums;
 pub mod scram;
 mod sessions;
 mod system;
+mod temporary_files;
+mod threads;
 mod users;
 
 use std::process::ExitCode;

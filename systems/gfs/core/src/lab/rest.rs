@@ -1,12 +1,14 @@
 //! The state that a cluster reaches without requests and faults.
 //!
-//! Every chunk has its number of sound replicas, in as many racks as it can. No other file is left,
-//! the disks hold about as many replicas each, and the master knows them all.
+//! Every chunk has its number of sound replicas, on as many hosts and racks as it can. No other
+//! file is left, the disks hold about as many replicas each, and the master knows them all.
 
 use std::collections::BTreeSet;
 
 use files::Files;
 use model::{NodeId, Protocol};
+use replica::workers::{HasWorkers, is_worker};
+use served::Served;
 
 use super::jobs;
 use super::server::Server;
@@ -21,7 +23,7 @@ const SCRUBBED_PIECES: u64 = 150;
 /// Checks the members.
 pub fn check(servers: &[&Server]) -> Checked {
     let servers = Vec::from_iter(servers.iter().copied().filter(|it| it.is_member(servers[0])));
-    Member::check_at_rest(&Vec::from_iter(servers.iter().map(|it| &it.node.member)))?;
+    Member::check_at_rest(&Vec::from_iter(servers.iter().filter_map(|it| it.node.role.member())))?;
     let Some(metadata) = servers.first().map(|server| server.node.metadata()) else {
         return Ok(());
     };
@@ -56,6 +58,12 @@ fn check_chunk(id: ChunkId, chunk: Chunk, staying: &[&Server], metadata: &Metada
         let servers = servers.iter().filter(|server| Some(server.id()) != except);
         BTreeSet::from_iter(servers.map(|server| server.rack))
     };
+    let hosts = |servers: &[&Server], except: Option<NodeId>| {
+        let servers = servers.iter().filter(|server| Some(server.id()) != except);
+        BTreeSet::from_iter(servers.map(|server| server.host))
+    };
+    let apart = hosts(&holders, None).len();
+    require!(apart == wanted.min(hosts(staying, None).len()), "is on only {apart} hosts");
     let spread = racks(&holders, None).len();
     require!(spread == wanted.min(racks(staying, None).len()), "is in only {spread} racks");
     let count = |server: &Server| own_replicas(server, metadata).len();
@@ -63,7 +71,10 @@ fn check_chunk(id: ChunkId, chunk: Chunk, staying: &[&Server], metadata: &Metada
         let mut moved = racks(&holders, Some(from.id()));
         moved.insert(to.rack);
         let is_much_fuller = 10 * count(from) > 11 * count(to) + 30;
-        require!(!is_much_fuller || moved.len() < spread, "stays at the fuller {}", from.id());
+        let mut moved_hosts = hosts(&holders, Some(from.id()));
+        moved_hosts.insert(to.host);
+        let would_gather = moved.len() < spread || moved_hosts.len() < apart;
+        require!(!is_much_fuller || would_gather, "stays at the fuller {}", from.id());
     }
     require!(!chunk.is_overwritable, "keeps the version of a lease that allows overwriting");
     require!(!metadata.table.predates_watermarks(id, chunk), "keeps a version of an old format");
@@ -80,6 +91,10 @@ fn check_server(
         return Err(format!("has not answered `{request}`"));
     }
     server.node.check_idle()?;
+    if is_worker(server.id()) {
+        let has_lease = metadata.workers().get(server.id()).is_some_and(|it| !it.is_expired);
+        require!(has_lease && server.node.leader().is_some(), "has no lease");
+    }
     let (replicas, own) = (&server.node.roles.chunkserver.replicas, own_replicas(server, metadata));
     for id in &own {
         let logged = metadata.table.chunk(*id).map_or(Version::NONE, |chunk| chunk.version);

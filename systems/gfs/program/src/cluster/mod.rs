@@ -1,6 +1,7 @@
 //! The cluster as the port for clients uses it, and the threads that work for the node's process.
 
 mod disk;
+mod disk_array;
 mod inodes;
 mod links;
 mod reader;
@@ -10,13 +11,15 @@ mod uncached;
 mod upgrade;
 mod writer;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
+use gfs::disk::{DiskArray, Job, JobId};
 use gfs::message::Survey;
 use gfs::metadata::{Applied, Command, Query};
 use gfs::node::{Call, Ordered, Reply};
@@ -28,10 +31,12 @@ use node::peers::Question;
 use node::request_queue::RequestError;
 use node::{Config, Handle};
 use protocols_order::raft::Raft;
-use replica::{Machine, Operation, ReplicatedQuery, ReplicatedReply};
+use replica::workers::{FIRST_WORKER, WorkerReply, is_worker};
+use replica::{Machine, Member, Operation, ReplicatedQuery, ReplicatedReply};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use disk::Disk;
+use disk::{Disk, replica_files};
+use disk_array::Disks;
 pub use gfs::Failure;
 pub use links::GREETING;
 use links::Links;
@@ -74,6 +79,8 @@ struct Shared {
     node: Handle<Process>,
     config: Config,
     links: Arc<Links>,
+    /// The state of the disks, if the flags name any.
+    array: Option<Arc<Mutex<DiskArray>>>,
     tasks: Arc<Mutex<Tasks>>,
     last_ticket: AtomicU64,
     writes: Arc<Semaphore>,
@@ -82,14 +89,29 @@ struct Shared {
 }
 
 impl FileSystem {
-    /// Starts the threads of a node, and gives them its notices.
-    pub fn start(node: Handle<Process>, config: &Config) -> FileSystem {
-        let (disk, links) = (Disk::start(&node, config), Arc::new(Links::new(&node, config)));
+    /// Starts the threads of a node, and gives them its notices. Without `disks`, the replicas are
+    /// in the data directory.
+    pub fn start(
+        node: Handle<Process>,
+        config: &Config,
+        disks: &[PathBuf],
+        reserve: u64,
+    ) -> FileSystem {
+        let mut array = None;
+        let run: Box<dyn Fn(JobId, Job) + Send + Sync> = if disks.is_empty() {
+            let disk = Disk::start(&node, &replica_files(&config.data, config), |_, _| true);
+            Box::new(move |id, job| disk.run(id, job))
+        } else {
+            let disks = Disks::start(&node, config, disks, reserve);
+            array = Some(disks.array());
+            Box::new(move |id, job| disks.run(id, job))
+        };
+        let links = Arc::new(Links::new(&node, config));
         let tasks = Arc::<Mutex<Tasks>>::default();
         let (own_links, own_tasks) = (links.clone(), tasks.clone());
         node.queue().leave_sampling_to_front();
         node.queue().listen(move |notice| match notice {
-            Reply::Run(id, job) => disk.run(id, job),
+            Reply::Run(id, job) => run(id, job),
             Reply::Send(to, bulk) => own_links.send(to, bulk),
             Reply::Peers(peers) => own_links.follow(&peers),
             Reply::Done(ticket, result) => finish(&own_tasks, ticket, result),
@@ -100,7 +122,8 @@ impl FileSystem {
         let config = config.clone();
         let last_ticket = AtomicU64::new(0);
         let queues = Mutex::default();
-        let shared = Shared { node, config, links, tasks, last_ticket, writes, reads, queues };
+        let shared =
+            Shared { node, config, links, array, tasks, last_ticket, writes, reads, queues };
         FileSystem(Arc::new(shared), Reserve::Forbidden)
     }
 
@@ -199,8 +222,10 @@ impl FileSystem {
         else {
             return Err(unexpected(&all));
         };
+        let has_workers = survey.last().is_some_and(|server| is_worker(server.node));
+        let workers = if has_workers { self.workers().await? } else { BTreeMap::new() };
         let describe = |Survey { node, is_alive, heartbeat }| {
-            let member = members.get(node)?;
+            let member = members.get(node).or(workers.get(&node))?;
             Some(ServerStatus {
                 node,
                 name: member.name.clone(),
@@ -214,6 +239,20 @@ impl FileSystem {
             })
         };
         Ok(survey.into_iter().filter_map(describe).collect())
+    }
+
+    async fn workers(&self) -> Result<BTreeMap<NodeId, Member>, Failure> {
+        let (mut workers, mut next) = (BTreeMap::new(), Some(FIRST_WORKER));
+        while let Some(first) = next {
+            match self.ask(Query::Workers(first)).await? {
+                Applied::Workers(WorkerReply::Page(page, after)) => {
+                    workers.extend(page.into_iter().map(|(node, it)| (node, it.member)));
+                    next = after;
+                }
+                other => return Err(unexpected(&other)),
+            }
+        }
+        Ok(workers)
     }
 
     /// Moves the replicas of a chunkserver to others, or stops that. Returns `false` if the drain

@@ -34,7 +34,7 @@ use crate::settings::Ticks;
 use commits::Commit;
 pub use operation::Operation;
 use reads::Reading;
-use transactions::Open;
+use transactions::{Open, check_order};
 use unlocks::Unlocking;
 
 const NO_LEADER: &str = "A range has no leader that answers. Start a majority of its replicas.";
@@ -124,7 +124,8 @@ struct Flight {
     sent: Ticks,
     heard: Ticks,
     request: RangeRequest,
-    /// The places of its reads in the call. A confirmation of locks has none.
+    /// The places of its reads in the call. A confirmation of locks has none, and a release has
+    /// the place of its span.
     places: Vec<usize>,
 }
 
@@ -151,6 +152,7 @@ impl Gateway {
             }
             Request::Read { view, .. } => (view.locker().map(|(it, _)| it.number), view.session()),
             Request::Commit { transaction, .. }
+            | Request::CommitPart { transaction, .. }
             | Request::Unlock(transaction, _)
             | Request::Downgrade(transaction, _) => (Some(transaction.number), transaction.session),
             Request::Now
@@ -209,6 +211,10 @@ impl Gateway {
             Job::Read(reading) => self.take_pages(reading, &flight, answer),
             Job::Commit(commit) => commit.take_answer(&flight, answer, &mut task.requests),
             Job::Split(_) => Some((Ok(Response::Done), Timestamp(0))),
+            Job::Unlock(unlocking) => {
+                self.take_unlock(unlocking, flight, answer, &mut task.requests);
+                None
+            }
             _ => None,
         };
         self.advance(task, ending, cx);
@@ -350,6 +356,7 @@ impl Gateway {
         let open = task.transaction.and_then(|number| self.transactions.get(&number));
         let is_aborted = task.transaction.is_some() && open.is_none_or(|open| open.is_aborted);
         let refusal = operation.refusal.take().or_else(|| is_aborted.then(transactions::wounded));
+        let refusal = refusal.or_else(|| check_order(&operation.request, open).err());
         if let Some(refusal) = refusal {
             return Some((Err(refusal), Timestamp(0)));
         }
@@ -361,9 +368,10 @@ impl Gateway {
                 Ok(reading) => Job::Read(reading?.of(mem::take(reads))),
                 Err(refusal) => return Some((Err(refusal), Timestamp(0))),
             },
-            Request::Commit { transaction, known, .. } => {
+            Request::Commit { transaction, known, .. }
+            | Request::CommitPart { transaction, known, .. } => {
                 let (transaction, known) = (*transaction, *known);
-                match self.begin_commit(transaction, known, operation, now, cx) {
+                match self.take_writes(transaction, known, operation, now, cx) {
                     Ok(commit) => Job::Commit(commit),
                     Err(refusal) => return Some((Err(refusal), Timestamp(0))),
                 }
@@ -437,8 +445,19 @@ impl Requests {
         places: Vec<usize>,
         cx: &mut Context<'_>,
     ) {
+        self.add(route, request, places, cx).send(cx);
+    }
+
+    /// Adds a request that counts as sent now.
+    fn add(
+        &mut self,
+        route: &Route,
+        request: RangeRequest,
+        places: Vec<usize>,
+        cx: &Context<'_>,
+    ) -> &mut Flight {
         self.last_number += 1;
-        let flight = self.flights.push_mut(Flight {
+        self.flights.push_mut(Flight {
             id: RequestId(cx.local.boot, self.task, self.last_number),
             range: route.range,
             leader: route.leader,
@@ -447,8 +466,7 @@ impl Requests {
             heard: cx.local.now,
             request,
             places,
-        });
-        flight.send(cx);
+        })
     }
 }
 

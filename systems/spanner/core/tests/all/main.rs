@@ -3,12 +3,16 @@
 mod clocks;
 mod cluster;
 mod commits;
+mod drive;
 mod feed;
 mod map;
 mod members;
+mod parts;
 mod ranges;
 mod reads;
+mod regions;
 mod savepoints;
+mod storage;
 mod takeover;
 mod waits;
 

@@ -7,6 +7,7 @@ mod backfill;
 mod channels;
 mod checkpoint;
 mod common_changes;
+mod concurrent_index;
 mod conflict;
 mod deferred;
 mod explain;
@@ -14,13 +15,18 @@ mod exported_snapshot;
 mod foreign;
 mod frames;
 mod group;
+mod group_overflow;
+mod groups;
 mod hash_table;
 mod index_build;
 mod join;
 mod kept;
+mod large_change;
 mod last_reads;
 mod lock;
+mod locked_ahead;
 mod merge;
+mod merge_join;
 mod names;
 mod operator;
 mod partitions;
@@ -30,13 +36,17 @@ mod rows;
 mod scan;
 mod semi_join;
 mod sequence;
+mod sets;
 mod sort;
+mod spill;
 mod subquery;
 mod summary;
 mod suspension;
 mod system;
+mod table_pages;
 mod transaction_id;
 mod unique;
+mod value_set;
 mod window;
 mod write;
 mod writer;
@@ -46,9 +56,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use advisory::{Advisory, CONFIRMED_AT_ONCE, release};
+pub use backfill::index_bytes;
 pub use checkpoint::Checkpoint;
 pub use deferred::{Deferred, Timings};
 pub use foreign::pick;
+pub use locked_ahead::LockedAhead;
 pub use operator::Operator;
 pub use rows::{RowChange, duplicate_error};
 pub use sequence::Sequences;
@@ -56,6 +68,8 @@ use spanner_values::{
     Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value,
     fail,
 };
+pub use spill::Spool;
+pub use table_pages::TablePages;
 
 pub use self::suspension::Suspensions;
 use crate::Task;
@@ -118,9 +132,12 @@ pub struct Frame {
     /// Whether each row passes all operators before the next one is computed.
     pub is_row_by_row: bool,
     pub calls_volatile_routine: bool,
+    /// Whether it is a definition with CONCURRENTLY.
+    pub is_concurrent: bool,
     /// The state of the transaction's writes that its scans see, unless that is the latest.
     pub view: Option<Command>,
     pub suspension: Option<suspension::Suspension>,
+    pub locked_ahead: LockedAhead,
     pub triggers: StatementTriggers,
     /// The catalog that its system tables show.
     pub listed: Option<Arc<Catalog>>,
@@ -131,7 +148,7 @@ pub struct Frame {
     slots: Vec<Value>,
     known: Vec<Option<Value>>,
     /// The rows of each query of WITH so far, and the operator for the rest.
-    tables: HashMap<usize, (Vec<Row>, Option<Operator>)>,
+    tables: HashMap<usize, (Spool, Option<Operator>)>,
     kept: kept::Kept,
 }
 
@@ -147,8 +164,10 @@ impl Frame {
             budget: database.budget(database.limits.statement_bytes),
             is_row_by_row: false,
             calls_volatile_routine: false,
+            is_concurrent: false,
             view: None,
             suspension: None,
+            locked_ahead: LockedAhead::default(),
             triggers: StatementTriggers::default(),
             listed: None,
             session: SessionRows::default(),
@@ -164,7 +183,7 @@ impl Frame {
     /// Provides the rows that a plan reads from a slot.
     pub fn give_rows(&mut self, slot: usize, rows: Vec<Row>) -> Result<()> {
         rows.iter().try_for_each(|row| self.budget.take_row(row))?;
-        self.tables.insert(slot, (rows, None));
+        self.tables.insert(slot, (Spool::of_rows(rows, 0), None));
         Ok(())
     }
 }

@@ -6,13 +6,14 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Direction, Statement};
-use spanner_values::{Error, Result, Row, Value, error, fail};
+use spanner_values::{Error, Result, Value, error, fail};
 
 use super::control::Block;
 use super::output::Output;
 use super::portal::{Arguments, Portal};
 use super::{Prepared, Session, undefined_portal};
 use crate::activity::shorten_query;
+use crate::run::Spool;
 use crate::store::Budget;
 use crate::system::SessionRows;
 use crate::{CHANGED_RESULT, Client};
@@ -37,7 +38,7 @@ pub struct Origin {
 pub struct StoredRows {
     /// The number of rows that the client had got before.
     pub skipped: i64,
-    pub rows: Vec<Row>,
+    pub rows: Spool,
     /// The number of the current row from 1. It can be one before the first, or one after the last.
     pub position: i64,
     pub _memory: Budget,
@@ -117,6 +118,7 @@ impl Session {
             // This starts a portal of the protocol that has not run yet.
             self.advance(&mut portal, &mut Output::new(output.client, false, 0), false).await?;
         }
+        portal.renew_locks(&mut self.context).await?;
         let verb = if returns_rows { "FETCH" } else { "MOVE" };
         let tag = match portal.forward_step(direction) {
             Some(ForwardStep { skipped, counted }) => {
@@ -167,7 +169,8 @@ impl Session {
         output.elements = elements;
         for step in 0..count {
             let number = if is_backward { last - step } else { first + step };
-            let row = &stored.rows[(number - stored.skipped - 1) as usize];
+            let row =
+                stored.rows.get((number - stored.skipped - 1) as usize, &self.context).await?;
             output.add_row(row, &types, &portal.formats, &self.context.environment)?;
             if output.bytes.len() >= self.database.sizes.packet_bytes {
                 output.release();
@@ -188,8 +191,11 @@ impl Session {
     /// Closes the portals that end with their transaction.
     pub(super) fn close_portals(&mut self, has_committed: bool) {
         self.portals.retain(|_, portal| portal.outlives(has_committed));
-        for declaration in self.portals.values_mut().filter_map(|it| it.declaration.as_mut()) {
-            declaration.is_committed = true;
+        for portal in self.portals.values_mut() {
+            portal.stored_locks = Default::default();
+            if let Some(declaration) = &mut portal.declaration {
+                declaration.is_committed = true;
+            }
         }
     }
 
@@ -236,7 +242,7 @@ impl Session {
         loop {
             let (types, values) = outer.parameters();
             let statement = Statement::Query(query.clone().into());
-            let prepared = Prepared::new(Some((statement, Vec::new())), types);
+            let prepared = Prepared::new(Some((statement, None)), types);
             let described = self.describe(prepared, true).await?;
             if described.compiled.parameters.len() > values.len() {
                 fail!(UNDEFINED_PARAMETER, "there is no parameter ${}", values.len() + 1);

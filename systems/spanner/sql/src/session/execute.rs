@@ -71,10 +71,17 @@ impl Session {
         output: &mut Output<'_>,
         is_last: bool,
     ) -> Result<Option<String>> {
-        let prepared = portal.prepared.clone();
+        let mut prepared = portal.prepared.clone();
         self.open(&prepared)?;
-        if !prepared.bare_types.is_empty() && portal.progress() == 0 {
-            Box::pin(self.refuse_hidden_types(&prepared.bare_types)).await?;
+        if prepared.source.is_some()
+            && portal.progress() == 0
+            && let Some(current) = Box::pin(self.with_current_types(&prepared)).await?
+        {
+            portal.prepared = current.clone();
+            prepared = current;
+        }
+        if portal.running.is_some() || portal.stored.is_some() {
+            portal.renew_locks(&mut self.context).await?;
         }
         let result = match &prepared.statement {
             None => Ok(Some(String::new())),
@@ -424,10 +431,10 @@ impl Session {
                 }
             }
             (Work::Change(change), _) => {
-                let (count, returned) =
+                let (count, mut returned) =
                     self.context.change(change, is_single && !compiled.calls_routines).await?;
-                output.check_rows(&returned, &types, &self.context.environment)?;
-                rows = Operator::of_rows(returned);
+                output.check_rows(&mut returned, &types, &self.context).await?;
+                rows = Operator::of_spool(returned);
                 let oid = if let Action::Insert(..) = change.action { " 0" } else { "" };
                 let verb = change.action.name().to_uppercase();
                 match compiled.fields {
@@ -470,6 +477,7 @@ impl Session {
             context.frame = frame;
             context.transaction.statement_time = running.time;
         }
+        context.frame.locked_ahead.may_stop |= output.limit != usize::MAX;
         let is_binary_copy = running.copy.as_ref().is_some_and(|it| it.is_binary);
         let (all_binary, mut is_done) =
             (vec![true; if is_binary_copy { running.types.len() } else { 0 }], false);

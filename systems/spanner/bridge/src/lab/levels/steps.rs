@@ -192,7 +192,11 @@ impl Client {
     }
 
     async fn change_schema(&mut self) -> Outcome {
-        self.write(self.pick(&SCHEMA_CHANGES)).await?;
+        let mut change = self.pick(&SCHEMA_CHANGES).to_string();
+        if !self.is_in_block() && self.chance(2) {
+            change = change.replace("create index", "create index concurrently");
+        }
+        self.write(&change).await?;
         let wrong = self.ask(WRONG_DEFAULTS).await?;
         self.expect(wrong == [[0]], "A new column has a wrong value");
         Ok(())
