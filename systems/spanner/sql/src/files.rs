@@ -15,7 +15,7 @@ pub trait TemporaryFiles: Send + Sync {
 
 /// A file of one statement or cursor. A session that is cancelled drops the task of a method.
 pub trait TemporaryFile: Send + Sync {
-    /// Writes bytes at an offset, which is the end of the writes that have succeeded.
+    /// Writes bytes at an offset, which is after those of all earlier writes.
     fn write(&self, offset: u64, bytes: Vec<u8>) -> Task<'_, io::Result<()>>;
     /// Reads bytes that were written.
     fn read(&self, offset: u64, length: usize) -> Task<'_, io::Result<Vec<u8>>>;
@@ -64,12 +64,14 @@ impl TemporaryFile for MemoryFile {
     fn write(&self, offset: u64, added: Vec<u8>) -> Task<'_, io::Result<()>> {
         Box::pin(async move {
             let mut bytes = lock(&self.bytes);
-            assert_eq!(offset, bytes.len() as u64, "A file is written from its start to its end.");
-            if self.disk.used.load(Relaxed) + added.len() as u64 > self.disk.capacity {
+            assert!(offset >= bytes.len() as u64, "A file is written from its start to its end.");
+            let growth = offset + added.len() as u64 - bytes.len() as u64;
+            if self.disk.used.load(Relaxed) + growth > self.disk.capacity {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            self.disk.used.fetch_add(added.len() as u64, Relaxed);
+            self.disk.used.fetch_add(growth, Relaxed);
             self.disk.written.fetch_add(added.len() as u64, Relaxed);
+            bytes.resize(offset as usize, 0);
             bytes.extend(added);
             Ok(())
         })

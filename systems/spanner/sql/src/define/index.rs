@@ -10,7 +10,7 @@ use crate::activity::{BuildPhase, Progress};
 use crate::bind::{Typed, without_collate};
 use crate::catalog::{Index, Key, Method, Relation, Table, Timing, index_prefix};
 use crate::run::{Context, TablePages, index_bytes};
-use crate::store::Entry;
+use crate::store::{Budget, Entry};
 
 /// PostgreSQL's limit.
 const MAX_INDEX_KEYS: usize = 32;
@@ -343,7 +343,9 @@ impl Context {
             return Ok(());
         }
         let mut rest = TablePages::new(oid);
-        let (mut rows, is_whole) = self.first_rows(&mut rest, may_stage, progress).await?;
+        let mut memory = self.transaction.database.budget(usize::MAX);
+        let (mut rows, is_whole) =
+            self.first_rows((&mut rest, &mut memory), may_stage, progress).await?;
         progress.begin_phase(if is_whole { BuildPhase::Loading } else { BuildPhase::Scanning });
         if may_stage && !is_whole {
             return Box::pin(self.stage_index((&rules, position), (rows, rest), progress)).await;
@@ -367,11 +369,10 @@ impl Context {
     /// fill half of the statement's memory, or when their entries should be staged.
     async fn first_rows(
         &mut self,
-        pages: &mut TablePages,
+        (pages, memory): (&mut TablePages, &mut Budget),
         may_stage: bool,
         progress: &mut Progress,
     ) -> Result<(Vec<Entry>, bool)> {
-        let mut memory = self.transaction.database.budget(usize::MAX);
         let most_held = self.transaction.database.limits.statement_bytes / 2;
         let mut rows = Vec::new();
         let mut written = 0;

@@ -9,7 +9,7 @@ use crate::catalog::{
     Catalog, Class, Namespace, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
 };
 use crate::database::lock;
-use crate::settings::REPLICATION_ROLE;
+use crate::settings::{REPLICATION_ROLE, TEMP_FILE_LIMIT};
 
 /// The role of a session whose role is gone. It has only the rights of everyone.
 const NO_ROLE: u32 = u32::MAX;
@@ -71,9 +71,12 @@ impl Context {
         }
     }
 
-    /// Fails if a value would turn off triggers and foreign keys, unless a role is a superuser.
+    /// Fails if a value would turn off triggers and foreign keys, or would change the limit of
+    /// temporary files, unless a role is a superuser.
     pub fn check_setting_right(&self, role: u32, name: &str, value: Option<&str>) -> Result<()> {
-        if value.is_some() && name.eq_ignore_ascii_case(REPLICATION_ROLE) {
+        if name.eq_ignore_ascii_case(TEMP_FILE_LIMIT) && !self.names.is_superuser(role) {
+            fail!(PRIVILEGE, "permission denied to set parameter \"{TEMP_FILE_LIMIT}\"");
+        } else if value.is_some() && name.eq_ignore_ascii_case(REPLICATION_ROLE) {
             let mut changed = self.settings.clone();
             changed.set(name, value)?;
             if changed.is_replica() && !self.names.is_superuser(role) {

@@ -62,7 +62,7 @@ impl Operator {
     }
 }
 
-/// The rows of a file with their results, each after its number. Rows in memory get theirs in place.
+/// The rows of a file with their results, each after its number. Rows in memory need none.
 struct Results(Sorter);
 
 impl Results {

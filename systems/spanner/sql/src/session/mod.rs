@@ -35,7 +35,7 @@ use crate::activity::Registration;
 use crate::catalog::{Class, FIRST_OID};
 use crate::login::{INVALID_AUTHORIZATION, role_of_user};
 use crate::run::Context;
-use crate::settings::{REPLICATION_ROLE, Settings, Source};
+use crate::settings::{REPLICATION_ROLE, Settings, Source, TEMP_FILE_LIMIT};
 use crate::store::{Budget, Isolation, Signal, Transaction};
 use crate::{Client, Column, Database, Encoding, Message, Status};
 
@@ -122,14 +122,12 @@ impl Session {
     pub(crate) fn check_first_role(&mut self) -> Result<()> {
         let context = &mut self.context;
         context.check_identity("role", context.settings.user())?;
-        // Only a superuser can have stored this value for a database or a role.
-        if matches!(context.settings.source(REPLICATION_ROLE), Source::Client | Source::Server) {
-            let value = context.settings.get(REPLICATION_ROLE)?;
-            context.check_setting_right(
-                self.database.login.role,
-                REPLICATION_ROLE,
-                Some(&value),
-            )?;
+        // Only a superuser can have stored these values for a database or a role.
+        for name in [REPLICATION_ROLE, TEMP_FILE_LIMIT] {
+            if matches!(context.settings.source(name), Source::Client | Source::Server) {
+                let value = context.settings.get(name)?;
+                context.check_setting_right(self.database.login.role, name, Some(&value))?;
+            }
         }
         let is_superuser = context.names.is_superuser(context.names.scope.role);
         for settings in [&mut context.settings, &mut context.lasting, &mut self.committed] {

@@ -32,6 +32,9 @@ const IDENTITY: [&str; 3] = ["session_authorization", "role", "is_superuser"];
 /// The setting whose value `replica` turns off foreign keys and ordinary triggers.
 pub const REPLICATION_ROLE: &str = "session_replication_role";
 
+/// The setting that limits the temporary files of a session.
+pub const TEMP_FILE_LIMIT: &str = "temp_file_limit";
+
 /// The origin of a value. A later one overrides an earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Source {
@@ -354,7 +357,7 @@ impl Values {
             "lock_timeout" => self.lock_timeout = time,
             "work_mem" if source == Source::Default => self.work_bytes = None,
             "work_mem" => self.work_bytes = bytes_in(&text).map(|it| it as usize),
-            "temp_file_limit" => self.temporary_bytes = bytes_in(&text),
+            TEMP_FILE_LIMIT => self.temporary_bytes = bytes_in(&text),
             "default_transaction_isolation" => self.isolation = parse_isolation(key, &text)?,
             "idle_session_timeout" => self.idle_timeouts[0] = time,
             "idle_in_transaction_session_timeout" => self.idle_timeouts[1] = time,

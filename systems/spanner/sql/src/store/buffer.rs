@@ -17,7 +17,7 @@ use spanner_keys::{Span, Write};
 use spanner_values::{Error, Result, Value, error, fail};
 
 use super::prefix_span;
-use super::row_file::Disk;
+use super::row_file::RowFile;
 use super::runs::{Found, Run};
 use crate::INDEX_PREFIX_BYTES;
 
@@ -181,6 +181,7 @@ pub struct Buffer {
     pending: BTreeMap<Key, Pending>,
     /// They are in the order of their writes, which all come before those in memory.
     pub(super) runs: Vec<Run>,
+    pub(super) file: Option<Box<RowFile>>,
     /// The number of its writes, without those that were taken back.
     writes: u64,
     /// The prefixes of the tables and indexes whose stored keys are gone, each with the number of
@@ -202,6 +203,7 @@ impl Buffer {
         Buffer {
             pending: BTreeMap::new(),
             runs: Vec::new(),
+            file: None,
             writes: 0,
             cleared: Vec::new(),
             undo: Vec::new(),
@@ -283,8 +285,8 @@ impl Buffer {
             && !self.cleared.iter().any(hides)
     }
 
-    /// Writes every version in memory that a command or a rollback may need to a file.
-    pub async fn write_run(&self, disk: &Disk<'_>) -> Result<Run> {
+    /// Returns the versions in memory that a command or a rollback may need, in a run's order.
+    pub(super) fn needed_versions(&self) -> Vec<(&Bytes, &Pending)> {
         let undone = self.undo.iter().filter_map(|(key, old)| Some((key, old.as_ref()?)));
         let mut versions = Vec::with_capacity(self.pending.len());
         for (Key(.., key), pending) in self.pending.iter().chain(undone) {
@@ -294,17 +296,17 @@ impl Buffer {
             versions.sort_by(|a, b| a.0.cmp(b.0).then(b.1.number.cmp(&a.1.number)));
             versions.dedup_by_key(|(_, version)| version.number);
         }
-        let run = Run::write(&versions, disk).await?;
-        if run.bytes + self.runs.iter().map(|it| it.bytes).sum::<usize>() > self.budget.limit {
-            return Err(too_large(OWNER, self.budget.limit));
-        }
-        Ok(run)
+        versions
     }
 
     /// Replaces the versions in memory by their run.
-    pub fn add_run(&mut self, run: Run) {
+    pub(super) fn add_run(&mut self, run: Run) -> Result<()> {
+        if run.bytes + self.runs.iter().map(|it| it.bytes).sum::<usize>() > self.budget.limit {
+            return Err(too_large(OWNER, self.budget.limit));
+        }
         self.runs.push(run);
         self.empty_memory();
+        Ok(())
     }
 
     fn empty_memory(&mut self) {
@@ -442,6 +444,9 @@ impl Buffer {
             // The next run has the versions that were in memory then.
             self.runs[mark.runs].end = mark.writes;
             self.runs.truncate(mark.runs + usize::from(mark.bytes > 0));
+            if self.runs.is_empty() {
+                self.file = None;
+            }
             return self.empty_memory();
         }
         for (key, old) in self.undo.drain(mark.undo.min(self.undo.len())..).rev() {

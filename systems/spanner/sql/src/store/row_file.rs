@@ -179,11 +179,12 @@ impl RowFile {
                 format!("temporary file size exceeds temp_file_limit ({}kB)", limit >> 10);
             return Err(Error::new(CONFIGURATION_LIMIT_EXCEEDED, message));
         }
-        disk.transaction.race(self.file.write(self.length, bytes)).await?.map_err(file_error)?;
+        // A write that is cancelled may still happen, so no other one ever gets its place.
+        let offset = self.length;
         self.length += length;
         self.usage.fetch_add(length, Relaxed);
         disk.transaction.signal.disk.written.fetch_add(length, Relaxed);
-        Ok(())
+        disk.transaction.race(self.file.write(offset, bytes)).await?.map_err(file_error)
     }
 }
 

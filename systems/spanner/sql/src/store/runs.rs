@@ -2,7 +2,7 @@
 //!
 //! A *run* has all versions that the buffer's memory had at one moment, by their keys, and for each
 //! key from the latest. It never changes. Writes are numbered, so a rollback only lowers the number
-//! from which the versions of a run no longer count.
+//! from which the versions of a run no longer count. All runs of a buffer share one file.
 
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
@@ -18,9 +18,9 @@ use super::row_file::{Disk, RowFile};
 use super::{Transaction, row_bytes};
 use crate::INDEX_PREFIX_BYTES;
 
-/// A Bloom filter with these figures passes 1 % of the absent keys.
-const FILTER_BITS_PER_KEY: usize = 10;
-const FILTER_PROBES: u64 = 6;
+/// A Bloom filter with these figures passes 0.06 % of the absent keys. A search may ask hundreds.
+const FILTER_BITS_PER_KEY: usize = 16;
+const FILTER_PROBES: u64 = 8;
 
 /// The bytes of a write besides its key and value, as the map counts them.
 const WRITE_BYTES: usize = 16;
@@ -28,14 +28,15 @@ const WRITE_BYTES: usize = 16;
 /// The bytes of values after which a scan takes no further key from a run.
 const MAX_SCAN_BYTES: usize = 4 << 20;
 
-pub struct Run {
-    file: RowFile,
+pub(super) struct Run {
+    /// The number of the file's blocks before its own.
+    first_block: usize,
     /// The first and the last key of each block.
     blocks: Vec<[Bytes; 2]>,
     filter: Vec<u64>,
     /// The versions whose keys are no longer than the prefix of an index, such as those of the
     /// states of sequences. They are in the file too.
-    pub(super) short: Vec<(Bytes, Pending)>,
+    pub short: Vec<(Bytes, Pending)>,
     /// For each index, the number of its first write.
     indexes: BTreeMap<Bytes, u64>,
     /// The number of the first write that a rollback has taken back.
@@ -51,9 +52,13 @@ pub struct Found(pub(super) BTreeMap<Bytes, Pending>);
 
 impl Run {
     /// Writes versions, which are in the order of a run.
-    pub async fn write(versions: &[(&Bytes, &Pending)], disk: &Disk<'_>) -> Result<Run> {
+    async fn write(
+        versions: &[(&Bytes, &Pending)],
+        file: &mut RowFile,
+        disk: &Disk<'_>,
+    ) -> Result<Run> {
         let mut run = Run {
-            file: RowFile::create(disk.transaction).await?,
+            first_block: file.block_count(),
             blocks: Vec::new(),
             filter: vec![0; (versions.len() * FILTER_BITS_PER_KEY).div_ceil(u64::BITS as usize)],
             short: Vec::new(),
@@ -68,9 +73,9 @@ impl Run {
                 run.note(key, version);
                 rows.push(encode(key, version));
             }
-            let before = run.file.row_count();
-            for block in run.file.append(&rows, disk).await? {
-                let rows = run.file.rows_of(block);
+            let before = file.row_count();
+            for block in file.append(&rows, disk).await? {
+                let rows = file.rows_of(block);
                 let key = |row: usize| Bytes::copy_from_slice(versions[row - before].0);
                 run.blocks.push([key(rows.start), key(rows.end - 1)]);
             }
@@ -124,11 +129,12 @@ impl Run {
             |key: &[u8], span: &Span| span.end.as_ref().is_none_or(|end| key < &end[..]);
         let first = self.blocks.partition_point(|[_, last]| *last < span.start);
         let mut blocks = first..self.blocks.partition_point(|[key, _]| is_before_end(key, span));
+        let file = transaction.buffer.file.as_ref().expect("A buffer with runs has a file.");
         let mut keys = 0;
         let mut bytes = 0;
         let mut last_key: Option<Value> = None;
         while let Some(block) = if is_reversed { blocks.next_back() } else { blocks.next() } {
-            let rows = self.file.share(block, transaction).await?;
+            let rows = file.share(self.first_block + block, transaction).await?;
             let start = rows.partition_point(|row| row[0].bytes() < &span.start[..]);
             let mut places = start..rows.partition_point(|row| is_before_end(row[0].bytes(), span));
             while let Some(place) = if is_reversed { places.next_back() } else { places.next() } {
@@ -157,6 +163,18 @@ impl Run {
 }
 
 impl Transaction {
+    /// Moves the buffer's versions from memory to a run.
+    pub async fn spill_writes(&mut self, block_bytes: usize, limit: Option<u64>) -> Result<()> {
+        let mut file = match self.buffer.file.take() {
+            Some(file) => file,
+            None => RowFile::create(self).await?.into(),
+        };
+        let disk = Disk { transaction: self, block_bytes, limit };
+        let run = Run::write(&self.buffer.needed_versions(), &mut file, &disk).await;
+        self.buffer.file = Some(file);
+        self.buffer.add_run(run?)
+    }
+
     /// Reads what [`Buffer::get`](super::buffer::Buffer::get) needs of the runs for some keys.
     #[inline]
     pub async fn find_spilled<'a>(

@@ -86,3 +86,14 @@ fn a_transaction_of_many_times_its_memory_is_atomic_and_obeys_its_limit() {
     assert_eq!(run(session, "delete from t"), "DELETE 3001");
     assert_eq!(files.used_bytes(), 0);
 }
+
+#[test]
+fn a_transaction_goes_on_after_a_file_has_failed() {
+    let session = &mut spilling(MemoryFiles::new(u64::MAX), Limits::default(), Some(2000));
+    let insert = |first| format!("insert into t select generate_series({first}, {first} + 99)");
+    run(session, &format!("create table t (k int primary key); commit; begin; {}", insert(0)));
+    let limited = format!("savepoint s; set local temp_file_limit = '4kB'; {}", insert(100));
+    assert_eq!(run(session, &limited), "SAVEPOINT\nSET\nERROR:  53400");
+    run(session, &format!("rollback to s; {}; commit", insert(150)));
+    assert_eq!(run(session, "select count(*), sum(k) from t"), "200|24900");
+}

@@ -171,6 +171,8 @@ fn limits_of_the_disk_fail_the_statement_and_leave_nothing() {
     assert_eq!(files.used_bytes(), 0);
     run(session, "reset work_mem");
     assert_eq!(run(session, &sorted(9000)), "");
+    run(session, "create role plain; set role plain");
+    assert_eq!(run(session, "set temp_file_limit = -1"), "ERROR:  42501");
 }
 
 #[test]

@@ -65,8 +65,8 @@ impl Context {
         let is_full = held > database.sizes.buffer_bytes.unwrap_or(usual)
             || held > database.limits.node_bytes / NODE_DIVISOR && buffer.budget().is_tight();
         if is_full && self.has_temporary_files() {
-            let run = Box::pin(buffer.write_run(&self.disk())).await?;
-            self.transaction.buffer.add_run(run);
+            let Disk { block_bytes, limit, .. } = self.disk();
+            Box::pin(self.transaction.spill_writes(block_bytes, limit)).await?;
         }
         Ok(())
     }
