@@ -32,7 +32,7 @@ pub struct Batches {
     pub(crate) routes: usize,
     /// The idle replicas that a tick visits.
     pub(crate) visits: usize,
-    /// The layers that a flush merges: the memtable and some files.
+    /// The layers that the flush of a large memtable merges: that one and some files.
     pub(crate) layers: usize,
 }
 

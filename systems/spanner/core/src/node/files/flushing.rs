@@ -239,7 +239,8 @@ impl Node {
         self.groups.edit(id, |range| range.seal(file));
         let range = self.groups.get(id).expect("Only a replica is flushed.").machine();
         let tree = &range.versions;
-        let wanted = if is_merge {
+        let settings = &self.local.settings;
+        let merged = if is_merge {
             self.store.merging.remove(&id);
             self.store.flushing.merged = id;
             // It also takes damaged files, whose lost versions a clear may have deleted.
@@ -247,10 +248,8 @@ impl Node {
         } else {
             let newest_first = tree.files().iter().rev();
             let sound = newest_first.take_while(|it| !self.store.damaged.contains_key(&it.id()));
-            tree.files_to_merge().min(sound.count())
+            tree.files_to_merge().min(sound.count()).min(settings.batches.layers - 1)
         };
-        let settings = &self.local.settings;
-        let merged = wanted.min(settings.batches.layers - 1);
         let mut flush = tree.flush(merged, range.retention(), settings.block_bytes);
         if self.local.mutant == Some(Mutant::DropsRemovals) {
             flush.pretend_to_be_whole();
