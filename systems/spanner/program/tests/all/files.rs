@@ -109,11 +109,15 @@ fn the_only_replica_refuses_a_damaged_row_and_serves_the_others() {
     let mut cluster = cluster(1, SMALL);
     fill(&cluster).rows("CREATE TABLE other (id int PRIMARY KEY)");
     cluster.kill(0);
-    let largest = data_files(&cluster, 0).into_iter().max_by_key(|it| it.metadata().unwrap().len());
-    let mut bytes = fs::read(largest.as_ref().unwrap()).unwrap();
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 1;
-    fs::write(largest.unwrap(), bytes).unwrap();
+    // The middle of a large file has only rows of `t`, but a merge may have replaced those.
+    for path in data_files(&cluster, 0) {
+        let mut bytes = fs::read(&path).unwrap();
+        let middle = bytes.len() / 2;
+        if middle > 4_000 {
+            bytes[middle] ^= 1;
+            fs::write(path, bytes).unwrap();
+        }
+    }
     cluster.restart(0).unwrap();
     let mut client = Client::new(&cluster.endpoint(0));
     let responses = client.query(SUMMARY).responses();
