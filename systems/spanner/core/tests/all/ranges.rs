@@ -363,9 +363,7 @@ impl Transfer {
 #[test]
 fn balances_add_up_under_lost_packets_crashes_splits_merges_and_moves() {
     for seed in 0..budget::quick_or_long(3, 200) {
-        // Replicas with files are equal only in their content.
-        let settings = Settings { memory_bytes: 1 << 30, ..Settings::tiny() };
-        let mut cluster = Cluster::with(4, settings, None, seed);
+        let mut cluster = Cluster::with(4, Settings::tiny(), None, seed);
         cluster.write(0, rows(30));
         cluster.world().faults = 2;
         let mut clients = Vec::from_iter((0..5).map(|_| Transfer::begin(&mut cluster)));
