@@ -1,7 +1,6 @@
 //! The cost of a chunkserver without a seat as its cluster grows: in real processes, and in the
 //! core alone.
 
-use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
@@ -20,6 +19,8 @@ const FILES_PER_SERVER: usize = 2;
 
 /// The time after the last write in which the leases end, and idle connections close.
 const SETTLE_TIME: Duration = Duration::from_secs(25);
+
+const MEASURED: Duration = Duration::from_secs(5);
 
 pub fn measure(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
     for processes in PROCESSES {
@@ -51,17 +52,19 @@ fn measure_processes(
     add: &mut dyn FnMut(&str, f64),
 ) -> Result<()> {
     let count = processes - SEATED;
-    let target = Target::with_workers(&contender.program, SEATED as u16, count as u16, None)?;
+    let mut target = Target::with_workers(&contender.program, SEATED as u16, count as u16, None)?;
     for file in 0..FILES_PER_SERVER * processes {
         target.write(file, 1).and_then(|()| target.read(file, 1))?;
     }
-    thread::sleep(SETTLE_TIME);
+    let mut sent_after = |time| {
+        target.process.keep_running(time)?;
+        let now = Instant::now();
+        anyhow::Ok((now, target.metric(SEATED..processes, "synod_peer_sent_messages_total")?))
+    };
+    let ((began, before), (ended, after)) = (sent_after(SETTLE_TIME)?, sent_after(MEASURED)?);
+    let rate = (after - before) / (ended - began).as_secs_f64();
     let each = |name| anyhow::Ok(target.metric(SEATED..processes, name)? / count as f64);
-    let sent = || anyhow::Ok((Instant::now(), each("synod_peer_sent_messages_total")?));
-    let (began, before) = sent()?;
-    thread::sleep(SETTLE_TIME / 5);
-    let (ended, after) = sent()?;
-    add("messages/s from a chunkserver", (after - before) / (ended - began).as_secs_f64());
+    add("messages/s from a chunkserver", rate / count as f64);
     add("MiB of a chunkserver", each("process_resident_memory_bytes")? / f64::from(1 << 20));
     add("open files of a chunkserver", each("process_open_fds")?);
     Ok(())
