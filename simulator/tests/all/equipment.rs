@@ -83,7 +83,8 @@ fn messages_between_regions_travel_their_distance() {
     let trace = store_eight(&toy_with(Equipment::REGIONS, "5/35"));
     let is_store = |kind: &EventKind| matches!(kind, EventKind::Deliver { from: NodeId(0), .. });
     let arrivals = trace.events.iter().filter(|event| is_store(&event.kind));
-    assert_eq!(arrivals.map(|event| event.at).collect::<Vec<_>>(), [35 * MILLIS + 100 * MICROS; 8]);
+    // They leave at 5 ms, and the later ones wait for the next wake-up of n1.
+    assert_eq!(arrivals.map(|event| event.at / (100 * MICROS)).collect::<Vec<_>>(), [351; 8]);
     for text in ["5", "5/", "0/1.5", "0/1/2/3/4/5/6/7/8"] {
         assert!(text.parse::<simulator::Regions>().is_err(), "{text}");
     }

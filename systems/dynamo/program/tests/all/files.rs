@@ -31,7 +31,8 @@ fn fill(client: &mut Connection, options: &str) {
 
 fn assert_is_filled(client: &mut Connection) {
     for number in 0..KEYS {
-        assert!(client.ask(&format!("get k{number}")) == value(number), "k{number} differs");
+        let reply = client.ask(&format!("get k{number}"));
+        assert!(reply == value(number), "k{number} is {reply:.200}");
     }
 }
 
@@ -133,6 +134,11 @@ fn damaged_files_and_a_lost_disk_are_replaced_from_the_files_of_other_nodes() {
     client.wait_for("dbsize", "300");
     client.expect(&[("dynamo.consistency r 1", "")]);
     assert_is_filled(&mut client);
+    // Damage shows only where a node reads, and these reads need every replica.
+    client.expect(&[("dynamo.consistency r 3", "")]);
+    for number in 0..KEYS {
+        client.wait_for(&format!("get k{number}"), &value(number));
+    }
     let whole = [("damaged_files", 0), ("filling_partitions", 0), ("keys", 3 * KEYS as u64)];
     wait_for_gauges(&ports, &whole);
     assert!(gauge(&ports[1..2], "fetched_keys_total") > 0);

@@ -10,6 +10,7 @@ use testkit::{Cluster, DEADLINE};
 
 use crate::connection::Connection;
 use crate::gauges::{gauge, ports, wait_for_gauges, wait_until_whole};
+use crate::stored::copy_directory;
 use crate::{PROGRAM, Single, cluster, run};
 
 const KEYS: usize = 300;
@@ -159,9 +160,7 @@ fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
     let pairs = |name| String::from_iter((0..KEYS).map(|key| format!(" {name}{key} x")));
     client.expect(&[(&format!("mset{}", pairs("old")), "OK")]);
     cluster.kill(1);
-    for file in fs::read_dir(cluster.node_data(1)).unwrap().map(Result::unwrap) {
-        fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
-    }
+    copy_directory(&cluster.node_data(1), copy.path());
     cluster.restart(1).unwrap();
     wait_for_gauges(&ports(&cluster), &[("suspected_members", 0)]);
     // A deletion is `UNKNOWN` if its node suspects the coordinator, or hears late of its restart.
