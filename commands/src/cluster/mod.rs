@@ -8,4 +8,5 @@ pub mod request;
 pub mod supervisor;
 pub mod top;
 pub mod up;
+#[cfg(feature = "system")]
 pub(crate) mod workers;

@@ -46,7 +46,7 @@ pub(super) struct Worker {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Purpose {
     /// This reply waits for the excerpt.
-    Reply(Applied),
+    Reply(Box<Applied>),
     /// The excerpt has the replicas in this range.
     Replicas(Range<ChunkId>),
     /// It has this many of the last chunks of a snapshot.
@@ -97,12 +97,14 @@ impl<O: Order<Command = Ordered>> Node<O> {
                 return self.ask_about_replicas(effects, out);
             }
             (None, Asker::Agent(number), Some(reply)) => match self.roles.agent.needs(number) {
-                Some(needs) => return self.ask(asker, needs, Purpose::Reply(reply), effects, out),
+                Some(needs) => {
+                    return self.ask(asker, needs, Purpose::Reply(reply.into()), effects, out);
+                }
                 None => Some(reply),
             },
             (Some(Purpose::Reply(reply)), _, Some(Applied::Excerpt(excerpt))) => {
                 worker.metadata.absorb(&excerpt, 0..0);
-                Some(reply)
+                Some(*reply)
             }
             (Some(Purpose::Replicas(range)), _, Some(Applied::Excerpt(excerpt))) => {
                 worker.metadata.absorb(&excerpt, range.clone());

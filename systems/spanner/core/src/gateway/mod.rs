@@ -95,7 +95,7 @@ enum Job {
     /// It waits until the node has the time.
     Starting(Operation),
     Read(Reading),
-    Commit(Commit),
+    Commit(Box<Commit>),
     Split(Bytes),
     Unlock(Unlocking),
     /// Its result waits for a time to pass, and has done so since this moment.
@@ -372,7 +372,7 @@ impl Gateway {
             | Request::CommitPart { transaction, known, .. } => {
                 let (transaction, known) = (*transaction, *known);
                 match self.take_writes(transaction, known, operation, now, cx) {
-                    Ok(commit) => Job::Commit(commit),
+                    Ok(commit) => Job::Commit(commit.into()),
                     Err(refusal) => return Some((Err(refusal), Timestamp(0))),
                 }
             }

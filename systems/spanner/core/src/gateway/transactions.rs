@@ -133,7 +133,7 @@ impl Gateway {
             if let Ok(Response::Done) = outcome
                 && let Some(open) = task.transaction.and_then(|it| self.transactions.get_mut(&it))
             {
-                open.commit = Some(Box::new(commit.clone()));
+                open.commit = Some(commit.clone());
                 open.task = None;
                 task.transaction = None;
                 return;
