@@ -31,6 +31,9 @@ pub trait Application: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     const SOLE_LEADER: Option<SoleLeader<Self::Order>> = None;
     /// Whether the operator also restarts servers at other URLs, where the others must find them.
     const MOVES: bool = false;
+    /// The most servers that vote. A spare then replaces a voter that has been silent for 1 s. It
+    /// must be at least 3, because the operator wipes a server.
+    const MAX_VOTERS: Option<usize> = None;
 
     /// Creates the order of the member with this seat. A member that joins has no `founders`.
     fn order(seat: NodeId, founders: NodeSet) -> Self::Order;

@@ -71,8 +71,6 @@ parameters! {
         refusals: bool = true => [false],
         /// How many members the operator replaces in a row; with 0, it draws its tasks.
         replacements: u64 = 0,
-        /// The most servers that vote; with 0, all do. A voter is replaced after 1 s of silence.
-        voters: usize = 0,
     }
 }
 
@@ -124,8 +122,8 @@ impl<A: Application> Exhibit for Server<A> {
         let (founders, mutant) = (lab.own.founders, lab.mutant.map(|mutant| mutant.index));
         let mode = if is_numbered { Mode::Numbered(founders) } else { Mode::Found(founders) };
         let flags = Flags { mode, contacts: NodeSet::EMPTY, rejoins: false, is_away: false };
-        let Deployment { voters, refusals: refuses_removed, .. } = lab.own;
-        let voter_limit = (voters > 0).then_some(VoterLimit { voters, patience: 0 });
+        let refuses_removed = lab.own.refusals;
+        let voter_limit = A::MAX_VOTERS.map(|voters| VoterLimit { voters, patience: 0 });
         let setup =
             Setup { address, is_numbered, refuses_removed, kept_weight, voter_limit, mutant };
         Server::new(setup, (address.0 < founders).then_some(flags))
@@ -135,9 +133,6 @@ impl<A: Application> Exhibit for Server<A> {
         let Deployment { founders, log_weight, replacements, .. } = lab.own;
         if !(1..=lab.nodes).contains(&founders.into()) {
             return Err(format!("founders takes 1 to {} with this many nodes", lab.nodes));
-        }
-        if matches!(lab.own.voters, 1 | 2) {
-            return Err("voters takes 0 or at least 3, because the operator wipes a server".into());
         }
         if log_weight == 0 {
             return Err("log_weight takes a number above 0".into());

@@ -47,6 +47,7 @@ impl Application for Binders {
     };
     const SOLE_LEADER: Option<SoleLeader<Self::Order>> = Some(SoleLeader::RAFT);
     const MOVES: bool = true;
+    const MAX_VOTERS: Option<usize> = Some(3);
 
     fn order(seat: NodeId, founders: NodeSet) -> Self::Order {
         OverRaft::<Binder>::order(seat, founders, None)
