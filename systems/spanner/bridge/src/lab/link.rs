@@ -344,7 +344,7 @@ impl Map for Link {
             let submit = |call| self.submit(&request, call, purpose);
             let mut call = std::pin::pin!(call_node(self, request.clone(), submit));
             poll_fn(|context| {
-                if purpose.ends.is_some() {
+                if purpose.ends.is_some() || purpose.part_of.is_some() {
                     let world = &mut *self.world.lock();
                     world.committing.insert(world.client, world.clock.now);
                 }
