@@ -1,4 +1,4 @@
-//! Whether the files of a replica have keys that need attention although nobody asks for them.
+//! Tracks whether the files of a replica have keys that need background work, such as expiry.
 
 use alloc::collections::BTreeMap;
 

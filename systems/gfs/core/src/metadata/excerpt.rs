@@ -1,7 +1,7 @@
 //! The few entries of the state that a worker reads, in place of a replica of all of it.
 //!
 //! A worker keeps them in a [`Metadata`] without names and files, so its roles run the code of a
-//! seated node. Its entries are older than the log, as those of a replica that lags. Where a role
+//! seated node. Its entries may be stale, like those of a replica that lags. Where a role
 //! needs a recent one, the worker asks for it first; see `node/worker.rs`.
 
 use alloc::vec::Vec;
