@@ -17,7 +17,7 @@ pub struct Gfs {
         value_parser = rack)]
     pub rack: String,
     /// A directory for replicas, on a disk of its own. Can be repeated. The data directory then
-    /// takes no new ones, and the loss of a disk costs only its replicas
+    /// takes no new ones unless it is named too, and the loss of a disk costs only its replicas
     #[arg(long, value_name = "DIR")]
     pub disk: Vec<PathBuf>,
     /// The silence after which the replicas of a node are copied to others. A restart should take

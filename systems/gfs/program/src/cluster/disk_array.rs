@@ -19,7 +19,8 @@ use super::{Process, lock, report};
 /// command as long.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The disks of a node. The first is that of its data directory, which takes no new replicas.
+/// The disks of a node. The first is that of its data directory, which takes new replicas only
+/// if it is named as a disk too.
 pub struct Disks {
     array: Arc<Mutex<DiskArray>>,
     threads: Vec<Disk>,
@@ -49,7 +50,12 @@ impl Disks {
         directories: &[PathBuf],
         reserve: u64,
     ) -> Disks {
-        let takes_replicas = [false].into_iter().chain(directories.iter().map(|_| true));
+        let data = config.data.canonicalize().ok();
+        let is_data =
+            |directory: &&PathBuf| data.is_some() && directory.canonicalize().ok() == data;
+        let (named, directories): (Vec<_>, Vec<_>) = directories.iter().partition(is_data);
+        let others = directories.iter().map(|_| true);
+        let takes_replicas = [!named.is_empty()].into_iter().chain(others);
         let array = Arc::new(Mutex::new(DiskArray::new(takes_replicas, reserve)));
         let all = [&config.data].into_iter().chain(directories);
         let files = Vec::from_iter(all.map(|directory| replica_files(directory, config)));

@@ -89,6 +89,18 @@ fn the_loss_of_a_disk_costs_only_its_replicas() {
     }
 }
 
+#[test]
+fn the_data_directory_can_be_one_of_the_disks() {
+    let mut cluster = start(1, &["--trust-user-name"]);
+    let data = cluster.node_data(0);
+    cluster.kill(0);
+    cluster.restart_with(0, &[format!("--disk={}", data.display())]).unwrap();
+    let client = connect(&cluster.endpoint(0));
+    wait_for("the master", || client.status("/").ok());
+    client.write("/a", b"a", CreateOptions::default()).unwrap();
+    assert_eq!(count_replicas(&data), 1);
+}
+
 fn count_replicas(directory: &Path) -> usize {
     let count = |entry: fs::DirEntry| match entry.path() {
         path if path.is_dir() => count_replicas(&path),
