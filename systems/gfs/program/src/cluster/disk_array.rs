@@ -1,6 +1,7 @@
 //! The threads of a chunkserver with several disks. [`DiskArray`] makes the decisions.
 
 use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::sync::{Arc, Mutex};
@@ -18,6 +19,9 @@ use super::{Process, lock, report};
 /// The time after which a disk that does not answer a probe counts as failed. The kernel gives a
 /// command as long.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// ENOMEM, ENFILE and EMFILE, which have these numbers on every Unix.
+const SHORTAGES: [i32; 3] = [12, 23, 24];
 
 /// The disks of a node. The first is that of its data directory, which takes new replicas only
 /// if it is named as a disk too.
@@ -128,6 +132,7 @@ impl Inspector {
             }
             match result.recv_timeout(PROBE_TIMEOUT) {
                 Ok(Ok(probed)) => lock(&self.array).note_probe(disk, health, probed),
+                Ok(Err(fault)) if is_shortage(&fault) => {}
                 Ok(Err(fault)) => self.fail(disk, &describe(Some(fault))),
                 Err(_) => self.fail(disk, "it does not answer"),
             }
@@ -172,5 +177,30 @@ fn describe(fault: Option<Fault>) -> String {
         Some(Fault::Io(why)) => why,
         Some(Fault::Full) => "it has no room for its directories".into(),
         Some(Fault::Damaged(_)) | None => "its files are gone".into(),
+    }
+}
+
+/// Returns whether the process lacked memory or open files. That says nothing about a disk, and
+/// would cost all disks at once.
+fn is_shortage(fault: &Fault) -> bool {
+    let Fault::Io(why) = fault else { return false };
+    SHORTAGES.iter().any(|code| why.ends_with(&io::Error::from_raw_os_error(*code).to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_error_of_the_disk_counts_against_it() {
+        let probed = |read: fn(&File, u64, usize) -> io::Result<Vec<u8>>| {
+            let root = tempfile::tempdir().unwrap();
+            let files = DiskFiles::new(root.path(), None);
+            let mut files = files.with_transfers(read, std::os::unix::fs::FileExt::write_all_at);
+            let (_, health) = probe(&mut files, Health::Suspect).unwrap();
+            probe(&mut files, health).unwrap_err()
+        };
+        assert!(is_shortage(&probed(|_, _, _| Err(io::Error::from_raw_os_error(24)))));
+        assert!(!is_shortage(&probed(|_, _, _| Err(io::Error::from_raw_os_error(5)))));
     }
 }
