@@ -254,7 +254,9 @@ impl Chunkserver {
 
     fn finish_measure(&mut self, Space { capacity, free }: Space, cx: &mut Context<'_>) {
         let space = Space { capacity, free: free.saturating_sub(cx.settings.reserve) };
-        if space.free == 0 && (self.space.free > 0 || self.space.capacity == 0) {
+        // A node without a working disk has no capacity, and has warned of that.
+        let is_full = capacity > 0 && space.free == 0;
+        if is_full && (self.space.free > 0 || self.space.capacity == 0) {
             let text = "the disk has only its reserve left, so this node takes no writes";
             cx.emit(Effect::Warn("full", text.into()));
         }
