@@ -1,0 +1,65 @@
+//! The settings of a job that only a plan of format 2 has.
+
+use mapreduce::streaming::selection::Selection;
+use serde::{Deserialize, Serialize};
+
+use crate::formats::archive::Archive;
+use crate::formats::input::InputFormat;
+use crate::formats::sequence::Packing;
+
+/// The settings. With their defaults, a job means what it means in format 1.
+#[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Extras {
+    pub input: InputFormat,
+    /// Whether an input has a codec that a worker of format 1 would take for text.
+    pub has_later_codecs: bool,
+    /// What maps do in the place of a program.
+    pub mapper: Option<BuiltInMapper>,
+    /// What reduces do in the place of a program.
+    pub reducer: Option<BuiltInReducer>,
+    /// Whether the reducer and the combiner read keys without values.
+    pub reducer_reads_keys: bool,
+    pub output: OutputFormat,
+    /// The shipped files that are unpacked, by their indexes.
+    pub archives: Vec<(usize, Archive)>,
+    /// Variables for maps and for reduces, in whose values the worker expands `$NAME`.
+    pub map_variables: Vec<(String, String)>,
+    pub reduce_variables: Vec<(String, String)>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum BuiltInMapper {
+    Identity,
+    Select(Selection),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum BuiltInReducer {
+    /// Hadoop's `aggregate`, which is also the combiner.
+    Aggregate,
+    Select(Selection),
+}
+
+/// How the output is written.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct OutputFormat {
+    pub container: Container,
+    /// Whether records have only keys, so that no separator is written.
+    pub omits_values: bool,
+    /// Whether a task without records has no part.
+    pub is_lazy: bool,
+    /// Whether the clean-up removes the marker of success from the output.
+    pub removes_marker: bool,
+    /// The number of replicas of a part in GFS, if it is not the default there.
+    pub replication: Option<u8>,
+}
+
+/// The kind of file that a part is.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Container {
+    #[default]
+    Text,
+    Sequence(Packing),
+    /// Records are counted, and dropped.
+    Nothing,
+}
