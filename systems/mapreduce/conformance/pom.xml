@@ -15,5 +15,10 @@
       <artifactId>hadoop-client</artifactId>
       <version>3.4.2</version>
     </dependency>
+    <dependency>
+      <groupId>org.lz4</groupId>
+      <artifactId>lz4-java</artifactId>
+      <version>1.7.1</version>
+    </dependency>
   </dependencies>
 </project>

@@ -2,21 +2,28 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `plan`, `storage` | what a job's tasks do, and the file systems that they use |
+//! | `storage`, `pattern` | the file systems, and the paths in them |
+//! | `formats` | codecs, records and archives |
+//! | `plan`, `extras` | what a job's tasks do |
 //! | `task` | one attempt: programs, sorting, merging and output |
 //! | `driver` | the thread of a worker |
 //! | `net` | the token, and the protocol of clients and of the shuffle |
 //! | `job` | from options to a submission |
 //! | `node` | the master and a worker as a system of the platform |
-//! | `cli` | `run`, `jobs`, `follow` and `kill` |
+//! | `shell` | `hadoop fs` |
+//! | `cli` | `run`, `jobs`, `follow`, `kill` and `hadoop` |
 
 mod cli;
 mod driver;
+mod extras;
+mod formats;
 pub mod fuzzing;
 mod job;
 mod net;
 mod node;
+mod pattern;
 mod plan;
+mod shell;
 mod storage;
 mod task;
 
@@ -32,9 +39,6 @@ pub fn main() -> ExitCode {
         ("mapreduce/backup", include_str!("../../stories/backup.story")),
         ("mapreduce/both-commit", include_str!("../../stories/both-commit.story")),
     ]);
-    match std::env::args_os().nth(1) {
-        // The platform's parser does not know Hadoop's spelling of options.
-        Some(command) if command == "run" => cli::run_with_any_spelling(),
-        _ => commands::system::main_with::<node::MapReduce, cli::Command>(),
-    }
+    cli::run_with_any_spelling()
+        .unwrap_or_else(commands::system::main_with::<node::MapReduce, cli::Command>)
 }

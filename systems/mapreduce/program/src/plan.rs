@@ -10,10 +10,16 @@ use mapreduce::streaming::keys::{KeyParts, Partitioner};
 use mapreduce::streaming::lines::{Fields, SplitLines};
 use serde::{Deserialize, Serialize};
 
+use crate::extras::Extras;
+use crate::formats::codec::Codec;
+use crate::formats::input::Framing;
 use crate::storage::{Identity, Location, Storage};
 
-/// The version of the encoding of a [`Plan`] and its splits.
-pub const FORMAT: u8 = 1;
+/// The version of the encoding of a [`Plan`] and its splits. A worker refuses a later one.
+pub const FORMAT: u8 = 2;
+
+/// The version of a plan that needs nothing of a later one, so that every worker can run it.
+pub const FIRST_FORMAT: u8 = 1;
 
 /// The empty file that every output has.
 pub const MARKER: &str = "_SUCCESS";
@@ -32,10 +38,10 @@ pub struct Plan {
     pub staging: Location,
     /// The [`MARKER`] in the staged folder. It tells this job's output from another job's.
     pub marker: Identity,
-    /// Each command has at least one word.
+    /// Each command has at least one word, except that of a built-in mapper.
     pub mapper: Vec<String>,
     pub combiner: Option<Vec<String>>,
-    /// Without it, the reduces write their records as they are.
+    /// Without it or a built-in one, the reduces write their records as they are.
     pub reducer: Option<Vec<String>>,
     pub reduces: u32,
     pub map_fields: Fields,
@@ -48,6 +54,7 @@ pub struct Plan {
     pub partitioner: Partitioner,
     /// Without it, keys are sorted by their bytes.
     pub order: Option<KeyParts>,
+    /// The compression of whole parts.
     pub codec: Option<Codec>,
     /// The bytes in which one task sorts or merges.
     pub memory: usize,
@@ -62,6 +69,9 @@ pub struct Plan {
     /// fields as an optional trailer, so either side may be older.
     #[serde(skip)]
     pub snapshots: Option<Location>,
+    /// They follow the snapshots in format 2.
+    #[serde(skip)]
+    pub extras: Extras,
 }
 
 /// A file that every program finds in its working folder.
@@ -74,15 +84,7 @@ pub struct ShippedFile {
     pub digest: Vec<u8>,
 }
 
-/// A compression of whole files.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Codec {
-    Gzip,
-    /// The zlib format, which is Hadoop's default.
-    Deflate,
-}
-
-/// The input of a map.
+/// The input of a map, or one of several if the input format combines them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FileSplit {
     pub file: Location,
@@ -144,17 +146,49 @@ impl Fingerprint {
 }
 
 impl Plan {
+    /// Encodes it in the lowest format in which no worker would ignore one of its settings.
     pub fn encode(&self) -> Vec<u8> {
-        let bytes = postcard::to_extend(self, vec![FORMAT]);
-        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.snapshots, bytes));
+        let is_first = self.extras == Extras::default()
+            && self.codec.is_none_or(Codec::is_in_first_format)
+            && !matches!(self.partitioner, Partitioner::StringHash | Partitioner::NumberHash);
+        let bytes = match is_first {
+            true => postcard::to_allocvec(&(FIRST_FORMAT, self, &self.snapshots)),
+            false => postcard::to_allocvec(&(FORMAT, self, &self.snapshots, &self.extras)),
+        };
         bytes.expect("Every plan has an encoding.")
     }
 
-    /// Decodes the bytes after the format.
-    pub fn decode(bytes: &[u8]) -> postcard::Result<Plan> {
-        let (plan, trailer) = postcard::take_from_bytes::<Plan>(bytes)?;
-        let snapshots = if trailer.is_empty() { None } else { postcard::from_bytes(trailer)? };
-        Ok(Plan { snapshots, ..plan })
+    pub fn decode(bytes: &[u8]) -> Result<Plan, String> {
+        let decoded = match bytes {
+            [FIRST_FORMAT, bytes @ ..] => postcard::take_from_bytes::<Plan>(bytes).and_then(|it| {
+                let (plan, trailer) = it;
+                let snapshots =
+                    if trailer.is_empty() { None } else { postcard::from_bytes(trailer)? };
+                Ok(Plan { snapshots, ..plan })
+            }),
+            [FORMAT, bytes @ ..] => postcard::from_bytes::<(Plan, _, _)>(bytes)
+                .map(|(plan, snapshots, extras)| Plan { snapshots, extras, ..plan }),
+            _ => return Err("the job comes from a later version: upgrade this worker".into()),
+        };
+        decoded.map_err(|error| error.to_string())
+    }
+
+    /// Encodes the input of one map.
+    pub fn encode_splits(&self, splits: &[FileSplit]) -> Vec<u8> {
+        let mut encoded = Vec::from_iter(splits.iter().map(FileSplit::encode));
+        if self.extras.input.combines {
+            return postcard::to_allocvec(&encoded).expect("Every list has an encoding.");
+        }
+        assert_eq!(encoded.len(), 1, "Only a format that combines gives a map several splits.");
+        encoded.remove(0)
+    }
+
+    pub fn decode_splits(&self, bytes: &[u8]) -> io::Result<Vec<FileSplit>> {
+        if !self.extras.input.combines {
+            return Ok(vec![FileSplit::decode(bytes)?]);
+        }
+        let encoded: Vec<&[u8]> = postcard::from_bytes(bytes).map_err(io::Error::other)?;
+        encoded.into_iter().map(FileSplit::decode).collect()
     }
 
     /// Returns the snapshot that maps read in the place of an input, if there is one.
@@ -189,28 +223,14 @@ impl Plan {
     }
 }
 
-impl Codec {
-    pub fn ending(self) -> &'static str {
-        match self {
-            Codec::Gzip => ".gz",
-            Codec::Deflate => ".deflate",
-        }
-    }
-
-    /// Returns the compression that the name of a file shows.
-    pub fn of(file: &Location) -> Option<Codec> {
-        [Codec::Gzip, Codec::Deflate].into_iter().find(|it| file.has_ending(it.ending()))
-    }
-}
-
 impl FileSplit {
-    pub fn encode(&self) -> Vec<u8> {
+    fn encode(&self) -> Vec<u8> {
         let mut bytes = postcard::to_allocvec(self).expect("Every split has an encoding.");
         bytes.extend(self.fingerprint.into_iter().flat_map(Fingerprint::encode));
         bytes
     }
 
-    pub fn decode(bytes: &[u8]) -> io::Result<FileSplit> {
+    fn decode(bytes: &[u8]) -> io::Result<FileSplit> {
         let (split, trailer) =
             postcard::take_from_bytes::<FileSplit>(bytes).map_err(io::Error::other)?;
         if split.range.is_some() && Codec::of(&split.file).is_some() {
@@ -220,10 +240,19 @@ impl FileSplit {
         Ok(FileSplit { fingerprint: Fingerprint::decode(trailer), ..split })
     }
 
-    /// Returns the checksum of the lines that its map would read now, or of a compressed file.
-    pub fn read_checksum(&self, storage: &Storage) -> io::Result<u32> {
-        let mut reader = storage.open(&self.file, self.bytes().start..self.file_length)?;
-        let mut lines = self.range.clone().map(SplitLines::new);
+    /// Returns the bytes that its map may read. Unless it takes them all, also returns the
+    /// selection of its lines.
+    pub fn span(&self, framing: &Framing) -> (Range<u64>, Option<SplitLines>) {
+        match framing {
+            Framing::CountedLines(_) => (self.bytes(), None),
+            _ => (self.bytes().start..self.file_length, self.range.clone().map(SplitLines::new)),
+        }
+    }
+
+    /// Returns the checksum of the lines that its map would read now, or else of its whole span.
+    pub fn read_checksum(&self, framing: &Framing, storage: &Storage) -> io::Result<u32> {
+        let (span, mut lines) = self.span(framing);
+        let mut reader = storage.open(&self.file, span)?;
         let mut block = Vec::with_capacity(BLOCK as usize);
         let mut checksum = 0;
         while !lines.as_ref().is_some_and(SplitLines::is_done) {

@@ -147,6 +147,10 @@ pub enum Partitioner {
     /// By ranges, so that the parts of the output are sorted as a whole. Each of these ascending
     /// ranks is the lowest one of a partition after the first.
     Ranges(Vec<Vec<u8>>),
+    /// By the hash of Java's `String`, as `KeyFieldBasedPartitioner` does without any fields.
+    StringHash,
+    /// By the hash of Hadoop's `LongWritable`, for keys that are the offsets of lines.
+    NumberHash,
 }
 
 impl Partitioner {
@@ -170,6 +174,12 @@ impl Partitioner {
                 texts.fold(0, java_hash)
             }
             Partitioner::Ranges(bounds) => bounds.partition_point(|it| &it[..] <= rank) as i32,
+            Partitioner::StringHash => String::from_utf8_lossy(key)
+                .encode_utf16()
+                .fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into())),
+            Partitioner::NumberHash => {
+                String::from_utf8_lossy(key).parse::<i64>().unwrap_or(0) as i32
+            }
         };
         (hash & i32::MAX) as u32 % partitions
     }

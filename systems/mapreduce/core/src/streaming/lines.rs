@@ -6,7 +6,7 @@ use core::ops::Range;
 use memchr::{memchr, memchr2};
 
 /// The mark with which some editors begin a file in UTF-8.
-const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
+pub const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 
 /// Returns the byte ranges of the splits of a file. The last one may be a tenth longer than `size`.
 /// An empty file has one split.

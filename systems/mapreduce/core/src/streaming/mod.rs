@@ -6,4 +6,5 @@ pub mod buffer;
 pub mod keys;
 pub mod lines;
 pub mod record;
+pub mod selection;
 pub mod words;

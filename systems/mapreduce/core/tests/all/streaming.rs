@@ -6,6 +6,7 @@ use mapreduce::streaming::buffer::SortBuffer;
 use mapreduce::streaming::keys::{KeyParts, Partitioner};
 use mapreduce::streaming::lines::{SplitLines, splits};
 use mapreduce::streaming::record::Record;
+use mapreduce::streaming::selection::Selection;
 use mapreduce::streaming::words::split_command;
 use model::Random;
 
@@ -88,6 +89,20 @@ fn hashes_are_those_of_java() {
     assert_eq!(parts.partition(b"a:hello:b", &[], u32::MAX), 99_162_322);
     assert_eq!(Partitioner::Hash.partition(b"hello", &[], u32::MAX), 99_162_322 + 31_u32.pow(5));
     assert_eq!(Partitioner::Hash.partition(b"\xff", &[], u32::MAX), 30, "Bytes have a sign.");
+    assert_eq!(Partitioner::StringHash.partition(b"hello", &[], u32::MAX), 99_162_322);
+    assert_eq!(Partitioner::StringHash.partition("é".as_bytes(), &[], u32::MAX), 0xe9);
+}
+
+#[test]
+fn a_selection_takes_fields_in_the_order_of_its_list() {
+    let select = |specification: &str, line: &str| {
+        let (key, value) = Selection::parse(specification, b".").unwrap().select(line.as_bytes());
+        [key, value].map(|it| it.map_or("none".into(), |it| String::from_utf8(it).unwrap()))
+    };
+    assert_eq!(select("3,-1:2-,0", "a.b.c.d.."), ["d.a.b", "a.c.d"]);
+    assert_eq!(select("1,7", "a.b"), ["b.", "none"]);
+    assert_eq!(select("0-:5-", "a.b"), ["none", ""]);
+    assert!(Selection::parse("1-x:2", b".").is_err());
 }
 
 #[test]

@@ -59,9 +59,22 @@ pub fn unexpected(reply: Reply) -> Failure {
     }
 }
 
-/// Waits until a job has ended. Ctrl-C kills it if the command `owns` it, and else stops waiting.
+/// Waits until a job has ended, with a progress bar.
 pub fn wait(target: &mut Target, job: JobId, owns: bool) -> Result<Status, Failure> {
-    let (mut line, start, mut has_killed) = (ProgressLine::new(), Instant::now(), false);
+    let mut line = ProgressLine::new();
+    let result = watch(target, job, owns, |status| line.show(format_args!("{}", progress(status))));
+    line.clear();
+    result
+}
+
+/// Shows a job until it has ended. Ctrl-C kills it if the command `owns` it, and else ends this.
+pub fn watch(
+    target: &mut Target,
+    job: JobId,
+    owns: bool,
+    mut show: impl FnMut(&Status),
+) -> Result<Status, Failure> {
+    let (start, mut has_killed) = (Instant::now(), false);
     let may_go_on = |failure| Failure::new(format!("{failure}; {job} may still be running"));
     let mut ask = || -> Result<Status, Failure> {
         if is_interrupted() && !owns {
@@ -79,13 +92,10 @@ pub fn wait(target: &mut Target, job: JobId, owns: bool) -> Result<Status, Failu
     loop {
         match ask() {
             Ok(status) if matches!(status.summary.state, JobState::Running(_)) => {
-                line.show(format_args!("{}", progress(&status)));
+                show(&status);
                 thread::park_timeout((start.elapsed() / 100).clamp(POLL.0, POLL.1));
             }
-            result => {
-                line.clear();
-                return result;
-            }
+            result => return result,
         }
     }
 }
@@ -127,20 +137,7 @@ pub fn conclude(status: &Status, output: Option<&Location>, as_json: bool) -> Re
             return if has_succeeded { Ok(()) } else { Err(Failure::verdict(VIOLATION)) };
         }
     }
-    if let JobState::Ended(Verdict::Unknown(why)) = &summary.state {
-        let job = summary.job;
-        return Err(Failure::new(format!(
-            "the result of {job} is unknown, so look whether its output exists: {why}"
-        )));
-    }
-    if !has_succeeded {
-        let mut failure = Failure::new(match &summary.state {
-            JobState::Ended(Verdict::Failed(why)) => format!("{} has failed: {why}", summary.job),
-            _ => format!("{} was killed", summary.job),
-        });
-        failure.code = VIOLATION;
-        return Err(failure);
-    }
+    check_success(summary)?;
     for (group, counters) in groups {
         print_line(visible(group));
         for (name, sum) in counters {
@@ -150,6 +147,25 @@ pub fn conclude(status: &Status, output: Option<&Location>, as_json: bool) -> Re
     let (seconds, place) = (*elapsed as f64 / 1e3, output.map(|it| format!(": {it}")));
     let place = visible(place.unwrap_or_default());
     print_line(format_args!("{} has succeeded in {seconds:.1} s{place}", summary.job));
+    Ok(())
+}
+
+/// Returns the failure of a job that has ended without success.
+pub fn check_success(summary: &Summary) -> Result<(), Failure> {
+    if let JobState::Ended(Verdict::Unknown(why)) = &summary.state {
+        let job = summary.job;
+        return Err(Failure::new(format!(
+            "the result of {job} is unknown, so look whether its output exists: {why}"
+        )));
+    }
+    if summary.state != JobState::Ended(Verdict::Succeeded) {
+        let mut failure = Failure::new(match &summary.state {
+            JobState::Ended(Verdict::Failed(why)) => format!("{} has failed: {why}", summary.job),
+            _ => format!("{} was killed", summary.job),
+        });
+        failure.code = VIOLATION;
+        return Err(failure);
+    }
     Ok(())
 }
 

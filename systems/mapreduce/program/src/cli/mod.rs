@@ -2,10 +2,14 @@
 
 mod cluster;
 mod follow;
+mod hadoop;
 mod local;
+mod log;
 mod run;
 mod signals;
+mod site;
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
@@ -23,6 +27,7 @@ use crate::job::options::respell;
 use crate::net::wire::Request;
 use cluster::ClusterFlags;
 use follow::{Target, unexpected};
+use hadoop::home::{Home, PROGRAMS};
 
 #[derive(Subcommand)]
 #[command(defer(hide_run_of_lab))]
@@ -56,6 +61,10 @@ pub enum Command {
         #[command(flatten)]
         format: Format,
     },
+    /// Run a command of Hadoop: jar, fs or version
+    Hadoop(Box<hadoop::Hadoop>),
+    /// Write a HADOOP_HOME whose programs call this one, for scripts and job libraries
+    HadoopHome(Box<Home>),
 }
 
 #[derive(Parser)]
@@ -74,19 +83,34 @@ fn hide_run_of_lab(program: clap::Command) -> clap::Command {
     })
 }
 
-/// Runs the command `run`, whose options may have one hyphen or two.
-pub fn run_with_any_spelling() -> ExitCode {
+/// Runs the command of this process if it has Hadoop's spelling, which the platform's parser does
+/// not know. That includes a call under the name of one of Hadoop's programs.
+pub fn run_with_any_spelling() -> Option<ExitCode> {
+    let mut arguments = Vec::from_iter(std::env::args_os());
+    let name = Path::new(arguments.first()?).file_name()?;
+    if PROGRAMS.iter().any(|program| name == *program) {
+        arguments.splice(..1, ["synod-mapreduce".into(), "hadoop".into()]);
+    }
+    let is_run = match arguments.get(1)?.to_str()? {
+        "run" => true,
+        "hadoop" => false,
+        _ => return None,
+    };
     introduce::<Program>();
-    let program = Program::command();
-    let run = program.find_subcommand("run").expect("The program has that command.");
-    let arguments = respell(run, std::env::args_os()).map_err(Failure::new);
-    finish(arguments.and_then(|it| parse::<Program>(it).command.run()), asks_for_json())
+    if is_run {
+        let program = Program::command();
+        let run = program.find_subcommand("run").expect("The program has that command.");
+        arguments = respell(run, arguments.into_iter());
+    }
+    Some(finish(parse::<Program>(arguments).command.run(), is_run && asks_for_json()))
 }
 
 impl OwnCommand for Command {
     fn run(self) -> Result<(), Failure> {
         match self {
             Command::Run(run) => run.run(),
+            Command::Hadoop(hadoop) => hadoop.run(),
+            Command::HadoopHome(home) => home.run(),
             Command::Jobs { cluster, json } => list(&mut Target::Cluster(cluster.connect()?), json),
             Command::Follow { job, cluster, json } => {
                 let status =

@@ -69,7 +69,7 @@ const FIXED: &[(&str, &str)] = &[
 ];
 
 /// Words in the names of properties that decide who gets in. Such a property may only be off.
-const SECURITY: &str = "acl auth credential encrypt kerberos secur ssl token";
+const SECURITY: &str = "acl auth credential encrypt kerberos secur .ssl token";
 
 /// The properties that only tune or describe, in groups.
 const TUNING: &[&str] = &[

@@ -1,13 +1,17 @@
 //! Finds the input files of a job, and divides them into splits.
 
-use std::io;
+use std::io::{self, BufReader};
+use std::ops::Range;
 
-use glob::Pattern;
 use mapreduce::interface::Split;
 use mapreduce::master::MAX_MAPS;
 use mapreduce::streaming::lines::splits;
 
-use crate::plan::{Codec, FileSplit, Fingerprint, Plan};
+use crate::formats::codec::Codec;
+use crate::formats::input::Framing;
+use crate::formats::split_by_lines;
+use crate::pattern::{self, Hidden, is_hidden, split_at_commas};
+use crate::plan::{FileSplit, Fingerprint, Plan};
 use crate::storage::{Entry, Identity, Location, Storage, UNAVAILABLE};
 
 /// The size of a split of a local file, at most: that of a chunk in GFS.
@@ -20,18 +24,22 @@ const USUAL_MAPS: u64 = 16;
 const SMALL_SPLIT: u64 = 4 << 20;
 
 /// The endings of compressed files that this program cannot read.
-const OTHER_CODECS: &[&str] =
-    &[".7z", ".bz2", ".lz4", ".lzma", ".lzo", ".snappy", ".xz", ".zip", ".zst"];
-
-/// The maximum number of paths that the braces of one pattern stand for.
-const MAX_ALTERNATIVES: usize = 10_000;
+const OTHER_CODECS: &[&str] = &[".7z", ".lzma", ".lzo", ".xz", ".zip"];
 
 /// The maximum depth of folders in an input. It ends a cycle of links.
 const MAX_DEPTH: u32 = 32;
 
+/// What becomes of a directory within an input.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Subdirectories {
+    Refused,
+    Skipped,
+    Read,
+}
+
 /// How the input is divided.
 pub struct Division {
-    pub is_recursive: bool,
+    pub subdirectories: Subdirectories,
     /// The number of maps that the user would like.
     pub maps: Option<u64>,
     pub min_size: Option<u64>,
@@ -45,19 +53,26 @@ pub struct InputFile {
     chunk_size: Option<u64>,
 }
 
+impl InputFile {
+    /// Returns whether a map can begin to read it anywhere.
+    pub fn is_splittable(&self, framing: &Framing) -> bool {
+        framing.is_splittable() && Codec::of(&self.location).is_none()
+    }
+}
+
 struct Search<'a> {
     storage: &'a Storage,
-    is_recursive: bool,
+    subdirectories: Subdirectories,
     files: Vec<InputFile>,
 }
 
 /// Returns the files that the values of `--input` name.
 pub fn find(
     inputs: &[String],
-    is_recursive: bool,
+    subdirectories: Subdirectories,
     storage: &Storage,
 ) -> io::Result<Vec<InputFile>> {
-    let mut search = Search { storage, is_recursive, files: Vec::new() };
+    let mut search = Search { storage, subdirectories, files: Vec::new() };
     let parse = |text: &str| Location::parse(text).map_err(io::Error::other);
     for input in inputs {
         // A name that exists is taken as it is, even if it has a comma or a bracket.
@@ -72,13 +87,7 @@ pub fn find(
             continue;
         }
         for pattern in split_at_commas(input) {
-            let mut found = Vec::new();
-            for alternative in expand_braces(pattern).map_err(io::Error::other)? {
-                found.extend(matches(&parse(&alternative)?, storage)?);
-            }
-            found.sort();
-            found.dedup();
-            search.add_named(found, pattern)?;
+            search.add_named(pattern::expand(pattern, Hidden::Avoided, storage)?, pattern)?;
         }
     }
     Ok(search.files)
@@ -101,7 +110,7 @@ impl Search<'_> {
     fn suggest_gfs(&self, pattern: &str) -> Option<String> {
         let text = Some(pattern).filter(|it| !it.is_empty() && !it.contains(":/"))?;
         let in_gfs = Location::parse(&format!("gfs:///{text}")).ok()?;
-        matches(&in_gfs, self.storage).ok()?.first()?;
+        pattern::expand(&in_gfs.url(), Hidden::Avoided, self.storage).ok()?.first()?;
         Some(format!(" on this machine, but GFS has it: write {in_gfs}"))
     }
 
@@ -109,13 +118,17 @@ impl Search<'_> {
         let why = match self.storage.entry(&location)? {
             _ if self.files.len() == MAX_MAPS => &format!("a job has at most {MAX_MAPS} files"),
             Some(Entry::File { .. }) if OTHER_CODECS.iter().any(|it| location.has_ending(it)) => {
-                "only .gz and .deflate can be decompressed: convert this file"
+                "only .gz, .bz2, .zst, .snappy, .lz4 and .deflate can be decompressed: convert \
+                 this file"
             }
             Some(Entry::File { length, chunk_size, identity }) => {
                 self.files.push(InputFile { location, length, identity, chunk_size });
                 return Ok(());
             }
-            Some(Entry::Folder) if depth > 0 && !self.is_recursive => {
+            Some(Entry::Folder) if depth > 0 && self.subdirectories == Subdirectories::Skipped => {
+                return Ok(());
+            }
+            Some(Entry::Folder) if depth > 0 && self.subdirectories == Subdirectories::Refused => {
                 "it is a directory within an input. To read it too, add \
                  -D mapreduce.input.fileinputformat.input.dir.recursive=true"
             }
@@ -132,62 +145,7 @@ impl Search<'_> {
     }
 }
 
-fn is_hidden(name: &str) -> bool {
-    name.starts_with(['_', '.']) && name != ".."
-}
-
-/// Returns the paths that exist and match a pattern with `*`, `?` and `[...]`.
-fn matches(pattern: &Location, storage: &Storage) -> io::Result<Vec<Location>> {
-    if storage.entry(pattern)?.is_some() {
-        return Ok(vec![pattern.clone()]);
-    }
-    if !pattern.path.contains(['*', '?', '[']) {
-        return Ok(Vec::new());
-    }
-    let name = Pattern::new(&pattern.name().replace("[^", "[!"));
-    let name = name.map_err(|error| pattern.explain(io::Error::other(error.msg)))?;
-    let mut found = Vec::new();
-    for parent in matches(&pattern.parent(), storage)? {
-        // A wildcard must not lead into the staging folder of another job.
-        let is_wanted = parent == pattern.parent() || !is_hidden(parent.name());
-        if is_wanted && storage.entry(&parent)? == Some(Entry::Folder) {
-            let names = storage.list(&parent)?.into_iter().filter(|it| name.matches(it));
-            found.extend(names.map(|it| parent.join(it)));
-        }
-    }
-    Ok(found)
-}
-
-/// Splits at the commas that are not within braces.
-fn split_at_commas(text: &str) -> impl Iterator<Item = &str> {
-    let mut depth = 0_usize;
-    text.split(move |letter| {
-        depth = (depth + usize::from(letter == '{')).saturating_sub(usize::from(letter == '}'));
-        letter == ',' && depth == 0
-    })
-}
-
-/// Returns the patterns that one with `{a,b}` stands for.
-pub fn expand_braces(pattern: &str) -> Result<Vec<String>, String> {
-    let (mut open, mut done, mut count) = (vec![pattern.to_string()], Vec::new(), 0);
-    while let Some(text) = open.pop() {
-        let innermost = text.find('}').and_then(|end| Some((text[..end].rfind('{')?, end)));
-        let Some((start, end)) = innermost else {
-            done.push(text);
-            continue;
-        };
-        for choice in text[start + 1..end].split(',') {
-            count += 1;
-            if count > MAX_ALTERNATIVES {
-                return Err(format!("a pattern has at most {MAX_ALTERNATIVES} alternatives"));
-            }
-            open.push([&text[..start], choice, &text[end + 1..]].concat());
-        }
-    }
-    Ok(done)
-}
-
-/// Returns the splits of files, each with the hosts of the chunk that has its middle.
+/// Returns the input of each map, with the hosts that have the middle of its first split.
 pub fn divide(
     files: &[InputFile],
     how: &Division,
@@ -196,37 +154,85 @@ pub fn divide(
 ) -> io::Result<Vec<Split>> {
     let total: u64 = files.iter().map(|file| file.length).sum();
     let goal = how.maps.map_or(SMALL_SPLIT.max(total / USUAL_MAPS), |maps| total / maps);
-    let mut all = Vec::new();
-    for InputFile { location, length, identity, chunk_size } in files {
-        let size = goal.min(how.max_size.or(*chunk_size).unwrap_or(SPLIT_SIZE));
-        let is_compressed = Codec::of(location).is_some();
-        let size = if is_compressed { u64::MAX } else { size.max(how.min_size.unwrap_or(1)) };
-        let snapshot = plan.snapshot(location, *identity);
-        let chunks = storage.hosts(snapshot.as_ref().unwrap_or(location), *length)?;
-        let fingerprint = match snapshot {
-            Some(_) => Fingerprint::of_time(location, storage)?,
-            None => Fingerprint::of_ends(location, *length, storage)?,
-        };
+    let format = &plan.extras.input;
+    // A combined input has what fits below this size, as in Hadoop. Without it, that is all.
+    let combined_size = how.max_size.unwrap_or(u64::MAX);
+    let mut maps: Vec<(Vec<FileSplit>, Vec<String>)> = Vec::new();
+    let mut count = 0;
+    let mut last_size = 0;
+    for file in files {
+        let size = if format.combines { u64::MAX } else { goal };
+        let size = size.min(how.max_size.or(file.chunk_size).unwrap_or(SPLIT_SIZE));
+        let size = size.max(how.min_size.unwrap_or(1));
         // One split more than the limit is enough for the refusal.
-        for range in splits(*length, size).take((MAX_MAPS + 1).saturating_sub(all.len())) {
-            let before =
-                chunks.partition_point(|(start, _)| *start <= range.start.midpoint(range.end));
-            let hosts = chunks[..before].last().map(|(_, hosts)| hosts.clone()).unwrap_or_default();
-            let range = (!is_compressed).then_some(range);
-            let mut split = FileSplit {
-                file: location.clone(),
-                file_length: *length,
-                identity: *identity,
-                range,
-                fingerprint: Some(fingerprint),
-            };
-            if let Fingerprint::Checksums { ends, .. } = fingerprint {
-                let lines = Some(split.read_checksum(storage)?);
-                split.fingerprint = Some(Fingerprint::Checksums { ends, lines });
+        let most = (MAX_MAPS + 1).saturating_sub(count);
+        for (split, hosts) in divide_file(file, size, most, plan, storage)? {
+            let bytes = split.bytes().end - split.bytes().start;
+            match maps.last_mut() {
+                Some((splits, _)) if format.combines && last_size < combined_size => {
+                    splits.push(split);
+                    last_size += bytes;
+                }
+                _ => {
+                    maps.push((vec![split], hosts));
+                    last_size = bytes;
+                }
             }
-            let place = split.encode().into();
-            all.push(Split { place, hosts });
+            count += 1;
         }
     }
-    Ok(all)
+    if format.combines && count > MAX_MAPS {
+        return Err(io::Error::other(format!("a job has at most {MAX_MAPS} splits")));
+    }
+    let encode =
+        |(splits, hosts): (Vec<_>, _)| Split { place: plan.encode_splits(&splits).into(), hosts };
+    Ok(maps.into_iter().map(encode).collect())
+}
+
+/// Returns the first splits of a file, each with its hosts.
+fn divide_file(
+    file: &InputFile,
+    size: u64,
+    most: usize,
+    plan: &Plan,
+    storage: &Storage,
+) -> io::Result<Vec<(FileSplit, Vec<String>)>> {
+    let InputFile { location, length, identity, .. } = file;
+    let framing = &plan.extras.input.framing;
+    let snapshot = plan.snapshot(location, *identity);
+    let source = snapshot.as_ref().unwrap_or(location);
+    let chunks = storage.hosts(source, *length)?;
+    let fingerprint = match snapshot {
+        Some(_) => Fingerprint::of_time(location, storage)?,
+        None => Fingerprint::of_ends(location, *length, storage)?,
+    };
+    let is_splittable = file.is_splittable(framing);
+    let ranges: Vec<Range<u64>> = match *framing {
+        Framing::CountedLines(_) if !is_splittable => {
+            let why = "NLineInputFormat cannot divide a compressed file";
+            return Err(location.explain(io::Error::other(why)));
+        }
+        Framing::CountedLines(lines) => {
+            let reader = BufReader::new(storage.open(source, 0..*length)?);
+            split_by_lines(reader, lines, most).map_err(|error| location.explain(error))?
+        }
+        _ => splits(*length, if is_splittable { size } else { u64::MAX }).take(most).collect(),
+    };
+    let describe = |range: Range<u64>| {
+        let before = chunks.partition_point(|(start, _)| *start <= range.start.midpoint(range.end));
+        let hosts = chunks[..before].last().map(|(_, hosts)| hosts.clone()).unwrap_or_default();
+        let mut split = FileSplit {
+            file: location.clone(),
+            file_length: *length,
+            identity: *identity,
+            range: is_splittable.then_some(range),
+            fingerprint: Some(fingerprint),
+        };
+        if let Fingerprint::Checksums { ends, .. } = fingerprint {
+            let lines = Some(split.read_checksum(framing, storage)?);
+            split.fingerprint = Some(Fingerprint::Checksums { ends, lines });
+        }
+        Ok((split, hosts))
+    };
+    ranges.into_iter().map(describe).collect()
 }

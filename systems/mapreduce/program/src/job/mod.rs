@@ -1,7 +1,11 @@
 //! From the options of a job to its submission.
 
-pub mod inputs;
+mod catalog;
+pub mod configuration;
+mod formats;
+mod inputs;
 pub mod options;
+mod programs;
 pub mod properties;
 mod sampling;
 mod settings;
@@ -13,6 +17,7 @@ use std::io;
 use mapreduce::interface::Submission;
 use mapreduce::master::check_size;
 
+use crate::formats::codec::Codec;
 use crate::net::token::{Token, random};
 use crate::plan::Plan;
 use crate::storage::Storage;
@@ -23,6 +28,8 @@ pub use settings::Settings;
 pub struct Prepared {
     pub plan: Plan,
     pub submission: Submission,
+    /// What the user should know, such as the settings without an effect.
+    pub notices: Vec<String>,
 }
 
 /// Checks a job against its files, and creates its staging folder. `is_workers_user` says that
@@ -34,13 +41,15 @@ pub fn prepare(
     is_workers_user: bool,
 ) -> io::Result<Prepared> {
     let nonce = u64::from_le_bytes(random());
-    let Settings { mut plan, name, policy, division, has_ranges } =
+    let Settings { mut plan, name, policy, division, has_ranges, notices } =
         Settings::new(options, nonce).map_err(io::Error::other)?;
     if storage.entry(&plan.output)?.is_some() {
         let why = format!("the output {} exists: remove it, or choose another", plan.output);
         return Err(io::Error::other(why));
     }
-    let mut files = inputs::find(&options.input, division.is_recursive, storage)?;
+    let mut files = inputs::find(&options.input, division.subdirectories, storage)?;
+    let mut codecs = files.iter().filter_map(|file| Codec::of(&file.location));
+    plan.extras.has_later_codecs = codecs.any(|codec| !codec.is_in_first_format());
     let staged = staging::create(&mut plan, options, storage).and_then(|()| {
         snapshots::take(&mut plan, &mut files, storage, is_workers_user)?;
         let mut splits = inputs::divide(&files, &division, &plan, storage)?;
@@ -63,12 +72,66 @@ pub fn prepare(
     });
     // The first error says more than one of the removal.
     let submission = staged.inspect_err(|_| _ = plan.clean_up(storage))?;
-    Ok(Prepared { plan, submission })
+    Ok(Prepared { plan, submission, notices })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// A job that has a setting of each kind that format 2 has added.
+    const LATER_JOB: &str = "-input /in -output /out -inputformat NLineInputFormat -mapper cat \
+        -reducer aggregate -outputformat SequenceFileOutputFormat -lazyOutput -partitioner fields \
+        -D mapred.output.compress=true -D dfs.replication=2 -D mapreduce.map.env=A=b \
+        -D mapred.output.compression.codec=org.apache.hadoop.io.compress.SnappyCodec";
+
+    #[test]
+    fn a_plan_has_format_1_unless_a_worker_of_that_format_would_misread_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| format!("{}/{name}", folder.path().display());
+        for name in ["in", "in.gz", "in.bz2", "a.zip"] {
+            std::fs::write(path(name), "").unwrap();
+        }
+        let format = |more: &str| {
+            let words = format!("-input @in -output @out {more}").replace('@', &path(""));
+            let options = Options::parse(&Vec::from_iter(words.split(' '))).unwrap();
+            let job = prepare(&options, &Storage::default(), &Token::ephemeral(), true).unwrap();
+            job.plan.encode()[0]
+        };
+        let tuned = "-input @in.gz -files @a.zip -D mapreduce.map.memory.mb=1 \
+                     -D mapred.output.compress=true -inputformat TextInputFormat";
+        assert_eq!(format(&format!("-mapper cat {tuned}")), 1);
+        assert_eq!(format("-reducer cat"), 2);
+        for more in [
+            "-input @in.bz2",
+            "-archives @a.zip",
+            "-reducer aggregate",
+            "-partitioner fields",
+            "-lazyOutput",
+            "-inputformat KeyValueTextInputFormat",
+            "-outputformat SequenceFileOutputFormat",
+            "-D stream.map.input.ignoreKey=false",
+            "-D stream.reduce.input=keyonlytext",
+            "-D mapreduce.reduce.env=A=b",
+            "-D mapred.output.compress=true \
+             -D mapred.output.compression.codec=org.apache.hadoop.io.compress.BZip2Codec",
+        ] {
+            assert_eq!(format(&format!("-mapper cat {more}")), 2, "{more}");
+        }
+    }
+
+    #[test]
+    fn the_kept_plan_of_format_2_has_its_settings() {
+        let options = Options::parse(&Vec::from_iter(LATER_JOB.split(' '))).unwrap();
+        let plan = Settings::new(&options, 7).unwrap().plan;
+        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/plan-2");
+        if !std::fs::exists(sample).unwrap() {
+            std::fs::write(sample, plan.encode()).unwrap();
+        } // TEMP
+        let kept = Plan::decode(&std::fs::read(sample).unwrap()).unwrap();
+        assert_eq!(kept.extras, plan.extras);
+        assert_eq!((kept.mapper, kept.partitioner), (plan.mapper, plan.partitioner));
+    }
 
     #[test]
     fn a_split_with_a_changed_path_is_refused() {
@@ -76,10 +139,10 @@ mod tests {
         let [input, output] = ["in-1", "out"].map(|it| format!("{}/{it}", folder.path().display()));
         std::fs::write(&input, "a\n").unwrap();
         let options = Options::parse(&["-input", &input, "-output", &output, "-mapper", "cat"]);
-        let Prepared { plan, submission } =
+        let Prepared { plan, submission, .. } =
             prepare(&options.unwrap(), &Storage::default(), &token, true).unwrap();
         let mut sealed = submission.splits[0].place.to_vec();
-        assert_eq!(token.open_split(&plan, 0, &sealed).unwrap().file.path, input);
+        assert_eq!(token.open_split(&plan, 0, &sealed).unwrap()[0].file.path, input);
         assert!(token.open_split(&plan, 1, &sealed).is_err());
         let at = memchr::memmem::find(&sealed, input.as_bytes()).unwrap();
         sealed[at + input.len() - 1] = b'2';

@@ -7,7 +7,8 @@ use mapreduce::streaming::keys::Partitioner;
 use model::Random;
 
 use super::inputs::InputFile;
-use crate::plan::{Codec, FileSplit, Plan};
+use crate::formats::input::Framing;
+use crate::plan::{FileSplit, Plan};
 use crate::storage::Storage;
 use crate::task::context::{Context, LocalJob};
 use crate::task::map::run_mapper;
@@ -28,13 +29,18 @@ const KEPT_BYTES: usize = 256;
 /// Runs the mapper on samples in this process, and returns the ranges of its keys.
 pub fn find_ranges(plan: &Plan, files: &[InputFile], storage: &Storage) -> io::Result<Partitioner> {
     // A sample may lack what every split has, such as a match of grep. The maps judge exit codes.
-    let lenient = Plan { checks_exit_code: false, ..plan.clone() };
+    let mut lenient = Plan { checks_exit_code: false, ..plan.clone() };
+    if let Framing::CountedLines(_) = plan.extras.input.framing {
+        // A piece does not begin with a line.
+        lenient.extras.input.framing = Framing::Lines;
+    }
     let job = LocalJob::new(lenient, storage.clone(), &std::path::absolute(std::env::temp_dir())?)?;
     let (mut ranks, mut seen, mut random) = (Vec::new(), 0, Random::new(0));
-    for (index, piece) in (0..).zip(pieces(files)) {
+    for (index, piece) in (0..).zip(pieces(files, &plan.extras.input.framing)) {
+        let splits = [piece];
         let (id, tracker) = (AttemptId::new(JobId(0), Stage::Map, index, 0), Tracker::default());
         let sampled =
-            run_mapper(&Context::new(&job, id, Some(&piece), &tracker)?, &piece, |(key, _)| {
+            run_mapper(&Context::new(&job, id, &splits, &tracker)?, &splits, |(key, _)| {
                 let mut rank = Vec::new();
                 match &plan.order {
                     Some(order) => order.append_rank(key, &mut rank),
@@ -54,11 +60,11 @@ pub fn find_ranges(plan: &Plan, files: &[InputFile], storage: &Storage) -> io::R
     Ok(Partitioner::from_sample(ranks, plan.reduces))
 }
 
-fn pieces(files: &[InputFile]) -> Vec<FileSplit> {
+fn pieces(files: &[InputFile], framing: &Framing) -> Vec<FileSplit> {
     let total: u64 = files.iter().map(|file| file.length).sum();
     let (step, mut next, mut pieces) = (total.div_ceil(PIECES).max(1), 0, Vec::new());
-    for InputFile { location, length, identity, .. } in files {
-        let is_compressed = Codec::of(location).is_some();
+    for file @ InputFile { location, length, identity, .. } in files {
+        let is_splittable = file.is_splittable(framing);
         let mut count = 0;
         let mut add = |range| {
             pieces.push(FileSplit {
@@ -70,13 +76,13 @@ fn pieces(files: &[InputFile]) -> Vec<FileSplit> {
             })
         };
         while next < *length {
-            if !is_compressed {
+            if is_splittable {
                 add(next..next + step.min(PIECE_SIZE));
             }
             (next, count) = (next + step, count + 1);
         }
-        // A compressed file can only be read from its start.
-        if is_compressed && count > 0 {
+        // Any other file can only be read from its start.
+        if !is_splittable && count > 0 {
             add(0..count * PIECE_SIZE);
         }
         next -= length;

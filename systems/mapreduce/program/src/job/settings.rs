@@ -1,21 +1,30 @@
 //! The meaning of a job's options and properties.
 
+use clap::ValueEnum;
 use mapreduce::interface::Policy;
-use mapreduce::master::{MAX_MAPS, MAX_REDUCES};
+use mapreduce::master::MAX_MAPS;
 use mapreduce::streaming::buffer::MAX_CAPACITY;
 use mapreduce::streaming::keys::{KeyParts, Partitioner};
-use mapreduce::streaming::lines::Fields;
-use mapreduce::streaming::words::split_command;
 
-use super::inputs::Division;
-use super::options::{Options, Partitioning};
+use super::formats;
+use super::inputs::{Division, Subdirectories};
+use super::options::{CACHE_ARCHIVES, CACHE_FILES, DEFAULT_FS, Options, Partitioning};
+use super::programs::{Programs, variables};
 use super::properties::Properties;
-use crate::plan::{Codec, Plan};
+use crate::extras::{BuiltInMapper, Extras};
+use crate::pattern::split_at_commas;
+use crate::plan::Plan;
+use crate::storage::Location;
 
 /// The maximum length of a job's name in characters.
 const MAX_NAME: usize = 200;
 
-const IDENTITY_REDUCER: &str = "org.apache.hadoop.mapred.lib.IdentityReducer";
+/// The maximum length in bytes of the list of inputs that programs get. Linux allows a variable
+/// 128 KiB, and every attempt gets a copy.
+const MAX_INPUT_LIST: usize = 16 << 10;
+
+/// The comparator that sorts by bytes, as a job without one does.
+const PLAIN_COMPARATOR: &str = "org.apache.hadoop.io.Text$Comparator";
 
 const COMPARATORS: [&str; 2] = [
     "org.apache.hadoop.mapreduce.lib.partition.KeyFieldBasedComparator",
@@ -30,101 +39,126 @@ pub struct Settings {
     pub policy: Policy,
     pub division: Division,
     pub has_ranges: bool,
+    /// What the user should know, such as the settings without an effect.
+    pub notices: Vec<String>,
 }
 
 impl Settings {
     pub fn new(options: &Options, nonce: u64) -> Result<Settings, String> {
         let mut properties = Properties::new(&options.properties);
         let given = &mut properties;
-        let reduces = reduces(options, given)?;
-        let reducer =
-            options.reducer.as_deref().filter(|it| !["NONE", IDENTITY_REDUCER].contains(it));
-        let output = options.output.clone();
-        let mut plan = Plan {
-            staging: output.parent().join(format_args!("_staging-{nonce:016x}")),
-            output,
-            mapper: command("mapper", &options.mapper)?,
-            combiner: options.combiner.as_deref().map(|it| command("combiner", it)).transpose()?,
-            reducer: reducer.map(|it| command("reducer", it)).transpose()?,
-            reduces,
-            map_fields: fields(
-                given,
-                "stream.map.output.field.separator",
-                "stream.num.map.output.key.fields",
-            )?,
-            reduce_fields: fields(
-                given,
-                "stream.reduce.output.field.separator",
-                "stream.num.reduce.output.key.fields",
-            )?,
-            reduce_separator: given.separator("stream.reduce.input.field.separator")?,
-            output_separator: given.separator("mapreduce.output.textoutputformat.separator")?,
-            partitioner: partitioner(options.partitioner, given)?,
-            order: order(given)?,
-            codec: codec(given)?,
-            memory: given
-                .number("mapreduce.task.io.sort.mb", 1..=MAX_CAPACITY >> 20)?
-                .unwrap_or(100)
-                << 20,
-            // Each run is an open file, and a worker runs several reduces.
-            fan_in: given.number("mapreduce.task.io.sort.factor", 2..=1000)?.unwrap_or(100),
-            timeout: given.number("mapreduce.task.timeout", 0..=u64::MAX)?.unwrap_or(600_000),
-            checks_exit_code: given.switch("stream.non.zero.exit.is.failure", true)?,
-            environment: Vec::new(),
-            snapshots: None,
-            files: Vec::new(),
-            marker: Default::default(),
-        };
+        let mut plan = plan(options, nonce, given)?;
+        let partitioning = partitioning(options, given)?;
+        if plan.reduces > 0 {
+            plan.partitioner = partitioner(partitioning, given)?;
+            sort_offsets(&mut plan, partitioning)?;
+        } else if partitioning != Partitioning::Hash {
+            given.ignore("--partitioner");
+        }
         let name = given.text("mapreduce.job.name").unwrap_or(plan.output.name().into());
         let name = String::from_iter(name.chars().take(MAX_NAME));
         let (policy, division) = (policy(given)?, division(given)?);
-        plan.environment = properties.finish(&[
+        options.idle().for_each(|option| given.ignore(option));
+        // The options have taken these over.
+        for name in [DEFAULT_FS, CACHE_FILES, CACHE_ARCHIVES] {
+            given.text(name);
+        }
+        if options.wants_this_machine() {
+            given.text("mapreduce.framework.name");
+        }
+        let notices = given.check()?;
+        let mut implied = vec![
             ("mapreduce.job.name", name.clone()),
-            ("mapreduce.job.reduces", reduces.to_string()),
+            ("mapreduce.job.reduces", plan.reduces.to_string()),
             ("mapreduce.output.fileoutputformat.outputdir", plan.output.url()),
-        ])?;
+        ];
+        let inputs = input_list(options);
+        if inputs.len() <= MAX_INPUT_LIST {
+            implied.push(("mapreduce.input.fileinputformat.inputdir", inputs));
+        }
+        plan.environment = properties.into_variables(&implied);
         plan.environment.extend(options.cmdenv.iter().cloned());
-        let has_ranges = options.partitioner == Partitioning::Range;
-        Ok(Settings { plan, name, policy, division, has_ranges })
+        let has_ranges = partitioning == Partitioning::Range;
+        Ok(Settings { plan, name, policy, division, has_ranges, notices })
     }
 }
 
-fn reduces(options: &Options, given: &mut Properties) -> Result<u32, String> {
-    let property = given.number("mapreduce.job.reduces", 0..=MAX_REDUCES)?;
-    let count = options.num_reduce_tasks.or(property);
-    let sorts = options.combiner.is_some() || options.partitioner != Partitioning::Hash;
-    match (options.reducer.as_deref(), count) {
-        (Some("NONE"), Some(1..)) => Err("--reducer NONE contradicts the number of reduces".into()),
-        (Some("NONE"), _) | (_, Some(0)) if sorts => {
-            Err("a job without reduces has no use for --combiner and --partitioner".into())
+/// Returns a plan without a partitioner and an environment.
+fn plan(options: &Options, nonce: u64, given: &mut Properties) -> Result<Plan, String> {
+    let output = Location::parse(&options.output)?;
+    let programs = Programs::new(options, given)?;
+    let (output_format, codec) = formats::output(options, programs.omits_values, given)?;
+    let extras = Extras {
+        input: formats::input(options, programs.built_in_mapper.is_none(), given)?,
+        mapper: programs.built_in_mapper,
+        reducer: programs.built_in_reducer,
+        reducer_reads_keys: programs.reducer_reads_keys,
+        output: output_format,
+        map_variables: variables("mapreduce.map.env", given)?,
+        reduce_variables: variables("mapreduce.reduce.env", given)?,
+        ..Extras::default()
+    };
+    let mebibytes = given.number("mapreduce.task.io.sort.mb", 1..=MAX_CAPACITY >> 20)?;
+    Ok(Plan {
+        staging: output.parent().join(format_args!("_staging-{nonce:016x}")),
+        output,
+        mapper: programs.mapper,
+        combiner: programs.combiner,
+        reducer: programs.reducer,
+        reduces: programs.reduces,
+        map_fields: programs.map_fields,
+        reduce_fields: programs.reduce_fields,
+        reduce_separator: programs.reduce_separator,
+        output_separator: given.separator("mapreduce.output.textoutputformat.separator"),
+        partitioner: Partitioner::Hash,
+        order: order(given)?,
+        codec,
+        memory: mebibytes.unwrap_or(100) << 20,
+        // Each run is an open file, and a worker runs several reduces.
+        fan_in: given.number("mapreduce.task.io.sort.factor", 2..=1000)?.unwrap_or(100),
+        timeout: given.number("mapreduce.task.timeout", 0..=u64::MAX)?.unwrap_or(600_000),
+        checks_exit_code: given.switch("stream.non.zero.exit.is.failure", true)?,
+        environment: Vec::new(),
+        snapshots: None,
+        files: Vec::new(),
+        marker: Default::default(),
+        extras,
+    })
+}
+
+fn input_list(options: &Options) -> String {
+    let paths = options.input.iter().flat_map(|list| split_at_commas(list));
+    Vec::from_iter(paths.flat_map(Location::parse).map(|path| path.url())).join(",")
+}
+
+/// Treats the keys as numbers if they are the offsets of lines, which no mapper has replaced.
+fn sort_offsets(plan: &mut Plan, partitioning: Partitioning) -> Result<(), String> {
+    let framing = &plan.extras.input.framing;
+    if plan.extras.mapper != Some(BuiltInMapper::Identity) {
+        return Ok(());
+    }
+    if framing.has_offsets() {
+        plan.order.get_or_insert(KeyParts::parse("-n", b"\t")?);
+        if partitioning == Partitioning::Hash {
+            plan.partitioner = Partitioner::NumberHash;
         }
-        (Some("NONE"), _) => Ok(0),
-        _ => Ok(count.unwrap_or(1)),
+    } else if framing.has_typed_keys() && plan.reducer.is_none() {
+        return Err("the keys of this input would be sorted as text: add --mapper cat".into());
     }
-}
-
-fn command(role: &str, text: &str) -> Result<Vec<String>, String> {
-    let words = split_command(text);
-    match words.first() {
-        None => Err(format!("--{role} needs a command")),
-        Some(first) if first.starts_with("org.apache.hadoop.") || text == "aggregate" => {
-            Err(format!("--{role} {first} is a Java class of Hadoop: name a program instead"))
-        }
-        Some(_) => Ok(words),
-    }
-}
-
-fn fields(
-    given: &mut Properties,
-    separator: &'static str,
-    count: &'static str,
-) -> Result<Fields, String> {
-    let key_fields = given.number(count, 1..=u32::MAX)?.unwrap_or(1);
-    Ok(Fields { separator: given.separator(separator)?, key_fields })
+    Ok(())
 }
 
 fn key_parts(given: &mut Properties, options: &str) -> Result<KeyParts, String> {
-    KeyParts::parse(options, &given.separator("mapreduce.map.output.key.field.separator")?)
+    KeyParts::parse(options, &given.separator("mapreduce.map.output.key.field.separator"))
+}
+
+fn partitioning(options: &Options, given: &mut Properties) -> Result<Partitioning, String> {
+    match (options.partitioner, given.text("mapred.partitioner.class")) {
+        (Some(choice), _) => Ok(choice),
+        (None, Some(class)) => Partitioning::from_str(class.trim(), false)
+            .map_err(|_| format!("the partitioner {class} is not supported")),
+        (None, None) => Ok(Partitioning::Hash),
+    }
 }
 
 fn partitioner(choice: Partitioning, given: &mut Properties) -> Result<Partitioner, String> {
@@ -132,36 +166,27 @@ fn partitioner(choice: Partitioning, given: &mut Properties) -> Result<Partition
     if choice != Partitioning::Fields {
         return Ok(Partitioner::Hash);
     }
-    let count = given.number("num.key.fields.for.partition", 1..=u32::MAX)?;
-    let options = count.map(|count| format!("-k1,{count}")).or_else(|| given.text(OPTIONS));
-    let options = options.filter(|it| it.contains("-k"));
-    let options = options.ok_or(format!("this partitioner needs fields: -D {OPTIONS}=-k1,1"))?;
+    let options = match given.number("num.key.fields.for.partition", 0..=u32::MAX)? {
+        Some(0) => String::new(),
+        Some(count) => format!("-k1,{count}"),
+        None => given.text(OPTIONS).unwrap_or_default(),
+    };
+    if options.is_empty() {
+        return Ok(Partitioner::StringHash);
+    }
     key_parts(given, &options).map(Partitioner::Parts).map_err(|why| format!("{OPTIONS}: {why}"))
 }
 
 fn order(given: &mut Properties) -> Result<Option<KeyParts>, String> {
     const CLASS: &str = "mapreduce.job.output.key.comparator.class";
     const OPTIONS: &str = "mapreduce.partition.keycomparator.options";
-    match (given.text(CLASS), given.text(OPTIONS)) {
-        (None, None) => Ok(None),
-        (Some(class), options) if COMPARATORS.contains(&class.trim()) => {
-            let parts = key_parts(given, &options.unwrap_or_default());
-            parts.map(Some).map_err(|why| format!("{OPTIONS}: {why}"))
+    match given.text(CLASS).as_deref().map(str::trim) {
+        None | Some(PLAIN_COMPARATOR) => Ok(None),
+        Some(class) if COMPARATORS.contains(&class) => {
+            let options = given.text(OPTIONS).unwrap_or_default();
+            key_parts(given, &options).map(Some).map_err(|why| format!("{OPTIONS}: {why}"))
         }
         _ => Err(format!("another order of keys needs -D {CLASS}={}", COMPARATORS[0])),
-    }
-}
-
-fn codec(given: &mut Properties) -> Result<Option<Codec>, String> {
-    const CODEC: &str = "mapreduce.output.fileoutputformat.compress.codec";
-    const PACKAGE: &str = "org.apache.hadoop.io.compress.";
-    if !given.switch("mapreduce.output.fileoutputformat.compress", false)? {
-        return Ok(None);
-    }
-    match given.text(CODEC).as_deref().map(|class| class.trim().strip_prefix(PACKAGE)) {
-        None | Some(Some("DefaultCodec" | "DeflateCodec")) => Ok(Some(Codec::Deflate)),
-        Some(Some("GzipCodec")) => Ok(Some(Codec::Gzip)),
-        _ => Err(format!("{CODEC} is {PACKAGE}GzipCodec or {PACKAGE}DefaultCodec")),
     }
 }
 
@@ -182,8 +207,15 @@ fn policy(given: &mut Properties) -> Result<Policy, String> {
 }
 
 fn division(given: &mut Properties) -> Result<Division, String> {
+    const RECURSIVE: &str = "mapreduce.input.fileinputformat.input.dir.recursive";
+    const SKIPS: &str = "mapreduce.input.fileinputformat.input.dir.nonrecursive.ignore.subdirs";
+    let subdirectories = match (given.switch(RECURSIVE, false)?, given.switch(SKIPS, false)?) {
+        (true, _) => Subdirectories::Read,
+        (false, true) => Subdirectories::Skipped,
+        (false, false) => Subdirectories::Refused,
+    };
     Ok(Division {
-        is_recursive: given.switch("mapreduce.input.fileinputformat.input.dir.recursive", false)?,
+        subdirectories,
         maps: given.number("mapreduce.job.maps", 1..=MAX_MAPS as u64)?,
         min_size: given.number("mapreduce.input.fileinputformat.split.minsize", 0..=u64::MAX)?,
         max_size: given.number("mapreduce.input.fileinputformat.split.maxsize", 1..=u64::MAX)?,

@@ -7,7 +7,7 @@ use bytes::Bytes;
 pub use login::random;
 use net::token::are_equal;
 
-use crate::plan::{FORMAT, FileSplit, Plan};
+use crate::plan::{FileSplit, Plan};
 
 /// The variable that names the token's file for clients.
 pub const TOKEN_VARIABLE: &str = "SYNOD_MAPREDUCE_TOKEN_FILE";
@@ -49,22 +49,21 @@ impl Token {
         [&tag[..SPLIT_TAG], split].concat().into()
     }
 
-    /// Returns a split that a holder of this token has sealed for this map of this job.
-    pub fn open_split(&self, plan: &Plan, index: u32, sealed: &[u8]) -> io::Result<FileSplit> {
+    /// Returns the input that a holder of this token has sealed for this map of this job.
+    pub fn open_split(&self, plan: &Plan, index: u32, sealed: &[u8]) -> io::Result<Vec<FileSplit>> {
         let split = sealed.get(SPLIT_TAG..).unwrap_or_default();
         let has_sealed = |token| are_equal(sealed, &Token(token).seal_split(plan, index, split));
         if !self.0.forms().any(has_sealed) {
             return Err(io::Error::other("its split was not signed for this job"));
         }
-        FileSplit::decode(split)
+        plan.decode_splits(split)
     }
 
     /// Returns a plan that a holder of this token has sealed.
     pub fn open(&self, sealed: &[u8]) -> Result<Plan, String> {
         let signed = sealed.split_first_chunk();
         match signed.filter(|(tag, bytes)| self.0.has_signed(PLAN, bytes, tag)) {
-            Some((_, [FORMAT, bytes @ ..])) => Plan::decode(bytes).map_err(|it| it.to_string()),
-            Some(_) => Err("the job comes from another version of this program".into()),
+            Some((_, bytes)) => Plan::decode(bytes),
             None => Err("the job was submitted with another token than this worker has: give all \
                          nodes the same --token-file"
                 .into()),

@@ -171,7 +171,8 @@ fn totals(session: &Session, item: &Item) -> io::Result<Totals> {
 }
 
 fn permission_letters(permission: u16) -> String {
-    let letter = |(bit, letter)| if permission & (0o400 >> bit) != 0 { letter } else { '-' };
+    let letter =
+        |(bit, letter): (usize, char)| if permission & (0o400 >> bit) != 0 { letter } else { '-' };
     let mut letters = String::from_iter("rwxrwxrwx".chars().enumerate().map(letter));
     if permission & STICKY != 0 {
         let last = if letters.pop() == Some('x') { 't' } else { 'T' };

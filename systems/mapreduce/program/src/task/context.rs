@@ -1,20 +1,19 @@
 //! A job on a worker, and the folder and the variables that the programs of an attempt get.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, symlink};
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::{fs, iter};
+use std::{env, fs, io};
 
-use aws_lc_rs::digest;
 use mapreduce::names::{AttemptId, Stage};
 use node::request_queue::lock;
 use tempfile::TempDir;
 
 use super::runs::MapOutput;
+use super::shipped;
 use super::tracker::Tracker;
-use crate::plan::{FileSplit, Plan, ShippedFile};
+use crate::plan::{FileSplit, Plan};
 use crate::storage::Storage;
 
 /// What a worker has of one job. Its files are deleted with it.
@@ -52,19 +51,10 @@ impl LocalJob {
     /// Returns the folder with the shipped files, which the first caller fetches.
     fn shipped_files(&self, tracker: &Tracker) -> io::Result<PathBuf> {
         let (folder, mut is_done) = (self.folder().join("files"), lock(&self.has_shipped_files));
-        for (index, file) in self.plan.files.iter().enumerate().filter(|_| !*is_done) {
-            let (source, path) = (self.plan.shipped(index), folder.join(&file.name));
-            path.parent().map_or(Ok(()), fs::create_dir_all)?;
-            let mut options = fs::OpenOptions::new();
-            let mut copy =
-                options.write(true).create(true).truncate(true).mode(0o700).open(path)?;
-            let mut reader = self.storage.open(&source, 0..file.length)?;
-            let copied = copy_file(&file.name, &mut reader, &mut copy, || tracker.advance());
-            if copied.map_err(|error| source.explain(error))?.digest != file.digest {
-                return Err(io::Error::other(format!("{source} has changed since the submission")));
-            }
+        if !*is_done {
+            shipped::fetch(&self.plan, &self.storage, &folder, tracker)?;
+            *is_done = true;
         }
-        *is_done = true;
         Ok(folder)
     }
 }
@@ -75,33 +65,19 @@ pub fn private_folder(prefix: &str, parent: &Path) -> io::Result<TempDir> {
     tempfile::Builder::new().prefix(prefix).permissions(mode).tempdir_in(parent)
 }
 
-/// Copies a file, and returns its description. `step` is called for each block.
-pub fn copy_file(
-    name: &str,
-    from: &mut dyn Read,
-    to: &mut dyn Write,
-    step: impl Fn() -> io::Result<()>,
-) -> io::Result<ShippedFile> {
-    let (mut hash, mut length) = (digest::Context::new(&digest::SHA256), 0);
-    let mut block = vec![0; 64 << 10];
-    while let count @ 1.. = from.read(&mut block)? {
-        hash.update(&block[..count]);
-        to.write_all(&block[..count]).and_then(|()| step())?;
-        length += count as u64;
-    }
-    Ok(ShippedFile { name: name.into(), length, digest: hash.finish().as_ref().into() })
-}
-
 impl<'a> Context<'a> {
-    /// Creates the attempt's folder, with links to the shipped files.
+    /// Creates the attempt's folder, with links to the shipped files. A reduce has no splits.
     pub fn new(
         job: &'a LocalJob,
         id: AttemptId,
-        split: Option<&FileSplit>,
+        splits: &[FileSplit],
         tracker: &'a Tracker,
     ) -> io::Result<Context<'a>> {
-        let input = split.map_or(format!("partition {}", id.task.index), ToString::to_string);
-        tracker.set_input(input);
+        tracker.set_input(match splits {
+            [] => format!("partition {}", id.task.index),
+            [split] => split.to_string(),
+            [first, others @ ..] => format!("{first}, and {} further splits", others.len()),
+        });
         let folder = private_folder("attempt-", job.folder())?;
         let (shipped, path) = (job.shipped_files(tracker)?, folder.path());
         ["work", "tmp"].into_iter().try_for_each(|name| fs::create_dir(path.join(name)))?;
@@ -111,19 +87,18 @@ impl<'a> Context<'a> {
         for name in names {
             symlink(shipped.join(name), path.join("work").join(name))?;
         }
-        let temporary = ("TMPDIR".to_string(), path.join("tmp").display().to_string());
-        let own = variables(id, split)
-            .into_iter()
-            .flat_map(|(names, value)| names.map(|name| (name.to_string(), value.clone())));
-        let environment = iter::once(temporary).chain(own).chain(job.plan.environment.clone());
-        Ok(Context {
-            job,
-            plan: &job.plan,
-            id,
-            tracker,
-            environment: environment.collect(),
-            folder,
-        })
+        let mut environment = vec![("TMPDIR".to_string(), path.join("tmp").display().to_string())];
+        for (names, value) in variables(id, splits) {
+            environment.extend(names.map(|name| (name.to_string(), value.clone())));
+        }
+        let extras = &job.plan.extras;
+        let is_map = id.task.stage == Stage::Map;
+        for (name, value) in if is_map { &extras.map_variables } else { &extras.reduce_variables } {
+            let value = expand(value, &path.join("work"), &environment);
+            environment.push((name.clone(), value));
+        }
+        environment.extend(job.plan.environment.iter().cloned());
+        Ok(Context { job, plan: &job.plan, id, tracker, environment, folder })
     }
 
     /// Returns the working folder of its programs.
@@ -132,8 +107,27 @@ impl<'a> Context<'a> {
     }
 }
 
+/// Replaces `$NAME` and `${NAME}` by an earlier variable, or else by one of the worker.
+fn expand(text: &str, working_folder: &Path, earlier: &[(String, String)]) -> String {
+    let mut pieces = text.split('$');
+    let mut expanded = pieces.next().unwrap_or_default().to_string();
+    for piece in pieces {
+        let braced = piece.strip_prefix('{').and_then(|it| it.split_once('}'));
+        let length = piece.find(|it: char| !it.is_ascii_alphanumeric() && it != '_');
+        let (name, rest) = braced.unwrap_or(piece.split_at(length.unwrap_or(piece.len())));
+        expanded += &match earlier.iter().rfind(|(known, _)| known == name) {
+            Some((_, value)) => value.clone(),
+            None if name.is_empty() => "$".into(),
+            None if name == "PWD" => working_folder.display().to_string(),
+            None => env::var(name).unwrap_or_default(),
+        };
+        expanded += rest;
+    }
+    expanded
+}
+
 /// Returns Hadoop's variables for a task, each with its present and its former name.
-fn variables(id: AttemptId, split: Option<&FileSplit>) -> Vec<([&'static str; 2], String)> {
+fn variables(id: AttemptId, splits: &[FileSplit]) -> Vec<([&'static str; 2], String)> {
     let is_map = id.task.stage == Stage::Map;
     let job = format!("synod_{:04}", id.job.0);
     let task = format!("{job}_{}_{:06}", if is_map { 'm' } else { 'r' }, id.task.index);
@@ -144,7 +138,7 @@ fn variables(id: AttemptId, split: Option<&FileSplit>) -> Vec<([&'static str; 2]
         (["mapreduce_task_ismap", "mapred_task_is_map"], is_map.to_string()),
         (["mapreduce_task_partition", "mapred_task_partition"], id.task.index.to_string()),
     ];
-    if let Some(split) = split {
+    if let [split] = splits {
         let bytes = split.bytes();
         all.extend([
             (["mapreduce_map_input_file", "map_input_file"], split.file.url()),

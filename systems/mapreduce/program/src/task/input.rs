@@ -1,84 +1,118 @@
-//! Feeds the lines of a split to a mapper.
+//! Reads the records of a split, and makes sure that they are those of the submission.
 
 use std::cell::Cell;
 use std::cmp::Ordering;
-use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
-use flate2::read::MultiGzDecoder;
-use flate2::{Decompress, FlushDecompress, Status};
 use mapreduce::streaming::lines::SplitLines;
 
 use super::context::Context;
 use super::program::Feed;
-use crate::plan::{Codec, FileSplit, Fingerprint};
+use crate::formats::Pair;
+use crate::formats::codec::Codec;
+use crate::formats::input::{Framing, Shown};
+use crate::plan::{FileSplit, Fingerprint};
 use crate::storage::{Entry, Location};
 
 /// The bytes that are read at once.
 const BLOCK: usize = 128 << 10;
 
-/// The bytes of a file up to its known length, with a count and a checksum of those read.
+/// The number of records between two reports of progress.
+const REPORT_INTERVAL: u64 = 256;
+
+const INPUT_RECORDS: &str = "Map input records";
+
+/// What a [`Source`] has read.
+#[derive(Default)]
+struct Tally {
+    bytes: Cell<u64>,
+    checksum: Cell<u32>,
+}
+
+/// The bytes of a file up to its known length. A read fills its buffer unless they end.
 struct Source<'a> {
     reader: Box<dyn Read + Send>,
     length: u64,
-    read: &'a Cell<u64>,
-    /// Only a compressed file has it. That of another one covers its lines.
-    checksum: Option<&'a Cell<u32>>,
+    tally: &'a Tally,
+    coverage: Coverage,
+}
+
+/// The bytes that a source adds to its checksum.
+enum Coverage {
+    All,
+    Lines(SplitLines),
+    /// Its reader finds the lines anyway, and adds them itself.
+    Nothing,
+}
+
+impl Tally {
+    fn add_to_checksum(&self, bytes: &[u8]) {
+        self.checksum.set(crc32c::crc32c_append(self.checksum.get(), bytes));
+    }
 }
 
 impl Read for Source<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.reader.read(buffer)?;
-        self.read.set(self.read.get() + count as u64);
-        if let Some(checksum) = self.checksum {
-            checksum.set(crc32c::crc32c_append(checksum.get(), &buffer[..count]));
+        let left = self.length - self.tally.bytes.get();
+        let count = left.min(buffer.len() as u64) as usize;
+        let mut filled = 0;
+        while filled < count {
+            match self.reader.read(&mut buffer[filled..count])? {
+                0 => {
+                    let why = "the file has become shorter since the submission";
+                    return Err(io::Error::other(why));
+                }
+                more => filled += more,
+            }
         }
-        if count == 0 && !buffer.is_empty() && self.read.get() < self.length {
-            return Err(io::Error::other("the file has become shorter since the submission"));
+        self.tally.bytes.set(self.tally.bytes.get() + count as u64);
+        match &mut self.coverage {
+            Coverage::All => self.tally.add_to_checksum(&buffer[..count]),
+            Coverage::Lines(lines) if count > 0 && !lines.is_done() => {
+                self.tally.add_to_checksum(lines.take(&mut buffer[..count].to_vec()));
+            }
+            Coverage::Lines(_) | Coverage::Nothing => {}
         }
         Ok(count)
     }
 }
 
-/// Decompresses zlib streams that follow each other, as in files that `cat` has joined.
-struct ZlibStreams<R> {
-    source: R,
-    stream: Decompress,
-}
-
-impl<R: BufRead> Read for ZlibStreams<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        loop {
-            let (input, stream) = (self.source.fill_buf()?, &mut self.stream);
-            let (is_last, read, written) =
-                (input.is_empty(), stream.total_in(), stream.total_out());
-            if buffer.is_empty() || (is_last && read == 0) {
-                return Ok(0);
-            }
-            let status = stream.decompress(input, buffer, FlushDecompress::None)?;
-            self.source.consume((stream.total_in() - read) as usize);
-            let count = (stream.total_out() - written) as usize;
-            if status == Status::StreamEnd {
-                stream.reset(true);
-            } else if is_last && count == 0 {
-                return Err(ErrorKind::UnexpectedEof.into());
-            }
-            if count > 0 {
-                return Ok(count);
-            }
-        }
-    }
-}
-
-/// Writes the lines of a split. The range of a compressed file must start at 0, and counts its
-/// decompressed bytes.
+/// Writes the records of a split as the mapper reads them. If the file cannot be split, a range
+/// must start at 0, and counts the bytes of records.
 pub fn feed_split(context: &Context<'_>, split: &FileSplit, feed: &mut Feed<'_>) -> io::Result<()> {
+    let format = &context.plan.extras.input;
+    if format.framing == Framing::Lines && format.shown == Shown::Value {
+        return read_checked(context, split, |file| feed_lines(context, split, file, feed));
+    }
+    read_split(context, split, |(key, value)| match &format.shown {
+        Shown::Value => feed.write(&[value, b"\n"]),
+        Shown::Key => feed.write(&[key, b"\n"]),
+        Shown::Both(separator) => feed.write(&[key, separator, value, b"\n"]),
+    })
+}
+
+/// Passes on each key of a split with its value.
+pub fn read_split(
+    context: &Context<'_>,
+    split: &FileSplit,
+    take: impl FnMut((&[u8], &[u8])) -> io::Result<()>,
+) -> io::Result<()> {
+    read_checked(context, split, |file| read_records(context, split, file, take))
+}
+
+/// Calls `read` with the file or its snapshot. That returns [a checksum](FileSplit::read_checksum).
+fn read_checked(
+    context: &Context<'_>,
+    split: &FileSplit,
+    read: impl FnOnce(&Location) -> io::Result<u32>,
+) -> io::Result<()> {
     if let Some(snapshot) = context.job.plan.snapshot(&split.file, split.identity) {
-        return feed_lines(context, split, &snapshot, feed).map(drop);
+        return read(&snapshot).map(drop);
     }
     check_unchanged(context, split)?;
-    let fed = feed_lines(context, split, &split.file, feed);
+    let result = read(&split.file);
     // A change during the read also explains an error of that read.
-    let checksum = check_unchanged(context, split).and(fed)?;
+    let checksum = check_unchanged(context, split).and(result)?;
     match split.fingerprint {
         Some(Fingerprint::Checksums { lines: Some(lines), .. }) if lines != checksum => {
             Err(changed(split, "was modified"))
@@ -124,7 +158,7 @@ fn is_touched_in_gfs(context: &Context<'_>, split: &FileSplit) -> io::Result<boo
     Ok(time != Fingerprint::of_time(&split.file, &context.job.storage)?)
 }
 
-/// Reads a split from a file, and returns [its checksum](FileSplit::read_checksum).
+/// Writes plain lines in whole blocks.
 fn feed_lines(
     context: &Context<'_>,
     split: &FileSplit,
@@ -132,19 +166,16 @@ fn feed_lines(
     feed: &mut Feed<'_>,
 ) -> io::Result<u32> {
     let bytes = split.bytes();
-    let read = &Cell::new(0);
-    let checksum = &Cell::new(0);
+    let tally = &Tally::default();
     let reader = context.job.storage.open(file, bytes.start..split.file_length)?;
-    let length = split.file_length - bytes.start;
-    let source =
-        Source { reader, length, read, checksum: split.range.is_none().then_some(checksum) };
-    let mut reader: Box<dyn Read> = match Codec::of(&split.file).filter(|_| split.file_length > 0) {
+    let coverage = if split.range.is_some() { Coverage::Nothing } else { Coverage::All };
+    let source = Source { reader, length: split.file_length - bytes.start, tally, coverage };
+    let mut reader: Box<dyn Read + '_> = match Codec::of(&split.file) {
         None => Box::new(source),
-        Some(Codec::Gzip) => Box::new(MultiGzDecoder::new(source)),
-        Some(Codec::Deflate) => Box::new(ZlibStreams {
-            source: BufReader::with_capacity(BLOCK, source),
-            stream: Decompress::new(true),
-        }),
+        Some(codec) => {
+            let decoder = codec.decoder(BufReader::with_capacity(BLOCK, source));
+            decoder.map_err(|error| split.file.explain(error))?
+        }
     };
     let mut lines = SplitLines::new(split.range.clone().unwrap_or(0..u64::MAX));
     let (mut block, mut records) = (Vec::with_capacity(BLOCK), 0);
@@ -156,13 +187,50 @@ fn feed_lines(
         }
         let text = lines.take(&mut block);
         if split.range.is_some() {
-            checksum.set(crc32c::crc32c_append(checksum.get(), text));
+            tally.add_to_checksum(text);
         }
         records += memchr::memchr_iter(b'\n', text).count();
         feed.write(&[text])?;
-        context.tracker.advance_to(read.get(), bytes.end - bytes.start)?;
+        context.tracker.advance_to(tally.bytes.get(), bytes.end - bytes.start)?;
     }
-    context.tracker.count("Map input records", (records + lines.finish().len()) as u64);
+    context.tracker.count(INPUT_RECORDS, (records + lines.finish().len()) as u64);
     feed.write(&[lines.finish()])?;
-    Ok(checksum.get())
+    Ok(tally.checksum.get())
+}
+
+/// Passes on the records of any format, one by one.
+fn read_records(
+    context: &Context<'_>,
+    split: &FileSplit,
+    file: &Location,
+    mut take: impl FnMut((&[u8], &[u8])) -> io::Result<()>,
+) -> io::Result<u32> {
+    let framing = &context.plan.extras.input.framing;
+    let explain = |error: io::Error| split.file.explain(error);
+    let tally = &Tally::default();
+    let (span, lines) = split.span(framing);
+    let source = Source {
+        reader: context.job.storage.open(file, span.clone())?,
+        length: span.end - span.start,
+        tally,
+        coverage: lines.map_or(Coverage::All, Coverage::Lines),
+    };
+    let source: Box<dyn BufRead + '_> = Box::new(BufReader::with_capacity(BLOCK, source));
+    let range = split.range.clone().unwrap_or(0..u64::MAX);
+    let mut allowance = if framing.is_splittable() { u64::MAX } else { range.end };
+    let mut records = framing.open(source, Codec::of(&split.file), range).map_err(explain)?;
+    let mut pair = Pair::default();
+    let mut count = 0;
+    while allowance > 0 && records.next(&mut pair).map_err(explain)? {
+        take((&pair.key, &pair.value))?;
+        allowance = allowance.saturating_sub((pair.key.len() + pair.value.len()) as u64);
+        pair.key.clear();
+        pair.value.clear();
+        if count % REPORT_INTERVAL == 0 {
+            context.tracker.advance_to(tally.bytes.get(), split.bytes().end - span.start)?;
+        }
+        count += 1;
+    }
+    context.tracker.count(INPUT_RECORDS, count);
+    Ok(tally.checksum.get())
 }

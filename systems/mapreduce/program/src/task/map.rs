@@ -6,11 +6,14 @@ use mapreduce::streaming::buffer::SortBuffer;
 use mapreduce::streaming::record::Record;
 use node::request_queue::lock;
 
+use super::aggregate::Aggregator;
 use super::context::Context;
-use super::input::feed_split;
+use super::input::{feed_split, read_split};
 use super::output::Output;
 use super::program::{self, Feed};
 use super::runs::{Extent, MapOutput, RunWriter};
+use crate::extras::{BuiltInMapper, BuiltInReducer};
+use crate::formats::input::Shown;
 use crate::plan::{FileSplit, Plan};
 
 const OUTPUT_RECORDS: &str = "Map output records";
@@ -29,25 +32,27 @@ struct Spills {
     extents: Vec<(u16, Extent)>,
 }
 
-pub fn run(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
+pub fn run(context: &Context<'_>, splits: &[FileSplit]) -> io::Result<()> {
     let plan = context.plan;
     if plan.reduces == 0 {
-        let mut output = Output::create(context)?;
-        run_mapper(context, split, |pair| output.write(pair))?;
+        let mut output = Output::new(context);
+        run_mapper(context, splits, |pair| output.write(pair))?;
         return output.close(OUTPUT_RECORDS);
     }
     let mut spills = Spills { writer: RunWriter::new(context.job.folder())?, extents: Vec::new() };
-    let for_combiner = if plan.combiner.is_some() { plan.memory / 4 } else { 0 };
+    let combines =
+        plan.combiner.is_some() || plan.extras.reducer == Some(BuiltInReducer::Aggregate);
+    let for_combiner = if combines { plan.memory / 4 } else { 0 };
     let (mut mapped, mut combined) =
         (Collector::new(plan.memory - for_combiner), Collector::new(for_combiner));
     let mut spill = |full: &mut Collector| {
         context.tracker.count(OUTPUT_RECORDS, full.count);
-        match &plan.combiner {
-            Some(combiner) => combine(context, combiner, full, &mut combined, &mut spills),
-            None => spills.write(context, full),
+        match combines {
+            true => combine(context, full, &mut combined, &mut spills),
+            false => spills.write(context, full),
         }
     };
-    run_mapper(context, split, |pair| mapped.collect(plan, None, pair, &mut spill))?;
+    run_mapper(context, splits, |pair| mapped.collect(plan, None, pair, &mut spill))?;
     spill(&mut mapped)?;
     let output = MapOutput::new(spills.writer.file(), spills.extents);
     lock(&context.job.outputs).insert(context.id, output.into());
@@ -57,18 +62,33 @@ pub fn run(context: &Context<'_>, split: &FileSplit) -> io::Result<()> {
 /// Runs the mapper, and passes on each key with its value.
 pub fn run_mapper(
     context: &Context<'_>,
-    split: &FileSplit,
+    splits: &[FileSplit],
     mut take: impl FnMut((&[u8], &[u8])) -> io::Result<()>,
 ) -> io::Result<()> {
-    let (plan, fill) = (context.plan, |feed: &mut Feed<'_>| feed_split(context, split, feed));
-    program::run(context, ("mapper", &plan.mapper), fill, |line| take(plan.map_fields.divide(line)))
+    let plan = context.plan;
+    let Some(built_in) = &plan.extras.mapper else {
+        let fill = |feed: &mut Feed<'_>| {
+            splits.iter().try_for_each(|split| feed_split(context, split, feed))
+        };
+        let command = ("mapper", &plan.mapper[..]);
+        return program::run(context, command, fill, |line| take(plan.map_fields.divide(line)));
+    };
+    let mut map = |(key, value): (&[u8], &[u8])| {
+        let BuiltInMapper::Select(selection) = built_in else { return take((key, value)) };
+        // Hadoop puts nothing between a key and its value here.
+        let key = if plan.extras.input.shown == Shown::Value { &[] } else { key };
+        match selection.select(&[key, value].concat()) {
+            (Some(key), value) => take((&key, &value.unwrap_or_default())),
+            (None, value) => take((&value.unwrap_or_default(), b"")),
+        }
+    };
+    splits.iter().try_for_each(|split| read_split(context, split, &mut map))
 }
 
 /// Runs the combiner on each partition of a full buffer. Its output stays in that partition,
 /// whatever keys it has, and is sorted again.
 fn combine(
     context: &Context<'_>,
-    combiner: &[String],
     full: &mut Collector,
     combined: &mut Collector,
     spills: &mut Spills,
@@ -83,13 +103,19 @@ fn combine(
         spills.write(context, it)
     };
     for partition in full.buffer.partitions() {
-        let fill = |feed: &mut Feed<'_>| {
-            let separator = &plan.reduce_separator;
-            full.buffer.each_in(partition, |it| feed.write(&[it.key, separator, it.value, b"\n"]))
-        };
-        program::run(context, ("combiner", combiner), fill, |line| {
-            combined.collect(plan, Some(partition), plan.reduce_fields.divide(line), &mut spill)
-        })?;
+        let mut emit =
+            |pair: (&[u8], &[u8])| combined.collect(plan, Some(partition), pair, &mut spill);
+        if let Some(combiner) = &plan.combiner {
+            let fill = |feed: &mut Feed<'_>| {
+                full.buffer.each_in(partition, |record| feed.write_record(plan, record))
+            };
+            let take = |line: &[u8]| emit(plan.reduce_fields.divide(line));
+            program::run(context, ("combiner", combiner), fill, take)?;
+        } else {
+            let mut aggregator = Aggregator::combiner();
+            full.buffer.each_in(partition, |record| aggregator.add(record, &mut emit))?;
+            aggregator.finish(&mut emit)?;
+        }
     }
     context.tracker.count("Combine input records", full.clear());
     spill(combined)

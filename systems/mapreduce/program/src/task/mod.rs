@@ -1,5 +1,6 @@
 //! One attempt of a task, from its assignment to its report.
 
+mod aggregate;
 pub mod context;
 mod input;
 pub mod map;
@@ -7,6 +8,7 @@ mod output;
 mod program;
 mod reduce;
 mod runs;
+pub mod shipped;
 pub mod shuffle;
 pub mod tracker;
 
@@ -18,7 +20,7 @@ use mapreduce::publication::{Folders, Obstacle, Place, Publisher, Step};
 use spans::Span;
 
 use crate::plan::MARKER;
-use crate::storage::UNAVAILABLE;
+use crate::storage::{Deletion, Entry, UNAVAILABLE};
 use context::{Context, LocalJob};
 use runs::LostMaps;
 use shuffle::Peers;
@@ -29,15 +31,15 @@ pub fn run(job: &LocalJob, id: AttemptId, work: &Work, peers: &Peers, tracker: &
     let mut obstacle = None;
     let mut attempt = || match work {
         Work::Map(place) => {
-            let split = peers.dialer.token.open_split(&job.plan, id.task.index, place)?;
-            map::run(&Context::new(job, id, Some(&split), tracker)?, &split)
+            let splits = peers.dialer.token.open_split(&job.plan, id.task.index, place)?;
+            map::run(&Context::new(job, id, &splits, tracker)?, &splits)
         }
         Work::Reduce(sources) => {
-            let context = Context::new(job, id, None, tracker)?;
+            let context = Context::new(job, id, &[], tracker)?;
             reduce::run(&context, shuffle::fetch(&context, sources, peers)?)
         }
         Work::Publish(parts) => publish(job, parts, tracker).map(|found| obstacle = found),
-        Work::Clean => job.plan.clean_up(&job.storage),
+        Work::Clean => clean_up(job),
     };
     let mut span = Span::server("task", None);
     span.rename(format_args!("{} task", id.task.stage));
@@ -61,7 +63,7 @@ fn publish(
     tracker: &Tracker,
 ) -> io::Result<Option<Obstacle>> {
     let (plan, storage) = (&job.plan, &job.storage);
-    let mut publisher = Publisher::new(parts.into(), None);
+    let mut publisher = Publisher::new(wanted_parts(job, parts, tracker)?, None);
     loop {
         let answer = match publisher.step() {
             Step::Call(call) => tracker.advance().and_then(|()| call.execute(&mut job))?,
@@ -72,6 +74,36 @@ fn publish(
         };
         publisher.returned(answer);
     }
+}
+
+/// Returns the parts without those that a lazy output leaves out. Their files are never moved, so
+/// all publishers agree until the clean-up. After that, no step of theirs has an effect.
+fn wanted_parts(
+    job: &LocalJob,
+    parts: &[AttemptId],
+    tracker: &Tracker,
+) -> io::Result<Vec<AttemptId>> {
+    if !job.plan.extras.output.is_lazy {
+        return Ok(parts.into());
+    }
+    let mut wanted = Vec::new();
+    for &part in parts {
+        tracker.advance()?;
+        let file = job.storage.entry(&job.plan.locate(Place::Attempt(part)))?;
+        if !matches!(file, Some(Entry::File { length: 0, .. })) {
+            wanted.push(part);
+        }
+    }
+    Ok(wanted)
+}
+
+fn clean_up(mut job: &LocalJob) -> io::Result<()> {
+    let cleaned = job.plan.clean_up(&job.storage);
+    // Publishers need the marker, so it stays until the job has its verdict.
+    if job.plan.extras.output.removes_marker && job.has_own_output()? {
+        job.storage.delete(&job.plan.output.join(MARKER), Deletion::Final)?;
+    }
+    cleaned
 }
 
 impl Folders for &LocalJob {

@@ -1,13 +1,15 @@
 //! The file into which an attempt writes its part of the output.
 
-use std::io::{self, Write};
+use std::io;
 
-use flate2::Compression;
-use flate2::write::{GzEncoder, ZlibEncoder};
 use mapreduce::publication::Place;
 
 use super::context::Context;
-use crate::plan::Codec;
+use crate::extras::Container;
+use crate::formats::codec::Encoder;
+use crate::formats::sequence::SequenceWriter;
+use crate::formats::writable::Writable;
+use crate::net::token::random;
 use crate::storage::NewFile;
 
 /// The bytes that are written at once.
@@ -16,58 +18,95 @@ const BLOCK: usize = 256 << 10;
 /// A part of the output.
 pub struct Output<'a> {
     context: &'a Context<'a>,
-    encoder: Encoder,
+    layout: Layout,
+    /// It is created with the first block.
+    file: Option<Encoder<NewFile>>,
     buffer: Vec<u8>,
     records: u64,
 }
 
-enum Encoder {
-    Plain(NewFile),
-    Gzip(GzEncoder<NewFile>),
-    Deflate(ZlibEncoder<NewFile>),
+enum Layout {
+    /// Lines with these bytes between key and value.
+    Text(Vec<u8>),
+    Sequence(Box<SequenceWriter>),
+    Nothing,
 }
 
 impl<'a> Output<'a> {
-    pub fn create(context: &'a Context<'a>) -> io::Result<Output<'a>> {
-        let file = context.job.storage.create(&context.plan.locate(Place::Attempt(context.id)))?;
-        let encoder = match context.plan.codec {
-            None => Encoder::Plain(file),
-            Some(Codec::Gzip) => Encoder::Gzip(GzEncoder::new(file, Compression::default())),
-            Some(Codec::Deflate) => {
-                Encoder::Deflate(ZlibEncoder::new(file, Compression::default()))
+    pub fn new(context: &'a Context<'a>) -> Output<'a> {
+        let format = context.plan.extras.output;
+        let mut buffer = Vec::new();
+        let layout = match format.container {
+            Container::Text if format.omits_values => Layout::Text(Vec::new()),
+            Container::Text => Layout::Text(context.plan.output_separator.clone()),
+            Container::Sequence(packing) => {
+                let values = if format.omits_values { Writable::Null } else { Writable::Text };
+                Layout::Sequence(SequenceWriter::new(packing, values, random(), &mut buffer).into())
             }
+            Container::Nothing => Layout::Nothing,
         };
-        Ok(Output { context, encoder, buffer: Vec::new(), records: 0 })
+        Output { context, layout, file: None, buffer, records: 0 }
     }
 
-    /// Writes a line. It has the separator also if the value is empty, as in Hadoop.
+    /// Writes a record. A line has the separator also if the value is empty, as in Hadoop.
     #[inline]
     pub fn write(&mut self, (key, value): (&[u8], &[u8])) -> io::Result<()> {
-        for piece in [key, &self.context.plan.output_separator, value, b"\n"] {
-            self.buffer.extend_from_slice(piece);
+        match &mut self.layout {
+            Layout::Text(separator) => {
+                for piece in [key, separator, value, b"\n"] {
+                    self.buffer.extend_from_slice(piece);
+                }
+            }
+            Layout::Sequence(writer) => writer.write((key, value), &mut self.buffer)?,
+            Layout::Nothing => {}
         }
+        self.count_record()
+    }
+
+    /// Writes a record that has no value, and so no separator.
+    pub fn write_key(&mut self, key: &[u8]) -> io::Result<()> {
+        if !matches!(self.layout, Layout::Text(_)) {
+            return self.write((key, b""));
+        }
+        self.buffer.extend_from_slice(key);
+        self.buffer.push(b'\n');
+        self.count_record()
+    }
+
+    /// Makes the file durable, and adds its records to a counter.
+    pub fn close(mut self, counter: &str) -> io::Result<()> {
+        self.context.tracker.count(counter, self.records);
+        if let Layout::Sequence(writer) = &mut self.layout {
+            writer.flush(&mut self.buffer)?;
+        }
+        if self.records == 0 && self.context.plan.extras.output.is_lazy {
+            // The publisher leaves out a file without bytes, so this one gets no header.
+            return self.create()?.close();
+        }
+        self.flush()?;
+        self.file.expect("A flush creates the file.").finish()?.close()
+    }
+
+    #[inline]
+    fn count_record(&mut self) -> io::Result<()> {
         self.records += 1;
         if self.buffer.len() >= BLOCK { self.flush() } else { Ok(()) }
     }
 
-    /// Makes the file durable, and adds its lines to a counter.
-    pub fn close(mut self, counter: &str) -> io::Result<()> {
-        self.flush()?;
-        self.context.tracker.count(counter, self.records);
-        match self.encoder {
-            Encoder::Plain(file) => file.close(),
-            Encoder::Gzip(encoder) => encoder.finish()?.close(),
-            Encoder::Deflate(encoder) => encoder.finish()?.close(),
-        }
-    }
-
     fn flush(&mut self) -> io::Result<()> {
-        match &mut self.encoder {
-            Encoder::Plain(file) => file.write_all(&self.buffer)?,
-            Encoder::Gzip(encoder) => encoder.write_all(&self.buffer)?,
-            Encoder::Deflate(encoder) => encoder.write_all(&self.buffer)?,
-        }
+        let mut file = match self.file.take() {
+            Some(file) => file,
+            None => Encoder::new(self.create()?, self.context.plan.codec)?,
+        };
+        file.write_all(&self.buffer)?;
+        self.file = Some(file);
         self.buffer.clear();
         self.context.tracker.advance()
+    }
+
+    fn create(&self) -> io::Result<NewFile> {
+        let Context { job, plan, id, .. } = self.context;
+        let replication = plan.extras.output.replication;
+        job.storage.create_replicated(&plan.locate(Place::Attempt(*id)), replication)
     }
 }

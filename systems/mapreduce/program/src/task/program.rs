@@ -13,11 +13,13 @@ use std::time::{Duration, Instant};
 
 use commands::print::visible;
 use mapreduce::streaming::lines::LineEnds;
+use mapreduce::streaming::record::Record;
 use node::request_queue::lock;
 use rustix::io::Errno;
 
 use super::context::Context;
 use super::tracker::{Lifeline, Tracker};
+use crate::plan::Plan;
 
 /// The bytes that are read or written at once: what a pipe holds.
 const BLOCK: usize = 64 << 10;
@@ -70,6 +72,15 @@ impl Feed<'_> {
     pub fn write(&mut self, pieces: &[&[u8]]) -> io::Result<()> {
         pieces.iter().for_each(|piece| self.buffer.extend_from_slice(piece));
         if self.buffer.len() >= BLOCK { self.flush() } else { Ok(()) }
+    }
+
+    /// Writes a record as the reducer and the combiner read it.
+    #[inline]
+    pub fn write_record(&mut self, plan: &Plan, record: Record<'_>) -> io::Result<()> {
+        if plan.extras.reducer_reads_keys {
+            return self.write(&[record.key, b"\n"]);
+        }
+        self.write(&[record.key, &plan.reduce_separator, record.value, b"\n"])
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -19,24 +19,29 @@ fn folder() -> Folder {
 #[test]
 fn what_is_not_obeyed_is_refused() {
     let folder = folder();
-    folder.write("old.bz2", "");
+    folder.write("old.xz", "");
     for (words, reason) in [
-        ("-archives|a.zip", "-archives is not supported"),
-        ("-inputformat|org.apache.hadoop.mapred.KeyValueTextInputFormat", "invalid value"),
-        ("-D|mapreduce.job.queuename=x", "mapreduce.job.queuename is not supported"),
-        ("-D|mapreduce.partition.keypartitioner.options=-k1", "has no effect"),
-        ("-D|mapreduce.partition.keycomparator.options=-n", "needs -D"),
+        ("-archives|a.zip", "cannot be shipped"),
+        ("-inputformat|com.example.TextInputFormat", "is not supported"),
+        ("-outputformat|org.apache.hadoop.mapred.MapFileOutputFormat", "is not supported"),
+        ("-io|typedbytes", "text or keyonlytext"),
+        ("-D|mapreduce.job.reduce=2", "mapreduce.job.reduce is not supported"),
+        ("-D|mapred.max.map.failures.percent=5", "maxpercent is not supported"),
+        ("-D|mapreduce.shuffle.ssl.enabled=true", "is not supported"),
+        ("-D|mapreduce.job.acl-view-job=ann", "is not supported"),
+        ("-D|fs.permissions.umask-mode=077", "is not supported"),
+        ("-D|mapred.output.key.comparator.class=Mine", "needs -D"),
+        ("-D|mapred.output.compress=true|-D|mapred.output.compression.codec=Lzo", "GzipCodec"),
+        ("-conf|in/text", "in/text: "),
         ("-D|io.sort.mb=0", "from 1 to 2047"),
         ("-numReduceTasks|4000000000", "at most 2000 reduces"),
-        ("-D|mapred.textoutputformat.separator=", "cannot be empty"),
-        ("-reducer|aggregate", "Java class"),
-        ("-reducer|NONE|-combiner|cat", "no use for --combiner"),
+        ("-reducer|org.apache.hadoop.mapred.lib.LongSumReducer", "Java class"),
         ("-input|missing*", "does not exist"),
-        ("-input|old.bz2", "only .gz and .deflate"),
+        ("-input|old.xz", "convert this file"),
         ("-input|/dev/null", "regular file"),
         ("-input|s3://bucket/key", "neither a local path nor"),
         ("-file|missing", "cannot be shipped"),
-        ("-files|in/text,old.bz2#text", "name of its own"),
+        ("-files|in/text,old.xz#text", "name of its own"),
     ] {
         let error = folder.fail(2, &format!("-input|in|-output|out|-mapper|cat|{words}"));
         assert!(error.contains(reason), "{words}: {error}");
@@ -264,9 +269,9 @@ fn malformed_counter_lines_are_counted() {
 #[test]
 fn other_compressed_files_are_refused() {
     let folder = folder();
-    for ending in ["xz", "lzma", "zip", "zst", "lz4", "snappy", "lzo", "7z"] {
+    for ending in ["xz", "lzma", "zip", "lzo", "7z"] {
         folder.write(&format!("a.{ending}"), "a\n");
         let error = folder.fail(2, &format!("-input|a.{ending}|-output|out|-mapper|cat"));
-        assert!(error.contains("only .gz and .deflate"), "{error}");
+        assert!(error.contains("convert this file"), "{error}");
     }
 }

@@ -195,6 +195,6 @@ fn the_ending_of_a_compressed_file_counts_in_any_case() {
     folder.write("in/b.Deflate", encoder.finish().unwrap());
     folder.run("-input|in|-output|out|-mapper|cat|-D|mapreduce.job.maps=9");
     assert_eq!(folder.read("out"), "a\t\nb\t\n");
-    folder.write("in/C.BZ2", "BZh");
+    folder.write("in/C.XZ", "xz");
     assert!(folder.fail(2, "-input|in|-output|other|-mapper|cat").contains("convert this file"));
 }

@@ -2,7 +2,10 @@
 
 mod cluster;
 mod failures;
+mod formats;
+mod hadoop;
 mod jobs;
+mod properties;
 mod stored;
 mod support;
 mod traces;

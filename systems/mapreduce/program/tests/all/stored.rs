@@ -82,6 +82,9 @@ fn no_input_makes_a_parser_panic() {
         "\n-reducer\n",
         "reporter:counter:",
         "-",
+        ":",
+        "-ls ",
+        "<configuration>",
     ];
     let mut random = Random::new(1);
     for _ in 0..2000 {

@@ -71,6 +71,14 @@ impl Folder {
         result(&mut self.command(&format!("run|{words}")))
     }
 
+    /// Runs a job that must succeed, and returns its output, which it then removes.
+    pub fn output(&self, words: &str) -> String {
+        self.run(&format!("{words}|-output|taken"));
+        let text = self.read("taken");
+        fs::remove_dir_all(self.path("taken")).unwrap();
+        text
+    }
+
     /// Runs a job that must end with this exit code and leave nothing behind. Returns its error.
     pub fn fail(&self, code: i32, words: &str) -> String {
         let before = self.list("");

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 
 use super::cluster::Cluster;
 use super::inputs::{Random, example, write_records, write_text};
+use super::{libraries, probes};
 use crate::java::Project;
 use crate::process::{Run, command};
 use crate::system::{Check, SuiteOptions};
@@ -29,6 +30,16 @@ pub const CHECKS: &[Check] = &[
         name: "differential",
         about: "awkward inputs and 10 random jobs beside Hadoop streaming",
         run: |program| differential(program, 10),
+    },
+    Check {
+        name: "formats",
+        about: "properties, codecs, formats and archives beside Hadoop streaming",
+        run: formats,
+    },
+    Check {
+        name: "libraries",
+        about: "jobs of mrjob and Luigi, which call `hadoop`",
+        run: libraries::check,
     },
 ];
 
@@ -108,8 +119,33 @@ fn differential(program: &Path, count: u64) -> Result<()> {
     for seed in 0..count {
         jobs.push(random_job(folder.path(), seed)?);
     }
-    let jobs = jobs.iter().map(|job| job.split('|').map(String::from).collect()).collect();
+    let jobs = jobs.iter().map(|job| words(job)).collect();
     Comparison::new(folder, jobs)?.run_locally(program)
+}
+
+fn formats(program: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let mut jobs = probes::prepare(folder.path())?;
+    let mut writers = Vec::new();
+    let mut pairs = Vec::new();
+    for (index, trip) in probes::round_trips().into_iter().enumerate() {
+        let mut run = command(absolute(program)?, &format!("run -output ours{index}"));
+        run.args(words(&trip.writer)).current_dir(folder.path()).read()?;
+        writers.push(words(&format!("{}|-output|theirs{index}", trip.writer)));
+        pairs.push((jobs.len(), jobs.len() + 1));
+        jobs.extend(["ours", "theirs"].map(|it| format!("{}|-input|{it}{index}", trip.reader)));
+    }
+    let jobs = jobs.iter().map(|job| words(job)).collect();
+    let comparison = Comparison::after(writers, folder, jobs)?;
+    comparison.run_locally(program)?;
+    // Both have read the files of both alike. Those must also have the same records.
+    pairs
+        .into_iter()
+        .try_for_each(|(ours, theirs)| comparison.compare(theirs, &format!("synod{ours}")))
+}
+
+fn words(job: &str) -> Vec<String> {
+    job.split('|').map(String::from).collect()
 }
 
 /// Writes files in which equal keys have equal values, because Hadoop does not fix their order.
@@ -167,11 +203,20 @@ fn random_job(folder: &Path, seed: u64) -> Result<String> {
 impl Comparison {
     /// Runs the jobs on Hadoop.
     fn new(folder: TempDir, jobs: Vec<Vec<String>>) -> Result<Comparison> {
+        Comparison::after(Vec::new(), folder, jobs)
+    }
+
+    /// Does the same after other jobs, which name their outputs themselves.
+    fn after(first: Vec<Vec<String>>, folder: TempDir, jobs: Vec<Vec<String>>) -> Result<Self> {
         let mut java = Project::build(&[HADOOP], folder.path())?;
         java.arg("Jobs").current_dir(folder.path());
-        for (index, job) in jobs.iter().enumerate() {
+        let with_output = |(index, job): (usize, &Vec<String>)| {
+            [&job[..], &["-output".into(), format!("hadoop{index}")]].concat()
+        };
+        let all = first.into_iter().chain(jobs.iter().enumerate().map(with_output));
+        for (index, job) in all.enumerate() {
             let file = folder.path().join(format!("job{index}"));
-            fs::write(&file, format!("{}\0-output\0hadoop{index}\0", job.join("\0")))?;
+            fs::write(&file, job.join("\0") + "\0")?;
             java.arg(file);
         }
         java.read()?;

@@ -4,6 +4,8 @@ mod bench;
 mod checks;
 mod cluster;
 mod inputs;
+mod libraries;
+mod probes;
 
 use crate::system::System;
 

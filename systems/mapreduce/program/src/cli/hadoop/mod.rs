@@ -115,7 +115,7 @@ fn is_streaming(jar: &str) -> bool {
     jar.rsplit('/').next().is_some_and(|name| name.contains("streaming"))
 }
 
-/// Takes the options before a command of `fs`. Returns the file system that they name, and the rest.
+/// Takes the options before a command of `fs`. Returns their file system, and the other words.
 fn generic_options(mut words: &[String]) -> Result<(Option<String>, &[String]), Failure> {
     let mut properties = Vec::new();
     loop {
