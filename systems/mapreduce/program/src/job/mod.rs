@@ -125,9 +125,6 @@ mod tests {
         let options = Options::parse(&Vec::from_iter(LATER_JOB.split(' '))).unwrap();
         let plan = Settings::new(&options, 7).unwrap().plan;
         let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/plan-2");
-        if !std::fs::exists(sample).unwrap() {
-            std::fs::write(sample, plan.encode()).unwrap();
-        } // TEMP
         let kept = Plan::decode(&std::fs::read(sample).unwrap()).unwrap();
         assert_eq!(kept.extras, plan.extras);
         assert_eq!((kept.mapper, kept.partitioner), (plan.mapper, plan.partitioner));

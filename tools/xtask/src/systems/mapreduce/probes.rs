@@ -32,8 +32,8 @@ const JOBS: &[&str] = &[
      -D|mapreduce.map.output.compress=true|-D|mapreduce.partition.keycomparator.options=-r|\
      -D|mapreduce.output.textoutputformat.separator=|-input|lines|-mapper|cat",
     "-conf|job.xml|-input|two.BZ2|-mapper|cat",
-    "-archives|lib.tgz#t,lib.zip|-files|lib/word#w|-input|table|\
-     -mapper|cat - t/lib/word lib.zip/lib/word w",
+    "-archives|lib.tgz#t,lib.zip#z|-files|lib/word#w|-input|table|\
+     -mapper|cat - t/lib/word z/lib/word w",
     "-input|numbers|-mapper|cat|-reducer|aggregate|-numReduceTasks|2",
     "-input|lines|-mapper|cat|-partitioner|@mapred.lib.KeyFieldBasedPartitioner|-numReduceTasks|3",
     "-input|long|-numReduceTasks|3",
