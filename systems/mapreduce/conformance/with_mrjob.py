@@ -11,7 +11,10 @@ from word_job import WordsByCount
 
 def run(job_class: Any, runner_name: str) -> tuple[list[Any], dict[str, int]]:
     """Returns the sorted output of a job, and its own counters of the first step."""
-    job = job_class(["-r", runner_name, "--no-conf", "--python-bin", sys.executable, "texts"])
+    options = ["-r", runner_name, "--no-conf", "--dirs", "lists"]
+    if runner_name == "hadoop":
+        options += ["--python-bin", sys.executable]
+    job = job_class([*options, "texts"])
     with job.make_runner() as runner:
         runner.run()
         output = sorted(job.parse_output(runner.cat_output()))

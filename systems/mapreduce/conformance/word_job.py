@@ -15,7 +15,6 @@ class WordsByCount(MRJob):
     """Has three steps, with a combiner, sorted values, an archive and a counter."""
 
     SORT_VALUES = True
-    DIRS = ["lists"]
     JOBCONF = {"mapreduce.map.memory.mb": 2048, "mapreduce.job.queuename": "default"}
 
     def steps(self) -> list[MRStep]:

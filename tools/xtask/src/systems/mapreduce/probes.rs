@@ -7,7 +7,8 @@ use anyhow::Result;
 use crate::install;
 use crate::process::{Run, command};
 
-/// Writes the inputs. Equal keys have equal values, because Hadoop does not fix their order.
+/// Writes the inputs. Hadoop does not fix the order of the values of a key, so no result depends on
+/// that, not even by rounding.
 const INPUTS: &str = r"
     printf '\357\273\277pear,3,x\r\napple,10,y\n\nfig\t7\tz\rné,-2,\nlast' > lines
     seq 40000 | sed 's/$/\tand a value that is the same in all lines/' > long
@@ -20,7 +21,7 @@ const INPUTS: &str = r"
     for value in 3 -7 12 3; do
         for name in LongValueSum LongValueMax LongValueMin StringValueMax StringValueMin \
             UniqValueCount ValueHistogram; do printf '%s:%s\t%s\n' $name $name:x $value; done
-        printf 'DoubleValueSum:%s\t%s\n' small $value.5e-5 large ${value}e9 plain $value.25
+        printf 'DoubleValueSum:%s\t%s\n' small 6.103515625e-5 large ${value}e9 plain $value.25
     done > numbers
     echo '<configuration><property><name>mapred.reduce.tasks</name><value>2</value></property>
         </configuration>' > job.xml
