@@ -39,7 +39,7 @@ pub fn touchz(session: &Session) -> io::Result<()> {
             Some(found) if found.length > 0 => Err(refusal(path, "Not a zero-length file")),
             Some(_) => Ok(()),
             None if session.attributes(&location.parent())?.is_none() => Err(missing(path)),
-            None => session.storage.create(&location)?.close(),
+            None => session.storage.create_replicated(&location, session.replication)?.close(),
         }
     };
     session.operands.iter().for_each(|path| session.report(create(path)));

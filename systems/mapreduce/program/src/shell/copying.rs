@@ -97,7 +97,7 @@ pub fn append_to_file(session: &Session) -> io::Result<()> {
     let storage = &session.storage;
     if session.attributes(&location)?.is_none() {
         storage.create_folder(&location.parent())?;
-        storage.create(&location)?.close()?;
+        storage.create_replicated(&location, session.replication)?.close()?;
     }
     if reads_input {
         return files::append(storage, &location, &mut io::stdin().lock());
@@ -189,7 +189,8 @@ fn write(
     let storage = &session.storage;
     let parent = target.location.parent();
     let temporary = parent.join(format_args!("_COPYING_{:016x}", u64::from_le_bytes(random())));
-    let mut file = BufWriter::with_capacity(BLOCK, storage.create(&temporary)?);
+    let file = storage.create_replicated(&temporary, session.replication)?;
+    let mut file = BufWriter::with_capacity(BLOCK, file);
     let written = fill(&mut file).and_then(|()| file.into_inner()?.close()).and_then(|()| {
         if replaces {
             files::replace(storage, &temporary, &target.location)?;

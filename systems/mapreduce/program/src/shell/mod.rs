@@ -62,6 +62,7 @@ pub struct Call {
     name: String,
     options: Vec<String>,
     pub operands: Vec<String>,
+    pub replication: Option<u8>,
 }
 
 impl Call {
@@ -90,13 +91,26 @@ impl Call {
         if rest.len() < least || (rest.len() > least && !usage.contains("...")) {
             return Err(format!("the number of paths is wrong. Usage: hadoop fs {usage}"));
         }
-        Ok(Call { action: *action, name: given[1..].into(), options, operands: rest.into() })
+        Ok(Call {
+            action: *action,
+            name: given[1..].into(),
+            options,
+            operands: rest.into(),
+            replication: None,
+        })
     }
 
     pub fn run(self, storage: Storage, default_fs: DefaultFs) -> Result<(), Failure> {
-        let Call { action, name, options, operands } = self;
-        let session =
-            Session { storage, default_fs, name, options, operands, has_failed: Cell::new(false) };
+        let Call { action, name, options, operands, replication } = self;
+        let session = Session {
+            storage,
+            default_fs,
+            replication,
+            name,
+            options,
+            operands,
+            has_failed: Cell::new(false),
+        };
         session.report(action(&session));
         if session.has_failed.get() { Err(Failure::verdict(VIOLATION)) } else { Ok(()) }
     }

@@ -12,6 +12,8 @@ use crate::storage::{DefaultFs, Location, Storage};
 pub struct Session {
     pub storage: Storage,
     pub default_fs: DefaultFs,
+    /// The number of replicas of a copy in GFS, if it is not the default there.
+    pub replication: Option<u8>,
     /// The name of the command, without its hyphen.
     pub name: String,
     pub options: Vec<String>,

@@ -74,11 +74,12 @@ fn a_job_has_the_paths_and_the_log_of_hadoop() {
     let printed = run(
         &folder,
         &format!("--gfs {} --gfs-user root --default-fs hdfs://old:8020", gfs.endpoint(0)),
-        "hadoop version; echo a | hdfs dfs -put - in/a; echo b | hadoop fs -put - /w
+        "hadoop version; echo a | hdfs dfs -put - in/a
+         echo b | hadoop fs -D dfs.replication=3 -put - /w
          hadoop jar \"$HADOOP_HOME\"/share/hadoop/tools/lib/hadoop-streaming-*.jar \
              -D mapreduce.job.queuename=q -D dfs.replication=2 -files count \
              -cacheFile hdfs://old:8020/w#word -input in -output out -mapper count
-         hadoop fs -cat hdfs://old:8020/user/root/x/../out/part-*; hadoop fs -stat %r out/part-*
+         hadoop fs -cat hdfs://old:8020/user/root/x/../out/part-*; hadoop fs -stat %r out/p* /w
          hadoop fs -ls hdfs://other/; hadoop jar examples.jar wordcount
          mapred streaming -input in -output failed -mapper false; echo exit $?
          mapred job -kill job_local_0001",
@@ -89,7 +90,7 @@ fn a_job_has_the_paths_and_the_log_of_hadoop() {
         " INFO mapreduce.Job: Running job: job_local_0001\n",
         " map 100% reduce 100%\n",
         "\n\tmine\n\t\tseen=2\n",
-        "Output directory: gfs:///user/root/out\na\t\nb\t\n2\n",
+        "Output directory: gfs:///user/root/out\na\t\nb\t\n2\n3\n",
         "add -fs hdfs://other\n",
         "examples.jar cannot run",
         " ERROR mapreduce.Job: job 1 has failed",

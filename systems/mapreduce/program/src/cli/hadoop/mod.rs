@@ -81,8 +81,14 @@ impl Hadoop {
     /// Runs `fs`. A failure before its command has begun has another exit code than any answer.
     fn use_files(&self, words: &[String]) -> Result<(), Failure> {
         let prepare = || -> Result<_, Failure> {
-            let (named, words) = generic_options(words)?;
-            let call = Call::parse(words).map_err(Failure::new)?;
+            let (mut given, words) = generic_options(words).map_err(Failure::new)?;
+            let mut call = Call::parse(words).map_err(Failure::new)?;
+            call.replication =
+                given.number("dfs.replication", 1..=u8::MAX).map_err(Failure::new)?;
+            let named = given.text(DEFAULT_FS);
+            for notice in given.check().map_err(Failure::new)? {
+                log::record("WARN", notice);
+            }
             let Installation { default_fs, site } = &self.installation;
             let paths = call.operands.iter().map(String::as_str);
             let choice = site.choose_fs(named.as_deref().or(default_fs.as_deref()), true, paths)?;
@@ -115,8 +121,8 @@ fn is_streaming(jar: &str) -> bool {
     jar.rsplit('/').next().is_some_and(|name| name.contains("streaming"))
 }
 
-/// Takes the options before a command of `fs`. Returns their file system, and the other words.
-fn generic_options(mut words: &[String]) -> Result<(Option<String>, &[String]), Failure> {
+/// Takes the options before a command of `fs`. Returns their properties, and the other words.
+fn generic_options(mut words: &[String]) -> Result<(Properties, &[String]), String> {
     let mut properties = Vec::new();
     loop {
         let (text, rest) = match words {
@@ -125,11 +131,8 @@ fn generic_options(mut words: &[String]) -> Result<(Option<String>, &[String]), 
             [option, rest @ ..] if option.starts_with("-D") => (option[2..].into(), rest),
             _ => break,
         };
-        properties.push(assignment(&text).map_err(Failure::new)?);
+        properties.push(assignment(&text)?);
         words = rest;
     }
-    let mut given = Properties::new(&properties);
-    let named = given.text(DEFAULT_FS);
-    given.check().map_err(Failure::new)?.iter().for_each(|notice| log::record("WARN", notice));
-    Ok((named, words))
+    Ok((Properties::new(&properties), words))
 }
