@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 
 from mrjob.job import MRJob  # type: ignore[import-not-found]
 from mrjob.step import MRStep  # type: ignore[import-not-found]
@@ -15,7 +15,10 @@ class WordsByCount(MRJob):
     """Has three steps, with a combiner, sorted values, an archive and a counter."""
 
     SORT_VALUES = True
-    JOBCONF = {"mapreduce.map.memory.mb": 2048, "mapreduce.job.queuename": "default"}
+    JOBCONF: ClassVar[dict[str, Any]] = {
+        "mapreduce.map.memory.mb": 2048,
+        "mapreduce.job.queuename": "default",
+    }
 
     def steps(self) -> list[MRStep]:
         return [
