@@ -1,5 +1,7 @@
 //! The two file systems: local folders, and GFS.
 
+mod default_fs;
+
 use std::fmt::{self, Display};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
@@ -8,11 +10,14 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use gfs_beside::{GfsAccount, GfsFlags};
-use gfs_client::{Client, CreateOptions, Error};
+use gfs_client::{Client, CreateOptions, Error, Method, Request};
 use node::atomic_file::sync_name;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
+
+pub use default_fs::DefaultFs;
+use default_fs::{Home, split_scheme};
 
 /// The kind of an error after which the same operation may succeed, or may have taken effect.
 pub const UNAVAILABLE: ErrorKind = ErrorKind::NetworkDown;
@@ -47,6 +52,14 @@ pub enum Entry {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Identity(u64, i64, i64);
 
+/// What becomes of a file that is deleted in GFS. A local one is gone in both cases.
+#[derive(Clone, Copy)]
+pub enum Deletion {
+    /// It goes to the trash.
+    Recoverable,
+    Final,
+}
+
 /// Both file systems.
 #[derive(Clone, Default)]
 pub struct Storage {
@@ -79,8 +92,7 @@ impl Identity {
 impl Location {
     /// Parses a local path, `file:///PATH`, or `gfs:///PATH`. `hdfs:///PATH` means the same.
     pub fn parse(text: &str) -> Result<Location, String> {
-        let is_scheme = |it: &str| it.chars().all(|letter| letter.is_ascii_alphanumeric());
-        let (is_in_gfs, path) = match text.split_once(":/").filter(|(it, _)| is_scheme(it)) {
+        let (is_in_gfs, path) = match split_scheme(text) {
             None => {
                 let path = std::path::absolute(text).map_err(|it| format!("{text:?}: {it}"))?;
                 (false, path.to_str().ok_or("the current directory is not UTF-8")?.to_string())
@@ -150,7 +162,7 @@ impl Storage {
     }
 
     /// Calls the function for the file system of a location.
-    fn at<T>(
+    pub fn at<T>(
         &self,
         at: &Location,
         local: impl FnOnce(&Path) -> io::Result<T>,
@@ -164,7 +176,7 @@ impl Storage {
         result.map_err(|error| at.explain(error))
     }
 
-    fn in_gfs<T>(
+    pub fn in_gfs<T>(
         &self,
         at: &Location,
         remote: impl FnOnce(&Client, &str) -> Result<T, Error>,
@@ -251,7 +263,12 @@ impl Storage {
 
     /// Creates a file that does not exist, in a folder that does.
     pub fn create(&self, at: &Location) -> io::Result<NewFile> {
-        let options = CreateOptions { needs_parent: true, ..CreateOptions::default() };
+        self.create_replicated(at, None)
+    }
+
+    /// Creates such a file, which in GFS may have another number of replicas than the default.
+    pub fn create_replicated(&self, at: &Location, replication: Option<u8>) -> io::Result<NewFile> {
+        let options = CreateOptions { needs_parent: true, replication, ..CreateOptions::default() };
         let remote =
             |client: &Client, path: &str| Ok(Sink::Gfs(client.create(path, options)?.into()));
         let sink = self.at(at, |path| File::create_new(path).map(Sink::Local), remote)?;
@@ -327,6 +344,31 @@ impl Storage {
         let remote = |client: &Client, path: &str| client.purge(path, true).map(drop);
         ignore_missing(self.at(at, |path| fs::remove_dir_all(path), remote))
     }
+
+    /// Deletes a file or a tree, if it exists. It follows no link.
+    pub fn delete(&self, at: &Location, deletion: Deletion) -> io::Result<()> {
+        let local = |path: &Path| match path.symlink_metadata()?.is_dir() {
+            true => fs::remove_dir_all(path),
+            false => fs::remove_file(path),
+        };
+        ignore_missing(self.at(at, local, |client, path| match deletion {
+            Deletion::Recoverable => client.delete(path, true).map(drop),
+            Deletion::Final => client.purge(path, true).map(drop),
+        }))
+    }
+}
+
+impl Home for Storage {
+    fn home(&self) -> io::Result<String> {
+        let root = Location { is_in_gfs: true, path: String::new() };
+        let request = Request::new(Method::GET, "/", "GETHOMEDIRECTORY");
+        let reply = self.in_gfs(&root, |client, _| client.call(&request))?;
+        reply["Path"].as_str().map(String::from).ok_or_else(|| root.explain(ErrorKind::InvalidData))
+    }
+
+    fn has_node(&self, address: &str) -> bool {
+        self.gfs.iter().flat_map(|client| &client.config().nodes).any(|node| node == address)
+    }
 }
 
 impl NewFile {
@@ -355,7 +397,7 @@ impl Write for NewFile {
     }
 }
 
-fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(it) if [ErrorKind::NotFound, ErrorKind::NotADirectory].contains(&it.kind()) => Ok(None),
         found => found.map(Some),
