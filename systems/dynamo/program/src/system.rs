@@ -38,6 +38,9 @@ impl System for Dynamo {
         "non_atomic_commands",
         "fetched_blocks",
         "write_stalls",
+        "scrubbed_bytes",
+        "repaired_ranges",
+        "lossy_repairs",
     ];
     const NUMBER: u8 = 2;
     const PORT: u16 = 6379;

@@ -14,6 +14,7 @@ use simulator::{
 
 use super::applications::Applications;
 use super::leases::Leases;
+use super::losses::Losses;
 use super::machine::reported_clock;
 use super::operation::{Event, FINAL, SESSIONS};
 use super::operator::Operator;
@@ -76,6 +77,7 @@ impl Workload<Order, Output<Reply>> for MixedClients {
             sessions: (0..SESSIONS).map(session).collect(),
             ready: NodeSet::EMPTY,
             operator: Operator::new(plan.seed),
+            losses: Losses::default(),
             increments: 0,
             members: Vec::new(),
             contexts: BTreeMap::new(),
@@ -103,6 +105,7 @@ struct Run {
     sessions: Vec<Session>,
     ready: NodeSet,
     operator: Operator,
+    losses: Losses,
     increments: u32,
     /// The members that clients have added to sets.
     members: Vec<(&'static str, String)>,
@@ -258,9 +261,10 @@ impl Clients<Order, Output<Reply>> for Run {
         let nodes = self.ready.iter().filter(|node| up.contains(*node)).collect();
         let Some((node, order)) = self.next_order(now, nodes) else {
             let was_right = self.applications.violation.is_none();
-            self.applications.port.losses.set(self.operator.losses());
+            let losses = self.operator.losses() + self.losses.most();
+            self.applications.port.losses.set(losses);
             let order = self.applications.act(now);
-            if was_right && self.operator.losses() >= Consistency::default().write.into() {
+            if was_right && losses >= Consistency::default().write.into() {
                 // The operator may have destroyed all copies of a write.
                 self.applications.violation = None;
             }
@@ -276,6 +280,7 @@ impl Clients<Order, Output<Reply>> for Run {
 
     fn observe(&mut self, now: u64, event: Event) {
         self.applications.port.observe(now, &event);
+        self.losses.observe(&event);
         match &event {
             InterfaceEvent::Indication(node, Output::Ready) => _ = self.ready.insert(*node),
             InterfaceEvent::Indication(node, Output::Exit(_)) | InterfaceEvent::Crash(node) => {

@@ -3,12 +3,12 @@
 //! The durable changes of a job become records of the machine's own log, so a crash keeps just
 //! those. The crate `lsm` has the tests of torn files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
 use files::{Files, Image, MemoryFiles};
-use model::{Moment, Out};
+use model::{Moment, Out, Random};
 
 use super::machine::{Machine, Write};
 use crate::Node;
@@ -20,9 +20,11 @@ const LONGEST_JOB: Duration = Duration::from_millis(10);
 /// The jobs that read at a time.
 const READERS: usize = 2;
 
-/// The time for which a file reads wrong, or the disk is full. A write that only a damaged block
-/// has is lost for good, so lasting damage would count as a lost disk.
+/// The time for which a file rots, or the disk is full.
 const FAULT_TIME: Duration = Duration::from_millis(1_500);
+
+/// The offset of the damage that leaves nothing of a file.
+const WHOLE_FILE: usize = usize::MAX;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Drive {
@@ -31,6 +33,9 @@ pub(super) struct Drive {
     durable: Image,
     /// The file of which a byte reads wrong, the offset of that, and the end of the fault.
     rot: Option<(String, usize, Moment)>,
+    /// The lasting damage of files, and the part of it that outlasts a restart.
+    decay: BTreeMap<String, Vec<usize>>,
+    durable_decay: BTreeMap<String, Vec<usize>>,
     full_until: Option<Moment>,
     /// The running jobs. Of those that change files, only the first may end.
     jobs: Vec<Job>,
@@ -44,11 +49,22 @@ impl Drive {
                 None => _ = image.remove(name),
             }
         }
+        self.decay.retain(|name, _| self.written.contains_key(name));
+        self.durable_decay.retain(|name, _| self.written.contains_key(name));
+    }
+
+    pub fn recover_decay(&mut self, name: &str, offset: usize) {
+        for decay in [&mut self.decay, &mut self.durable_decay] {
+            decay.entry(name.into()).or_default().push(offset);
+        }
     }
 
     pub fn records(&self) -> impl Iterator<Item = Write> {
         let files = self.durable.clone().into_iter();
-        files.map(|(name, content)| Write::File(name, Some(content.into())))
+        let decay = self.durable_decay.iter().flat_map(|(name, offsets)| {
+            offsets.iter().map(|offset| Write::Decay(name.clone(), *offset))
+        });
+        files.map(|(name, content)| Write::File(name, Some(content.into()))).chain(decay)
     }
 
     /// Returns the files without their faults.
@@ -65,6 +81,29 @@ impl Drive {
         if let Some((name, content)) = self.written.iter().nth(choice % self.written.len().max(1)) {
             self.rot = Some((name.clone(), choice % content.len().max(1), now + FAULT_TIME));
         }
+    }
+
+    /// Damages a byte of a file or all of it, for good or until a restart. A number chooses.
+    pub fn let_decay(&mut self, choice: usize, out: &mut Out<Machine>) {
+        let random = &mut Random::new(choice as u64);
+        let index = random.below(self.durable.len().max(1) as u64) as usize;
+        let Some((name, content)) = self.durable.iter().nth(index) else { return };
+        let name = name.clone();
+        let offset = match random.chance(1, 5) {
+            true => WHOLE_FILE,
+            false => random.below(content.len().max(1) as u64) as usize,
+        };
+        if random.chance(1, 3) {
+            self.decay.entry(name).or_default().push(offset);
+        } else {
+            self.recover_decay(&name, offset);
+            out.save(Write::Decay(name, offset));
+        }
+    }
+
+    /// Returns the files with their lasting damage.
+    pub fn decayed_files(&self) -> MemoryFiles {
+        MemoryFiles::new(1, &self.decayed_image())
     }
 
     pub fn fill(&mut self, now: Moment) {
@@ -112,8 +151,23 @@ impl Drive {
         }
     }
 
-    fn faulty_files(&self, now: Moment) -> MemoryFiles {
+    fn decayed_image(&self) -> Image {
         let mut image = self.written.clone();
+        for (name, offsets) in &self.decay {
+            let Some(content) = image.get_mut(name) else { continue };
+            for offset in offsets {
+                match content.get_mut(*offset) {
+                    Some(byte) => *byte = byte.wrapping_add(2),
+                    None => content.clear(),
+                }
+            }
+        }
+        image
+    }
+
+    /// Returns the files as a job sees them.
+    pub fn faulty_files(&self, now: Moment) -> MemoryFiles {
+        let mut image = self.decayed_image();
         if let Some((name, offset, end)) = &self.rot
             && now < *end
             && let Some(byte) = image.get_mut(name).and_then(|it| it.get_mut(*offset))

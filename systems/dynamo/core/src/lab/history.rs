@@ -10,6 +10,7 @@ use dynamo_types::{Text, VersionVector};
 use served::Output;
 use simulator::{HistoryVerdict, InterfaceEvent};
 
+use super::losses::Losses;
 use super::operation::{Event, FINAL, Operation, SESSIONS};
 use super::operator::is_given_up;
 use super::witness::written_value;
@@ -20,8 +21,10 @@ use crate::request::{Action, Quorum};
 /// The operations on one key.
 struct History<'a> {
     operations: Vec<Operation<'a>>,
-    /// The number of disks that were wiped, or removed without a handover.
+    /// The number of disks that were wiped, or removed without a handover, or have lost the key.
     lost_disks: usize,
+    /// Whether a repair may have lost a write. A session cannot tell that, and so does not wait.
+    is_given_up: bool,
     /// Whether all nodes are homes, so that every quorum is strict.
     has_only_homes: bool,
 }
@@ -33,7 +36,9 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
     }
     let (mut operations, mut losses, mut has_only_homes) = (BTreeMap::new(), BTreeSet::new(), true);
     let mut starts = BTreeMap::new();
+    let mut given_up = Losses::default();
     for (at, (_, event)) in events.iter().enumerate() {
+        given_up.observe(event);
         if let InterfaceEvent::Indication(node, Output::Ready) = event {
             starts.insert(*node, at);
         }
@@ -45,7 +50,7 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
             }
             InterfaceEvent::Request(_, order) => {
                 match order {
-                    Order::Rot(_) | Order::FillDisk => {}
+                    Order::Rot(_) | Order::Decay(_) | Order::FillDisk => {}
                     Order::Call(_, Call::Invite(..)) | Order::Ignore(_) | Order::Disconnect(..) => {
                     }
                     Order::Call(id, _) => _ = losses.insert(*id),
@@ -66,12 +71,14 @@ pub fn check(events: &[(u64, Event)]) -> HistoryVerdict {
     let operations = operations.into_values().filter(|it| !it.has_failed());
     let (of_leases, operations): (Vec<_>, Vec<_>) =
         operations.partition(|it| leases::concerns(it.request));
-    if let Err(why) = leases::check(events, &of_leases, losses.len()) {
+    if let Err(why) = leases::check(events, &of_leases, losses.len() + given_up.most()) {
         return HistoryVerdict::Violated(why);
     }
     let mut keys = BTreeMap::new();
     for operation in operations {
-        let new = || History { operations: Vec::new(), lost_disks: losses.len(), has_only_homes };
+        let damaged = given_up.of_key(&operation.request.key);
+        let (lost_disks, is_given_up) = (losses.len() + damaged, damaged > 0);
+        let new = || History { operations: Vec::new(), lost_disks, is_given_up, has_only_homes };
         keys.entry(&operation.request.key).or_insert_with(new).operations.push(operation);
     }
     for (key, history) in keys {
@@ -237,7 +244,7 @@ impl History<'_> {
         Some(match () {
             () if removals.iter().any(|(removal, _)| removal.began < read.end()) => return None,
             () if self.reflects(read, write) => "whose write was acknowledged before",
-            () if !read.request.key.name.ends_with(b"session") => return None,
+            () if !read.request.key.name.ends_with(b"session") || self.is_given_up => return None,
             () if (reader, writer) == (Some(0), 0) && is_before(read.began) => {
                 "which its session has written"
             }

@@ -61,7 +61,13 @@ fn replicas_agree(machines: &[&Machine]) -> Result<(), String> {
             .filter_map(|node| Some((node, stores[node.index()].replicas().get(&partition)?)));
         for (node, one) in replicas.clone() {
             for (peer, other) in replicas.clone().filter(|(peer, _)| *peer != node) {
-                compare(one, other, Layout::SMALL.start(partition))
+                // The lab still reads the blocks that a node has given up.
+                let is_condemned = |place| {
+                    let stores = [node, peer].map(|it| machines[it.index()].node.store());
+                    let mut replicas = stores.iter().filter_map(|store| store.replica(place));
+                    replicas.any(|replica| replica.layers.is_condemned(place))
+                };
+                compare(one, other, Layout::SMALL.start(partition), is_condemned)
                     .map_err(|problem| format!("{node} {problem} {peer}."))?;
             }
         }
@@ -71,7 +77,12 @@ fn replicas_agree(machines: &[&Machine]) -> Result<(), String> {
 
 /// Checks that no dot can be used twice, and that a context which includes another one reflects its
 /// additions and removals.
-fn compare(one: &Replica, other: &Replica, start: u64) -> Result<(), String> {
+fn compare(
+    one: &Replica,
+    other: &Replica,
+    start: u64,
+    is_condemned: impl Fn(u64) -> bool,
+) -> Result<(), String> {
     let actor = other.header().actor;
     let dot = Dot { actor, count: one.top().count(actor) };
     if !other.header().seen.contains(dot) {
@@ -80,7 +91,7 @@ fn compare(one: &Replica, other: &Replica, start: u64) -> Result<(), String> {
     if one.root() == other.root() {
         return Ok(());
     }
-    for slot in one.slots(start) {
+    for slot in one.slots(start).filter(|slot| !is_condemned(slot.key.place())) {
         let twin = other.slot(&slot.key);
         if twin.is_some_and(|it| it.object.digest() == slot.object.digest()) {
             continue;
@@ -129,21 +140,24 @@ fn handovers_are_complete(machines: &[&Machine]) -> Result<(), String> {
             let Machine { node, wipes, audit, .. } = machines[home.index()];
             let known = node.store().replicas().get(partition).map(Replica::top);
             if [giver.node.ring().view(), node.ring().view()] == [*view; 2]
-                && wipes + audit.discards == 0
+                && *wipes == 0
+                && !audit.has_condemned
                 && !known.unwrap_or(&VersionVector::default()).covers(writes)
             {
-                return Err(format!("{home} lacks {writes}, whose hint or tree is dropped."));
+                return Err(format!("{home} lacks {writes}, whose hint is dropped."));
             }
         }
     }
     Ok(())
 }
 
-/// Returns a bound for the number of disks that were wiped, or removed without a handover.
+/// Returns a bound for the number of disks that were wiped, removed without a handover, or given up
+/// in part.
 fn lost_disks(machines: &[&Machine]) -> usize {
     let members = machines.iter().flat_map(|machine| &machine.node.store().roster().0);
     let removed = members.filter(|(_, it)| it.stage == Stage::Removed).map(|(node, _)| node);
     // A node drops its replicas only after a handover.
     let lost = removed.filter(|node| !machines[node.index()].node.store().replicas().is_empty());
-    BTreeSet::from_iter(lost).len() + machines.iter().map(|it| it.wipes).sum::<usize>()
+    let damaged = machines.iter().map(|it| it.wipes + usize::from(it.audit.has_condemned));
+    BTreeSet::from_iter(lost).len() + damaged.sum::<usize>()
 }

@@ -15,11 +15,12 @@ use served::{Connection, Input, Output};
 use super::audit::Audit;
 use super::drive::Drive;
 use super::invariants::check_placement;
+use super::losses::check_patch;
 use super::memo::Memo;
 use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
 use crate::key::Layout;
-use crate::node::{Call, Message, Mutant, Reply, Timer, Transfer};
+use crate::node::{Call, FileMessage, Message, Mutant, Reply, Timer, Transfer};
 use crate::request::Request;
 use crate::roster::Stage;
 use crate::store::{Layering, Record, Store};
@@ -68,6 +69,8 @@ pub enum Order {
     Rot(usize),
     /// Lets the disk take no data files for a while.
     FillDisk,
+    /// Damages a data file for good, or until a restart. The number chooses how.
+    Decay(usize),
 }
 
 /// What happens to the disk of a machine.
@@ -79,8 +82,10 @@ pub enum Write {
     Wipe,
     /// A data file becomes durable, or is removed.
     File(String, Option<Bytes>),
-    /// In a checkpoint, the node has discarded so many trees.
+    /// In a checkpoint, 1 if the node has ever condemned a hole.
     Discards(usize),
+    /// A data file is damaged at an offset.
+    Decay(String, usize),
 }
 
 impl Machine {
@@ -121,14 +126,37 @@ impl Machine {
         records
     }
 
-    /// Checks that a node at rest has no file but those of its replicas.
+    /// Checks that a node at rest has no file but those of its replicas, and can read those.
     fn check_files(&self) -> Result<(), String> {
         let replicas = self.node.store().replicas().values();
         let used: usize = replicas.map(|replica| replica.layers.tree.files().len()).sum();
         if self.drive.file_count() > used {
             return Err(format!("{} keeps a file that it does not use.", self.node.me()));
         }
-        Ok(())
+        if self.node.damaged_files() > 0 {
+            return Err(format!("{} has not repaired its files.", self.node.me()));
+        }
+        let whole = self.node.store().in_memory(&self.drive.decayed_files());
+        whole.map(drop).map_err(|why| format!("{} has not noticed that {why}.", self.node.me()))
+    }
+
+    /// Ends a job of the drive, and checks the patch that it may lead to.
+    fn end_job(&mut self, out: &mut Out<Self>) {
+        let Some((job, outcome)) = self.drive.run_job(out) else { return };
+        let replica = job.repaired_partition().and_then(|at| self.node.store().replicas().get(&at));
+        let before = replica.map(|replica| (replica.clone(), self.whole_store().cloned()));
+        self.whole_store = Memo::default();
+        self.run(out, |node, out| node.end_job(job, outcome, out));
+        let (Some(places), Some((damaged, Ok(before)))) = (self.audit.patched.take(), before)
+        else {
+            return;
+        };
+        let Ok(after) = self.whole_store() else { return };
+        let files = self.drive.faulty_files(out.now());
+        match check_patch(places, (&damaged, &files), [&before, after]) {
+            Ok(reports) => reports.into_iter().for_each(|report| out.indicate(report)),
+            Err(problem) => self.audit.report(&self.node, Err(problem)),
+        }
     }
 
     /// Does what a [`StoredNode`](crate::StoredNode) and its threads do after an event.
@@ -156,14 +184,7 @@ impl Machine {
         if !self.is_off {
             self.audit.receive(&self.node, from, &message, out.now());
         }
-        let discards = self.audit.discards;
-        let before = matches!(message, Message::Probed { .. }).then(|| self.node.store().clone());
         self.run(out, |node, out| node.message(from, message, out));
-        if let Some(before) = before
-            && self.audit.discards > discards
-        {
-            self.witness.note_discard(&before, &self.node);
-        }
     }
 
     /// Reports a write at a node that is alone. That leaves no operation for the witness to see.
@@ -283,7 +304,8 @@ impl Process for Machine {
                 self.wipes += 1;
             }
             Write::File(name, content) => self.drive.recover(&name, content.as_ref()),
-            Write::Discards(count) => self.audit.discards = count,
+            Write::Discards(count) => self.audit.has_condemned = count > 0,
+            Write::Decay(name, offset) => self.drive.recover_decay(&name, offset),
         }
     }
 
@@ -291,7 +313,8 @@ impl Process for Machine {
         let records = self.node.records();
         assert_recovers(self.node.store(), &records, &self.drive.files());
         let wipes = std::iter::repeat_n(Write::Wipe, self.wipes);
-        let own = wipes.chain([Write::Discards(self.audit.discards)]).chain(self.drive.records());
+        let discards = Write::Discards(self.audit.has_condemned.into());
+        let own = wipes.chain([discards]).chain(self.drive.records());
         own.chain(records.into_iter().map(Write::Record)).collect()
     }
 
@@ -334,6 +357,7 @@ impl Process for Machine {
             }
             Order::Rot(choice) => self.drive.let_rot(choice, out.now()),
             Order::FillDisk => self.drive.fill(out.now()),
+            Order::Decay(choice) => self.drive.let_decay(choice, out),
         }
         self.end_event(out);
     }
@@ -353,9 +377,8 @@ impl Process for Machine {
         self.submit_gathered(out);
         if timer != Timer::Job {
             self.run(out, |node, out| node.timer(timer, out));
-        } else if let Some((job, outcome)) = self.drive.run_job(out) {
-            self.whole_store = Memo::default();
-            self.run(out, |node, out| node.end_job(job, outcome, out));
+        } else {
+            self.end_job(out);
         }
         if timer == Timer::Tick {
             self.witness.note_tick(&self.node);
@@ -459,7 +482,15 @@ impl Protocol for Machine {
             seen: |event, _| matches!(event, Event::Message(_, Message::Unlinked(_))),
         },
         Mark { name: "writers wait for a flush", seen: |_, it| it.node.is_congested() },
-        Mark { name: "a damaged tree is replaced", seen: |_, it| it.audit.discards > 0 },
+        Mark {
+            name: "a replica reports a backlog",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Files(it)) => **it == FileMessage::Backlog(true),
+                _ => false,
+            },
+        },
+        Mark { name: "a hole is patched", seen: |_, it| it.node.has_patched() },
+        Mark { name: "a hole is condemned", seen: |_, it| it.audit.has_condemned },
         Mark {
             name: "a disk is lost",
             seen: |event, _| matches!(event, Event::Request(Order::Wipe)),
@@ -501,6 +532,7 @@ impl Display for Order {
             Order::Ignore(node) => write!(f, "ignore {node}"),
             Order::Disconnect(node, millis) => write!(f, "disconnect {node} for {millis} ms"),
             Order::Rot(choice) => write!(f, "rot {choice}"),
+            Order::Decay(choice) => write!(f, "decay {choice}"),
             Order::FillDisk => f.write_str("fill the disk"),
             Order::Wipe => f.write_str("wipe"),
         }
@@ -514,6 +546,7 @@ impl Display for Write {
             Write::File(name, Some(content)) => write!(f, "{name} of {} bytes", content.len()),
             Write::File(name, None) => write!(f, "no {name}"),
             Write::Discards(count) => write!(f, "{count} discards"),
+            Write::Decay(name, offset) => write!(f, "{name} decays at {offset}"),
             Write::Wipe => f.write_str("wipe"),
         }
     }

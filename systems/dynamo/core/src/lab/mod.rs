@@ -9,6 +9,7 @@ mod history;
 mod invariants;
 mod leases;
 mod linearizable;
+mod losses;
 mod machine;
 mod memo;
 mod operation;
@@ -229,6 +230,9 @@ impl Exhibit for Machine {
             max_bytes,
             memory_bytes: lab.own.memory_bytes.saturating_mul([1, 2, 16][me.index() % 3]),
             block_bytes: 100,
+            scrub_period: Duration::from_secs(2),
+            // Only lasting damage is given up.
+            give_up_ticks: 20,
             shares_requests,
             ..Settings::default()
         };

@@ -8,6 +8,9 @@ use super::{Order, invitation};
 use crate::node::Call;
 use crate::roster::{Roster, Stage};
 
+/// The most nodes that are removed or have lasting damage. One of three homes stays sound.
+const MAX_UNSOUND: usize = 2;
+
 /// The operator of one run.
 pub struct Operator {
     /// Whether it takes out all nodes but the first, so that the ring falls below N.
@@ -18,6 +21,9 @@ pub struct Operator {
     losses: BTreeSet<u64>,
     /// The members that it has tried to remove. They would join again with new numbers.
     removed: NodeSet,
+    /// Whether files get lasting damage, and the nodes at which they have.
+    has_decay: bool,
+    decayed: NodeSet,
     /// Whether the ring may have shrunk to one member, whose writes are on one disk.
     may_have_had_one_member: bool,
 }
@@ -32,6 +38,8 @@ impl Operator {
             max_losses,
             losses: BTreeSet::new(),
             removed: NodeSet::EMPTY,
+            has_decay: !is_shrinking && random.chance(1, 2),
+            decayed: NodeSet::EMPTY,
             may_have_had_one_member: false,
         }
     }
@@ -51,11 +59,13 @@ impl Operator {
     ) -> Option<Order> {
         let has_spare = self.losses.len() < self.max_losses;
         let may_lose = has_spare && ready.len() >= 3 && !self.is_shrinking;
+        let is_sound_enough = self.removed.len() + self.decayed.len() < MAX_UNSOUND;
+        let may_decay = self.decayed.contains(node) || (is_sound_enough && ready.len() >= 3);
         // A sole founder that has lost its disk cannot know that it had a cluster.
         let founder = NodeId(0);
         let order = match random.below(300) {
             0 if may_lose && node != founder && !self.may_have_had_one_member => Order::Wipe,
-            1 | 2 if may_lose && self.removed.len() < 2 => Order::Call(id, Call::Remove(other)),
+            1 | 2 if may_lose && is_sound_enough => Order::Call(id, Call::Remove(other)),
             0..20 if self.is_shrinking => {
                 if !has_spare || other == founder || !ready.contains(other) {
                     return None;
@@ -67,6 +77,10 @@ impl Operator {
             }
             20..26 => return Some(Order::Rot(random.below(1 << 16) as usize)),
             26 => return Some(Order::FillDisk),
+            27..42 if self.has_decay && may_decay => {
+                self.decayed.insert(node);
+                return Some(Order::Decay(random.below(1 << 16) as usize));
+            }
             _ => return None,
         };
         if order != Order::Wipe {

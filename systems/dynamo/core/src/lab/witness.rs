@@ -10,7 +10,6 @@ use crate::Node;
 use crate::key::{Key, Partition};
 use crate::node::Reply;
 use crate::request::{Answer, Quorum, Request};
-use crate::store::Store;
 
 /// The start of the keys whose writes are reported to the applications.
 pub const WATCHED_PREFIX: &str = "app";
@@ -28,7 +27,7 @@ pub struct Witness {
     pub acknowledged: Option<(Key, VersionVector)>,
     /// The writes that each replica of other homes reflects.
     hints: BTreeMap<Partition, VersionVector>,
-    /// The last such replica or damaged tree that the node has dropped, with the view of that time.
+    /// The last such replica that the node has dropped, with the view of that time.
     pub dropped: Option<(Partition, VersionVector, u64)>,
     /// The calls whose writes need a majority of the homes.
     calls: BTreeMap<u64, Key>,
@@ -70,15 +69,6 @@ impl Witness {
             if request.key.name == LINEARIZABLE_KEY && request.action.is_plain_set() {
                 let text = Text(&request.action.commands()[0][2]).to_string();
                 outputs.push(Output::Warning { event: VALUE_EVENT.into(), text });
-            }
-        }
-    }
-
-    /// Notes the tree that a node has discarded since it had a store.
-    pub fn note_discard(&mut self, before: &Store, node: &Node) {
-        for (partition, replica) in before.replicas() {
-            if replica.has_files() && !node.store().replicas()[partition].has_files() {
-                self.dropped = Some((*partition, replica.layers.top.clone(), node.ring().view()));
             }
         }
     }

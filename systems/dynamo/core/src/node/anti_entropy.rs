@@ -305,7 +305,8 @@ impl Node {
         let Some(Exchange { snapshot, .. }) = self.exchanges.get_mut(&node) else {
             return Some(replica.snapshot().into());
         };
-        snapshot.take_if(|(at, it)| *at != partition || it.header.actor != replica.header().actor);
+        let current = (partition, replica.header().actor, replica.generation);
+        snapshot.take_if(|(at, it)| (*at, it.header.actor, it.generation) != current);
         Some(snapshot.get_or_insert_with(|| (partition, replica.snapshot().into())).1.clone())
     }
 
@@ -460,6 +461,7 @@ impl Node {
         let Some(exchange) = self.exchanges.get_mut(&node) else { return };
         let Some(offer) = exchange.end_offer() else { return };
         exchange.fetched.insert(offer.partition, offer.fingerprint());
+        self.note_adoption(offer.partition, seen);
         self.change_header(offer.partition, out, |header| header.seen.join(seen));
         self.store.settle(offer.partition);
     }

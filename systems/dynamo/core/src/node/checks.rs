@@ -77,7 +77,7 @@ named! {
         DropsRemovals,
         /// A key in a damaged block counts as absent.
         TakesDamageForAbsence,
-        /// A damaged tree is discarded although the other homes lack some of its writes.
+        /// A damaged block is replaced from a replica that lacks some of its writes.
         DiscardsEarly,
     }
 }

@@ -22,7 +22,7 @@ use super::message::Message;
 use super::operation::{Operation, Origin, Phase, Step, Turn};
 use super::queue::SLOW_TICKS;
 use super::{Mutant, Node, is_retry, micros};
-use crate::key::{Key, Partition};
+use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
 use crate::store::Update;
 
@@ -201,24 +201,6 @@ impl Node {
     /// Forgets all answers, because they were given in another view.
     pub(super) fn restart_operations(&mut self) {
         self.operations.values_mut().for_each(|operation| operation.asked.clear());
-    }
-
-    /// Lets the operations that read keys of a partition do so anew, with other numbers.
-    pub(super) fn restart_reads(&mut self, partition: Partition, out: &mut Out<Self>) {
-        let reading = self.operations.iter().filter(|(_, operation)| {
-            operation.phase == Phase::Reading
-                && self.partition(operation.request.place()) == partition
-        });
-        let ids = Vec::from_iter(reading.map(|(id, _)| *id));
-        // None may go on with its old answers while another begins.
-        for id in &ids {
-            self.operations.entry(*id).and_modify(|operation| operation.asked.clear());
-        }
-        for id in ids {
-            if let Some(operation) = self.operations.remove(&id) {
-                self.begin_phase(operation, out);
-            }
-        }
     }
 
     /// Returns R and W.

@@ -67,7 +67,6 @@ impl Node {
         root: u64,
         out: &mut Out<Self>,
     ) {
-        self.note_probe(to, partition);
         let view = match self.is_damaged(partition) {
             true => None,
             false => self.standing(self.settings.layout.start(partition)),
@@ -85,7 +84,6 @@ impl Node {
         offer: Option<&Offer>,
         out: &mut Out<Self>,
     ) {
-        self.take_repair_probe(id, from, view, offer, out);
         if offer.is_none_or(|offer| self.has_offer(from, offer)) {
             self.count_answer(id, from, view, out);
         } else if let Some(operation) = self.operations.remove(&id) {

@@ -12,6 +12,7 @@ use protocols_detector::swim::membership;
 use protocols_detector::{accrual, swim};
 use serde::{Deserialize, Serialize};
 
+use super::files::FileMessage;
 use super::interface::Reply;
 use super::transfers::Transfer;
 use crate::channels;
@@ -86,6 +87,8 @@ pub enum Message {
     Transfer(Box<Transfer>),
     /// A node tells itself that no durable record names these files any more.
     Unlinked(Vec<FileId>),
+    /// A message about a repair of files, or about a backlog.
+    Files(Box<FileMessage>),
 }
 
 /// One attempt to have a request executed.
@@ -195,6 +198,7 @@ impl Display for Message {
             Message::Channels(message) => write!(f, "{message}"),
             Message::Transfer(message) => write!(f, "{message}"),
             Message::Unlinked(files) => write!(f, "Unlinked {} files", files.len()),
+            Message::Files(message) => write!(f, "{message}"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

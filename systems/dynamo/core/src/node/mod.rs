@@ -74,6 +74,7 @@ use model::{Moment, NodeId, Out};
 use protocols_detector::accrual::AccrualDetector;
 use protocols_detector::swim::membership::Membership;
 
+pub use self::files::{Excerpt, FileMessage, Question};
 use crate::channels::Relay;
 use crate::key::{Key, Layout, Partition};
 use crate::request::Consistency;
@@ -110,6 +111,10 @@ pub struct Settings {
     pub memory_bytes: u64,
     /// The size of a block of its files before compression.
     pub block_bytes: usize,
+    /// The least time between the beginnings of two scrubs of its files.
+    pub scrub_period: Duration,
+    /// The ticks for which a block must be unreadable before a repair may lose its writes.
+    pub give_up_ticks: u64,
     /// The keys that it evicts at `max_bytes` instead.
     pub eviction: Policy,
     /// The size at which a page of anti-entropy is full. A step that has saved as much leaves
@@ -141,6 +146,8 @@ impl Default for Settings {
             memory_bytes: 2 << 30,
             // A read of one key decompresses a whole block.
             block_bytes: 8 << 10,
+            scrub_period: Duration::from_secs(3_600),
+            give_up_ticks: 300,
             eviction: Policy::NoEviction,
             page_bytes: 256 << 10,
             part_bytes: 1 << 20,

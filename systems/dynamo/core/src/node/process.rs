@@ -9,6 +9,7 @@ use model::{NodeId, Out, Process};
 use served::{Connection, Exit, Input, Output};
 
 use super::clock::ClockReading;
+use super::files::GREETING;
 use super::interface::{Call, Reply};
 use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT, RIVALS_BOOT};
 use super::message::{Message, Timer};
@@ -39,7 +40,7 @@ impl Process for Node {
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
         self.boot = transfers::announce(self.boot | CHANNELS_BOOT);
         self.relay = Relay::new(self.me, self.boot);
-        self.save(Record::Format8, out);
+        self.save(Record::Format9, out);
         self.start_files();
         self.abort_transfers(out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);
@@ -103,6 +104,7 @@ impl Process for Node {
                 self.send_repair(from, &key, &Vec::from_iter(dot).into(), out);
                 self.note_difference(operation, from, out);
             }
+            Message::Probe { partition: GREETING, .. } => self.answer_greeting(from, out),
             Message::Probe { operation, partition, root } => {
                 self.answer_probe(from, operation, partition, root, out);
             }
@@ -112,13 +114,11 @@ impl Process for Node {
             Message::Copies(partitions) => {
                 self.peers.entry(from).and_modify(|peer| peer.copies = partitions);
             }
-            Message::BesideRival(answer) => {
-                if self.take_warning(from, &answer, out) {
-                    self.message(from, *answer, out);
-                }
+            Message::AfterRival(answer) if !self.answers_slow_reset(&answer, out) => {
+                self.message(from, *answer, out);
             }
-            Message::AfterRival(answer) => {
-                if !self.answers_slow_reset(&answer, out) || self.take_warning(from, &answer, out) {
+            Message::BesideRival(answer) | Message::AfterRival(answer) => {
+                if self.take_warning(from, &answer, out) {
                     self.message(from, *answer, out);
                 }
             }
@@ -138,6 +138,7 @@ impl Process for Node {
                 self.take_page(from, pull, page.map(|it| *it), Vec::new(), out);
             }
             Message::Transfer(message) => self.take_transfer(from, *message, out),
+            Message::Files(message) => self.take_file_message(from, *message, out),
             Message::Unlinked(files) => self.remove_files(from, files),
         }
         self.evict(out);

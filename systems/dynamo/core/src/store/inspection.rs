@@ -6,10 +6,12 @@ use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
 use files::Files;
+use lsm::tree::Pins;
 
 use super::layers::Layers;
 use super::totals::{Measure, Totals};
 use super::{Found, Replica, Store};
+use crate::key::Key;
 
 impl Store {
     /// Returns the same store with all keys in memory. Fails if the memory contradicts the files.
@@ -24,6 +26,12 @@ impl Store {
 }
 
 impl Replica {
+    /// Returns whether a key is in memory, or can be read from the files.
+    pub(crate) fn can_read(&self, key: &Key, files: &impl Files) -> bool {
+        self.known_slot(key).is_some()
+            || self.snapshot().look_up(key, &mut Pins::new(), files).is_some()
+    }
+
     fn load(&mut self, start: u64, files: &impl Files) -> Result<(), String> {
         let mut rows = Vec::new();
         let places = start..=self.layout.partition_end(start);
@@ -40,15 +48,16 @@ impl Replica {
                 return Err(format!("the key {} differs from its row", clean.key));
             }
         }
-        self.layers = Layers::default();
+        let Layers { is_miscounted, .. } = core::mem::take(&mut self.layers);
         rows.into_iter().for_each(|row| self.insert_dirty(row));
         let mut totals = Totals::new(self.layout);
         for slot in self.slots(start) {
             totals.replace(self.layout, &slot.key, &Measure::default(), &slot.measure());
         }
-        if totals != self.totals {
+        if totals != self.totals && !is_miscounted {
             return Err(format!("the keys from {start:x} on differ from their sums"));
         }
+        self.totals = totals;
         Ok(())
     }
 }

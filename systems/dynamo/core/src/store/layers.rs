@@ -20,6 +20,8 @@ use lsm::tree::{Bounds, File, FileId, Flush, Flushed, Missing, Position, Reader,
 use serde::{Deserialize, Serialize};
 
 use super::chores::Chores;
+use super::holes::Hole;
+use super::patches::{Excess, Patch};
 use super::rows::{self, Head};
 use super::totals::{Measure, Totals};
 use super::{Header, Replica, Slot, State};
@@ -40,12 +42,20 @@ pub enum Layering {
     Flushed(Flushed),
     /// Drops the tree, all of whose keys are dirty.
     Detach,
-    /// Drops the tree, whose writes the other homes have. The replica fills again under this actor.
+    /// Drops a damaged tree. The replica fills again under this actor. Only format 8 writes it.
     Discard(Actor),
     /// Restores a row of the sealed memtable. Only a checkpoint has it, before the manifest.
     Row(Bytes, Option<Bytes>),
     /// Restores the tree. Only a checkpoint has it, before the dirty keys.
     Manifest(Box<Manifest>),
+    /// Gives up some blocks at some of their places, until a patch replaces those.
+    Condemn(Vec<Hole>),
+    /// Replaces the rows at some places.
+    Patch(Box<Patch>),
+    /// Removes the rows that patches have replaced from the totals.
+    Recount(Box<Excess>),
+    /// Notes that a recount is due. Only a checkpoint has it, after the manifest.
+    Miscounted,
 }
 
 /// The description of a replica's tree in a checkpoint.
@@ -76,6 +86,10 @@ pub(crate) struct Layers {
     unswept: Chores,
     clean: BTreeMap<Key, Clean>,
     pub(super) clean_bytes: usize,
+    /// The holes that it will not read again.
+    pub condemned: Vec<Hole>,
+    /// Whether the totals still include the rows that patches have replaced.
+    pub is_miscounted: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -101,25 +115,37 @@ impl Layers {
     }
 
     /// Iterates over the clean keys from a place on.
-    pub(super) fn slots(&self, from: u64) -> impl Iterator<Item = &Slot> {
+    pub fn slots(&self, from: u64) -> impl Iterator<Item = &Slot> {
         self.clean.range(Key::first_at(from)..).map(|(_, clean)| &clean.slot)
     }
 
     /// Reads the row of a key.
     pub fn read<'a>(&'a self, key: &Key, reader: &mut Reader<'a>) -> Result<Slot, Missing> {
-        let version = self.tree.get(rows::position(&rows::name_of(key)), reader)?;
-        Ok(match version.and_then(|version| version.value()) {
-            Some(value) => Slot::of_row(key.clone(), value),
-            None => Slot::absent(key.clone()),
-        })
+        rows::read(&self.tree, key, reader)
+    }
+
+    pub fn is_condemned(&self, place: u64) -> bool {
+        self.condemned.iter().any(|hole| hole.contains(place))
+    }
+
+    /// Returns whether a patch has cut a file into parts.
+    pub fn has_cut_file(&self) -> bool {
+        self.tree.files().windows(2).any(|pair| pair[0].id() == pair[1].id())
     }
 
     pub fn has_file(&self, id: FileId) -> bool {
         self.tree.files().iter().any(|file| file.id() == id)
     }
 
-    /// Returns the flush of the sealed memtable together with this many files.
-    pub fn flush(&self, merged: usize, block_bytes: usize) -> Flush {
+    /// Returns the flush of the sealed memtable together with up to this many files.
+    pub fn flush(&self, mut merged: usize, block_bytes: usize) -> Flush {
+        // A flush replaces a file with all its parts.
+        let files = self.tree.files();
+        while (1..files.len()).contains(&merged)
+            && files[files.len() - merged].id() == files[files.len() - merged - 1].id()
+        {
+            merged -= 1;
+        }
         self.tree.flush(merged, Retention::new(rows::REVISION, iter::empty()), block_bytes)
     }
 
@@ -228,6 +254,15 @@ impl Replica {
                     self.drop_layers();
                 }
             }
+            Layering::Condemn(holes) => self.condemn(holes),
+            Layering::Patch(patch) => {
+                self.patch(patch);
+                if !self.has_files() {
+                    self.drop_layers();
+                }
+            }
+            Layering::Recount(excess) => self.recount(excess),
+            Layering::Miscounted => self.layers.is_miscounted = true,
             Layering::Detach => self.drop_layers(),
             Layering::Discard(actor) => self.discard(*actor),
             Layering::Row(name, value) => {
@@ -271,12 +306,19 @@ impl Replica {
             });
             Vec::from_iter(rows.chain([Layering::Manifest(Box::new(manifest))]))
         });
-        steps.flatten()
+        let Layers { condemned, is_miscounted, .. } = &self.layers;
+        let condemned = (!condemned.is_empty()).then(|| Layering::Condemn(condemned.clone()));
+        steps.flatten().chain(condemned).chain(is_miscounted.then_some(Layering::Miscounted))
     }
 
     fn drop_layers(&mut self) {
-        self.layers = Layers::default();
         let slots = self.leaves.iter().flat_map(|leaf| leaf.iter());
+        if mem::take(&mut self.layers).is_miscounted {
+            self.totals = Totals::new(self.layout);
+            for slot in slots.clone() {
+                self.totals.replace(self.layout, &slot.key, &Measure::default(), &slot.measure());
+            }
+        }
         for key in Vec::from_iter(slots.filter(|it| it.is_empty()).map(|it| it.key.clone())) {
             self.update(&key, |_, _| ());
         }
@@ -304,6 +346,13 @@ impl Display for Layering {
             Layering::Flushed(flushed) => write!(f, "flushed {}", flushed.id()),
             Layering::Detach => f.write_str("detach"),
             Layering::Discard(_) => f.write_str("discard"),
+            Layering::Condemn(holes) => write!(f, "condemn {} holes", holes.len()),
+            Layering::Patch(patch) => {
+                let Patch { first, last, dot, states } = &**patch;
+                write!(f, "patch {first:x} to {last:x} with {} keys, {dot}", states.len())
+            }
+            Layering::Recount(_) => f.write_str("recount"),
+            Layering::Miscounted => f.write_str("miscounted"),
             Layering::Row(..) => f.write_str("row"),
             Layering::Manifest(manifest) => write!(f, "manifest of {}", manifest.files.len()),
         }

@@ -6,13 +6,16 @@
 //! deleted key usually leaves nothing behind, and no clock decides when a tombstone may go.
 
 mod chores;
+mod holes;
 #[cfg(feature = "lab")]
 mod inspection;
 mod layers;
 mod oversized;
+mod patches;
 mod population;
 mod replica;
 mod rows;
+mod salvage;
 mod sizes;
 mod snapshot;
 mod staging;
@@ -35,11 +38,15 @@ use serde::{Deserialize, Serialize};
 use crate::key::{Key, Layout, Partition};
 use crate::roster::Roster;
 pub(crate) use chores::{Agenda, Chores};
+pub use holes::Hole;
+pub(crate) use holes::Inspection;
 pub use layers::{Layering, Manifest};
 pub(crate) use oversized::change_bytes;
+pub use patches::{Excess, Patch};
 pub(crate) use population::Population;
 pub use replica::{Header, Replica, Slot};
 pub(crate) use rows::Head;
+pub(crate) use salvage::{Condition, Salvaged};
 pub(crate) use sizes::Sizes;
 pub(crate) use snapshot::{Found, Snapshot};
 pub use staging::Staging;
@@ -82,6 +89,8 @@ pub enum Record {
     Format8,
     /// Moves keys of a replica between memory and files.
     Layering(Partition, Box<Layering>),
+    /// Makes a program of format 8 refuse the log, which would merge one part of a cut file alone.
+    Format9,
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -305,7 +314,7 @@ impl Store {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
             Record::Format3 | Record::Format4 | Record::Format5 => return,
-            Record::Format6 | Record::Format7 | Record::Format8 => return,
+            Record::Format6 | Record::Format7 | Record::Format8 | Record::Format9 => return,
             Record::Layering(partition, step) => return self.apply_layering(*partition, step),
             Record::Staging(key, step) => return self.stage(key, step),
             Record::Lead(micros) => {
@@ -355,6 +364,10 @@ impl Store {
         match step {
             Layering::Manifest(manifest) => self.observe(manifest.clock),
             Layering::Discard(_) => self.drop_staged(partition),
+            Layering::Patch(patch) => {
+                let entries = patch.states.iter().flat_map(|state| &state.entries);
+                self.observe(entries.map(|entry| entry.version.stamp.time).max().unwrap_or(0));
+            }
             _ => {}
         }
         self.change_replica(partition, |replica| replica.apply_layering(step));
@@ -427,7 +440,7 @@ impl Store {
         let replicas = self.replicas.iter().map(|(at, it)| records_of(*at, it, self.clock));
         let replicas = Vec::from_iter(replicas).into_iter().flatten();
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format8, Record::Members(self.roster.clone())]
+        [Record::Format9, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
@@ -528,6 +541,7 @@ impl Display for Record {
             Record::Format6 => f.write_str("format 6"),
             Record::Format7 => f.write_str("format 7"),
             Record::Format8 => f.write_str("format 8"),
+            Record::Format9 => f.write_str("format 9"),
             Record::Layering(partition, step) => write!(f, "p{partition} {step}"),
             Record::Staging(key, step) => write!(f, "stage {key} {step}"),
             Record::Met(node) => write!(f, "met {node}"),

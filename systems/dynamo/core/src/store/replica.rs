@@ -40,6 +40,8 @@ pub struct Replica {
     /// checkpoint shares the leaves until they change.
     pub(super) leaves: Vec<Arc<Vec<Slot>>>,
     pub(crate) layers: Layers,
+    /// It grows whenever rows are given up. No earlier snapshot may be used then.
+    pub(crate) generation: u64,
     pub(super) totals: Totals,
     /// The join of all contexts.
     pub(super) top: VersionVector,
@@ -89,6 +91,7 @@ impl Replica {
             layout,
             leaves: alloc::vec![Arc::default(); layout.leaves()],
             layers: Layers::default(),
+            generation: 0,
             totals: Totals::new(layout),
             unsettled: BTreeSet::new(),
             deadlines: BTreeSet::new(),
@@ -115,12 +118,19 @@ impl Replica {
     }
 
     pub(crate) fn snapshot(&self) -> Snapshot {
+        Snapshot { leaves: self.leaves.clone(), ..self.snapshot_of_files() }
+    }
+
+    /// Returns a snapshot without leaves, so that no write has to copy one.
+    pub(crate) fn snapshot_of_files(&self) -> Snapshot {
         Snapshot {
             header: self.header.clone(),
-            leaves: self.leaves.clone(),
+            leaves: Vec::new(),
             layout: self.layout,
             digests: self.totals.digests.clone(),
             tree: self.layers.tree.clone(),
+            condemned: self.layers.condemned.clone(),
+            generation: self.generation,
         }
     }
 

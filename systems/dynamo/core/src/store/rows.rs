@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use dynamo_types::{Change, Entry, Object, VersionVector};
-use lsm::tree::Position;
+use lsm::tree::{Bounds, Missing, Position, Reader, Tree};
 use serde::{Deserialize, Serialize};
 
 use super::Slot;
@@ -77,6 +77,34 @@ pub(super) fn name_of(key: &Key) -> Vec<u8> {
 pub(super) fn key_of(name: &[u8]) -> Key {
     let (database, name) = name[size_of::<u64>()..].split_first().expect(SEALED);
     Key::new(*database, Bytes::copy_from_slice(name))
+}
+
+pub(super) fn place_of(name: &[u8]) -> u64 {
+    u64::from_be_bytes(*name.first_chunk().expect(SEALED))
+}
+
+/// Returns the lowest name after a name.
+pub(super) fn after(name: &[u8]) -> Vec<u8> {
+    [name, &[0]].concat()
+}
+
+/// Returns the names from one place to another.
+pub(super) fn bounds(first: u64, last: u64) -> Bounds {
+    let start = |place: u64| Bytes::copy_from_slice(&place.to_be_bytes());
+    Bounds::new(start(first), last.checked_add(1).map(start))
+}
+
+/// Reads the row of a key.
+pub(super) fn read<'a>(
+    tree: &'a Tree,
+    key: &Key,
+    reader: &mut Reader<'a>,
+) -> Result<Slot, Missing> {
+    let version = tree.get(position(&name_of(key)), reader)?;
+    Ok(match version.and_then(|version| version.value()) {
+        Some(value) => Slot::of_row(key.clone(), value),
+        None => Slot::absent(key.clone()),
+    })
 }
 
 pub(super) fn position(name: &[u8]) -> Position<'_> {

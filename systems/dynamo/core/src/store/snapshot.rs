@@ -7,6 +7,7 @@ use core::ops::{ControlFlow, RangeInclusive};
 use files::Files;
 use lsm::tree::{Position, Stream, Tree, Unreadable};
 
+use super::holes::Hole;
 use super::{Header, Slot, rows};
 use crate::key::{Key, Layout};
 
@@ -19,6 +20,8 @@ pub(crate) struct Snapshot {
     pub leaves: Vec<Arc<Vec<Slot>>>,
     pub digests: Vec<u64>,
     pub tree: Tree,
+    pub condemned: Vec<Hole>,
+    pub generation: u64,
 }
 
 /// A pass over ascending ranges of a snapshot. It keeps one read of each file in memory.

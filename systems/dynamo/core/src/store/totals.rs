@@ -42,6 +42,20 @@ impl Totals {
         }
     }
 
+    /// Removes the share of some keys.
+    pub fn subtract(&mut self, share: &Totals) {
+        for (digest, part) in self.digests.iter_mut().zip(&share.digests) {
+            *digest = digest.wrapping_sub(*part);
+        }
+        self.keys -= share.keys;
+        self.unsettled -= share.unsettled;
+        self.bytes = self.bytes.saturating_sub(share.bytes);
+        for (database, part) in &share.populations {
+            self.populations.entry(*database).or_default().subtract(*part);
+        }
+        self.populations.retain(|_, population| *population != Population::default());
+    }
+
     /// Replaces the share of a key.
     pub fn replace(&mut self, layout: Layout, key: &Key, old: &Measure, new: &Measure) {
         let digest = &mut self.digests[layout.leaf(key.place())];

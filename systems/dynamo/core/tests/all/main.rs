@@ -1,10 +1,12 @@
 //! Tests of the ring and the node. They form one program, which is linked once.
 
 mod abandoned;
+mod backlogs;
 mod channels;
 mod cluster;
 mod costs;
 mod counters;
+mod damage;
 mod eviction;
 mod fences;
 mod large;
@@ -23,5 +25,6 @@ mod ring;
 mod rivals;
 mod scripts;
 mod sharing;
+mod stored;
 
 pinned::tests!(dynamo::lab::entries());

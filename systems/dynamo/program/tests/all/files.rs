@@ -129,19 +129,11 @@ fn damaged_files_and_a_lost_disk_are_replaced_from_the_files_of_other_nodes() {
     fs::remove_file(&files[0]).unwrap();
     files[1..8].iter().for_each(|path| damage(path));
     cluster.restart(1).unwrap();
-    wait_for_gauges(&ports, &[("suspected_members", 0)]);
-    let mut client = Connection::new(&cluster, 1);
-    client.wait_for("dbsize", "300");
-    client.expect(&[("dynamo.consistency r 1", "")]);
-    assert_is_filled(&mut client);
-    // Damage shows only where a node reads, and these reads need every replica.
-    client.expect(&[("dynamo.consistency r 3", "")]);
-    for number in 0..KEYS {
-        client.wait_for(&format!("get k{number}"), &value(number));
-    }
+    // The scrub finds the damage, although no client reads.
+    wait_for("the repairs", || (gauge(&ports, "repaired_ranges_total") >= 8).then_some(()));
     let whole = [("damaged_files", 0), ("filling_partitions", 0), ("keys", 3 * KEYS as u64)];
     wait_for_gauges(&ports, &whole);
-    assert!(gauge(&ports[1..2], "fetched_keys_total") > 0);
+    assert_eq!(gauge(&ports, "lossy_repairs_total"), 0);
 
     cluster.kill(2);
     fs::remove_dir_all(cluster.node_data(2)).unwrap();

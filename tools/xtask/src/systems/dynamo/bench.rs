@@ -138,7 +138,7 @@ impl Cluster {
     }
 }
 
-pub fn ask(port: u16, words: &str) -> Result<String> {
+fn ask(port: u16, words: &str) -> Result<String> {
     Ok(command("redis-cli", &format!("-h 127.0.0.1 -p {port} {words}")).read()?.trim().into())
 }
 

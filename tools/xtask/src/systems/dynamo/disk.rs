@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 
-use super::bench::{ask, redis_benchmark};
+use super::bench::redis_benchmark;
 use crate::measure::{Benchmark, Contender, Round, Samples};
 use crate::process::{Run, command};
 use crate::systems::spanner::cluster::{Cluster, TIMEOUT};
@@ -18,24 +18,25 @@ const DATA_PER_MEMORY: u64 = 12;
 
 const USUAL_DATA_MIB: u64 = 3072;
 
-const VALUE_BYTES: u64 = 1024;
+/// With values of 1 KiB, two cores would need half an hour for the usual data.
+const VALUE_BYTES: u64 = 16 << 10;
 
-/// The load draws random names among this many for each key, so half of all reads find a key.
-const NAMES_PER_KEY: u64 = 2;
+/// The load draws random names among this many for each key, so a quarter of all reads find a key.
+const NAMES_PER_KEY: u64 = 4;
 
 /// The writes of one run of `redis-benchmark`, which ends at its first error.
-const BATCH_WRITES: RangeInclusive<u64> = 500..=100_000;
+const BATCH_WRITES: RangeInclusive<u64> = 500..=10_000;
 const MAX_FAILED_BATCHES: u64 = 20;
 
 /// The reads for each of --seconds.
-const READS_PER_SECOND: u64 = 10_000;
+const READS_PER_SECOND: u64 = 5_000;
 
 const MIB: f64 = (1 << 20) as f64;
 
 /// Memory, restarts and rates with data on disk.
 pub const DISK: Benchmark = Benchmark {
     name: "disk",
-    about: "--mib of values of 1 KiB, 3072 by default, on nodes with up to 256 MiB for them",
+    about: "--mib of values of 16 KiB, 3072 by default, on nodes with up to 256 MiB for them",
     has_peer: false,
     round: |round, samples| round.contenders.iter().try_for_each(|it| measure(round, it, samples)),
 };
@@ -77,7 +78,7 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
         samples.add(name, "backup", "peak MiB of a node", cluster.take_peak_mib()?);
     }
     if round.size.includes("replacement") {
-        let count: f64 = ask(port, "DBSIZE")?.parse()?;
+        let count = gauges(&cluster, "keys")?[0];
         let began = Instant::now();
         cluster.restart_empty(2)?;
         samples.add(name, "replacement", "seconds", began.elapsed().as_secs_f64());

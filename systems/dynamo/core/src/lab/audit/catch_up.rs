@@ -9,7 +9,7 @@ use std::sync::Arc;
 use dynamo_types::{Author, Dot, Edit, Object, Stamp, VersionVector};
 use model::{NodeId, NodeSet};
 
-use super::{Step, is_discard};
+use super::Step;
 use crate::Node;
 use crate::key::{Key, Layout, Partition};
 use crate::node::{Message, Offer};
@@ -38,13 +38,6 @@ pub struct CatchUp {
 impl CatchUp {
     /// Notes a record. Returns whether it makes a home complete.
     pub fn note_record(&mut self, record: &Record) -> bool {
-        if let Record::Layering(partition, _) = record
-            && is_discard(record)
-        {
-            self.complete.remove(partition);
-            self.fetched = NodeSet::EMPTY;
-            self.offers.clear();
-        }
         let Record::Replica(partition, header) = record else { return false };
         if header.is_complete {
             return self.complete.insert(*partition);

@@ -8,7 +8,7 @@ use served::Output;
 
 use super::Step;
 use crate::Node;
-use crate::node::{Message, Reply};
+use crate::node::{FileMessage, Message, Reply};
 use crate::request::Answer;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -67,6 +67,7 @@ fn describes_replica(message: &Message) -> bool {
         Message::Survey { receipts, .. } => !receipts.is_empty(),
         Message::Offers { .. } | Message::Members(_) | Message::Unlinked(_) => true,
         Message::Transfer(message) => message.has_news(),
+        Message::Files(message) => matches!(**message, FileMessage::Answer(..)),
         Message::Page { page, .. } => page.is_some(),
         _ => false,
     }

@@ -13,6 +13,8 @@ mod quorums;
 mod repetitions;
 mod stamps;
 
+use std::ops::RangeInclusive;
+
 use model::{Effect, Moment, NodeId, NodeSet, Out};
 
 use crate::Node;
@@ -27,8 +29,10 @@ const REQUEST_BITS: u64 = (1 << 60) - 1;
 pub struct Audit {
     /// The first step that was not justified.
     pub violation: Option<String>,
-    /// The number of damaged trees that the node has discarded, also before its start.
-    pub discards: usize,
+    /// Whether the node has condemned a hole, also before its start.
+    pub has_condemned: bool,
+    /// The places of a patch that the machine has not checked yet.
+    pub patched: Option<RangeInclusive<u64>>,
     pub catch_up: catch_up::CatchUp,
     acknowledgements: acknowledgements::Acknowledgements,
     actors: actors::Actors,
@@ -51,7 +55,7 @@ struct Step<'a> {
 impl Audit {
     /// Notes a record that the node recovers.
     pub fn recover(&mut self, record: &Record) {
-        self.discards += usize::from(is_discard(record));
+        self.has_condemned |= matches!(layering(record), Some(Layering::Condemn(_)));
         self.actors.recover(record);
         self.stamps.note_record(record);
         self.catch_up.note_record(record);
@@ -85,7 +89,13 @@ impl Audit {
             self.stamps.check(&step),
         ];
         results.into_iter().for_each(|result| self.report(node, result));
-        self.discards += step.records().filter(|record| is_discard(record)).count();
+        for layering in step.records().filter_map(layering) {
+            match layering {
+                Layering::Condemn(_) => self.has_condemned = true,
+                Layering::Patch(patch) => self.patched = Some(patch.first..=patch.last),
+                _ => {}
+            }
+        }
         let has_saved = step.records().next().is_some();
         for effect in effects {
             match effect {
@@ -110,15 +120,15 @@ impl Audit {
         self.report(node, result);
     }
 
-    fn report(&mut self, node: &Node, result: Result<(), String>) {
+    pub fn report(&mut self, node: &Node, result: Result<(), String>) {
         if let Err(problem) = result {
             self.violation.get_or_insert_with(|| format!("{} {problem}.", node.me()));
         }
     }
 }
 
-fn is_discard(record: &Record) -> bool {
-    matches!(record, Record::Layering(_, step) if matches!(**step, Layering::Discard(_)))
+fn layering(record: &Record) -> Option<&Layering> {
+    if let Record::Layering(_, step) = record { Some(step) } else { None }
 }
 
 impl Step<'_> {

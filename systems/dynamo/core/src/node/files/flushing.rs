@@ -40,7 +40,8 @@ const PAUSE_TICKS: u64 = 10;
 pub(super) struct Flushes {
     /// The files that may exist, with their lengths.
     files: BTreeMap<FileId, u64>,
-    is_running: bool,
+    /// The replica that is being flushed.
+    running: Option<Partition>,
     /// Whether a flush may be due although the dirty keys are within their share.
     needs_review: bool,
     /// Why the last flush has failed to write, and the tick before which none begins.
@@ -111,22 +112,30 @@ impl Node {
         flushes.files = all.map(|file| (file.id(), file.length())).collect();
         flushes.least_flushable = self.store.sizes().flushable;
         self.files.changes.push_back(Job::Tidy(flushes.files.keys().copied().collect()));
+        self.recall_damage();
     }
 
     /// Begins a flush if one is due, and evicts the clean keys that exceed their share.
     pub(crate) fn review_memory(&mut self, out: &mut Out<Self>) {
-        if !self.files.is_enabled || self.settings.keeps_all_in_memory() {
+        if !self.files.is_enabled {
+            return;
+        }
+        self.fail_refused_loads(out);
+        self.review_backlog(out);
+        if self.settings.keeps_all_in_memory() {
             return;
         }
         self.review_congestion();
         let sizes = self.store.sizes();
         let flushes = &mut self.files.flushes;
         if (sizes.flushable > self.settings.dirty_bytes() || flushes.needs_review)
-            && !flushes.is_running
+            && flushes.running.is_none()
             && self.ticks >= flushes.pause_until
         {
             flushes.needs_review = false;
-            if let Some(partition) = self.next_to_flush() {
+            if let Some(partition) = self.next_to_flush()
+                && !self.is_being_patched(partition)
+            {
                 self.begin_flush(partition, out);
             }
         }
@@ -141,6 +150,10 @@ impl Node {
 
     pub(crate) fn is_congested(&self) -> bool {
         self.files.flushes.is_congested
+    }
+
+    pub(super) fn is_flushing(&self, partition: Partition) -> bool {
+        self.files.flushes.running == Some(partition)
     }
 
     /// Returns whether it takes no writes because its disk fails.
@@ -193,7 +206,7 @@ impl Node {
         out: &mut Out<Self>,
     ) {
         let flushes = &mut self.files.flushes;
-        flushes.is_running = false;
+        flushes.running = None;
         flushes.needs_review = true;
         // A flush that fails may leave a part of its file.
         flushes.files.insert(id, 0);
@@ -224,6 +237,7 @@ impl Node {
         if was_congested && !self.is_congested() {
             self.resume_loading(out);
         }
+        self.continue_repair(out);
     }
 
     fn review_congestion(&mut self) {
@@ -253,7 +267,12 @@ impl Node {
             return Some(largest);
         }
         let mut sound = replicas.filter(|(partition, _)| !self.is_damaged(**partition));
-        sound.find(|(_, replica)| self.is_mostly_garbage(replica)).map(|(partition, _)| *partition)
+        sound.find(|(at, it)| self.needs_whole_merge(**at, it)).map(|(partition, _)| *partition)
+    }
+
+    fn needs_whole_merge(&self, partition: Partition, replica: &Replica) -> bool {
+        self.is_mostly_garbage(replica)
+            || (replica.layers.has_cut_file() && !self.is_damaged(partition))
     }
 
     /// Returns whether a merge of all files of a replica would free half of them. A row is smaller
@@ -278,7 +297,7 @@ impl Node {
         }
         let replica = &self.store.replicas()[&partition];
         let tree = &replica.layers.tree;
-        let wanted = match self.is_mostly_garbage(replica) {
+        let wanted = match self.needs_whole_merge(partition, replica) {
             true => tree.files().len(),
             false => tree.files_to_merge(),
         };
@@ -290,7 +309,7 @@ impl Node {
             Some(Mutant::SkipsSync) => flush.skip_sync(),
             _ => {}
         }
-        self.files.flushes.is_running = true;
+        self.files.flushes.running = Some(partition);
         self.files.changes.push_back(Job::Flush(partition, Box::new(flush)));
     }
 

@@ -9,6 +9,7 @@ use core::mem;
 
 use model::{NodeId, Out};
 
+use super::message::{FileMessage, GREETING};
 use super::scans::Purpose;
 use crate::key::{Key, Partition};
 use crate::node::{Message, Node, Outline, Page, Transfer};
@@ -36,6 +37,8 @@ struct Waiting {
     from: NodeId,
     message: Message,
     bytes: usize,
+    /// The tick of its arrival.
+    since: u64,
 }
 
 /// A page removes the keys in its ranges that it lacks, so those must be in memory too.
@@ -54,13 +57,18 @@ impl Inbox {
         self.queue.iter().flat_map(|waiting| keys_of(&waiting.message))
     }
 
+    /// Returns the bytes of its messages and the tick of the oldest one, unless it is empty.
+    pub fn load(&self) -> Option<(usize, u64)> {
+        self.queue.front().map(|oldest| (self.bytes, oldest.since))
+    }
+
     /// Returns the partition whose keys must all stay in memory.
     pub fn pinned_partition(&self) -> Option<Partition> {
         if let Ranges::Loaded(partition) = self.ranges { Some(partition) } else { None }
     }
 
     fn remove(&mut self, index: usize) -> Option<(NodeId, Message)> {
-        let Waiting { from, message, bytes } = self.queue.remove(index)?;
+        let Waiting { from, message, bytes, .. } = self.queue.remove(index)?;
         self.bytes -= bytes;
         if index == 0 {
             self.ranges = Ranges::Unread;
@@ -87,7 +95,7 @@ impl Node {
             return Some(message);
         }
         self.files.inbox.bytes += bytes;
-        self.files.inbox.queue.push_back(Waiting { from, message, bytes });
+        self.files.inbox.queue.push_back(Waiting { from, message, bytes, since: self.ticks });
         None
     }
 
@@ -202,10 +210,12 @@ impl Node {
 fn keeps_order(message: &Message) -> bool {
     keys_of(message).next().is_some()
         || page_of(message).is_some()
-        || matches!(
-            message.without_warning(),
-            Message::Checked { news: Some(_), .. } | Message::Probe { .. } | Message::Transfer(_)
-        )
+        || match message.without_warning() {
+            Message::Checked { news: Some(_), .. } | Message::Transfer(_) => true,
+            Message::Probe { partition, .. } => *partition != GREETING,
+            Message::Files(message) => matches!(**message, FileMessage::Question(_)),
+            _ => false,
+        }
 }
 
 /// Iterates over the keys that a message needs, unless an operation or a transfer has them.

@@ -39,6 +39,12 @@ impl Job {
         matches!(self, Job::Tidy(_) | Job::Flush(..) | Job::Remove(_))
     }
 
+    /// Returns the replica that a repair may patch at the end of this job.
+    #[cfg(feature = "lab")]
+    pub fn repaired_partition(&self) -> Option<Partition> {
+        if let Job::Scan(scan) = self { scan.repaired_partition() } else { None }
+    }
+
     pub fn run(&self, files: &mut impl Files) -> Outcome {
         match self {
             Job::Tidy(kept) => {

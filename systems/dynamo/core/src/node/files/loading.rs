@@ -20,14 +20,20 @@ use crate::node::{Mutant, Node};
 use crate::request::Failure;
 use crate::store::Slot;
 
+/// The ticks after which a write that has not begun fails. Its replicas need the rest of its time,
+/// or its outcome would be unknown.
+const WRITE_TICKS: u64 = OPERATION_TICKS - 10;
+
 /// The lookups of a node.
 ///
-/// Invariant: `keys` has those of `awaited`.
+/// Invariant: `keys` has those of `awaited` and `refused`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Loads {
     pub cache: Cache<FileId>,
     /// The blocks that are being fetched. Each has its lookups, with the blocks that these have.
     awaited: BTreeMap<BlockId, Vec<(Key, Pins)>>,
+    /// The keys at condemned places, whose lookups fail at the end of the step.
+    refused: Vec<Key>,
     keys: BTreeSet<Key>,
     /// The operations that have not begun, by their keys and numbers.
     operations: BTreeSet<(Key, u64)>,
@@ -51,14 +57,15 @@ impl Node {
         let key = &operation.request.key;
         let waiting = &self.files.loads.operations;
         let is_first = waiting.is_empty() || self.loading_operations(key).all(|it| it >= id);
-        let needs_memory = operation.request.action.writes() && self.is_congested();
+        let writes = operation.request.action.writes();
+        if self.ticks - operation.began >= if writes { WRITE_TICKS } else { OPERATION_TICKS } {
+            self.end_loading(&operation);
+            return self.finish(&operation, Err(Failure::Unavailable), out);
+        }
+        let needs_memory = writes && (self.is_congested() || self.waits_for_backlog(&operation));
         if operation.request.action.is_listing() || (self.load(key) && is_first && !needs_memory) {
             self.end_loading(&operation);
             return self.begin_operation(operation, out);
-        }
-        if self.ticks - operation.began >= OPERATION_TICKS {
-            self.end_loading(&operation);
-            return self.finish(&operation, Err(Failure::Unavailable), out);
         }
         operation.phase = Phase::Loading;
         self.files.loads.operations.insert((key.clone(), id));
@@ -107,6 +114,13 @@ impl Node {
         }
     }
 
+    pub(super) fn fail_refused_loads(&mut self, out: &mut Out<Self>) {
+        while let Some(key) = self.files.loads.refused.pop() {
+            self.files.loads.keys.remove(&key);
+            self.fail_load(&key, out);
+        }
+    }
+
     /// Makes one attempt to read a key. Returns whether that is in memory.
     fn look_up(&mut self, key: &Key, pins: Pins) -> bool {
         let partition = self.partition(key.place());
@@ -114,8 +128,14 @@ impl Node {
             return true;
         }
         let loads = &mut self.files.loads;
+        let layers = &self.store.replicas()[&partition].layers;
+        if layers.is_condemned(key.place()) {
+            loads.refused.push(key.clone());
+            loads.keys.insert(key.clone());
+            return false;
+        }
         let mut reader = Reader::new(&loads.cache, &pins);
-        if let Ok(slot) = self.store.replicas()[&partition].layers.read(key, &mut reader) {
+        if let Ok(slot) = layers.read(key, &mut reader) {
             self.store.change_replica(partition, |replica| replica.keep_clean(slot));
             return true;
         }

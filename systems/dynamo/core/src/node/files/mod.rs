@@ -10,30 +10,42 @@
 //! | `scans.rs` | reads ranges of keys on other threads: pages and listings |
 //! | `sweeping.rs` | finds the keys that have expired, or that can be cleaned up or settled |
 //! | `flushing.rs` | keeps the keys within the memory, and removes the files that nothing needs |
-//! | `repair.rs` | replaces a damaged tree from the other homes |
+//! | `backlog.rs` | slows the writers of other nodes while messages wait |
+//! | `scrub.rs`, `damage.rs` | find the blocks that cannot be read |
+//! | `repair.rs`, `excerpts.rs` | replace those from the other members |
 //!
 //! The driver of such a node passes each message through [`Node::admit`], and runs the jobs. After
 //! each event it delivers [`Node::next_message`], and calls [`Node::review_memory`].
 
+mod backlog;
+mod damage;
+mod excerpts;
 mod flushing;
 mod inbox;
 mod jobs;
 mod loading;
+mod message;
 mod repair;
 mod scans;
+mod scrub;
 mod sweeping;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 
-use model::Out;
+use model::{NodeId, Out};
 use served::Output;
 
 use super::{Mutant, Node, micros};
 use crate::key::{Key, Partition};
 use crate::store::{Layering, Record};
 pub(crate) use jobs::{Job, Outcome};
+pub(super) use message::GREETING;
+pub use message::{Excerpt, FileMessage, Question};
+
+/// The short reads that may overtake a long one.
+const MAX_OVERTAKING_READS: usize = 256;
 
 /// The state of the work on a node's files.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -44,12 +56,22 @@ pub(super) struct FileWork {
     changes: VecDeque<Job>,
     /// The same for those that only read.
     reads: VecDeque<Job>,
+    /// Those that may read a whole replica, and the reads that have overtaken the first of them.
+    long_reads: VecDeque<Job>,
+    overtaking_reads: usize,
+    /// The start of each member that is known to read a [`FileMessage`].
+    greeted: BTreeMap<NodeId, u64>,
     loads: loading::Loads,
     inbox: inbox::Inbox,
     scans: scans::Scans,
     sweeps: sweeping::Sweeps,
     flushes: flushing::Flushes,
-    damaged: BTreeMap<Partition, repair::Damage>,
+    backlogs: backlog::Backlogs,
+    scrub: scrub::Scrub,
+    damaged: BTreeMap<Partition, damage::Damage>,
+    /// The damaged replica whose files are being checked.
+    checked: Option<Partition>,
+    repairs: repair::Repairs,
 }
 
 impl Node {
@@ -61,10 +83,16 @@ impl Node {
 
     /// Returns the next job. One that only reads needs an idle thread.
     pub(crate) fn next_job(&mut self, has_idle_thread: bool) -> Option<Job> {
-        match self.files.changes.pop_front() {
-            None if has_idle_thread => self.files.reads.pop_front(),
-            change => change,
+        let FileWork { changes, reads, long_reads, overtaking_reads, .. } = &mut self.files;
+        if !changes.is_empty() || !has_idle_thread {
+            return changes.pop_front();
         }
+        if reads.is_empty() || *overtaking_reads >= MAX_OVERTAKING_READS {
+            *overtaking_reads = 0;
+            return long_reads.pop_front();
+        }
+        *overtaking_reads += usize::from(!long_reads.is_empty());
+        reads.pop_front()
     }
 
     /// Continues after a job.
@@ -95,7 +123,9 @@ impl Node {
     pub(super) fn tick_files(&mut self, out: &mut Out<Self>) {
         if self.files.is_enabled {
             self.tick_flushes(out);
+            self.tick_backlogs();
             self.tick_repairs(out);
+            self.tick_scrub();
             self.tick_sweeps(micros(out) / 1_000);
         }
     }
@@ -116,11 +146,11 @@ impl Node {
     }
 
     /// Returns the gauges of the files, each with its name and its meaning.
-    pub(super) fn file_gauges(&self) -> [(&'static str, &'static str, u64); 6] {
+    pub(super) fn file_gauges(&self) -> [(&'static str, &'static str, u64); 9] {
         let sizes = self.store.sizes();
         let keys = sizes.flushable + sizes.unsealable + sizes.clean;
         let memory = keys as u64 + self.files.loads.cache.bytes();
-        let flushes = &self.files.flushes;
+        let FileWork { flushes, scrub, repairs, .. } = &self.files;
         [
             ("state_bytes", "The size that all its keys would have in memory.", sizes.bytes as u64),
             ("data_memory_bytes", "The memory of its keys and cached blocks.", memory),
@@ -128,7 +158,19 @@ impl Node {
             ("fetched_blocks", "The blocks that it has read for keys.", self.files.loads.fetched),
             ("write_stalls", "The times that writers have waited for a flush.", flushes.stalls),
             ("damaged_files", "Its data files that cannot be read.", self.damaged_files()),
+            ("scrubbed_bytes", "The bytes that its scrub has checked.", scrub.bytes),
+            (
+                "repaired_ranges",
+                "The damaged ranges of keys that it has replaced.",
+                repairs.patches,
+            ),
+            ("lossy_repairs", "Those that may have lost a write.", repairs.lossy_patches),
         ]
+    }
+
+    #[cfg(feature = "lab")]
+    pub(crate) fn has_patched(&self) -> bool {
+        self.files.repairs.patches > 0
     }
 
     fn save_layering(&mut self, partition: Partition, step: Layering, out: &mut Out<Self>) {

@@ -1,164 +1,363 @@
-//! Replaces a damaged tree from the other homes.
+//! Patches the holes of a replica in place, about a page at a time.
 //!
-//! The replica stays at first, and is silent only about the keys that it cannot read. It probes the
-//! other homes. Once all of them have every write of its tree, it discards the tree, keeps its
-//! dirty keys, and fills again as a new home does. So a repair takes a copy from no write that is
-//! not on all other homes, and a replica without other homes never loses its sound blocks.
+//! A step asks all members for the places of a hole, and reads those places itself. The keys that
+//! it can read stay as they are. The others come from the answers, in one of two ways:
 //!
-//! A damaged replica answers probes as an incomplete one does. Of two such replicas, the one at the
-//! lower node goes first, and one answer must be from a sound replica.
+//! | | it needs | it loses |
+//! |---|---|---|
+//! | copy | one replica that is sound there, and has all writes that this one claims | nothing |
+//! | merge | the answers of all members, and one other home that is sound there | the writes that no member can read |
+//!
+//! After a merge the replica still claims a lost write, so no member may ever produce that write.
+//! Three rules see to that:
+//! - A node *condemns* its holes first: it logs that it will not read them, even if its disk
+//!   recovers. It does so only after [a while](crate::node::Settings::give_up_ticks), in which the
+//!   messages with such a write arrive. The other damaged members must have condemned theirs too.
+//! - It asks twice. A hint may move to a home that has answered, but has arrived there before its
+//!   holder drops it.
+//! - It begins again if its replica adopts a vector that the answers may lack.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
-use dynamo_types::VersionVector;
-use lsm::tree::FileId;
+use dynamo_types::Dot;
 use model::{NodeId, Out};
 use served::Output;
 
+use super::excerpts::{keys_in, merge};
+use super::message::{Excerpt, FileMessage, Question};
 use crate::key::Partition;
-use crate::node::{Message, Mutant, Node, Offer};
-use crate::store::Layering;
+use crate::node::{Mutant, Node, is_retry};
+use crate::store::{Condition, Hole, Layering, Patch, Salvaged};
 
-/// The ticks for which a round of probes waits for its answers.
-const ROUND_TICKS: u64 = 5;
+/// The ticks for which a step waits for a member that has not answered a greeting.
+const GREETING_TICKS: u64 = 4;
 
-/// The ticks without a failed read after which files count as sound again. The disk may recover.
-const MEMORY_TICKS: u64 = 600;
-
-/// The damage of one replica.
+/// The repairs of a node. One step runs at a time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Damage {
-    files: BTreeSet<FileId>,
-    failed_at: u64,
-    round: Option<Round>,
+pub(super) struct Repairs {
+    step: Option<Step>,
+    /// The lowest partition for the next step, unless no later one is damaged.
+    turn: Partition,
+    pause_until: u64,
+    /// The patches since the start, and those of them that may have lost a write.
+    pub patches: u64,
+    pub lossy_patches: u64,
 }
 
-/// Probes of all other homes.
+/// The repair of the beginning of a replica's first range.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Round {
-    number: u64,
-    began: u64,
-    /// The view, and the rows, the root and the version vector of the replica at that time.
+struct Step {
+    partition: Partition,
+    /// It ends where the shortest answer does.
+    question: Question,
     view: u64,
-    last_seal: Option<FileId>,
-    root: u64,
-    seen: VersionVector,
-    /// The homes that have not shown yet that they have all writes of the tree.
-    missing: BTreeSet<NodeId>,
-    has_sound_home: bool,
+    began: u64,
+    asked_at: u64,
+    is_second_round: bool,
+    /// The members that have not answered in this round.
+    silent: BTreeSet<NodeId>,
+    answers: Vec<(NodeId, Excerpt)>,
+    /// Whether this node reads the places itself.
+    is_reading: bool,
+}
+
+/// The end of a step.
+enum Progress {
+    /// The places up to this one are sound.
+    Done(u64),
+    /// The places up to this one wait until all other ranges have had their turn.
+    Postponed(u64),
+    Repeat,
 }
 
 impl Node {
-    pub(in crate::node) fn is_damaged(&self, partition: Partition) -> bool {
-        self.files.damaged.contains_key(&partition)
-    }
-
-    pub(crate) fn damaged_files(&self) -> u64 {
-        self.files.damaged.values().map(|damage| damage.files.len() as u64).sum()
-    }
-
-    pub(super) fn is_damaged_file(&self, partition: Partition, file: FileId) -> bool {
-        self.files.damaged.get(&partition).is_some_and(|damage| damage.files.contains(&file))
-    }
-
-    /// Begins the repair of the replica with a file, if there still is one.
-    pub(super) fn note_damage(&mut self, file: FileId, why: &str, out: &mut Out<Self>) {
-        let owner = self.store.replicas().iter().find(|(_, it)| it.layers.has_file(file));
-        let Some((&partition, _)) = owner else { return };
-        let damage = self.files.damaged.entry(partition).or_default();
-        damage.failed_at = self.ticks;
-        if damage.files.insert(file) {
-            let text = format!(
-                "partition {partition} is damaged on this node: {why}. It is fetched again once \
-                 all other primaries have its writes. If there are none, restore a backup"
-            );
-            out.indicate(Output::Warning { event: "damage".into(), text });
-        }
-    }
-
-    /// Forgets the damage that has ended, and begins the rounds that are due.
     pub(super) fn tick_repairs(&mut self, out: &mut Out<Self>) {
-        self.files.damaged.retain(|partition, damage| {
-            let replica = self.store.replicas().get(partition);
-            damage.files.retain(|file| replica.is_some_and(|it| it.layers.has_file(*file)));
-            damage.round.take_if(|round| self.ticks - round.began >= ROUND_TICKS);
-            !damage.files.is_empty() && self.ticks - damage.failed_at < MEMORY_TICKS
-        });
-        let idle = self.files.damaged.iter().filter(|(_, damage)| damage.round.is_none());
-        for partition in Vec::from_iter(idle.map(|(partition, _)| *partition)) {
-            self.begin_round(partition, out);
+        if self.files.damaged.is_empty() {
+            return;
         }
-    }
-
-    /// Lets a lower node go first, whose probe may be that of a repair.
-    pub(in crate::node) fn note_probe(&mut self, from: NodeId, partition: Partition) {
-        if from < self.me
-            && let Some(damage) = self.files.damaged.get_mut(&partition)
+        self.tick_damage();
+        self.begin_check();
+        if let Some(step) = &self.files.repairs.step
+            && is_retry(self.ticks - step.asked_at)
         {
-            damage.round = None;
+            step.silent.iter().for_each(|node| self.ask_for_excerpt(*node, out));
+        }
+        self.continue_repair(out);
+    }
+
+    /// Returns whether a repair reads a replica, whose files must stay as they are until then.
+    pub(super) fn is_being_patched(&self, partition: Partition) -> bool {
+        self.files
+            .repairs
+            .step
+            .as_ref()
+            .is_some_and(|it| it.is_reading && it.partition == partition)
+    }
+
+    pub(super) fn abort_repair(&mut self, partition: Partition) {
+        self.files.repairs.step.take_if(|step| step.partition == partition);
+    }
+
+    /// Sends the current question to a member, if that has not answered.
+    pub(super) fn ask_for_excerpt(&self, to: NodeId, out: &mut Out<Self>) {
+        if let Some(step) = &self.files.repairs.step
+            && !step.is_reading
+            && step.silent.contains(&to)
+            && self.can_reach(to)
+        {
+            self.send_or_greet(to, FileMessage::Question(step.question.clone()), out);
         }
     }
 
-    /// Takes the answer to a probe, if that is the probe of a repair.
-    pub(in crate::node) fn take_repair_probe(
+    pub(super) fn take_answer(
         &mut self,
-        number: u64,
         from: NodeId,
-        view: Option<u64>,
-        offer: Option<&Offer>,
+        number: u64,
+        excerpt: Excerpt,
         out: &mut Out<Self>,
     ) {
-        let is_careless = self.is(Mutant::DiscardsEarly);
-        let mut rounds = self.files.damaged.iter_mut().filter_map(|(partition, damage)| {
-            Some((*partition, damage.round.as_mut().filter(|it| it.number == number)?))
-        });
-        let Some((partition, round)) = rounds.next() else { return };
-        let Some(replica) = self.store.replicas().get(&partition) else { return };
-        let is_sound = view == Some(round.view);
-        // No vector passes the gap that a lost disk has left, but equal keys have the same writes.
-        let has_writes = offer.is_some_and(|Offer { seen, root, .. }| {
-            seen.covers(&replica.layers.top) || (*root == round.root && seen.covers(&round.seen))
-        });
-        if (has_writes && (is_sound || from > self.me)) || is_careless {
-            round.has_sound_home |= round.missing.remove(&from) && is_sound;
-        }
-        let is_agreed = round.missing.is_empty() && round.has_sound_home;
-        let Round { view, last_seal, .. } = *round;
-        if is_agreed && view == self.ring.view() && self.has_rows_of(partition, last_seal) {
-            self.discard_tree(partition, out);
+        if let Some(step) = &mut self.files.repairs.step
+            && !step.is_reading
+            && step.question.number == number
+            && step.question.first <= excerpt.last
+            && step.silent.remove(&from)
+        {
+            step.question.last = step.question.last.min(excerpt.last);
+            step.answers.push((from, excerpt));
+            self.continue_repair(out);
         }
     }
 
-    fn begin_round(&mut self, partition: Partition, out: &mut Out<Self>) {
-        let number = self.next_number();
-        let replica = &self.store.replicas()[&partition];
-        let others = self.ring.homes(partition).iter().copied().filter(|home| *home != self.me);
-        let round = Round {
-            number,
-            began: self.ticks,
-            view: self.ring.view(),
-            last_seal: replica.layers.last_seal,
-            root: replica.root(),
-            seen: replica.header().seen.clone(),
-            missing: others.collect(),
-            has_sound_home: false,
+    /// Begins a step, its second round or its own read, if that is due.
+    pub(super) fn continue_repair(&mut self, out: &mut Out<Self>) {
+        if self.files.repairs.step.is_none() {
+            self.begin_repair(out);
+        }
+        let Some(step) = self.files.repairs.step.as_ref().filter(|it| !it.is_reading) else {
+            return;
         };
-        for home in round.missing.iter().filter(|home| self.knows_probes(**home)) {
-            // With another root, even an equal replica answers with an offer. It promises nothing.
-            out.send(*home, Message::Probe { operation: number, partition, root: !round.root });
+        let Some(replica) = self.store.replicas().get(&step.partition) else { return };
+        if self.original(step).is_none() {
+            let may_be_greeted = self.ticks - step.asked_at < GREETING_TICKS;
+            let mut reachable = step.silent.iter().filter(|node| self.can_reach(**node));
+            if reachable.any(|node| may_be_greeted || self.is_greeted(*node)) {
+                return;
+            }
+            let is_condemned = replica.layers.is_condemned(step.question.first);
+            if is_condemned && !step.is_second_round && self.has_final_answers(step) {
+                return self.begin_round(true, out);
+            }
         }
-        self.files.damaged.entry(partition).and_modify(|damage| damage.round = Some(round));
+        if self.is_flushing(step.partition) {
+            return;
+        }
+        let keys = keys_in(step.answers.iter().map(|(_, it)| it), step.question.last);
+        let question = Question { keys: keys.into_iter().collect(), ..step.question };
+        if let Some(step) = &mut self.files.repairs.step {
+            step.is_reading = true;
+        }
+        self.begin_salvage(None, question, out);
     }
 
-    fn discard_tree(&mut self, partition: Partition, out: &mut Out<Self>) {
-        self.files.damaged.remove(&partition);
-        self.former_copies.remove(&partition);
-        let actor = self.new_actor(out);
-        self.save_layering(partition, Layering::Discard(actor), out);
-        // Neither a pull nor a read may count on what the replica has had.
-        self.restart_exchanges(out);
-        self.restart_reads(partition, out);
+    /// Ends the step with a number, given this node's own keys unless these are out of date.
+    pub(super) fn end_repair_step(
+        &mut self,
+        number: u64,
+        own: Option<Salvaged>,
+        out: &mut Out<Self>,
+    ) {
+        let Some(step) = self.files.repairs.step.take_if(|it| it.question.number == number) else {
+            return;
+        };
+        let Some(own) = own else { return };
+        let pause = 1 + own.inspection.bytes / self.settings.scrub_bytes();
+        let progress = self.conclude_repair(&step, own, out);
+        let Some(damage) = self.files.damaged.get_mut(&step.partition) else { return };
+        if let Progress::Done(last) | Progress::Postponed(last) = progress
+            && let Some((_, end)) = damage.ranges.pop_front()
+            && last < end
+        {
+            damage.ranges.push_front((last + 1, end));
+        }
+        if let Progress::Postponed(last) = progress {
+            damage.ranges.push_back((step.question.first, last));
+            self.files.repairs.turn = step.partition + 1;
+            self.files.repairs.pause_until = self.ticks + pause;
+        }
+        self.begin_check();
+        self.continue_repair(out);
+    }
+
+    fn begin_repair(&mut self, out: &mut Out<Self>) {
+        let Repairs { turn, pause_until, .. } = self.files.repairs;
+        // A patch needs a dot, and memory.
+        if !self.is_ready || self.is_congested() || self.ticks < pause_until {
+            return;
+        }
+        let all = self.files.damaged.range(turn..).chain(self.files.damaged.range(..turn));
+        let mut idle = all.filter(|(partition, _)| self.files.checked != Some(**partition));
+        let next = idle.find_map(|(partition, damage)| Some((*partition, *damage.ranges.front()?)));
+        let Some((partition, (first, last))) = next else { return };
+        self.files.repairs.turn = partition;
+        self.files.repairs.step = Some(Step {
+            partition,
+            question: Question { number: 0, first, last, keys: Vec::new() },
+            view: self.ring.view(),
+            began: self.ticks,
+            asked_at: self.ticks,
+            is_second_round: false,
+            silent: BTreeSet::new(),
+            answers: Vec::new(),
+            is_reading: false,
+        });
+        self.begin_round(false, out);
+    }
+
+    fn begin_round(&mut self, is_second: bool, out: &mut Out<Self>) {
+        let number = self.next_number();
+        let Some(step) = &mut self.files.repairs.step else { return };
+        let keys = keys_in(step.answers.iter().map(|(_, it)| it), step.question.last);
+        step.question.keys = keys.into_iter().collect();
+        step.question.number = number;
+        step.asked_at = self.ticks;
+        step.is_second_round = is_second;
+        step.silent = self.exchanges.keys().copied().collect();
+        self.exchanges.keys().for_each(|node| self.ask_for_excerpt(*node, out));
+    }
+
+    /// Returns an answer that may be copied. A replica that has missed a write takes none: it may
+    /// have lost a tombstone, whose key only a silent member still has.
+    fn original<'a>(&self, step: &'a Step) -> Option<&'a Excerpt> {
+        let top = &self.files.damaged.get(&step.partition)?.baseline.top;
+        let seen = &self.store.replicas().get(&step.partition)?.header().seen;
+        if seen.covers(top) { self.covering_answer(step) } else { None }
+    }
+
+    /// Returns a sound answer with all writes that this replica claims for its unreadable keys.
+    fn covering_answer<'a>(&self, step: &'a Step) -> Option<&'a Excerpt> {
+        let claimed = &self.files.damaged.get(&step.partition)?.baseline.claimed;
+        let answers = step.answers.iter().map(|(_, excerpt)| excerpt);
+        let mut sound = answers.filter(|excerpt| excerpt.condition == Condition::Sound);
+        sound.find(|excerpt| excerpt.seen.covers(claimed) || self.is(Mutant::DiscardsEarly))
+    }
+
+    /// Returns whether all members have answered lately, and another home is sound. Without such a
+    /// home the keys stay refused, so that a fault of all disks at once destroys nothing.
+    fn may_give_up(&self, step: &Step) -> bool {
+        let is_sound_home = |(node, excerpt): &(NodeId, Excerpt)| {
+            excerpt.condition == Condition::Sound && self.ring.is_home(*node, step.partition)
+        };
+        step.silent.is_empty()
+            && self.ticks - step.began < self.settings.give_up_ticks
+            && step.view == self.ring.view()
+            && step.answers.iter().all(|(_, excerpt)| excerpt.view == step.view)
+            && step.answers.iter().any(is_sound_home)
+    }
+
+    /// Returns whether no member can ever have more than it has answered.
+    fn has_final_answers(&self, step: &Step) -> bool {
+        self.may_give_up(step)
+            && step.answers.iter().all(|(_, excerpt)| excerpt.condition != Condition::Damaged)
+    }
+
+    fn conclude_repair(&mut self, step: &Step, own: Salvaged, out: &mut Out<Self>) -> Progress {
+        if own.condition == Condition::Sound {
+            return Progress::Done(own.last);
+        }
+        if let Some(original) = self.original(step) {
+            return self.patch(step, own, &[original], out);
+        }
+        if own.condition == Condition::Damaged && self.may_give_up(step) {
+            return self.condemn(step, &own, out);
+        }
+        if !(step.is_second_round && self.has_final_answers(step)) {
+            return Progress::Postponed(own.last);
+        }
+        let is_lossy = self.covering_answer(step).is_none();
+        let seen = &self.store.replicas()[&step.partition].header().seen;
+        let outdated = Excerpt::new(&own, seen, step.view);
+        let all = Vec::from_iter(step.answers.iter().map(|(_, it)| it).chain([&outdated]));
+        let progress = self.patch(step, own, &all, out);
+        if is_lossy && matches!(progress, Progress::Done(_)) {
+            self.warn_of_loss(step.partition, out);
+        }
+        progress
+    }
+
+    /// Gives up the holes at the places of a step, if they have lasted long enough.
+    fn condemn(&mut self, step: &Step, own: &Salvaged, out: &mut Out<Self>) -> Progress {
+        let first = step.question.first;
+        let holes = own.inspection.holes.iter().filter(|(hole, _)| hole.contains(first));
+        let holes = Vec::from_iter(holes.map(|(hole, _)| Hole { first, last: own.last, ..*hole }));
+        let is_old = |hole: &Hole| {
+            let damage = self.files.damaged.get(&step.partition);
+            let found_at = damage.and_then(|damage| damage.found_at.get(&hole.block));
+            found_at.is_some_and(|tick| self.ticks - tick >= self.settings.give_up_ticks)
+        };
+        if !holes.iter().all(is_old) {
+            return Progress::Postponed(own.last);
+        }
+        self.save_layering(step.partition, Layering::Condemn(holes), out);
+        Progress::Repeat
+    }
+
+    /// Keeps the keys that this node can read, and takes the others from some excerpts.
+    fn patch(
+        &mut self,
+        step: &Step,
+        Salvaged { mut last, known, .. }: Salvaged,
+        excerpts: &[&Excerpt],
+        out: &mut Out<Self>,
+    ) -> Progress {
+        let Step { partition, question: Question { first, .. }, .. } = *step;
+        let mut states = Vec::new();
+        for key in keys_in(excerpts.iter().copied(), last) {
+            let is_known = known.binary_search_by(|slot| slot.key.cmp(&key)).is_ok();
+            if key.place() < first || is_known || self.store.use_key(&key) {
+                continue;
+            }
+            match merge(excerpts, &key) {
+                Some(state) => states.push(state),
+                None if key.place() == first => return Progress::Postponed(first),
+                None => {
+                    last = key.place() - 1;
+                    break;
+                }
+            }
+        }
+        states.retain(|state| state.key.place() <= last);
+        self.store.change_replica(partition, |replica| {
+            let rows = known.into_iter().filter(|it| it.key.place() <= last && !it.is_empty());
+            rows.for_each(|slot| replica.keep_clean(slot));
+        });
+        self.make_clean_keys_dirty(first, last, usize::MAX, out);
+        let header = self.store.replicas()[&partition].header();
+        let dot = Dot { actor: header.actor, count: header.seen.count(header.actor) + 1 };
+        let patch = Patch { first, last, dot, states: states.clone() };
+        self.save_layering(partition, Layering::Patch(Box::new(patch)), out);
+        for state in states {
+            self.saved_bytes += state.bytes();
+            let dots = state.entries.iter().map(|entry| entry.version.dot);
+            self.note_merge(&state.key, true, dots, None, out);
+        }
+        self.files.repairs.patches += 1;
+        Progress::Done(last)
+    }
+
+    fn warn_of_loss(&mut self, partition: Partition, out: &mut Out<Self>) {
+        self.files.repairs.lossy_patches += 1;
+        if let Some(damage) = self.files.damaged.get_mut(&partition)
+            && !damage.has_warned_of_loss
+        {
+            damage.has_warned_of_loss = true;
+            let text = format!(
+                "no other node had all writes of partition {partition}. A write that was only in \
+                 its damaged blocks is lost, and its key has the latest state that a node can read"
+            );
+            out.indicate(Output::Warning { event: "loss".into(), text });
+        }
     }
 }

@@ -12,6 +12,7 @@ use files::Files;
 use lsm::tree::{File, FileId, Tree, Unreadable};
 use model::{NodeId, Out};
 
+use super::message::{Excerpt, FileMessage, Question};
 use super::sweeping::{Step, Swept};
 use super::{Job, Outcome};
 use crate::key::Partition;
@@ -19,8 +20,8 @@ use crate::node::Node;
 use crate::node::listings::Listing;
 use crate::node::operation::Operation;
 use crate::node::pages::{Pull, bytes_in_page};
-use crate::request::{Answer, Failure};
-use crate::store::{Found, Slot, Snapshot};
+use crate::request::{Action, Answer, Failure};
+use crate::store::{Excess, Found, Inspection, Salvaged, Slot, Snapshot};
 
 /// The scans in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -29,6 +30,8 @@ pub(super) struct Scans {
     pub readers: BTreeMap<FileId, usize>,
     /// The nodes whose pages are being read.
     pullers: BTreeSet<NodeId>,
+    /// The nodes for whose repairs it reads.
+    pub askers: BTreeSet<NodeId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -50,6 +53,18 @@ pub(super) enum Purpose {
     },
     Listing(Box<Operation>, Listing),
     Sweep(Step),
+    Scrub {
+        from: u64,
+        max_bytes: usize,
+    },
+    /// All holes of a replica. If it has none, also the excess of these totals.
+    Check(Option<Excess>),
+    /// The readable keys for a repair of another node, or of this one.
+    Salvage {
+        asker: Option<NodeId>,
+        question: Question,
+        last_seal: Option<FileId>,
+    },
 }
 
 pub(crate) enum Scanned {
@@ -57,6 +72,24 @@ pub(crate) enum Scanned {
     Keys(Vec<Slot>, Option<u64>),
     Listed(Answer),
     Swept(Swept),
+    Inspected(Inspection, Option<Excess>),
+    Salvaged(Salvaged),
+}
+
+impl Purpose {
+    /// Returns whether it may read a whole replica.
+    fn is_long(&self) -> bool {
+        match self {
+            Purpose::Listing(operation, _) => matches!(operation.request.action, Action::Count(_)),
+            Purpose::Scrub { .. } | Purpose::Check(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Returns whether it may run while holes are condemned. Any other scan might read those.
+    fn expects_holes(&self) -> bool {
+        matches!(self, Purpose::Scrub { .. } | Purpose::Check(_) | Purpose::Salvage { .. })
+    }
 }
 
 impl Scan {
@@ -81,7 +114,35 @@ impl Scan {
                 Ok(Scanned::Listed(listing.into_answer()))
             }
             Purpose::Sweep(step) => step.run(&self.snapshot, files).map(Scanned::Swept),
+            Purpose::Scrub { from, max_bytes } => {
+                Ok(Scanned::Inspected(self.inspect(*from, *max_bytes, files), None))
+            }
+            Purpose::Check(totals) => {
+                let start = layout.start(self.partition);
+                let inspection = self.inspect(start, usize::MAX, files);
+                let excess = match totals {
+                    Some(totals) if inspection.holes.is_empty() => {
+                        Some(self.snapshot.find_excess(start, totals.clone(), files)?)
+                    }
+                    _ => None,
+                };
+                Ok(Scanned::Inspected(inspection, excess))
+            }
+            Purpose::Salvage { question: Question { first, last, keys, .. }, .. } => {
+                let salvaged = self.snapshot.salvage(*first..=*last, keys, self.page_bytes, files);
+                Ok(Scanned::Salvaged(salvaged))
+            }
         }
+    }
+
+    #[cfg(feature = "lab")]
+    pub(super) fn repaired_partition(&self) -> Option<Partition> {
+        matches!(self.purpose, Purpose::Salvage { asker: None, .. }).then_some(self.partition)
+    }
+
+    fn inspect(&self, from: u64, max_bytes: usize, files: &impl Files) -> Inspection {
+        let places = from..=self.snapshot.layout.partition_end(from);
+        Inspection::run(&self.snapshot.tree, places, max_bytes, &[], files, |_| ())
     }
 
     /// Reads the keys in some ranges until a page is full. Keys with one place stay together.
@@ -139,25 +200,17 @@ impl Node {
         for file in snapshot.tree.files() {
             *self.files.scans.readers.entry(file.id()).or_default() += 1;
         }
+        let queue = match purpose.is_long() {
+            true => &mut self.files.long_reads,
+            false => &mut self.files.reads,
+        };
         let scan = Scan { partition, snapshot, page_bytes: self.settings.page_bytes, purpose };
-        self.files.reads.push_back(Job::Scan(Box::new(scan)));
+        queue.push_back(Job::Scan(Box::new(scan)));
     }
 
     pub(super) fn end_scan(&mut self, scan: Scan, outcome: Outcome, out: &mut Out<Self>) {
+        let scanned = self.take_outcome(&scan, outcome, out);
         let Scan { partition, snapshot, purpose, .. } = scan;
-        let Scans { readers, pullers } = &mut self.files.scans;
-        for file in snapshot.tree.files().iter().map(File::id) {
-            if let Some(count @ 2..) = readers.remove(&file) {
-                readers.insert(file, count - 1);
-            }
-        }
-        if let Purpose::Page(pull) = &purpose {
-            pullers.remove(&pull.by);
-        }
-        if let Outcome::Unreadable(why) = &outcome {
-            self.note_damage(why.file, &why.to_string(), out);
-        }
-        let scanned = if let Outcome::Scanned(scanned) = outcome { Some(scanned) } else { None };
         match (purpose, scanned) {
             (Purpose::Page(pull), Some(Scanned::Keys(slots, _))) => {
                 // The page counts its keys as the scan has, so it ends no later.
@@ -184,7 +237,60 @@ impl Node {
                 self.end_sweep_step(partition, &step, swept, out);
             }
             (Purpose::Sweep(_), _) => self.abort_sweep(),
+            (Purpose::Scrub { .. }, Some(Scanned::Inspected(inspection, _))) => {
+                self.end_scrub_step(Some(inspection), out);
+            }
+            (Purpose::Scrub { .. }, _) => self.end_scrub_step(None, out),
+            (Purpose::Check(_), Some(Scanned::Inspected(inspection, excess))) => {
+                self.end_check(partition, &inspection.holes, excess, out);
+            }
+            (Purpose::Salvage { asker, question, last_seal }, Some(Scanned::Salvaged(own))) => {
+                self.note_holes(&own.inspection.holes, out);
+                if let Some(asker) = asker {
+                    let excerpt = Excerpt::new(&own, &snapshot.header.seen, self.ring.view());
+                    out.send_durable(asker, FileMessage::Answer(question.number, excerpt).into());
+                } else {
+                    let is_current = self.has_rows_of(partition, last_seal);
+                    self.end_repair_step(question.number, is_current.then_some(own), out);
+                }
+            }
+            (Purpose::Salvage { asker: None, question, .. }, _) => {
+                self.end_repair_step(question.number, None, out);
+            }
+            (Purpose::Check(_) | Purpose::Salvage { .. }, _) => {}
         }
+    }
+
+    /// Frees all that a scan has held. Returns its result, unless that may have rows which were
+    /// given up.
+    fn take_outcome(
+        &mut self,
+        Scan { partition, snapshot, purpose, .. }: &Scan,
+        outcome: Outcome,
+        out: &mut Out<Self>,
+    ) -> Option<Scanned> {
+        let Scans { readers, pullers, askers } = &mut self.files.scans;
+        for file in snapshot.tree.files().iter().map(File::id) {
+            if let Some(count @ 2..) = readers.remove(&file) {
+                readers.insert(file, count - 1);
+            }
+        }
+        match purpose {
+            Purpose::Page(pull) => _ = pullers.remove(&pull.by),
+            Purpose::Salvage { asker: Some(asker), .. } => _ = askers.remove(asker),
+            Purpose::Check(_) => self.files.checked = None,
+            _ => {}
+        }
+        let replica = self.store.replicas().get(partition);
+        if replica.is_some_and(|replica| replica.generation != snapshot.generation)
+            || !(snapshot.condemned.is_empty() || purpose.expects_holes())
+        {
+            return None;
+        }
+        if let Outcome::Unreadable(why) = &outcome {
+            self.note_damage(why.file, &why.to_string(), out);
+        }
+        if let Outcome::Scanned(scanned) = outcome { Some(scanned) } else { None }
     }
 
     /// Returns whether a replica has the same rows as after some seal.
@@ -196,11 +302,10 @@ impl Node {
 
 /// Returns a snapshot that has only some keys of another, all in memory.
 fn excerpt(snapshot: &Snapshot, slots: Vec<Slot>) -> Snapshot {
-    let Snapshot { header, layout, digests, .. } = snapshot;
+    let layout = snapshot.layout;
     let mut leaves = alloc::vec![Arc::<Vec<Slot>>::default(); layout.leaves()];
     for slot in slots {
         Arc::make_mut(&mut leaves[layout.leaf(slot.key.place())]).push(slot);
     }
-    let (header, digests) = (header.clone(), digests.clone());
-    Snapshot { header, layout: *layout, leaves, digests, tree: Tree::default() }
+    Snapshot { leaves, tree: Tree::default(), ..snapshot.clone() }
 }

@@ -14,6 +14,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 use dynamo_types::{Actor, Change, Dot, Object, Section, VersionVector};
 use model::{NodeId, Out};
@@ -159,6 +160,20 @@ impl Node {
     pub(in crate::node) fn abort_transfers(&mut self, out: &mut Out<Self>) {
         for key in Vec::from_iter(self.store.staged_keys().cloned()) {
             self.stage(&key, Staging::Abort, out);
+        }
+    }
+
+    /// Gives up the transfers from a node at some places.
+    pub(in crate::node) fn abort_transfers_from(
+        &mut self,
+        sender: NodeId,
+        places: RangeInclusive<u64>,
+        out: &mut Out<Self>,
+    ) {
+        let is_chosen =
+            |key: &Key, it: &mut Incoming| it.sender == sender && places.contains(&key.place());
+        for (key, incoming) in Vec::from_iter(self.transfers.incoming.extract_if(.., is_chosen)) {
+            self.abort_transfer(&key, &incoming, out);
         }
     }
 

@@ -1,0 +1,122 @@
+//! The messages between nodes that have files of format 9.
+//!
+//! The number of a start has no bit left to announce them. So a node *greets* a member before the
+//! first one: it sends a probe of a partition that does not exist. An earlier program answers that
+//! as any other probe, and a later one with [`FileMessage::Hello`].
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use dynamo_types::VersionVector;
+use model::{NodeId, Out};
+use serde::{Deserialize, Serialize};
+
+use crate::key::{Key, Partition};
+use crate::node::{Message, Node};
+use crate::store::{Condition, State};
+
+/// The partition in a greeting.
+pub(in crate::node) const GREETING: Partition = Partition::MAX;
+
+/// A message about the files of a node. A new variant goes at the end.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum FileMessage {
+    /// The answer to a greeting.
+    Hello,
+    /// Whether so many messages wait at the sender that its writers should wait too.
+    Backlog(bool),
+    /// Asks for all that a member can read at the places of a hole.
+    Question(Question),
+    /// The answer to the question with this number.
+    Answer(u64, Excerpt),
+}
+
+/// The question for some places of one partition.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Question {
+    pub(super) number: u64,
+    pub(super) first: u64,
+    pub(super) last: u64,
+    /// The keys that other members have there. A damaged replica may know that they are absent.
+    pub(super) keys: Vec<Key>,
+}
+
+/// All that a member can read from the first place of a question on.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Excerpt {
+    pub(super) view: u64,
+    pub(super) last: u64,
+    pub(super) condition: Condition,
+    /// The writes that all keys of its replica reflect.
+    pub(super) seen: VersionVector,
+    /// The keys in their order, each with its whole context.
+    pub(super) states: Vec<State>,
+    /// The keys that are too large for a message.
+    pub(super) oversized: Vec<Key>,
+}
+
+impl Node {
+    /// Sends a message if its receiver is known to read it. Otherwise greets that node.
+    pub(super) fn send_or_greet(&self, to: NodeId, message: FileMessage, out: &mut Out<Self>) {
+        if !self.is_greeted(to) {
+            if self.knows_probes(to) {
+                out.send(to, Message::Probe { operation: 0, partition: GREETING, root: 0 });
+            }
+        } else if matches!(message, FileMessage::Question(_)) {
+            // It follows the earlier writes of this node, which the answer then has.
+            out.send_durable(to, message.into());
+        } else {
+            out.send(to, message.into());
+        }
+    }
+
+    pub(in crate::node) fn answer_greeting(&mut self, from: NodeId, out: &mut Out<Self>) {
+        if self.files.is_enabled {
+            self.files.greeted.insert(from, self.boot_of(from));
+            out.send(from, FileMessage::Hello.into());
+        }
+    }
+
+    pub(super) fn is_greeted(&self, node: NodeId) -> bool {
+        self.files.greeted.get(&node) == Some(&self.boot_of(node))
+    }
+
+    pub(in crate::node) fn take_file_message(
+        &mut self,
+        from: NodeId,
+        message: FileMessage,
+        out: &mut Out<Self>,
+    ) {
+        match message {
+            FileMessage::Hello => {
+                self.files.greeted.insert(from, self.boot_of(from));
+                self.ask_for_excerpt(from, out);
+            }
+            FileMessage::Backlog(is_long) => self.note_backlog(from, is_long, out),
+            FileMessage::Question(question) => self.begin_answer(from, question, out),
+            FileMessage::Answer(number, excerpt) => self.take_answer(from, number, excerpt, out),
+        }
+    }
+}
+
+impl From<FileMessage> for Message {
+    fn from(message: FileMessage) -> Message {
+        Message::Files(Box::new(message))
+    }
+}
+
+impl Display for FileMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FileMessage::Hello => f.write_str("Hello"),
+            FileMessage::Backlog(true) => f.write_str("Backlog"),
+            FileMessage::Backlog(false) => f.write_str("No backlog"),
+            FileMessage::Question(it) => write!(f, "Salvage {:x} to {:x}", it.first, it.last),
+            FileMessage::Answer(_, Excerpt { condition, states, last, seen, .. }) => {
+                write!(f, "Salvaged {} to {last:x}, {condition:?} {seen}", states.len())
+            }
+        }
+    }
+}

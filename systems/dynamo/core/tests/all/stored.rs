@@ -1,0 +1,283 @@
+//! Three nodes with files in virtual time, on disks that a test can damage or slow down.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use dynamo::key::{Key, Layout};
+use dynamo::node::{Call, Message, Reply, Settings, Timer};
+use dynamo::request::{Action, Answer, Consistency, Outcome, Quorum, Request};
+use dynamo::roster::{Description, Member, Roster, Stage};
+use dynamo::store::Record;
+use dynamo::{Node, StoredNode, Work};
+use files::{Error, Files, Image, Space};
+use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
+use served::{Input, Output, Served, Work as _};
+
+pub const NODES: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
+
+/// The milliseconds after which a wait fails.
+const DEADLINE: u64 = 120_000;
+
+thread_local! {
+    static IMAGES: RefCell<[Image; 3]> = RefCell::default();
+}
+
+/// The files of one node. All that is written is durable.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Disk(pub NodeId);
+
+type Stored = StoredNode<Disk>;
+
+enum Event {
+    Message(NodeId, Message),
+    Timer(Timer),
+    Work(Box<Work<Disk>>),
+}
+
+pub struct Cluster {
+    settings: Settings,
+    /// The nodes that run.
+    nodes: BTreeMap<NodeId, Stored>,
+    logs: [Vec<Record>; 3],
+    /// The events by their times and their order.
+    events: BTreeMap<(u64, u64), (NodeId, Event)>,
+    timers: BTreeMap<(NodeId, Timer), (u64, u64)>,
+    outcomes: BTreeMap<u64, Outcome>,
+    count: u64,
+    pub now: u64,
+    /// The milliseconds that each node needs to write or remove a file.
+    pub write_millis: [u64; 3],
+    pub is_lost: fn(&Message) -> bool,
+    /// The events of all warnings.
+    pub warnings: Vec<String>,
+}
+
+impl Disk {
+    pub fn with<T>(self, change: impl FnOnce(&mut Image) -> T) -> T {
+        IMAGES.with_borrow_mut(|images| change(&mut images[self.0.index()]))
+    }
+}
+
+impl Cluster {
+    /// Returns nodes that are ready. Their memory holds a few keys.
+    pub fn new(memory_bytes: u64) -> Cluster {
+        IMAGES.take();
+        let settings = Settings {
+            layout: Layout::SMALL,
+            memory_bytes,
+            block_bytes: 200,
+            page_bytes: 4_000,
+            scrub_period: Duration::from_secs(20),
+            ..Settings::default()
+        };
+        let mut cluster = Cluster {
+            settings,
+            nodes: BTreeMap::new(),
+            logs: Default::default(),
+            events: BTreeMap::new(),
+            timers: BTreeMap::new(),
+            outcomes: BTreeMap::new(),
+            count: 0,
+            now: 1_000_000,
+            write_millis: [1; 3],
+            is_lost: |_| false,
+            warnings: Vec::new(),
+        };
+        cluster.start(&NODES);
+        cluster
+    }
+
+    /// Starts some nodes from their logs, and lets them find each other.
+    pub fn start(&mut self, nodes: &[NodeId]) {
+        let describe = |node| Description {
+            peers: format!("http://{node}"),
+            ..Settings::default().description
+        };
+        let member =
+            |it| (it, Member { stage: Stage::Active, version: 0, description: describe(it) });
+        for &me in nodes {
+            let settings = Settings { description: describe(me), ..self.settings.clone() };
+            let node = Node::new(me, Roster(NODES.map(member).into()), settings, None);
+            let mut node = Stored::new(node, Disk(me));
+            self.logs[me.index()].iter().for_each(|record| node.recover(record.clone()));
+            self.nodes.insert(me, node);
+            self.step(me, Stored::start);
+        }
+        self.run(1_500);
+    }
+
+    /// Stops some nodes, each after a checkpoint, and lets the others notice that.
+    pub fn stop(&mut self, nodes: &[NodeId]) {
+        for node in nodes {
+            self.logs[node.index()] = self.nodes.remove(node).unwrap().records();
+        }
+        self.run(2_000);
+    }
+
+    pub fn gauge(&self, node: NodeId, name: &str) -> i64 {
+        self.nodes[&node].report().gauges.iter().find(|it| it.0 == name).unwrap().2
+    }
+
+    /// Returns the sum of a gauge over the nodes that run.
+    pub fn sum(&self, name: &str) -> i64 {
+        self.nodes.keys().map(|node| self.gauge(*node, name)).sum()
+    }
+
+    /// Sends a command with R and W, and returns its number.
+    pub fn send(&mut self, node: NodeId, (read, write): (u8, u8), line: &str) -> u64 {
+        let words = Vec::from_iter(line.split(' ').map(|word| Bytes::from(word.to_string())));
+        let key = Key::new(0, words[1].clone());
+        let consistency = Consistency { read, write, quorum: Quorum::Strict };
+        let request =
+            Request { key, action: Action::Commands(vec![words]), consistency, past: None };
+        let (id, call) = (self.count, Call::Execute(request.into()));
+        self.step(node, |node, out| node.request(Input::Call { id, call }, out));
+        id
+    }
+
+    /// Returns the reply to a command or its failure, if it has ended.
+    pub fn take_reply(&mut self, id: u64) -> Option<String> {
+        Some(match self.outcomes.remove(&id)? {
+            Ok(Answer::Replies(replies, _)) => replies[0].to_string(),
+            other => format!("{other:?}"),
+        })
+    }
+
+    pub fn ask(&mut self, node: NodeId, quorums: (u8, u8), line: &str) -> String {
+        let id = self.send(node, quorums, line);
+        self.wait_for("a reply", |cluster| cluster.outcomes.contains_key(&id));
+        self.take_reply(id).unwrap()
+    }
+
+    #[track_caller]
+    pub fn wait_for(&mut self, what: &str, is_reached: impl Fn(&Cluster) -> bool) {
+        let end = self.now + DEADLINE;
+        while !is_reached(self) {
+            assert!(self.now < end, "The wait for {what} never ends.");
+            self.run(5);
+        }
+    }
+
+    /// Lets so many milliseconds pass.
+    pub fn run(&mut self, millis: u64) {
+        let end = self.now + millis;
+        while let Some(entry) = self.events.first_entry().filter(|it| it.key().0 <= end) {
+            let (time, (node, event)) = entry.remove_entry();
+            self.now = time.0;
+            match event {
+                _ if !self.nodes.contains_key(&node) => {}
+                Event::Message(from, message) => {
+                    self.step(node, |node, out| node.message(from, message, out));
+                }
+                Event::Timer(timer) if self.timers.get(&(node, timer)) != Some(&time) => {}
+                Event::Timer(timer) => self.step(node, |node, out| node.timer(timer, out)),
+                Event::Work(mut work) => {
+                    work.run();
+                    self.step(node, |node, out| _ = node.finish_work(*work, out));
+                }
+            }
+        }
+        self.now = end;
+    }
+
+    fn plan(&mut self, millis: u64, node: NodeId, event: Event) -> (u64, u64) {
+        self.count += 1;
+        let time = (self.now + millis, self.count);
+        self.events.insert(time, (node, event));
+        time
+    }
+
+    fn step(&mut self, node: NodeId, run: impl FnOnce(&mut Stored, &mut Out<Stored>)) {
+        self.count += 1;
+        let mut out = Out::new(Choices::Seeded(Random::new(self.count)));
+        out.set_now(Moment::ZERO + Duration::from_millis(self.now));
+        run(self.nodes.get_mut(&node).unwrap(), &mut out);
+        while let Some(work) = self.nodes.get_mut(&node).unwrap().take_work(true) {
+            let millis = if work.is_ordered() { self.write_millis[node.index()] } else { 1 };
+            self.plan(millis, node, Event::Work(Box::new(work)));
+        }
+        for effect in out.drain() {
+            match effect {
+                Effect::Send(to, message) | Effect::SendDurable(to, message) => {
+                    if !(self.is_lost)(&message) {
+                        self.plan(1, to, Event::Message(node, message));
+                    }
+                }
+                Effect::Set(timer, span) => {
+                    let millis = (span.start.as_millis() as u64).max(1);
+                    let time = self.plan(millis, node, Event::Timer(timer));
+                    self.timers.insert((node, timer), time);
+                }
+                Effect::Cancel(timer) => _ = self.timers.remove(&(node, timer)),
+                Effect::Indicate(Output::Reply { id, reply: Reply::Outcome(outcome) }) => {
+                    self.outcomes.insert(id, outcome);
+                }
+                Effect::Indicate(Output::Warning { event, .. }) => {
+                    self.warnings.push(event.to_string());
+                }
+                Effect::Save(_) | Effect::Indicate(_) => {}
+            }
+        }
+    }
+}
+
+impl dynamo::Disk for Disk {
+    type Files = Disk;
+
+    fn open(&self, _: bool) -> Result<Disk, Error> {
+        Ok(*self)
+    }
+}
+
+impl Files for Disk {
+    fn list(&self) -> Result<Vec<String>, Error> {
+        Ok(self.with(|image| image.keys().cloned().collect()))
+    }
+
+    fn create(&mut self, name: &str) -> Result<(), Error> {
+        self.with(|image| image.insert(name.into(), Vec::new()));
+        Ok(())
+    }
+
+    fn read(&self, name: &str, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
+        self.with(|image| {
+            let rest = image.get(name).ok_or(Error::Missing)?.get(offset as usize..);
+            Ok(rest.map(|rest| rest[..length.min(rest.len())].to_vec()).unwrap_or_default())
+        })
+    }
+
+    fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
+        self.with(|image| {
+            let content = image.get_mut(name).ok_or(Error::Missing)?;
+            assert_eq!(content.len() as u64, offset, "A tree only appends.");
+            content.extend(bytes);
+            Ok(())
+        })
+    }
+
+    fn remove(&mut self, name: &str) -> Result<(), Error> {
+        self.with(|image| image.remove(name).map(drop).ok_or(Error::Missing))
+    }
+
+    fn sync(&mut self, _: &str) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn sync_name(&mut self, _: &str) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn truncate(&mut self, _: &str, _: u64) -> Result<(), Error> {
+        unreachable!("A tree shortens no file.")
+    }
+
+    fn rename(&mut self, _: &str, _: &str) -> Result<(), Error> {
+        unreachable!("A tree renames no file.")
+    }
+
+    fn space(&self) -> Result<Space, Error> {
+        Ok(Space::default())
+    }
+}
