@@ -155,6 +155,17 @@ fn the_sample_of_format_8_is_served() {
     client.expect(&[("hmget k514 a b", "[1 2]"), ("expiretime k913", "9000000000")]);
 }
 
+/// The log condemns a block, and patches it from a node that has since left. That node had missed
+/// the last write of `k913`.
+#[test]
+fn the_sample_of_format_9_is_served() {
+    let copy = copy_of("tests/samples/v9");
+    let node = Single::start(copy.path(), &[]);
+    let mut client = node.connect();
+    client.expect(&[("dbsize", "3"), ("get k179", "kept"), ("get k913", "old")]);
+    client.expect(&[("hmget k514 a b", "[1 2]"), ("exists k434", "0")]);
+}
+
 #[test]
 fn the_backup_of_a_directory_has_the_values_of_its_tallies() {
     let folder = tempfile::tempdir().unwrap();
