@@ -6,7 +6,7 @@
 //! | | it needs | it loses |
 //! |---|---|---|
 //! | copy | one replica that is sound there, and has all writes that this one claims | nothing |
-//! | merge | the answers of all members, and one other home that is sound there | the writes that no member can read |
+//! | merge | the answers of all members, and a sound home | the writes that no member can read |
 //!
 //! After a merge the replica still claims a lost write, so no member may ever produce that write.
 //! Three rules see to that:
