@@ -321,7 +321,10 @@ impl Clients<Order, Output<Reply>> for Run {
         self.operations.clear();
         self.applications.port.calm_at.set(Some(now + self.plan.settle / 2));
         self.applications.activate(now);
-        self.last_reads = Some((now + self.plan.settle * 3 / 4, self.final_reads().collect()));
+        // Anti-entropy cannot pass a hole, whose repair may begin only now.
+        let repairs = if self.operator.has_damaged() { self.plan.settle } else { 0 };
+        let calm = now + repairs + self.plan.settle * 3 / 4;
+        self.last_reads = Some((calm, self.final_reads().collect()));
     }
 
     fn settled(&self) -> Result<(), String> {

@@ -49,6 +49,11 @@ impl Operator {
         self.losses.len()
     }
 
+    /// Returns whether it has done lasting damage to a file.
+    pub fn has_damaged(&self) -> bool {
+        self.decayed != NodeSet::EMPTY
+    }
+
     /// Draws an order for a node about another one, in a few cases.
     pub fn draw(
         &mut self,
