@@ -40,6 +40,7 @@ const WITHOUT_JSON: &[&str] = &[
     "gfs mv",
     "gfs rm",
     "gfs undelete",
+    "mapreduce hadoop",
     "mesh example",
     "rpc example",
     "rpc generate",
