@@ -15,7 +15,6 @@ import (
 	bt "cloud.google.com/go/bigtable"
 	"google.golang.org/api/option"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 )
 
 // A session is Google's client with one table.
@@ -151,14 +150,11 @@ func (s session) large() {
 }
 
 func (s session) refusals() {
-	refused := func(what string, err error, code codes.Code) {
-		expect(what, status.Code(err), code.String())
-	}
 	refused("second table", s.admin.CreateTable(s.ctx, "t"), codes.AlreadyExists)
 	refused("unknown family", s.table.Apply(s.ctx, "a", set("g", "", 0, "")), codes.NotFound)
 	_, err := s.table.ReadRow(s.ctx, "a", bt.RowFilter(bt.ValueFilter("(")))
 	refused("wrong expression", err, codes.InvalidArgument)
-	refused("backups", s.admin.DeleteBackup(s.ctx, "c", "b"), codes.Unimplemented)
+	refused("snapshots", s.admin.DeleteSnapshot(s.ctx, "c", "s"), codes.Unimplemented)
 	check(s.admin.UpdateTableWithDeletionProtection(s.ctx, "t", bt.Protected))
 	refused("protection", s.admin.DeleteTable(s.ctx, "t"), codes.FailedPrecondition)
 	check(s.admin.UpdateTableWithDeletionProtection(s.ctx, "t", bt.Unprotected))

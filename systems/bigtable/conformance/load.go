@@ -49,6 +49,7 @@ var workloads = map[string]workload{
 	"batched-writes":    {bulkClients, (*worker).writeBatch},
 	"sequential-writes": {rowClients, func(w *worker) int { return w.write(w.advance(1)) }},
 	"random-writes":     {rowClients, func(w *worker) int { return w.write(rand.IntN(w.rows)) }},
+	"probes":            {rowClients, (*worker).probe},
 	"sequential-reads":  {rowClients, func(w *worker) int { return w.read(w.advance(1), 1) }},
 	"random-reads":      {rowClients, func(w *worker) int { return w.read(rand.IntN(w.rows), 1) }},
 	// A hundredth of the rows, which stays in memory, in runs of 100 all over the table.
@@ -62,7 +63,8 @@ var workloads = map[string]workload{
 }
 
 // load prints the rows a second, and the seconds of the longest call. The kind batched-writes
-// creates the table and fills it, whatever `seconds` is. The others warm up for a second first.
+// creates the table and fills it, whatever `seconds` is, and probes reads one row of each worker's
+// share. The others warm up for a second first.
 func load(addresses []string, kind string, rows, seconds int) {
 	work, isKnown := workloads[kind]
 	if !isKnown || rows < rowClients {
@@ -73,8 +75,8 @@ func load(addresses []string, kind string, rows, seconds int) {
 		window := int32(8 << 20)
 		servers = append(servers, dial(address, grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(window)))
 	}
-	isFill := kind == "batched-writes"
-	if isFill {
+	isOnePass := kind == "batched-writes" || kind == "probes"
+	if kind == "batched-writes" {
 		createLoadTable(servers[0], rows)
 	}
 	var handled atomic.Int64
@@ -86,14 +88,14 @@ func load(addresses []string, kind string, rows, seconds int) {
 		random := rand.NewChaCha8([32]byte{byte(index), byte(len(kind))})
 		w := &worker{servers[index%len(servers)], random, rows, first, end, first}
 		group.Go(func() {
-			for !isOver.Load() && !(isFill && w.next >= end) {
+			for !isOver.Load() && !(isOnePass && w.next >= end) {
 				start := time.Now()
 				handled.Add(int64(work.call(w)))
 				longest[index] = max(longest[index], time.Since(start))
 			}
 		})
 	}
-	if isFill {
+	if isOnePass {
 		group.Wait()
 	} else {
 		time.Sleep(time.Second)
@@ -164,6 +166,10 @@ func (w *worker) writeBatch() int {
 		return errors.Join(err, failure)
 	})
 	return len(request.Entries)
+}
+
+func (w *worker) probe() int {
+	return w.read(w.advance(w.end-w.first), 1)
 }
 
 func (w *worker) read(first, count int) int {

@@ -2,6 +2,7 @@
 // `cargo xtask conformance bigtable` and `cargo xtask bench bigtable` run it.
 //
 //	conformance client HOST:PORT                    Google's client uses every feature
+//	conformance admin HOST:PORT                     it administers instances and backups
 //	conformance differential HOST:PORT COUNT SEED   random requests beside Google's emulator
 //	conformance emulator HOST:PORT                  Google's emulator
 //	conformance load HOST:PORT,... KIND ROWS SECONDS
@@ -32,6 +33,8 @@ func main() {
 	switch {
 	case is("client", 1):
 		useClient(os.Args[2])
+	case is("admin", 1):
+		administer(os.Args[2])
 	case is("differential", 3):
 		compare(os.Args[2], number(3), number(4))
 	case is("emulator", 1):

@@ -68,6 +68,12 @@ impl<'a> Reader<'a> {
         Ok(found)
     }
 
+    /// Returns the message in a field that must be set.
+    pub fn required(self, number: u64, name: &str) -> Result<Reader<'a>, Error> {
+        let missing = || Error::invalid(format!("The request needs the field {name}."));
+        self.find(number)?.ok_or_else(missing)?.message()
+    }
+
     /// Returns the next occurrence of the only field of the message `name`, which has the number 1.
     pub fn next_of(&mut self, name: &str) -> Result<Option<Field<'a>>, Error> {
         match self.next()? {
@@ -193,6 +199,31 @@ impl Writer {
         let start = self.0.len();
         write(self);
         self.insert_length(start);
+    }
+
+    /// Writes fields that are encoded already.
+    pub fn raw(&mut self, fields: &[u8]) {
+        self.0.extend_from_slice(fields);
+    }
+
+    /// Writes those fields of a message whose numbers are chosen.
+    pub fn copy_fields(
+        &mut self,
+        mut message: Reader,
+        is_chosen: impl Fn(u64) -> bool,
+    ) -> Result<(), Error> {
+        loop {
+            let before = message.rest;
+            let Some(field) = message.next()? else { return Ok(()) };
+            if is_chosen(field.number) {
+                self.raw(&before[..before.len() - message.rest.len()]);
+            }
+        }
+    }
+
+    /// Returns the fields without the prefix.
+    pub fn into_fields(self) -> Bytes {
+        Bytes::from(self.0).slice(PREFIX_BYTES..)
     }
 
     /// Returns the message with its prefix.

@@ -63,3 +63,7 @@ pub use work::Work;
 
 /// The version of the messages between nodes.
 pub const FORMAT: u64 = 2;
+
+/// The newest version of METADATA. Version 2 has instances and backups. A server that reads it also
+/// knows the messages for them.
+pub const METADATA_FORMAT: u8 = 2;

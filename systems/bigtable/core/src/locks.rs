@@ -10,10 +10,12 @@ use alloc::string::String;
 use alloc::vec;
 use core::time::Duration;
 
+use bigtable_rows::Error;
 use bytes::Bytes;
 use model::{Moment, NodeId};
 use serde::{Deserialize, Serialize};
 
+use crate::METADATA_FORMAT;
 use crate::context::{Context, Outcome, Purpose, RETRY_TICKS};
 use crate::descriptor::Session;
 use crate::format::VERSION;
@@ -35,10 +37,12 @@ pub struct View {
     pub master: Option<(Session, u64)>,
     /// Whether some server cannot read the newest version of SSTables.
     pub has_older_server: bool,
+    /// A server that cannot read the newest version of METADATA.
+    server_without_backups: Option<NodeId>,
 }
 
-/// The value of a server's lock. One byte follows it: the newest version of files that the server
-/// reads. A server of version 2 neither writes nor notices that byte.
+/// The value of a server's lock. Two bytes follow it: the newest versions of SSTables and of
+/// METADATA that the server reads. Earlier releases neither write nor notice one or both.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Holder {
     pub node: NodeId,
@@ -94,13 +98,24 @@ impl View {
         })
     }
 
+    /// Refuses instances, backups and renames while a server cannot take part in them.
+    pub fn check_administration(&self) -> Result<(), Error> {
+        let Some(node) = self.server_without_backups else { return Ok(()) };
+        Err(Error::unimplemented(format!(
+            "{node} runs a release without instances and backups. Upgrade all servers first."
+        )))
+    }
+
     fn parse(revision: u64, keys: &[Key]) -> View {
         let mut view = View { revision, ..View::default() };
         for key in keys {
             if key.name == MASTER {
                 view.master = Some((postcard::from_bytes(&key.value).unwrap_or(0), key.revision));
-            } else if let Ok((holder, rest)) = postcard::take_from_bytes(&key.value) {
+            } else if let Ok((holder, rest)) = postcard::take_from_bytes::<Holder>(&key.value) {
                 view.has_older_server |= rest.first().is_none_or(|version| *version < VERSION);
+                if rest.get(1).is_none_or(|version| *version < METADATA_FORMAT) {
+                    view.server_without_backups = Some(holder.node);
+                }
                 view.servers.insert(key.revision, holder);
             }
         }
@@ -163,7 +178,8 @@ impl Locks {
             }
             (Some(lease), None) if cx.view.session_of(cx.me).is_none() => {
                 let description = self.description.clone();
-                (server_key(cx.me), encode(&(Holder { node: cx.me, lease, description }, VERSION)))
+                let holder = Holder { node: cx.me, lease, description };
+                (server_key(cx.me), encode(&(holder, VERSION, METADATA_FORMAT)))
             }
             (_, Some(session)) if cx.view.master.is_none() => (MASTER.into(), encode(&session)),
             _ => return,

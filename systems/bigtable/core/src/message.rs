@@ -4,7 +4,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use bigtable_rows::{ByteRange, Cell, Mutation, Name, Request, Response, Row, RowMutation, Rule};
+use bigtable_rows::{
+    ByteRange, Cell, Instance, Mutation, Name, Request, Response, Row, RowMutation, Rule,
+};
 use bytes::Bytes;
 use model::NodeId;
 use serde::{Deserialize, Serialize};
@@ -32,6 +34,17 @@ pub enum Message {
     /// The answer to a heartbeat: the servers with which the master exchanges messages.
     Reached(Vec<NodeId>),
     Relay(Box<Relay>),
+    Flushed(Flushed),
+}
+
+/// The answer to [`Order::Flush`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Flushed {
+    pub id: (Session, u64),
+    pub session: Session,
+    pub before: u64,
+    /// The tablets whose runs have all writes before that offset of the log, with their versions.
+    pub tablets: Vec<(TabletId, u64)>,
 }
 
 /// A question or an answer that the master passes on between servers without a connection.
@@ -71,6 +84,12 @@ pub enum Order {
     Split(TabletId, Bytes),
     Compact(TableId),
     Drain,
+    /// Asks the server to flush a table's writes before an offset of its log, or all so far.
+    Flush {
+        id: (Session, u64),
+        table: TableId,
+        before: Option<u64>,
+    },
 }
 
 /// A server asks the master to replace a version of its tablet.
@@ -133,6 +152,7 @@ impl Message {
                 Errand::Ask(_, question) => question_size(question),
                 Errand::Answer(reply) => reply_size(reply),
             },
+            Message::Flushed(report) => 64 * report.tablets.len(),
             Message::Located(_, _, tablets) => 64 * tablets.len(),
             Message::Change(Proposal { new: list, .. }) | Message::Order(_, Order::Load(list)) => {
                 usize::saturating_mul(files(list), 64)
@@ -162,6 +182,8 @@ fn reply_size(reply: &Reply) -> usize {
         Reply::Response(Ok(Response::Samples(samples))) => {
             samples.iter().map(|sample| sample.key.len() + 8).sum()
         }
+        Reply::Response(Ok(Response::Instances(list))) => list.iter().map(Instance::size).sum(),
+        Reply::Response(Ok(Response::Backups(list))) => 256 * list.len(),
         _ => 0,
     }
 }
@@ -201,6 +223,7 @@ impl Display for Message {
             Message::Heartbeat(_) => f.write_str("Heartbeat"),
             Message::Reached(nodes) => write!(f, "Reached {} servers", nodes.len()),
             Message::Relay(relay) => write!(f, "Relay from {} to {}", relay.from, relay.to),
+            Message::Flushed(report) => write!(f, "Flushed {} tablets", report.tablets.len()),
             Message::Change(it) => write!(f, "Change {} v{}", name(&it.id), it.version),
             Message::Order(_, order) => match order {
                 Order::Schemas(version, _) => write!(f, "Schemas v{version}"),
@@ -214,6 +237,7 @@ impl Display for Message {
                 Order::Split(id, row) => write!(f, "Split {} at {}", name(id), row.escape_ascii()),
                 Order::Compact(table) => write!(f, "Compact {table}"),
                 Order::Drain => f.write_str("Drain"),
+                Order::Flush { table, .. } => write!(f, "Flush {table}"),
             },
         }
     }

@@ -41,5 +41,9 @@ named! {
         TrustsTornCopy,
         /// A recovery of the keys begins no new epoch, so sessions repeat.
         KeepsEpoch,
+        /// A backup does not wait until the memtables of its table are in SSTables.
+        BackupSkipsFlush,
+        /// The master deletes files that only a backup names.
+        DeletesSavedFiles,
     }
 }

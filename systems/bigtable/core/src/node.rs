@@ -7,7 +7,7 @@ use core::mem;
 use core::time::Duration;
 
 use model::{Moment, Never, NodeId, Out, Process, named};
-use served::{Connection, Exit, Input, Output, Peer, Peers, Report, Served};
+use served::{Connection, Exit, Input, Output, Peer, Peers, Progress, Report, Served};
 
 use crate::context::{Context, Effects, Outcome};
 use crate::interface::{Call, Reply};
@@ -328,6 +328,12 @@ impl Served for Node {
             members: members.collect(),
             gauges: gauges.map(|(name, meaning, value)| (name, meaning, value as i64)).into(),
         }
+    }
+
+    /// The answers to forwarded reads soon wake the node, so new requests wait for them and then
+    /// share their packets. Writes do not count, because they take much longer.
+    fn progress(&self) -> Progress {
+        Progress { calls_in_flight: self.roles.router.forwarded_reads, ..Progress::default() }
     }
 
     fn checkpoint(&self) -> Option<impl Iterator<Item = Never> + Send + 'static> {

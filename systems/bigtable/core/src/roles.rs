@@ -122,6 +122,7 @@ impl Roles {
             }
             (Message::Heartbeat(heartbeat), _, Some(master)) => master.heartbeat(heartbeat, cx),
             (Message::Change(proposal), _, Some(master)) => master.change(proposal, cx),
+            (Message::Flushed(report), _, Some(master)) => master.flushed(report, cx),
             _ => {}
         }
     }

@@ -3,6 +3,7 @@
 //! A write is sent again only after an answer which says that it has had no effect. Without an
 //! answer its outcome is unknown, and the caller is told so.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -25,8 +26,10 @@ type Entries = Vec<(usize, RowMutation)>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Router {
-    /// The calls that have no reply, by number.
-    pub tasks: BTreeMap<u64, Task>,
+    /// The calls that have no reply, by number. They are boxed, because each step moves its task.
+    pub tasks: BTreeMap<u64, Box<Task>>,
+    /// The number of attempts that read at another server.
+    pub forwarded_reads: usize,
     /// The calls with something to send, which wait for a location or for the next retry.
     waiting: Vec<u64>,
     attempts: BTreeMap<Ticket, Attempt>,
@@ -61,6 +64,7 @@ struct Attempt {
     server: Session,
     deadline: Moment,
     entries: Entries,
+    is_forwarded_read: bool,
 }
 
 impl Router {
@@ -94,7 +98,7 @@ impl Router {
             in_flight: 0,
             obstacle: None,
         };
-        self.tasks.insert(id, task);
+        self.tasks.insert(id, Box::new(task));
         self.advance(id, true, cx);
     }
 
@@ -114,7 +118,8 @@ impl Router {
         let lost = self.attempts.iter().filter(|(_, attempt)| is_lost(attempt));
         for ticket in Vec::from_iter(lost.map(|(ticket, _)| *ticket)) {
             let task = self.tasks.get(&self.attempts[&ticket].call);
-            let error = match task.is_some_and(Task::is_repeatable) || cx.is(Mutant::RepeatsWrites)
+            let error = match task.is_some_and(|it| it.is_repeatable())
+                || cx.is(Mutant::RepeatsWrites)
             {
                 true => Error::not_executed("a server does not respond"),
                 false => Error::unknown_outcome(
@@ -126,9 +131,11 @@ impl Router {
     }
 
     pub fn answered(&mut self, ticket: Ticket, reply: Reply, cx: &mut Context<'_>) {
-        let Some(Attempt { call: id, entries, .. }) = self.attempts.remove(&ticket) else {
+        let Some(attempt) = self.attempts.remove(&ticket) else {
             return self.not_located(ticket, reply, cx);
         };
+        let Attempt { call: id, entries, is_forwarded_read, .. } = attempt;
+        self.forwarded_reads -= usize::from(is_forwarded_read);
         let Some(mut task) = self.tasks.remove(&id) else { return };
         task.in_flight -= 1;
         match reply {
@@ -165,6 +172,8 @@ impl Router {
         cx: &mut Context<'_>,
     ) {
         let Some(name) = self.take_question(ticket) else { return };
+        // A renamed table loses its old name.
+        self.tables.retain(|other, id| *id != table || *other == name);
         if let Some(old) = self.tables.insert(name, table).filter(|old| *old != table) {
             self.locations.retain(|id, _| id.0 != old);
         }
@@ -190,7 +199,7 @@ impl Router {
             self.locations.retain(|id, _| id.0 != table);
         }
         for id in self.waiting.clone() {
-            let is_affected = |it: &&mut Task| it.since < ticket && it.table() == Some(&name);
+            let is_affected = |it: &&mut Box<Task>| it.since < ticket && it.table() == Some(&name);
             let Some(task) = self.tasks.get_mut(&id).filter(is_affected) else { continue };
             if task.unsent.len() == task.results.len() {
                 self.tasks.remove(&id);
@@ -253,6 +262,11 @@ impl Router {
                 None => missing = Some(place),
             }
         } else if let Some(master) = reachable_master(cx) {
+            if let Call::Request(Request::Administer { .. }) = task.call
+                && let Err(error) = cx.view.check_administration()
+            {
+                return finish(id, error.into(), cx);
+            }
             let question = Question::Master(task.call.clone());
             self.ask(id, &mut task, (master, question), Vec::new(), cx);
         }
@@ -315,7 +329,11 @@ impl Router {
         let deadline = if task.is_repeatable() { soon.min(task.deadline) } else { task.deadline };
         let deadline = if cx.is(Mutant::RepeatsWrites) { soon } else { deadline };
         task.in_flight += 1;
-        self.attempts.insert(ticket, Attempt { call, server, deadline, entries });
+        let is_remote = cx.view.servers.get(&server).is_some_and(|holder| holder.node != cx.me);
+        let is_forwarded_read = is_remote && task.is_repeatable();
+        self.forwarded_reads += usize::from(is_forwarded_read);
+        self.attempts
+            .insert(ticket, Attempt { call, server, deadline, entries, is_forwarded_read });
         cx.tell(server, Message::Ask(ticket, server, question));
     }
 

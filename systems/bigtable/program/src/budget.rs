@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use bigtable_rows::{Mutation, Request};
+use bigtable_rows::{Administration, Mutation, Request};
 use gfs_client::{Client, Room};
 use node::health::{Health, Problem};
 use node::request_queue::lock;
@@ -68,6 +68,9 @@ pub fn adds_data(request: &Request) -> bool {
             if_matched.iter().chain(otherwise).any(adds)
         }
         Request::ReadModifyWriteRow { .. } | Request::CreateTable { .. } => true,
+        Request::Administer { operation, .. } => {
+            matches!(**operation, Administration::RestoreTable { .. })
+        }
         _ => false,
     }
 }

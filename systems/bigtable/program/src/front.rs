@@ -1,12 +1,12 @@
 //! The port for clients: TLS, and the way from a request of Google's API to the process.
 
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use bigtable::{Call, Node, Reply};
 use bigtable_api::{Server, Store};
-use bigtable_rows::{Code, Error, Mutation, Request, Response, Rule};
+use bigtable_rows::{Administration, Code, Error, Mutation, Request, Response, Rule};
 use net::Token;
 use net::tls::Acceptor;
 use node::Handle;
@@ -78,6 +78,7 @@ impl Store for Process {
         if adds_data(&request) && !lock(&self.budget).spend(bytes as u64) {
             return Err(Error::new(Code::ResourceExhausted, format!("{}.", gfs_beside::FULL)));
         }
+        note_unused_settings(&request);
         let weight = bytes.clamp(MIN_WEIGHT, MAX_PENDING_BYTES) as u32;
         let permit = match self.room.clone().try_acquire_many_owned(weight) {
             Ok(permit) => Some(permit),
@@ -101,6 +102,18 @@ impl Store for Process {
             }
             Err(why) => Err(Error::unknown_outcome(format!("The outcome is unknown: {why}."))),
         }
+    }
+}
+
+/// Logs once that the settings of instances and clusters have no effect.
+fn note_unused_settings(request: &Request) {
+    static NOTED: Once = Once::new();
+    if let Request::Administer { operation, .. } = request
+        && matches!(**operation, Administration::PutInstance(_))
+    {
+        let text = "the settings of instances and clusters, such as zones and numbers of nodes, \
+            have no effect: the same servers and the same GFS hold all tables";
+        NOTED.call_once(|| tracing::warn!(event = "setting", "{text}"));
     }
 }
 

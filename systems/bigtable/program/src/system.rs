@@ -64,6 +64,7 @@ impl System for Bigtable {
     const FORMATS: &[(&str, u64)] = &[
         ("tablet format", bigtable::FORMAT),
         ("SSTable format", bigtable::format::VERSION as u64),
+        ("METADATA format", bigtable::METADATA_FORMAT as u64),
         ("identity format", Identity::FORMAT),
         ("backup format", backup::FORMAT.version),
     ];

@@ -96,6 +96,16 @@ impl Error {
         Error::new(Code::NotFound, format!("The table {table} does not exist."))
     }
 
+    /// Returns the refusal of a request for an instance that was deleted.
+    pub fn no_instance(instance: &str) -> Error {
+        Error::new(Code::NotFound, format!("The instance {instance} does not exist."))
+    }
+
+    /// Returns the refusal of a request for a cluster that does not exist.
+    pub fn no_cluster(cluster: &str) -> Error {
+        Error::new(Code::NotFound, format!("The cluster {cluster} does not exist."))
+    }
+
     /// Returns the refusal to create a table twice.
     pub fn table_exists(table: &str) -> Error {
         Error::new(Code::AlreadyExists, format!("The table {table} already exists."))

@@ -10,6 +10,7 @@
 #![no_std]
 extern crate alloc;
 
+mod administration;
 mod error;
 mod filter;
 mod gc;
@@ -25,6 +26,9 @@ mod schema;
 mod sketch;
 mod tables;
 
+pub use administration::{
+    Administration, Backup, Instance, InstanceState, is_staging_name, staging_name,
+};
 pub use error::{Code, Error};
 pub use filter::Filter;
 pub use gc::GcRule;

@@ -26,6 +26,12 @@ pub const TABLE_ID_BYTES: usize = 50;
 pub const TABLE_NAME_BYTES: usize = 256;
 /// The tables of a store.
 pub const TABLES: usize = 1_000;
+/// The instances that clients have created. Google has no such limit.
+pub const INSTANCES: usize = 1_000;
+/// The bytes of an instance's settings and clusters: twice those of Google's 64 largest labels.
+pub const INSTANCE_BYTES: usize = 32 << 10;
+/// The backups of a store. Google takes 150 for each table and cluster.
+pub const BACKUPS: usize = 1_000;
 /// The initial splits of a table. Google takes 100.
 pub const SPLITS: usize = 1_000;
 /// The bytes of a filter.

@@ -1,5 +1,6 @@
 //! The requests of the data API and of table administration, and their responses.
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
@@ -11,7 +12,8 @@ use crate::mutation::{no_mutations, validate_key};
 use crate::row::Short;
 use crate::schema::validate_id;
 use crate::{
-    Error, FamilyChange, Filter, Mutation, Name, Page, Read, Row, RowMutation, Rule, Schema, limits,
+    Administration, Backup, Error, FamilyChange, Filter, Instance, Mutation, Name, Page, Read, Row,
+    RowMutation, Rule, Schema, limits,
 };
 
 /// A call to a store. `table` is a table's name, and `key` a row key.
@@ -51,6 +53,8 @@ pub enum Request {
     /// Deletes the rows whose keys start with `prefix`, which is empty for all rows. Returns
     /// [`Response::Done`].
     DropRowRange { table: Name, prefix: Bytes },
+    /// Operates on the instance, backup or table with this name, or on those with this prefix.
+    Administer { name: Name, operation: Box<Administration> },
 }
 
 /// The result of a request that has not failed as a whole.
@@ -72,6 +76,10 @@ pub enum Response {
     Tables(Vec<Name>),
     /// The request has taken effect.
     Done,
+    /// Instances, in ascending order of their names.
+    Instances(Vec<Instance>),
+    /// Backups, in ascending order of their names.
+    Backups(Vec<Backup>),
 }
 
 /// A boundary between parts of a table.
@@ -84,7 +92,7 @@ pub struct Sample {
 }
 
 impl Request {
-    /// Returns the name of the request's table, or the prefix of `ListTables`.
+    /// Returns the name of the request's table or other resource, or the prefix of a list.
     pub fn table(&self) -> &Name {
         match self {
             Request::ReadRows(Read { table, .. })
@@ -98,6 +106,7 @@ impl Request {
             | Request::DeleteTable { table }
             | Request::ModifyFamilies { table, .. }
             | Request::ProtectTable { table, .. }
+            | Request::Administer { name: table, .. }
             | Request::DropRowRange { table, .. } => table,
         }
     }
@@ -105,7 +114,11 @@ impl Request {
     /// Returns whether the request changes nothing, so that it may always be repeated.
     pub fn is_read_only(&self) -> bool {
         use Request::*;
-        matches!(self, ReadRows(_) | SampleRowKeys { .. } | GetTable { .. } | ListTables { .. })
+        match self {
+            ReadRows(_) | SampleRowKeys { .. } | GetTable { .. } | ListTables { .. } => true,
+            Administer { operation, .. } => operation.is_read_only(),
+            _ => false,
+        }
     }
 
     /// Refuses a request whose names or sizes are wrong. Filters are validated when they are
@@ -144,13 +157,14 @@ impl Request {
             Request::DropRowRange { prefix, .. } => {
                 limits::check(prefix.len(), limits::KEY_BYTES, "bytes in a prefix")
             }
+            Request::Administer { name, operation } => operation.validate(name),
             _ => Ok(()),
         }
     }
 }
 
 /// Returns what follows `projects/P/instances/I/tables/`. A project may be called `tables` too.
-fn table_id(name: &str) -> &str {
+pub(crate) fn table_id(name: &str) -> &str {
     name.splitn(6, '/').nth(5).unwrap_or(name)
 }
 
@@ -181,6 +195,7 @@ impl Display for Request {
                 write!(f, "{} {table}", if *is_protected { "protect" } else { "unprotect" })
             }
             Request::DropRowRange { prefix, .. } => write!(f, "drop {table} {}*", Short(prefix)),
+            Request::Administer { name, operation } => write!(f, "{operation} {name}"),
         }
     }
 }
@@ -200,6 +215,8 @@ impl Display for Response {
             Response::Samples(samples) => write!(f, "{} samples", samples.len()),
             Response::Table(schema) => write!(f, "{} families", schema.families().len()),
             Response::Tables(names) => write!(f, "{} tables", names.len()),
+            Response::Instances(instances) => write!(f, "{} instances", instances.len()),
+            Response::Backups(backups) => write!(f, "{} backups", backups.len()),
             Response::Done => f.write_str("ok"),
         }
     }

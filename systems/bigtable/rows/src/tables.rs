@@ -12,7 +12,8 @@ use crate::{
     Schema, Sketch, StoredCell, limits,
 };
 
-/// Tables in memory that answer every request. They hide garbage, and never delete it.
+/// Tables in memory that answer every request but `Administer`.
+/// They hide garbage, and never delete it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Tables(BTreeMap<Name, Table>);
 
@@ -86,6 +87,9 @@ impl Tables {
             Request::DropRowRange { prefix, .. } => {
                 found?.rows.retain(|key, _| !key.starts_with(prefix));
                 Response::Done
+            }
+            Request::Administer { .. } => {
+                return Err(Error::unimplemented("Tables in memory have no instances or backups."));
             }
         })
     }

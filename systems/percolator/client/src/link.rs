@@ -92,6 +92,7 @@ fn table_of(request: &mut Request) -> &mut Name {
     use Request::*;
     match request {
         ReadRows(Read { table, .. }) | ListTables { prefix: table } => table,
+        Administer { name, .. } => name,
         MutateRows { table, .. } | CheckAndMutateRow { table, .. } => table,
         ReadModifyWriteRow { table, .. } | DropRowRange { table, .. } => table,
         CreateTable { table, .. } | GetTable { table } | DeleteTable { table } => table,

@@ -203,7 +203,7 @@ impl Client {
         received: &mut Received,
     ) -> Result<bool, Error> {
         let ClientOptions { endpoints, timeout, .. } = &self.0.options;
-        let (path, message) = calls::encode(request);
+        let (path, message) = calls::encode(request)?;
         let message = Bytes::from(message);
         let mut backoff = BACKOFF;
         loop {

@@ -4,7 +4,7 @@ use bigtable_rows::{Error, FamilyChange, Name, Request, Schema, limits};
 use bytes::Bytes;
 
 use super::ALL_INSTANCES;
-use super::calls::{Call, resource};
+use super::calls::{Call, only_fields, resource};
 use super::responses::{Shape, consistency_token};
 use super::schemas::{View, no_setting, read_family, read_table, write_family, write_table};
 use crate::wire::{Field, Reader, Writer, push};
@@ -29,7 +29,7 @@ pub fn create_table(whole: Reader) -> Result<Call, Error> {
     splits.dedup();
     let instance = resource(whole, false)?;
     if *instance == *ALL_INSTANCES {
-        return Err(Error::invalid(format!("{instance} stands for all instances. Name one.")));
+        return Err(several_instances(&instance));
     }
     let table = format!("{instance}/tables/{id}").into();
     Call::new(Request::CreateTable { table, schema, splits }, Shape::Table(View::SCHEMA))
@@ -171,16 +171,23 @@ pub fn check_consistency(message: Reader) -> Result<Call, Error> {
 
 /// Returns the table that field 1 names, and refuses fields after `last`.
 fn table_of(whole: Reader, name: &str, last: u64) -> Result<Name, Error> {
-    let mut message = whole;
-    while let Some(field) = message.next()? {
-        if field.number > last {
-            return Err(field.unsupported(name));
-        }
-    }
+    only_fields(whole, name, last)?;
     resource(whole, true)
 }
 
-fn read_mask(field: Field<'_>) -> Result<Vec<&str>, Error> {
+/// Returns the name of an instance, unless it is empty or stands for all instances.
+pub fn one_instance(name: Name) -> Result<Name, Error> {
+    if name.ends_with("/-") || name.ends_with('/') {
+        return Err(several_instances(&name));
+    }
+    Ok(name)
+}
+
+fn several_instances(name: &str) -> Error {
+    Error::invalid(format!("{name} stands for all instances. Name one."))
+}
+
+pub fn read_mask(field: Field<'_>) -> Result<Vec<&str>, Error> {
     let (mut message, mut paths) = (field.message()?, Vec::new());
     while let Some(path) = message.next_of("FieldMask")? {
         push(&mut paths, path.text()?, 100, "or more paths in a mask")?;
@@ -196,7 +203,7 @@ pub fn write_call(out: &mut Writer, request: &Request) -> &'static str {
         Request::CreateTable { schema, splits, .. } => {
             out.text(1, instance);
             out.text(2, id);
-            out.message(3, |out| write_table(out, schema, View::SCHEMA));
+            out.message(3, |out| write_table(out, schema, View::SCHEMA, &[]));
             splits.iter().for_each(|key| out.message(4, |out| out.bytes(1, key)));
             "CreateTable"
         }

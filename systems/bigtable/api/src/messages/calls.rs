@@ -1,15 +1,16 @@
 //! The requests of the data API, and the list of all methods.
 
 use bigtable_rows::{
-    ByteRange, Error, Filter, Mutation, Name, Read, Request, RowMutation, RowSet, limits,
+    Administration, ByteRange, Error, Filter, Mutation, Name, Read, Request, RowMutation, RowSet,
+    limits,
 };
 use bytes::Bytes;
 
 use super::filters::{read_filter, read_row_range, read_rows, write_filter, write_rows};
 use super::mutations::{MutationReader, write_mutations, write_rule};
 use super::responses::Shape;
-use super::{ADMIN, DATA, admin};
-use crate::wire::{Field, Reader, Writer, push};
+use super::{ADMIN, DATA, INSTANCES, OPERATIONS, OWN, admin, backups, instances, operations};
+use crate::wire::{self, Field, Reader, Writer, push};
 
 /// A call whose message has been read.
 pub struct Call {
@@ -23,7 +24,7 @@ pub struct Call {
 pub type Decoder = fn(Reader) -> Result<Call, Error>;
 
 /// The service, name and decoder of each method that Synod has.
-pub const METHODS: [(&str, &str, Decoder); 16] = [
+pub const METHODS: &[(&str, &str, Decoder)] = &[
     (DATA, "ReadRows", read_rows_call),
     (DATA, "MutateRow", mutate_row),
     (DATA, "MutateRows", mutate_rows),
@@ -40,6 +41,27 @@ pub const METHODS: [(&str, &str, Decoder); 16] = [
     (ADMIN, "DropRowRange", admin::drop_row_range),
     (ADMIN, "GenerateConsistencyToken", admin::generate_consistency_token),
     (ADMIN, "CheckConsistency", admin::check_consistency),
+    (ADMIN, "CreateBackup", backups::create_backup),
+    (ADMIN, "CopyBackup", backups::copy_backup),
+    (ADMIN, "GetBackup", backups::get_backup),
+    (ADMIN, "ListBackups", backups::list_backups),
+    (ADMIN, "UpdateBackup", backups::update_backup),
+    (ADMIN, "DeleteBackup", backups::delete_backup),
+    (ADMIN, "RestoreTable", backups::restore_table),
+    (INSTANCES, "CreateInstance", instances::create_instance),
+    (INSTANCES, "GetInstance", instances::get_instance),
+    (INSTANCES, "ListInstances", instances::list_instances),
+    (INSTANCES, "UpdateInstance", instances::update_instance),
+    (INSTANCES, "PartialUpdateInstance", instances::partial_update_instance),
+    (INSTANCES, "DeleteInstance", instances::delete_instance),
+    (INSTANCES, "CreateCluster", instances::create_cluster),
+    (INSTANCES, "GetCluster", instances::get_cluster),
+    (INSTANCES, "ListClusters", instances::list_clusters),
+    (INSTANCES, "UpdateCluster", instances::update_cluster),
+    (INSTANCES, "PartialUpdateCluster", instances::partial_update_cluster),
+    (INSTANCES, "DeleteCluster", instances::delete_cluster),
+    (OPERATIONS, "GetOperation", operations::get_operation),
+    (OWN, "RenameTables", backups::rename_tables),
 ];
 
 /// Returns the decoder of the method with a path.
@@ -47,8 +69,8 @@ pub fn decoder(path: &str) -> Result<Decoder, Error> {
     let found = METHODS.iter().find(|(service, name, _)| path.strip_prefix(service) == Some(name));
     found.map(|method| method.2).ok_or_else(|| {
         Error::unimplemented(format!(
-            "{path} is not supported. Synod reads and writes rows, and administers tables and \
-             their column families."
+            "{path} is not supported. Synod reads and writes rows, and administers tables, \
+             backups, instances and clusters."
         ))
     })
 }
@@ -62,17 +84,37 @@ impl Call {
 /// Returns field 1 of a message, which must have the form `projects/P/instances/I`, and then
 /// `/tables/T` if `is_table`.
 pub fn resource(message: Reader, is_table: bool) -> Result<Name, Error> {
-    let name = message.find(1)?.map_or(Ok(""), Field::text)?;
-    let mut parts = name.split('/');
     let kinds = &["projects", "instances", "tables"][..2 + usize::from(is_table)];
+    check_name(text_at(message, 1)?, kinds)
+}
+
+/// Returns a name that has these kinds of resources, each followed by an ID.
+pub fn check_name(name: &str, kinds: &[&str]) -> Result<Name, Error> {
+    let mut parts = name.split('/');
     let has_parts = kinds.iter().all(|kind| parts.next() == Some(kind) && parts.next().is_some());
     let is_printable = name.bytes().all(|byte| byte.is_ascii_graphic());
     if has_parts && parts.next().is_none() && is_printable {
         limits::check(name.len(), limits::TABLE_NAME_BYTES, "bytes in a name")?;
         return Ok(name.into());
     }
-    let table = if is_table { "/tables/TABLE" } else { "" };
-    Err(Error::invalid(format!("The name must be projects/PROJECT/instances/INSTANCE{table}.")))
+    let part = |kind: &&str| format!("{kind}/{}", kind.trim_end_matches('s').to_uppercase());
+    let form = Vec::from_iter(kinds.iter().map(part)).join("/");
+    Err(Error::invalid(format!("The name must be {form}.")))
+}
+
+/// Returns a string of a message, which is empty if it is not set.
+pub fn text_at<'a>(message: Reader<'a>, number: u64) -> Result<&'a str, Error> {
+    message.find(number)?.map_or(Ok(""), Field::text)
+}
+
+/// Refuses the fields after `last` in the message `name`.
+pub fn only_fields(mut message: Reader, name: &str, last: u64) -> Result<(), Error> {
+    while let Some(field) = message.next()? {
+        if field.number > last {
+            return Err(field.unsupported(name));
+        }
+    }
+    Ok(())
 }
 
 /// Accepts the fields that every request of the data API has, and refuses all others.
@@ -208,7 +250,15 @@ fn ping_and_warm(whole: Reader) -> Result<Call, Error> {
 }
 
 /// Returns the path of a request's method, and its message.
-pub fn encode(request: &Request) -> (String, Vec<u8>) {
+pub fn encode(request: &Request) -> Result<(String, Vec<u8>), Error> {
+    if let Request::Administer { operation, .. } = request {
+        let Administration::RenameTables { renames, may_replace } = &**operation else {
+            let text = format!("This client cannot {operation}. Use one of Google's.");
+            return Err(Error::unimplemented(text));
+        };
+        let message = wire::encode(|out| backups::write_renames(out, renames, *may_replace));
+        return Ok(([OWN, "RenameTables"].concat(), message));
+    }
     let size = |entry: &RowMutation| {
         entry.key.len() + 16 + entry.mutations.iter().map(|it| it.size() + 16).sum::<usize>()
     };
@@ -224,7 +274,7 @@ pub fn encode(request: &Request) -> (String, Vec<u8>) {
         }
         None => (ADMIN, admin::write_call(&mut out, request)),
     };
-    ([service, method].concat(), out.finish())
+    Ok(([service, method].concat(), out.finish()))
 }
 
 /// Writes a request of the data API without its table, and returns the name of the method.

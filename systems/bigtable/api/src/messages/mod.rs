@@ -3,10 +3,14 @@
 //! A field of a request is obeyed or refused. An unknown field of a response is skipped.
 
 pub mod admin;
+pub mod backup_query;
+pub mod backups;
 pub mod calls;
 pub mod chunks;
 pub mod filters;
+pub mod instances;
 pub mod mutations;
+pub mod operations;
 pub mod responses;
 pub mod schemas;
 
@@ -18,6 +22,12 @@ use crate::wire::Reader;
 pub const DATA: &str = "/google.bigtable.v2.Bigtable/";
 /// The path of the methods of table administration.
 pub const ADMIN: &str = "/google.bigtable.admin.v2.BigtableTableAdmin/";
+/// The path of the methods of instance administration.
+pub const INSTANCES: &str = "/google.bigtable.admin.v2.BigtableInstanceAdmin/";
+/// The path of the methods for long-running operations.
+pub const OPERATIONS: &str = "/google.longrunning.Operations/";
+/// The path of the method that only Synod has.
+pub const OWN: &str = "/synod.bigtable.v1.Tables/";
 /// The instance that stands for all of them in `ListTables`.
 pub const ALL_INSTANCES: &str = "projects/-/instances/-";
 
@@ -33,9 +43,12 @@ pub fn fuzz(bytes: &[u8]) {
     _ = tables.execute(&Request::MutateRows { table: table(), entries: vec![row] }, 0);
     for (_, _, decode) in calls::METHODS {
         if let Ok(calls::Call { request: Some(request), shape }) = decode(Reader::new(&bytes)) {
-            _ = tables.execute(&request, 0).and_then(|it| shape.encode(request.table(), it));
+            _ = tables.execute(&request, 0).and_then(|it| shape.encode(request.table(), it, &[]));
             _ = responses::decode(&request, std::slice::from_ref(&bytes));
         }
+    }
+    if let Ok(text) = str::from_utf8(&bytes) {
+        _ = backup_query::BackupQuery::new(text, "", 0, "");
     }
     let read = Read::row(table(), b"a", Filter::ValueRegex(bytes.clone()));
     _ = tables.execute(&Request::ReadRows(read), 0);

@@ -1,15 +1,20 @@
 //! The responses of all methods but `ReadRows`.
 
-use bigtable_rows::{Code, Error, Name, Request, Response, Sample, Schema};
+use bigtable_rows::{Code, Error, Instance, Name, Request, Response, Sample, Schema};
 use bytes::Bytes;
 
+use super::backup_query::BackupQuery;
+use super::backups::{Restoration, write_backup, write_backups, write_creation};
 use super::chunks::{bytes_at, read_row, write_row};
+use super::instances::{
+    Edit, check_exists, cluster_ids, find_cluster, write_cluster, write_instance,
+};
+use super::operations::write_operation;
 use super::schemas::{View, read_table, write_table};
 use crate::wire::{Field, Reader, Writer, encode, malformed};
 
 /// The results in one `MutateRowsResponse`. With errors of 200 bytes they take less than 1 MiB.
 const RESULTS_IN_MESSAGE: usize = 4_096;
-const TYPES: &str = "type.googleapis.com/google.bigtable.admin.v2";
 
 /// Says how the response of the store becomes the response of a method.
 pub enum Shape {
@@ -39,11 +44,29 @@ pub enum Shape {
     Consistent {
         is_valid: bool,
     },
+    Instance,
+    Instances,
+    /// The cluster with this ID.
+    Cluster(Name),
+    Clusters,
+    /// The instance is changed and stored first.
+    Edit(Edit),
+    Backup,
+    Backups(BackupQuery),
+    /// The operation that creates the backup.
+    BackupOperation,
+    /// The backup is restored first.
+    Restoration(Restoration),
 }
 
 impl Shape {
-    /// Returns the messages for the response to a request for `table`.
-    pub fn encode(&self, table: &str, response: Response) -> Result<Vec<Vec<u8>>, Error> {
+    /// Returns the messages for the response to a request for `table`, which `clusters` have.
+    pub fn encode(
+        &self,
+        table: &str,
+        response: Response,
+        clusters: &[Name],
+    ) -> Result<Vec<Vec<u8>>, Error> {
         let message = match (self, response) {
             (Shape::Empty, Response::Mutated(results)) => {
                 results.into_iter().collect::<Result<(), Error>>().map(|()| encode(|_| {}))?
@@ -56,18 +79,30 @@ impl Shape {
                 return Ok(write_samples(&samples, start, end));
             }
             (Shape::Table(view), Response::Table(schema)) => {
-                encode(|out| write_named(out, table, &schema, *view))
+                encode(|out| write_named(out, table, &schema, *view, clusters))
             }
             (Shape::Tables { view, after, size }, Response::Tables(names)) => encode(|out| {
                 let rest = &names[names.partition_point(|name| name <= after)..];
                 for name in rest.iter().take(*size) {
-                    out.message(1, |out| write_named(out, name, &Schema::default(), *view));
+                    out.message(1, |out| {
+                        write_named(out, name, &Schema::default(), *view, clusters)
+                    });
                 }
                 if rest.len() > *size {
                     out.text(2, &rest[size - 1]);
                 }
             }),
-            (Shape::Operation, Response::Table(schema)) => write_operation(table, &schema),
+            (Shape::Operation, Response::Table(schema)) => write_update(table, &schema),
+            (_, Response::Instances(instances)) => self.encode_instances(instances)?,
+            (Shape::Backup, Response::Backups(found)) => {
+                let backup = only(found)?;
+                encode(|out| write_backup(out, &backup))
+            }
+            (Shape::Backups(query), Response::Backups(mut backups)) => {
+                let next_page = query.select(&mut backups);
+                write_backups(&backups, &next_page)
+            }
+            (Shape::BackupOperation, Response::Backups(found)) => write_creation(&only(found)?),
             (Shape::Token, _) => encode(|out| out.text(1, &consistency_token(table))),
             (Shape::Consistent { is_valid: true }, _) => encode(|out| out.int(1, 1)),
             (Shape::Consistent { .. }, _) => {
@@ -76,6 +111,28 @@ impl Shape {
             _ => return Err(mismatch()),
         };
         Ok(vec![message])
+    }
+
+    fn encode_instances(&self, instances: Vec<Instance>) -> Result<Vec<u8>, Error> {
+        instances.iter().try_for_each(check_exists)?;
+        Ok(match (self, &instances[..]) {
+            (Shape::Instance, [instance]) => encode(|out| write_instance(out, instance)),
+            (Shape::Instances, all) => encode(|out| {
+                all.iter().for_each(|it| out.message(1, |out| write_instance(out, it)));
+            }),
+            (Shape::Cluster(id), [instance]) => {
+                find_cluster(instance, id)?;
+                encode(|out| write_cluster(out, instance, id))
+            }
+            (Shape::Clusters, all) => encode(|out| {
+                for instance in all {
+                    for id in cluster_ids(instance) {
+                        out.message(1, |out| write_cluster(out, instance, &id));
+                    }
+                }
+            }),
+            _ => return Err(mismatch()),
+        })
     }
 }
 
@@ -88,24 +145,20 @@ pub fn consistency_token(table: &str) -> String {
     format!("consistent:{table}")
 }
 
-fn write_named(out: &mut Writer, name: &str, schema: &Schema, view: View) {
-    out.text(1, name);
-    write_table(out, schema, view);
+/// Returns the one instance or backup of a response.
+pub fn only<T>(mut found: Vec<T>) -> Result<T, Error> {
+    found.pop().ok_or_else(mismatch)
 }
 
-fn write_operation(table: &str, schema: &Schema) -> Vec<u8> {
-    encode(|out| {
-        out.text(1, &format!("operations/{table}/update"));
-        out.message(2, |out| {
-            out.text(1, &format!("{TYPES}.UpdateTableMetadata"));
-            out.message(2, |out| out.text(1, table));
-        });
-        out.int(3, 1);
-        out.message(5, |out| {
-            out.text(1, &format!("{TYPES}.Table"));
-            out.message(2, |out| write_named(out, table, schema, View::SCHEMA));
-        });
-    })
+pub fn write_named(out: &mut Writer, name: &str, schema: &Schema, view: View, clusters: &[Name]) {
+    out.text(1, name);
+    write_table(out, schema, view, clusters);
+}
+
+fn write_update(table: &str, schema: &Schema) -> Vec<u8> {
+    let metadata = |out: &mut Writer| out.text(1, table);
+    let response = |out: &mut Writer| write_named(out, table, schema, View::SCHEMA, &[]);
+    write_operation(table, "update", ("UpdateTableMetadata", &metadata), Some(("Table", &response)))
 }
 
 fn write_results(results: &[Result<(), Error>]) -> Vec<Vec<u8>> {
@@ -173,7 +226,9 @@ pub fn decode(request: &Request, messages: &[Bytes]) -> Result<Response, Error> 
             Response::Table(read_table(message_at(message_at(only()?, 5)?, 2)?, false)?)
         }
         Request::ListTables { .. } => read_names(only()?)?,
-        Request::DeleteTable { .. } | Request::DropRowRange { .. } => Response::Done,
+        Request::DeleteTable { .. } | Request::DropRowRange { .. } | Request::Administer { .. } => {
+            Response::Done
+        }
     })
 }
 

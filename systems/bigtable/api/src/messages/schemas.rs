@@ -1,13 +1,12 @@
 //! `Table`, `ColumnFamily`, `GcRule` and `Type`.
 
-use bigtable_rows::{Aggregator, Error, Family, GcRule, Granularity, Schema, limits};
+use bigtable_rows::{Aggregator, Error, Family, GcRule, Granularity, Name, Schema, limits};
 
+use super::operations::read_micros;
 use crate::wire::{Field, Reader, Writer};
 
 /// Google's limit for the bytes of a `GcRule`.
 const GC_RULE_BYTES: usize = 500;
-/// The name under which views show the only cluster.
-const CLUSTER: &str = "synod";
 
 /// The parts of a `Table` that a response shows besides the name.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -93,10 +92,7 @@ fn read_gc(mut message: Reader, depth: usize) -> Result<GcRule, Error> {
     while let Some(field) = message.next()? {
         rule = match field.number {
             1 => GcRule::MaxVersions(field.count("max_num_versions")?),
-            2 => {
-                let part = |number| field.message()?.find(number)?.map_or(Ok(0), Field::int);
-                GcRule::MaxAge(part(1)?.saturating_mul(1_000_000).saturating_add(part(2)? / 1_000))
-            }
+            2 => GcRule::MaxAge(read_micros(field.message()?)?),
             3 | 4 => {
                 let (mut list, mut rules) = (field.message()?, Vec::new());
                 while let Some(nested) = list.next_of("a list of GC rules")? {
@@ -138,11 +134,11 @@ fn is_big_endian_int64(kind: Reader) -> Result<bool, Error> {
     Ok(encoding.message()?.next()?.is_none_or(|it| it.number == 1))
 }
 
-/// Writes the fields of a `Table`, but not its name.
-pub fn write_table(out: &mut Writer, schema: &Schema, view: View) {
-    if view.has_clusters {
+/// Writes the fields of a `Table`, but not its name. It has a state in each of `clusters`.
+pub fn write_table(out: &mut Writer, schema: &Schema, view: View, clusters: &[Name]) {
+    for cluster in clusters {
         out.message(2, |out| {
-            out.text(1, CLUSTER);
+            out.text(1, cluster);
             // The state READY.
             out.message(2, |out| out.int(1, 4));
         });

@@ -14,9 +14,8 @@ use http::request::Parts;
 use spans::Span;
 use tokio::time::{Instant, timeout};
 
-use super::headers;
 use super::responder::Responder;
-use super::{ARRIVAL_TIMEOUT, SMALL_PAGE_BYTES, Shared};
+use super::{ARRIVAL_TIMEOUT, SMALL_PAGE_BYTES, Shared, headers, procedures};
 use crate::budget::Claim;
 use crate::grpc::{Messages, TRACEPARENT, admit, too_large};
 use crate::messages::calls::{Call, decoder};
@@ -56,7 +55,7 @@ pub async fn serve(shared: Arc<Shared>, request: http::Request<RecvStream>, mut 
 }
 
 async fn execute(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     head: &Parts,
     body: RecvStream,
     out: &mut Responder,
@@ -68,19 +67,19 @@ async fn execute(
     let (message, _claim) = received.await.map_err(late)??;
     let Call { request, shape } = decode(Reader::new(&message))?;
     drop(message);
-    let messages = match (request, &shape) {
+    let messages = match (request, shape) {
         (Some(Request::ReadRows(read)), Shape::Rows { has_stats }) => {
             let has_progress = headers::takes_last_scanned_row(&head.headers)?;
-            return read_rows(shared, read, has_progress, *has_stats, out).await;
+            return read_rows(shared, read, has_progress, has_stats, out).await;
         }
-        (Some(request), _) => {
+        (Some(request), shape) => {
             if matches!(request, Request::ReadModifyWriteRow { .. }) {
                 out.unless_cancelled(out.unsent.clone().wait_for_room()).await?;
             }
-            let table = request.table().clone();
-            shape.encode(&table, out.unless_cancelled(shared.store.start(request)).await??)?
+            // It is boxed, because the task of every read would otherwise be as large.
+            out.unless_cancelled(Box::pin(procedures::execute(shared, request, shape))).await??
         }
-        (None, _) => shape.encode("", Response::Done)?,
+        (None, shape) => shape.encode("", Response::Done, &[])?,
     };
     out.send(messages).await
 }

@@ -2,6 +2,7 @@
 
 mod call;
 mod headers;
+mod procedures;
 mod responder;
 
 use std::future::poll_fn;
@@ -53,7 +54,7 @@ impl Default for Options {
     }
 }
 
-/// A server of the data API and of table administration. Clones share their limits.
+/// A server of the data API and of the admin API. Clones share their limits.
 #[derive(Clone)]
 pub struct Server(Arc<Shared>);
 

@@ -43,6 +43,13 @@ impl Protocol for Computer {
             name: "a backup revives a lock",
             seen: |_, it| !it.backend.operator.revived.is_empty(),
         },
+        Mark {
+            name: "a backup has files",
+            seen: |_, it| {
+                let master = it.node.as_ref().and_then(|node| node.roles.master.as_ref());
+                master.is_some_and(|master| !master.catalog.saved_files.is_empty())
+            },
+        },
         Mark { name: "a server is removed", seen: |_, it| it.removals > 0 },
         Mark {
             name: "a write waits for room",
@@ -231,6 +238,11 @@ fn check_files(master: &Master, nodes: &[&Node], stored: &BTreeSet<String>) -> R
     let root = master.root.as_ref().ok_or("The master never opens METADATA.")?;
     let files = master.catalog.tablets.values().flat_map(Descriptor::files);
     let mut named = BTreeSet::from_iter(files.map(|file| Folder::SsTables.path(file.id)));
+    if let Some((name, _)) = master.catalog.backups.iter().find(|(_, it)| !it.is_complete()) {
+        return Err(format!("The backup {name} is never complete."));
+    }
+    let saved = master.catalog.backups.values().flat_map(|it| &it.tablets);
+    named.extend(saved.flat_map(Descriptor::files).map(|file| Folder::SsTables.path(file.id)));
     named.extend(root.files.iter().map(|file| Folder::MetadataSsTables.path(file.id)));
     let servers = nodes.iter().filter_map(|node| node.roles.server.as_ref());
     let logs = servers.map(|it| (Folder::Logs, &it.log, master.catalog.logs.get(&it.session)));

@@ -1,9 +1,9 @@
 //! A client with a table of its own. It sends every kind of request, one at a time, and compares
-//! each response with that of the reference model.
+//! each response with that of the reference model. It also replaces the table by a backup.
 
 use bigtable_rows::{
-    Aggregator, Cell, Code, Error, FamilyChange, Filter, GcRule, Mutation, Read, Request, Response,
-    RowMutation, Rule, Tables, TimeRange, WriteTime,
+    Administration, Aggregator, Cell, Code, Error, FamilyChange, Filter, GcRule, Mutation, Read,
+    Request, Response, RowMutation, Rule, Tables, TimeRange, WriteTime,
 };
 use bytes::Bytes;
 use model::Random;
@@ -19,12 +19,22 @@ const VERSIONS: u64 = 5;
 /// The end of the times that a server's clock shows in a run: a day after its start.
 const END: i64 = START + 24 * 3_600_000 * MILLISECOND;
 
+/// The end of the name of a table's backup.
+const BACKUP: &str = "backup";
+
+/// The times that a client asks for its backup before it gives up.
+const MAX_POLLS: u32 = 400;
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Series {
     /// The requests without a response, the current one last.
     requests: Vec<Request>,
     /// The table, while every outcome is known.
     reference: Option<Tables>,
+    /// The table as its backup has it.
+    saved: Option<Tables>,
+    /// The times that it has found its backup incomplete.
+    polls: u32,
 }
 
 impl Series {
@@ -32,14 +42,25 @@ impl Series {
     pub fn new(number: u64) -> Series {
         let (table, mut random) = (table(number), Random::new(number));
         let mut requests = vec![create(&table, &mut random)];
+        let backup = format!("{table}{BACKUP}");
         while requests.len() <= LENGTH {
             requests.extend(draw(&table, &mut random));
+            if requests.len() == LENGTH / 2 + 1 {
+                let expires_at = END;
+                let create =
+                    Administration::CreateBackup { table: table.as_str().into(), expires_at };
+                requests.extend([create.on(&*backup), Administration::GetBackup.on(&*backup)]);
+            }
         }
         requests.push(Request::ProtectTable { table: table.as_str().into(), is_protected: false });
         requests.push(Request::DeleteTable { table: table.as_str().into() });
+        requests.push(Administration::RestoreTable { backup: backup.as_str().into() }.on(&*table));
+        requests.push(Administration::DeleteBackup.on(&*backup));
+        requests.extend([0, ROWS - 1].map(|row| Operation::Read.request(&table, row)));
+        requests.push(Request::DeleteTable { table: table.as_str().into() });
         requests.push(Operation::Read.request(&table, 0));
         requests.reverse();
-        Series { requests, reference: Some(Tables::default()) }
+        Series { requests, reference: Some(Tables::default()), saved: None, polls: 0 }
     }
 
     /// Returns a read of the table by another client, which does not wait for its creation.
@@ -53,7 +74,8 @@ impl Series {
 
     /// Returns whether an operator should compact the table now.
     pub fn is_due_for_compaction(&self) -> bool {
-        self.requests.len() % 8 == 1
+        let is_polling = matches!(self.current(), Some(Request::Administer { .. }));
+        self.requests.len() % 8 == 1 && !is_polling
     }
 
     /// Takes the result of the current request.
@@ -62,6 +84,12 @@ impl Series {
     /// Panics if the reference model has another result.
     pub fn advance(&mut self, result: Result<Response, Error>) {
         let request = self.requests.pop().expect("A result belongs to a request.");
+        if let Request::Administer { operation, .. } = &request {
+            if !self.follow_backup(operation, &result) {
+                self.requests.push(request);
+            }
+            return;
+        }
         let result = only_entry(result);
         match (&result, &mut self.reference) {
             (Err(Error { code: Code::Unavailable, .. }), _) | (_, None) => {}
@@ -72,6 +100,43 @@ impl Series {
                 assert!(actual == expected, "`{request}` returns {actual}, not {expected}.");
             }
         }
+    }
+
+    /// Takes the result of an operation on the backup. Returns false if that must be repeated.
+    fn follow_backup(
+        &mut self,
+        operation: &Administration,
+        result: &Result<Response, Error>,
+    ) -> bool {
+        match (operation, result) {
+            (Administration::GetBackup, Ok(Response::Backups(found))) => {
+                if found[0].ended_at.is_some() {
+                    self.saved.clone_from(&self.reference);
+                    return true;
+                }
+                self.polls += 1;
+                if self.polls < MAX_POLLS {
+                    return false;
+                }
+                self.reference = None;
+            }
+            (Administration::RestoreTable { backup }, Ok(_)) => {
+                // A request with an unknown outcome may still reach the restored table.
+                self.reference = self.reference.take().and(self.saved.take());
+                let table = backup.trim_end_matches(BACKUP).into();
+                let unprotect = Request::ProtectTable { table, is_protected: false };
+                if let Some(reference) = &mut self.reference {
+                    reference.execute(&unprotect, 0).expect("A backup is of a table that exists.");
+                }
+            }
+            (_, Err(error)) if error.is_unknown_outcome() => self.reference = None,
+            // The backup may still need the table, which the reference does not know.
+            (Administration::GetBackup, Err(error)) if error.code == Code::Unavailable => {
+                self.reference = None;
+            }
+            _ => {}
+        }
+        true
     }
 }
 

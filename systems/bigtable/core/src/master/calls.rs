@@ -4,15 +4,16 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use bigtable_rows::{ByteRange, Code, Error, Name, Request, Response, Sample, Schema, limits};
+use bigtable_rows::{
+    Administration, ByteRange, Code, Error, Name, Request, Response, Sample, limits,
+};
 use bytes::Bytes;
 use model::NodeId;
 
-use super::catalog::Row;
 use super::{Action, Master};
 use crate::context::Context;
-use crate::descriptor::{Descriptor, File, Folder, Place, Session, Table, TableId};
-use crate::interface::{Call, MAX_TABLETS, Reply};
+use crate::descriptor::{Descriptor, File, Folder, Place, Session, TableId};
+use crate::interface::{Call, Reply};
 use crate::message::{Message, Order, Question, Ticket};
 use crate::mutant::Mutant;
 use crate::overview::{FileStatus, Overview, ServerStatus, TabletStatus};
@@ -40,7 +41,7 @@ impl Master {
                 self.table(&table).map(|table| self.samples(table).into())
             }
             Question::Master(Call::Request(request)) => {
-                let reply = Reply::Response(self.administer(request, cx));
+                let reply = Reply::Response(self.execute(request, cx));
                 self.awaiting.push((
                     self.catalog.version,
                     client,
@@ -73,15 +74,6 @@ impl Master {
         }
     }
 
-    fn table(&self, name: &Name) -> Result<TableId, Error> {
-        self.catalog.names.get(name).copied().ok_or_else(|| Error::no_table(name))
-    }
-
-    fn check_room(&self, tablets: usize) -> Result<(), Error> {
-        let total = self.catalog.tablets.len() + tablets;
-        limits::check(total, MAX_TABLETS, "tablets in all tables with these splits")
-    }
-
     fn tablet(&self, name: &Name, row: Bytes) -> Result<&Descriptor, Error> {
         let found = Place::At(row).candidates(&self.catalog.tablets, self.table(name)?).next();
         found.map(|(_, tablet)| tablet).ok_or_else(|| Error::no_table(name))
@@ -104,64 +96,59 @@ impl Master {
         Response::Samples(samples.collect())
     }
 
-    fn administer(&mut self, request: Request, cx: &mut Context<'_>) -> Result<Response, Error> {
-        let (name, version) = (request.table().clone(), self.catalog.version + 1);
-        let found = self.table(&name).map(|id| (id, self.catalog.tables[&id].schema.clone()));
-        let (id, schema, mut rows): (TableId, Option<Schema>, Vec<Row>) = match request {
-            Request::GetTable { .. } => return Ok(Response::Table(found?.1)),
+    fn execute(&mut self, request: Request, cx: &mut Context<'_>) -> Result<Response, Error> {
+        match request {
+            Request::GetTable { table } => self.schema(&table).map(Response::Table),
             Request::ListTables { prefix } => {
                 let names = self.catalog.names.keys().filter(|name| name.starts_with(&*prefix));
-                return Ok(Response::Tables(names.cloned().collect()));
+                Ok(Response::Tables(names.cloned().collect()))
             }
-            Request::CreateTable { .. } if found.is_ok() => return Err(Error::table_exists(&name)),
-            Request::CreateTable { schema, splits, .. } => {
-                limits::check(self.catalog.tables.len() + 1, limits::TABLES, "tables")?;
-                // A table without splits is never refused because others have grown.
-                if !splits.is_empty() {
-                    self.check_room(splits.len() + 1)?;
-                }
-                let starts = [Bytes::new()].into_iter().chain(splits.clone());
-                let tablets =
-                    starts.zip(splits.into_iter().map(Some).chain([None])).map(|(start, end)| {
-                        let rows = ByteRange { start, end };
-                        Descriptor {
-                            table: version,
-                            rows,
-                            is_pinned: true,
-                            ..Descriptor::default()
-                        }
-                    });
-                (version, Some(schema), tablets.map(Row::tablet).collect())
+            Request::CreateTable { table, schema, splits } => {
+                self.create_table(table, schema, splits, cx)
             }
-            Request::DeleteTable { .. } => {
-                let (id, schema) = found?;
-                schema.check_unprotected()?;
-                (
-                    id,
-                    None,
-                    self.catalog.tablets_of(id).map(|it| Row::Tablet(it.id(), None)).collect(),
-                )
+            Request::DeleteTable { table } => {
+                self.delete_table(&table, cx).map(|()| Response::Done)
             }
-            Request::ModifyFamilies { changes, .. } => {
-                let (id, schema) = found?;
-                (id, Some(schema.modified(&changes)?), Vec::new())
+            Request::ModifyFamilies { table, changes } => {
+                let schema = self.schema(&table)?.modified(&changes)?;
+                self.set_schema(table, schema, cx)
             }
-            Request::ProtectTable { is_protected, .. } => {
-                let (id, mut schema) = found?;
+            Request::ProtectTable { table, is_protected } => {
+                let mut schema = self.schema(&table)?;
                 schema.is_protected = is_protected;
-                (id, Some(schema), Vec::new())
+                self.set_schema(table, schema, cx)
             }
-            _ => return Err(Error::new(Code::Internal, "The master got a request for a tablet.")),
-        };
-        let old = Vec::from_iter(self.catalog.tablets_of(id).filter(|_| schema.is_none()).cloned());
-        let table = schema.clone().map(|schema| Table { name, schema, version });
-        rows.extend([Row::Version(version), Row::Table(id, table)]);
-        self.commit(rows);
-        self.delete_replaced(&old, cx);
-        for session in cx.view.servers.keys().filter(|_| !cx.is(Mutant::RepliesEarly)) {
-            self.send_schemas(*session, self.schemas_at(*session), cx);
+            Request::Administer { name, operation } => self.administer(name, *operation, cx),
+            _ => Err(Error::new(Code::Internal, "The master got a request for a tablet.")),
         }
-        Ok(schema.map_or(Response::Done, Response::Table))
+    }
+
+    fn administer(
+        &mut self,
+        name: Name,
+        operation: Administration,
+        cx: &mut Context<'_>,
+    ) -> Result<Response, Error> {
+        use Administration::*;
+        cx.view.check_administration()?;
+        let done = |()| Response::Done;
+        match operation {
+            GetInstance => Ok(Response::Instances(vec![self.instance(&name)])),
+            ListInstances => Ok(self.list_instances(&name)),
+            PutInstance(instance) => self.put_instance(&name, instance),
+            DeleteInstance => self.delete_instance(&name, cx).map(done),
+            CreateBackup { table, expires_at } => self.create_backup(name, table, expires_at, cx),
+            CopyBackup { source, expires_at } => self.copy_backup(name, source, expires_at, cx),
+            GetBackup => self.get_backup(&name),
+            ListBackups => Ok(self.list_backups(&name)),
+            UpdateBackup { expires_at } => self.update_backup(&name, expires_at, cx),
+            DeleteBackup => self.delete_backup(&name, cx).map(done),
+            RestoreTable { backup } => self.restore_table(name, &backup, cx),
+            RenameTables { renames, may_replace } => {
+                self.rename_tables(renames, may_replace, cx).map(done)
+            }
+            other => Err(Error::unimplemented(format!("The master cannot {other}."))),
+        }
     }
 
     fn operate(&mut self, call: Call, cx: &mut Context<'_>) -> Result<Reply, Error> {

@@ -1,16 +1,16 @@
 //! The METADATA table (§5.1), as the master holds it in memory.
 //!
-//! It has a row for each table, each tablet and each log, and one for the version of all schemas.
-//! A row has one cell, whose value is a [`Row`] in postcard's format.
+//! It has a row for each table, tablet, log, instance and backup, and one for the version of all
+//! schemas. A row has one cell, whose value is a [`Row`] in postcard's format.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use bigtable_rows::{Change, Name, Schema, StoredCell};
+use bigtable_rows::{Backup, Change, Instance, Name, Schema, StoredCell};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::descriptor::{Descriptor, File, LogPosition, Session, Table, TableId, TabletId};
+use crate::descriptor::{Descriptor, File, FileId, LogPosition, Session, Table, TableId, TabletId};
 use crate::format::edits::{self, Folded};
 use crate::format::{Damaged, seal, unseal};
 use crate::locks::encode;
@@ -35,6 +35,21 @@ pub enum Row {
     Tablet(TabletId, Option<Descriptor>),
     /// The position before which no tablet needs a server's log.
     Log(Session, Option<LogPosition>),
+    /// Marks format 2, in which tables and backups can share files. It stays for ever, because a
+    /// master of format 1 would delete such files. That master cannot decode it, and never starts.
+    Extended,
+    Instance(Name, Option<Instance>),
+    Backup(Name, Option<SavedTable>),
+}
+
+/// A backup. It has neither a schema nor tablets until it is complete.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct SavedTable {
+    pub backup: Backup,
+    pub table: TableId,
+    pub schema: Schema,
+    /// They have no owners and no logs.
+    pub tablets: Vec<Descriptor>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -45,6 +60,21 @@ pub struct Catalog {
     /// The tablets of each table cover its rows, and do not overlap.
     pub tablets: BTreeMap<TabletId, Descriptor>,
     pub logs: BTreeMap<Session, LogPosition>,
+    is_extended: bool,
+    pub instances: BTreeMap<Name, Instance>,
+    pub backups: BTreeMap<Name, SavedTable>,
+    /// The files that backups name, each with the number of times.
+    pub saved_files: BTreeMap<FileId, usize>,
+}
+
+impl SavedTable {
+    pub fn is_complete(&self) -> bool {
+        self.backup.ended_at.is_some()
+    }
+
+    fn files(&self) -> impl Iterator<Item = FileId> {
+        self.tablets.iter().flat_map(Descriptor::files).map(|file| file.id)
+    }
 }
 
 impl Root {
@@ -71,6 +101,9 @@ impl Row {
             Row::Table(table, _) => (b's', *table, &[]),
             Row::Tablet((table, start), _) => (b't', *table, start),
             Row::Log(session, _) => (b'l', *session, &[]),
+            Row::Extended => (b'e', 0, &[]),
+            Row::Instance(name, _) => (b'i', 0, name.as_bytes()),
+            Row::Backup(name, _) => (b'b', 0, name.as_bytes()),
         };
         let cell =
             StoredCell { family: 1, qualifier: Bytes::new(), timestamp: 0, value: encode(self) };
@@ -107,7 +140,21 @@ impl Catalog {
             Row::Tablet(id, None) => _ = self.tablets.remove(&id),
             Row::Log(session, Some(start)) => _ = self.logs.insert(session, start),
             Row::Log(session, None) => _ = self.logs.remove(&session),
+            Row::Extended => self.is_extended = true,
+            Row::Instance(name, Some(instance)) => _ = self.instances.insert(name, instance),
+            Row::Instance(name, None) => _ = self.instances.remove(&name),
+            Row::Backup(name, saved) => self.replace_backup(name, saved),
         }
+    }
+
+    /// Returns the tables whose names have a prefix.
+    pub fn tables_in(&self, prefix: &str) -> impl Iterator<Item = TableId> {
+        self.names.iter().filter(move |(name, _)| name.starts_with(prefix)).map(|(_, id)| *id)
+    }
+
+    /// Returns the backups whose names have a prefix.
+    pub fn backups_in(&self, prefix: &str) -> impl Iterator<Item = &Backup> {
+        self.backups.values().map(|it| &it.backup).filter(move |it| it.name.starts_with(prefix))
     }
 
     pub fn tablets_of(&self, table: TableId) -> impl Iterator<Item = &Descriptor> {
@@ -122,11 +169,31 @@ impl Catalog {
         let tables = self.tables.iter().map(|(id, table)| Row::Table(*id, Some(table.clone())));
         let logs = self.logs.iter().map(|(session, start)| Row::Log(*session, Some(*start)));
         let tablets = self.tablets.values().cloned().map(Row::tablet);
+        let instances = self.instances.clone().into_iter();
+        let backups = self.backups.iter();
+        let extensions = (self.is_extended.then_some(Row::Extended).into_iter())
+            .chain(instances.map(|(name, it)| Row::Instance(name, Some(it))))
+            .chain(backups.map(|(name, it)| Row::Backup(name.clone(), Some(it.clone()))));
+        let rows = tables.chain(logs).chain(tablets).chain(extensions);
         let mut memtable = Memtable::default();
-        for row in tables.chain(logs).chain(tablets).chain([Row::Version(self.version)]) {
+        for row in rows.chain([Row::Version(self.version)]) {
             let (key, edits) = row.encode();
             memtable.add(&key, edits, 0);
         }
         memtable
+    }
+
+    fn replace_backup(&mut self, name: Name, saved: Option<SavedTable>) {
+        for file in self.backups.remove(&name).iter().flat_map(SavedTable::files) {
+            let count = self.saved_files.get_mut(&file).expect("Each file of a backup is counted.");
+            *count -= 1;
+            if *count == 0 {
+                self.saved_files.remove(&file);
+            }
+        }
+        if let Some(saved) = saved {
+            saved.files().for_each(|file| *self.saved_files.entry(file).or_default() += 1);
+            self.backups.insert(name, saved);
+        }
     }
 }

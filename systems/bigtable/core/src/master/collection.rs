@@ -3,9 +3,9 @@
 //! A file is garbage only if no later change can name it, so a late deletion is harmless. Each
 //! deletion waits for the log, so only a master with the current METADATA deletes.
 //!
-//! The inputs of a compaction go once no tablet has them, and so do the segments before a server's
-//! oldest redo point. Any other file that nothing names goes once its writer's session has ended,
-//! or that writer has reported that it will never commit the file.
+//! The inputs of a compaction go once no tablet or backup has them, and so do the segments before a
+//! server's oldest redo point. Any other file that nothing names goes once its writer's session has
+//! ended, or that writer has reported that it will never commit the file.
 //!
 //! The last file of the newest log stays. Its name shows a restored lock service to be too old
 //! before that repeats a session.
@@ -39,7 +39,7 @@ impl Master {
         let files = BTreeSet::from_iter(tablets().flat_map(Descriptor::files).map(|it| it.id));
         let logs = BTreeSet::from_iter(tablets().filter_map(|it| it.log).map(|it| it.session));
         let is_garbage = |id @ FileId(session, number): FileId| match folder {
-            Folder::SsTables if files.contains(&id) => false,
+            Folder::SsTables if files.contains(&id) || self.is_saved(id, cx) => false,
             Folder::SsTables => {
                 let open = self.heartbeats.get(&session).map_or(0, |it| it.0.first_open_file);
                 cx.view.has_ended(session) || number < open || cx.is(Mutant::CollectsNewFiles)
@@ -63,14 +63,16 @@ impl Master {
         }
     }
 
-    /// Deletes the files of a table's replaced tablets that no tablet has any more.
+    /// Deletes the files of replaced tablets that no tablet or backup has any more.
     pub(super) fn delete_replaced(&mut self, old: &[Descriptor], cx: &Context<'_>) {
         let Some(first) = old.first() else { return };
         let mut files = BTreeSet::from_iter(old.iter().flat_map(Descriptor::files).map(|it| it.id));
         let successor = self.catalog.tablets.get(&first.id());
+        // A restored table shares files with its source.
         let others = self
             .catalog
-            .tablets_of(first.table)
+            .tablets
+            .values()
             .filter(|it| !cx.is(Mutant::DeletesSharedFiles) || it.version == first.version + 1);
         for tablet in successor.into_iter().chain(others) {
             tablet.files().for_each(|file| _ = files.remove(&file.id));
@@ -78,7 +80,12 @@ impl Master {
                 break;
             }
         }
+        files.retain(|id| !self.is_saved(*id, cx));
         files.into_iter().for_each(|id| self.delete(Folder::SsTables, id));
+    }
+
+    fn is_saved(&self, id: FileId, cx: &Context<'_>) -> bool {
+        self.catalog.saved_files.contains_key(&id) && !cx.is(Mutant::DeletesSavedFiles)
     }
 
     /// Notes where a server's log begins, and deletes the segments before that.

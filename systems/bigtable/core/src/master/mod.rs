@@ -3,11 +3,14 @@
 //! A change applies to the catalog at once. Everything that the master says or deletes then waits
 //! until its log is durable, so a master that has lost its lock reveals nothing new.
 
+mod backups;
 mod calls;
 pub mod catalog;
 mod collection;
+mod instances;
 mod placement;
 pub mod startup;
+mod tables;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,6 +19,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
+use bigtable_rows::Name;
 use model::{Moment, NodeId};
 
 use crate::compaction::Compaction;
@@ -29,6 +33,7 @@ use crate::log::Log;
 use crate::merger::Source;
 use crate::message::{Heartbeat, Message, Order, Proposal, Ticket};
 use crate::mutant::Mutant;
+use backups::Flush;
 use catalog::{Catalog, ROOT, Root, Row};
 use placement::Plans;
 
@@ -56,6 +61,7 @@ pub struct Master {
     heartbeats: BTreeMap<Session, (Box<Heartbeat>, u64)>,
     draining: BTreeSet<Session>,
     plans: Plans,
+    flushes: BTreeMap<Name, Flush>,
     collect_at: Moment,
 }
 
@@ -88,6 +94,7 @@ impl Master {
             heartbeats: BTreeMap::new(),
             draining: BTreeSet::new(),
             plans: Plans::default(),
+            flushes: BTreeMap::new(),
             collect_at: cx.now,
         };
         master.advance_snapshot(cx);
@@ -107,6 +114,7 @@ impl Master {
         if self.root.is_some() {
             self.place(cx);
             self.balance(cx);
+            self.advance_backups(cx);
             self.list_files(cx);
         }
     }

@@ -22,7 +22,8 @@ use crate::descriptor::{FileId, Folder, Session, Table, TableId, TabletId};
 use crate::interface::Reply;
 use crate::locks::server_key;
 use crate::log::{Log, Replay};
-use crate::message::{Heartbeat, Message, Order, Ticket};
+use crate::memtable::Memtable;
+use crate::message::{Flushed, Heartbeat, Message, Order, Ticket};
 use requests::Pending;
 use tablet::{State, Tablet};
 
@@ -146,9 +147,30 @@ impl Server {
                 }
             }
             Order::Drain => self.is_draining = true,
+            Order::Flush { id, table, before } => {
+                let before = before.unwrap_or(self.log.end());
+                let tablets = self.flush_table(table, before);
+                let report = Flushed { id, session: self.session, before, tablets };
+                cx.tell_master(Message::Flushed(report));
+            }
         }
         // A recovery brings an order for each tablet, so they share the maintenance of one flush.
         self.next_maintenance = 0;
+    }
+
+    /// Asks for minor compactions of the writes before an offset of the log. Returns the table's
+    /// tablets that need none, with their versions.
+    fn flush_table(&mut self, table: TableId, before: u64) -> Vec<(TabletId, u64)> {
+        let is_due = |memtable: &Memtable| memtable.first.is_some_and(|first| first < before);
+        let mut flushed = Vec::new();
+        let tablets = self.tablets.iter_mut().filter(|(id, it)| id.0 == table && it.is_serving());
+        for (id, tablet) in tablets {
+            tablet.wants_minor |= is_due(&tablet.memtable);
+            if !tablet.memtables().any(is_due) {
+                flushed.push((id.clone(), tablet.descriptor.version));
+            }
+        }
+        flushed
     }
 
     fn learn_schemas(

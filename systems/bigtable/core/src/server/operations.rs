@@ -38,6 +38,10 @@ pub struct Attempt<'a> {
 impl Attempt<'_> {
     pub fn execute(&mut self, cx: &mut Context<'_>) -> Result<Response, Stop> {
         let (table, now) = (self.pending.table, cx.micros);
+        let name = self.pending.request.table();
+        if self.server.tables.get(&table).is_some_and(|it| it.name != *name) {
+            return Err(Error::not_executed("the table has been renamed").into());
+        }
         match &self.pending.request {
             Request::ReadRows(read) => self.read(read, cx).map(Response::Page),
             Request::MutateRows { entries, .. } => Ok(Response::Mutated(self.mutate(entries, cx))),

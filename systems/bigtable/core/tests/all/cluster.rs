@@ -12,6 +12,8 @@ use served::{Connection, Input, Output, Served, Work};
 pub struct Cluster {
     pub services: Services,
     pub now: Moment,
+    /// It stands still.
+    pub time_of_day: Moment,
     /// Every packet so far.
     pub packets: Vec<(NodeId, NodeId, Packet)>,
     pub warnings: Vec<String>,
@@ -65,6 +67,7 @@ impl Cluster {
         let mut cluster = Cluster {
             services,
             now: Moment::ZERO,
+            time_of_day: Moment::ZERO,
             packets,
             warnings,
             reads: Vec::new(),
@@ -250,6 +253,7 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         let mut out = Out::new(Choices::Seeded(Random::new(self.now.0)));
         out.set_now(self.now);
+        out.set_time_of_day(self.time_of_day);
         match event {
             Event::Start => node.start(&mut out),
             Event::Input(input) => node.request(input, &mut out),

@@ -70,9 +70,22 @@ fn write_sample() -> Sample {
             cluster.pass(2);
         }
     }
+    record(cluster)
+}
+
+pub fn record(mut cluster: Cluster) -> Sample {
     let root = cluster.services.execute(Job::Range("root".into()), 0, false);
     let Ok(Done::Keys(revision, keys)) = root else { panic!() };
     (revision, keys[0].value.clone(), cluster.services.files.into_iter().collect())
+}
+
+/// Returns services that hold a sample.
+pub fn serve((revision, value, files): Sample) -> Services {
+    let mut services = Services::default();
+    services.files.extend(files);
+    let put = Job::Swap { conditions: vec![], key: "root".into(), value, lease: None };
+    (0..revision).for_each(|_| _ = services.execute(put.clone(), 0, false));
+    services
 }
 
 #[test]
@@ -87,14 +100,10 @@ fn the_kept_database_of_each_version_is_served() {
     let mut sketch = Sketch::default();
     (1..=2).for_each(|input| sketch.add(input));
     for (version, (revision, value, files)) in kept.chain([(VERSION, write_sample())]) {
-        let mut services = Services::default();
         let has_version =
             |pieces: &[(Bytes, bool)]| pieces.iter().any(|it| it.0.first() == Some(&version));
         assert!(files.iter().any(|(_, pieces)| has_version(pieces)));
-        services.files.extend(files);
-        let put = Job::Swap { conditions: vec![], key: "root".into(), value, lease: None };
-        (0..revision).for_each(|_| _ = services.execute(put.clone(), 0, false));
-        let mut cluster = Cluster::new(2, tiny(), services);
+        let mut cluster = Cluster::new(2, tiny(), serve((revision, value, files)));
         let mut rows = cluster.read(Read::new("t", RowSet::all())).unwrap();
         if version >= 3 {
             assert_eq!(rows.pop().unwrap().cells.len(), 41);

@@ -1,5 +1,6 @@
 //! Tests of the formats, and of whole nodes. They form one program, which is linked once.
 
+mod backups;
 mod cluster;
 mod crashes;
 mod database;

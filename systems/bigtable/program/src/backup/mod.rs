@@ -3,6 +3,7 @@
 
 pub mod file;
 mod pages;
+mod plan;
 mod restore;
 mod retry;
 mod save;

@@ -5,16 +5,18 @@ use std::{io, mem};
 use bigtable::RESTORE_QUALIFIER;
 use bigtable_api::Client;
 use bigtable_rows::{
-    Aggregator, Cell, Code, Error, Mutation, Name, Request, Response, Row, RowMutation, Schema,
-    TRANSIENT_PREFIX, TimeRange,
+    Administration, Aggregator, Cell, Code, Error, Mutation, Name, Request, Response, Row,
+    RowMutation, Schema, TRANSIENT_PREFIX, TimeRange,
 };
 use commands::backup::{Input, RestoreFlags, Summary};
 use commands::failure::Failure;
+use commands::print::print_notice;
 use commands::program::runtime;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use gfs_beside::address;
 
 use super::file::{self, Entry, FORMAT};
+use super::plan::{self, Target};
 use super::retry::{Retries, execute};
 use super::{PATIENCE, USUAL_ADDRESS};
 use crate::login::Login;
@@ -33,14 +35,20 @@ const MARK_TIME: TimeRange =
 /// The arguments of `restore`.
 #[derive(clap::Args)]
 #[command(after_help = "\
-The whole file is checked first. Clients must not use its tables before this command has ended.
-Retry an interrupted restore with --replace.")]
+The whole file is checked first. Clients must not use a new table before this command has ended.
+Retry an interrupted restore with --replace.
+
+  synod-bigtable restore monday.backup --rename pages=pages-of-monday")]
 pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,
-    /// Delete the tables that have the names of those in the file. Without this, they are an error
+    /// Replace the tables that have the names of those in the file, once all rows are loaded beside
+    /// them. Without this, they are an error
     #[arg(long)]
     replace: bool,
+    /// Give a table of the file another name. Each side is an ID or a whole name. Repeatable
+    #[arg(long, value_name = "OLD=NEW", value_parser = plan::parse_rename)]
+    rename: Vec<(String, String)>,
     /// The client addresses of some servers. If one fails, the next takes over
     #[arg(long, visible_alias = "into", value_name = "ADDRESSES", value_delimiter = ',',
         default_value = USUAL_ADDRESS, value_parser = address)]
@@ -59,10 +67,11 @@ struct Contents {
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
         self.flags.restore(&FORMAT, check, describe, |input, contents| {
+            let mut targets = plan::targets(&contents.tables, &self.rename)?;
             runtime()?.block_on(async {
                 let client = self.login.connect(&self.endpoints, PATIENCE).await?;
-                self.make_room(&client, &contents).await.map_err(io::Error::other)?;
-                self.load(&client, input, &contents).await.map_err(io::Error::other)
+                plan::stage(&client, &mut targets, self.replace).await.map_err(io::Error::other)?;
+                restore(&client, input, &targets).await.map_err(io::Error::other)
             })?;
             let mut summary = describe(&contents);
             let Contents { tables, rows } = contents;
@@ -71,62 +80,84 @@ impl Restore {
             Ok(summary)
         })
     }
+}
 
-    /// Makes sure that no table of the file exists. It deletes none unless it may delete all.
-    async fn make_room(&self, client: &Client, contents: &Contents) -> Result<(), Error> {
-        let mut existing = Vec::new();
-        for (table, _) in &contents.tables {
-            match execute(client, Request::GetTable { table: table.clone() }).await {
-                Err(error) if error.code == Code::NotFound => continue,
-                Ok(Some(Response::Table(schema))) if self.replace => schema.check_unprotected()?,
-                Ok(_) => {
-                    return Err(Error::invalid(format!("{table} exists. --replace deletes it")));
-                }
-                Err(error) => return Err(error),
-            }
-            existing.push(table.clone());
+async fn restore(client: &Client, input: &mut Input, targets: &[Target]) -> Result<(), Error> {
+    let replaced = load_and_replace(client, input, targets).await;
+    for table in targets.iter().filter_map(|it| it.staging.clone()) {
+        // It is gone if it was renamed. If this fails, the next restore deletes it.
+        let deleted = client.execute(Request::DeleteTable { table }).await;
+        if deleted.is_err_and(|error| error.code != Code::NotFound) {
+            break;
         }
-        for table in existing {
-            execute(client, Request::DeleteTable { table }).await?;
-        }
-        Ok(())
     }
+    replaced?;
+    for Target { name, .. } in targets.iter().filter(|it| it.is_protected) {
+        execute(client, Request::ProtectTable { table: name.clone(), is_protected: true }).await?;
+    }
+    Ok(())
+}
 
-    async fn load(
-        &self,
-        client: &Client,
-        input: &mut Input,
-        contents: &Contents,
-    ) -> Result<(), Error> {
-        let unreadable = |why: io::Error| Error::invalid(why.to_string());
-        let (mut table, mut schema) = (Name::from(""), Schema::default());
-        let mut in_flight = FuturesUnordered::new();
-        while let Some(entry) = Entry::read(input).map_err(unreadable)? {
-            match entry {
-                Entry::Table { name, schema: saved, splits } => {
-                    (table, schema) = (name, saved);
-                    // An interrupted restore leaves no table that `--replace` may not delete.
-                    schema.is_protected = false;
-                    let (table, schema) = (table.clone(), schema.clone());
+async fn load_and_replace(
+    client: &Client,
+    input: &mut Input,
+    targets: &[Target],
+) -> Result<(), Error> {
+    load(client, input, targets.iter().map(|it| it.staging.as_ref().or(Some(&it.name)))).await?;
+    let staged = targets.iter().filter_map(|it| Some((it.staging.clone()?, it.name.clone())));
+    let renames = Vec::from_iter(staged);
+    if renames.is_empty() {
+        return Ok(());
+    }
+    let rename = Administration::RenameTables { renames: renames.clone(), may_replace: true };
+    match execute(client, rename.on("")).await {
+        Err(error) if error.code == Code::Unimplemented => {}
+        renamed => return renamed.map(drop),
+    }
+    // An earlier release cannot rename. The staging tables show that it takes all rows.
+    print_notice("the servers cannot rename tables, so the rows are loaded once more");
+    for (_, table) in renames {
+        execute(client, Request::DeleteTable { table }).await?;
+    }
+    input.rewind().map_err(unreadable)?;
+    load(client, input, targets.iter().map(|it| it.staging.as_ref().and(Some(&it.name)))).await
+}
+
+/// Creates and fills the tables of the file under these names. It skips those that have none.
+async fn load(
+    client: &Client,
+    input: &mut Input,
+    mut names: impl Iterator<Item = Option<&Name>>,
+) -> Result<(), Error> {
+    let mut current: Option<(Name, Schema)> = None;
+    let mut in_flight = FuturesUnordered::new();
+    while let Some(entry) = Entry::read(input).map_err(unreadable)? {
+        match entry {
+            Entry::Table { mut schema, splits, .. } => {
+                // An interrupted restore leaves no table that `--replace` may not delete.
+                schema.is_protected = false;
+                current = names.next().flatten().map(|name| (name.clone(), schema));
+                if let Some((table, schema)) = current.clone() {
                     execute(client, Request::CreateTable { table, schema, splits }).await?;
                 }
-                Entry::Rows(rows) => {
-                    for entries in batches(&schema, rows)? {
-                        if in_flight.len() == WINDOW {
-                            in_flight.next().await.transpose()?;
-                        }
-                        in_flight.push(write(client, table.clone(), entries));
+            }
+            Entry::Rows(rows) => {
+                let Some((table, schema)) = &current else { continue };
+                for entries in batches(schema, rows)? {
+                    if in_flight.len() == WINDOW {
+                        in_flight.next().await.transpose()?;
                     }
+                    in_flight.push(write(client, table.clone(), entries));
                 }
             }
         }
-        while in_flight.next().await.transpose()?.is_some() {}
-        for (table, _) in contents.tables.iter().filter(|(_, schema)| schema.is_protected) {
-            execute(client, Request::ProtectTable { table: table.clone(), is_protected: true })
-                .await?;
-        }
-        Ok(())
     }
+    while in_flight.next().await.transpose()?.is_some() {}
+    Ok(())
+}
+
+fn unreadable(why: io::Error) -> Error {
+    Error::invalid(why.to_string())
 }
 
 fn check(input: &mut Input) -> io::Result<Contents> {

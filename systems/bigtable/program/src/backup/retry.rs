@@ -38,15 +38,17 @@ impl Retries {
 }
 
 /// Executes a request about a table. Returns `None` if an attempt without a response has already
-/// created it.
+/// created or renamed it.
 pub async fn execute(client: &Client, request: Request) -> Result<Option<Response>, Error> {
     let deletes = matches!(request, Request::DeleteTable { .. });
+    let is_rename = matches!(request, Request::Administer { .. });
+    let sign_of_repeat = if is_rename { Code::NotFound } else { Code::AlreadyExists };
     let mut retries = Retries::new();
     let mut may_be_done = false;
     loop {
         match client.execute(request.clone()).await {
             Ok(response) => return Ok(Some(response)),
-            Err(error) if may_be_done && error.code == Code::AlreadyExists => return Ok(None),
+            Err(error) if may_be_done && error.code == sign_of_repeat => return Ok(None),
             // It could still be executed after a retry, and would then delete the restored table.
             Err(error) if deletes && error.is_unknown_outcome() => return Err(error),
             Err(error) => {

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bigtable_api::{MemoryStore, Options, Server, Store};
 use bigtable_rows::{
-    Aggregator, Error, GcRule, Mutation, Request, Response, Row, RowMutation, Schema,
+    Aggregator, Code, Error, GcRule, Mutation, Request, Response, Row, RowMutation, Schema,
+    staging_name,
 };
 use model::Random;
 use synod_bigtable::fuzzing::decode;
@@ -90,6 +91,64 @@ fn a_backup_recreates_its_tables_in_another_database() {
 
     run(&["restore", SAMPLE, &into]).unwrap();
     expect_sample(&target);
+
+    assert!(run(&["restore", &one, &into, "--rename=x=y"]).unwrap_err().contains("no table"));
+    run(&["restore", &one, &into, "--rename=t=copy"]).unwrap();
+    let copy = "projects/p/instances/i/tables/copy";
+    assert_eq!(target.rows(copy), target.rows(TABLE));
+    let names = Response::Tables([copy, TABLE, SAMPLE_TABLE].map(Into::into).into());
+    assert_eq!(target.execute(Request::ListTables { prefix: "".into() }), Ok(names));
+}
+
+/// Serves a store, and returns its address.
+fn serve(store: impl Store) -> String {
+    let runtime = commands::program::runtime().unwrap();
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let server = Server::new(store, Options::default());
+    std::thread::spawn(move || runtime.block_on(server.listen(listener)));
+    address
+}
+
+/// Returns tables with an empty one that has the name of the sample's, and the schema of that.
+fn with_old_table() -> (MemoryStore, Schema) {
+    let (tables, schema) = (MemoryStore::default(), Schema::with_families(&["old"]).unwrap());
+    let table = SAMPLE_TABLE.into();
+    let create = Request::CreateTable { table, schema: schema.clone(), splits: Vec::new() };
+    commands::program::runtime().unwrap().block_on(tables.execute(create)).unwrap();
+    (tables, schema)
+}
+
+/// Refuses every write of rows.
+struct FullStore(MemoryStore);
+
+impl Store for FullStore {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        if matches!(request, Request::MutateRows { .. }) {
+            return Err(Error::new(Code::ResourceExhausted, "full"));
+        }
+        self.0.execute(request).await
+    }
+}
+
+#[test]
+fn a_restore_that_fails_leaves_the_table_that_it_should_replace() {
+    let (tables, schema) = with_old_table();
+    let full = serve(FullStore(tables.clone()));
+    assert!(run(&["restore", SAMPLE, "--replace", "--into", &full]).unwrap_err().contains("full"));
+    let address = serve(tables);
+    let caller = Caller::new(&address);
+    let list = || caller.execute(Request::ListTables { prefix: "".into() }).unwrap();
+    let found = caller.execute(Request::GetTable { table: SAMPLE_TABLE.into() });
+    assert_eq!(found, Ok(Response::Table(schema.clone())));
+    assert_eq!(list(), Response::Tables(vec![SAMPLE_TABLE.into()]));
+
+    // This store cannot rename, like an earlier release, and a killed restore has left a table.
+    let table = staging_name(SAMPLE_TABLE, 7);
+    caller.create_table(Request::CreateTable { table, schema, splits: Vec::new() });
+    run(&["restore", SAMPLE, "--replace", "--into", &address]).unwrap();
+    expect_sample(&caller);
+    assert_eq!(list(), Response::Tables(vec![SAMPLE_TABLE.into()]));
 }
 
 /// Executes every change, and loses every other response to one.
@@ -109,15 +168,7 @@ impl Store for SlowStore {
 
 #[test]
 fn a_restore_retries_every_change_whose_outcome_is_unknown_but_a_deletion() {
-    let runtime = commands::program::runtime().unwrap();
-    let store = SlowStore::default();
-    let schema = Schema::with_families(&["old"]).unwrap();
-    let create = Request::CreateTable { table: SAMPLE_TABLE.into(), schema, splits: Vec::new() };
-    runtime.block_on(store.tables.execute(create)).unwrap();
-    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-    let address = listener.local_addr().unwrap().to_string();
-    let server = Server::new(store, Options::default());
-    std::thread::spawn(move || runtime.block_on(server.listen(listener)));
+    let address = serve(SlowStore { tables: with_old_table().0, ..SlowStore::default() });
     let restore = ["restore", SAMPLE, "--replace", "--endpoints", &address];
     assert!(run(&restore).unwrap_err().contains("too slow"));
     run(&restore).unwrap();

@@ -3,11 +3,11 @@
 //! The load comes from Google's stubs for Go, in `systems/bigtable/conformance/load.go`.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use rustix::process::{Pid, Signal, kill_process};
 
 use super::servers::{Servers, go_program};
 use crate::measure::{Benchmark, Contender, Round, Samples};
@@ -24,7 +24,7 @@ const LOADS: [&str; 6] = [
 ];
 
 /// The memory of each server in the benchmark `large`.
-const LARGE_MEMORY_MIB: u64 = 256;
+const LARGE_MEMORY_BYTES: u64 = 256 << 20;
 
 /// All benchmarks.
 pub const ALL: &[Benchmark] = &[
@@ -36,7 +36,7 @@ pub const ALL: &[Benchmark] = &[
     },
     Benchmark {
         name: "large",
-        about: "the same on 3 GiB with 256 MiB of memory a server, a backup, and a server's loss",
+        about: "the same on 3 GiB with 256 MiB a server, a backup, a restart and a server's loss",
         has_peer: false,
         round: large,
     },
@@ -87,15 +87,24 @@ impl Load {
         ["batched-writes"].iter().chain(chosen).map(measure).collect()
     }
 
+    /// Kills all servers and starts them again. Returns the seconds until all parts of the table
+    /// are read, and the servers' CPU seconds until then.
+    fn restart(&self, servers: Servers, up: Command) -> Result<(Servers, [f64; 2])> {
+        let (servers, began) = servers.restart(up)?;
+        self.run(&servers.addresses(), "probes")?;
+        let seconds = began.elapsed().as_secs_f64();
+        let processor = servers.metric("process_cpu_seconds_total")?.iter().sum();
+        Ok((servers, [seconds, processor]))
+    }
+
     /// Kills a server during random writes, and returns the seconds of the longest one.
     fn lose(&self, servers: &Servers, victim: usize) -> Result<f64> {
         ensure!(servers.gauge("tablets")?[victim] > 0.0, "n{victim} has no tablets to lose");
         let survivor = servers.address((victim + 1) % 3);
-        let pid = Pid::from_raw(servers.pids[victim].try_into()?).context("no such process")?;
         let (_, longest) = thread::scope(|scope| {
             let writes = scope.spawn(|| self.run(&survivor, "random-writes"));
             thread::park_timeout(Duration::from_secs(1));
-            kill_process(pid, Signal::KILL)?;
+            servers.kill(victim)?;
             writes.join().map_err(|_| anyhow!("the load has panicked"))?
         })?;
         // The scan fails if a row is lost.
@@ -124,8 +133,8 @@ fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
 fn large(round: &Round, samples: &mut Samples) -> Result<()> {
     let load = Load::new(round, 3072)?;
     for contender in &round.contenders {
-        let flags = format!("--memory-bytes={}", LARGE_MEMORY_MIB << 20);
-        let servers = Servers::up(&contender.program, 3, &flags)?;
+        let up = || command(&contender.program, &format!("up --memory-bytes={LARGE_MEMORY_BYTES}"));
+        let mut servers = Servers::up_with(up(), 3)?;
         let mut add =
             |point: &str, figure, value| samples.add(contender.name, point, figure, value);
         let peak = |pids: &[u64]| {
@@ -146,9 +155,25 @@ fn large(round: &Round, samples: &mut Samples) -> Result<()> {
             add("backup", "seconds", began.elapsed().as_secs_f64());
             add("backup", "peak MiB of a server", peak(&servers.pids)?);
         }
+        if round.size.includes("restart") {
+            let (restarted, [seconds, processor]) = load.restart(servers, up())?;
+            servers = restarted;
+            add("restart", "seconds", seconds);
+            add("restart", "CPU seconds of the servers", processor);
+            add("restart", "peak MiB of a server", peak(&servers.pids)?);
+        }
         if round.size.includes("loss") {
             add("loss of a server", "longest write, s", load.lose(&servers, 2)?);
             add("loss of a server", "peak MiB of a server", peak(&servers.pids[..2])?);
+        }
+        drop(servers);
+        if round.size.includes("restart") {
+            let tenth = Load { rows: load.rows / 10, generator: load.generator.clone(), ..load };
+            let servers = Servers::up_with(up(), 3)?;
+            tenth.rates(round, &servers, &["sequential-writes", "random-writes"])?;
+            let (_, [seconds, processor]) = tenth.restart(servers, up())?;
+            add("restart with a tenth", "seconds", seconds);
+            add("restart with a tenth", "CPU seconds of the servers", processor);
         }
     }
     Ok(())

@@ -17,10 +17,11 @@ const CBT: &str = "cloud.google.com/go/bigtable/cmd/cbt@v1.13.0";
 /// The checks that CI runs.
 pub const CHECKS: &[Check] = &[Check {
     name: "go-client",
-    about: "Google's client for Go, and 300 random requests beside its emulator",
+    about: "Google's Go clients for data and administration, and 300 requests beside its emulator",
     run: |program| {
         let (client, servers) = (go_program()?, Servers::up(program, 3, "")?);
         command(&client, "client").arg(servers.address(0)).run()?;
+        command(&client, "admin").arg(servers.address(2)).run()?;
         command(&client, &format!("differential {} 300 1", servers.address(1))).run()
     },
 }];

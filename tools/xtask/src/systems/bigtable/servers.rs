@@ -5,9 +5,10 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -35,8 +36,8 @@ pub struct Servers {
     pub ports: Vec<u16>,
     /// The process of each tablet server.
     pub pids: Vec<u64>,
-    _parent: Background,
-    _folder: Option<TempDir>,
+    parent: Background,
+    folder: Option<TempDir>,
 }
 
 impl Servers {
@@ -46,14 +47,37 @@ impl Servers {
     }
 
     /// Does the same with a command that has `up` and its flags.
-    pub fn up_with(mut up: Command, nodes: u16) -> Result<Servers> {
+    pub fn up_with(up: Command, nodes: u16) -> Result<Servers> {
         for service in ["synod-gfs", "synod-etcd"] {
             let is_beside = Path::new(up.get_program()).with_file_name(service).is_file();
             if !is_beside && find_program(service).is_err() {
                 release_program(service)?;
             }
         }
-        let (first, folder) = (ports::reserve(10 * nodes.max(3)), tempfile::tempdir()?);
+        let mut servers =
+            Servers::start(up, nodes, ports::reserve(10 * nodes.max(3)), tempfile::tempdir()?)?;
+        // The master places a new table on the servers whose heartbeats it has, three a second.
+        servers.parent.keep_running(Duration::from_secs(1))?;
+        Ok(servers)
+    }
+
+    /// Kills one tablet server.
+    pub fn kill(&self, node: usize) -> Result<()> {
+        let pid = Pid::from_raw(self.pids[node].try_into()?).context("no such process")?;
+        Ok(kill_process(pid, Signal::KILL)?)
+    }
+
+    /// Kills all tablet servers, stops their services, and runs `up` again on the same data.
+    /// Returns the time of that start too.
+    pub fn restart(mut self, up: Command) -> Result<(Servers, Instant)> {
+        (0..self.pids.len()).try_for_each(|node| self.kill(node))?;
+        self.parent.terminate()?;
+        let folder = self.folder.take().context("the emulator keeps no data")?;
+        let began = Instant::now();
+        Ok((Servers::start(up, self.ports.len() as u16, self.ports[0], folder)?, began))
+    }
+
+    fn start(mut up: Command, nodes: u16, first: u16, folder: TempDir) -> Result<Servers> {
         up.args(["--json", &format!("--nodes={nodes}"), &format!("--base-port={first}"), "--data"]);
         let mut parent = up.arg(folder.path().join("data")).stdout(Stdio::piped()).start()?;
         let output = parent.child.stdout.take().context("`up` has no output")?;
@@ -71,10 +95,8 @@ impl Servers {
         ensure!(!pids.contains(&0), "`up` has not named the process of every node");
         // A full pipe would block the cluster.
         thread::spawn(move || lines.map_while(Result::ok).count());
-        // The master places a new table on the servers whose heartbeats it has, three a second.
-        parent.keep_running(Duration::from_secs(1))?;
         let ports = (0..nodes).map(|node| first + 10 * node).collect();
-        Ok(Servers { ports, pids, _parent: parent, _folder: Some(folder) })
+        Ok(Servers { ports, pids, parent, folder: Some(folder) })
     }
 
     /// Starts the emulator of [`go_program`].
@@ -84,7 +106,7 @@ impl Servers {
         parent
             .wait_for(Duration::from_secs(30), || Ok(TcpStream::connect(("127.0.0.1", port))?))?;
         let pids = vec![parent.child.id().into()];
-        Ok(Servers { ports: vec![port], pids, _parent: parent, _folder: None })
+        Ok(Servers { ports: vec![port], pids, parent, folder: None })
     }
 
     /// Returns the address of one server.
@@ -99,13 +121,18 @@ impl Servers {
 
     /// Returns the value of a gauge at each tablet server.
     pub fn gauge(&self, name: &str) -> Result<Vec<f64>> {
+        self.metric(&format!("synod_{name}"))
+    }
+
+    /// Returns the value of any metric at each tablet server.
+    pub fn metric(&self, name: &str) -> Result<Vec<f64>> {
         let value = |port: &u16| {
             let (mut admin, mut page) =
                 (TcpStream::connect(("127.0.0.1", port + 2))?, String::new());
             admin.write_all(b"GET /metrics HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n")?;
             admin.read_to_string(&mut page)?;
-            let line = page.lines().find_map(|it| it.strip_prefix(&format!("synod_{name} ")));
-            Ok(line.with_context(|| format!("there is no gauge {name}"))?.parse()?)
+            let line = page.lines().find_map(|it| it.strip_prefix(&format!("{name} ")));
+            Ok(line.with_context(|| format!("there is no metric {name}"))?.parse()?)
         };
         self.ports.iter().map(value).collect()
     }
