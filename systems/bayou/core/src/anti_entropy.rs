@@ -5,6 +5,7 @@
 //! receiver's next summary. A batch may be lost, repeated, delayed or carried on a disk.
 
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use crate::mutant::Mutant;
 use crate::replica::Replica;
 use crate::storage::{Change, State, Storage};
 use crate::vector::Summary;
-use crate::write::{Action, ReplicaId, Write, WriteId};
+use crate::write::{Action, TERM_BASE, Write, WriteId};
 
 /// A part of a transfer. A receiver takes all of it, or nothing.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -24,7 +25,8 @@ pub struct Batch<Operation, Image> {
     pub sender: Summary,
     /// The clock of the sender. A snapshot does not show the stamps of retired replicas.
     pub clock: u64,
-    /// The committed database, if the sender's log no longer has all commits after the base.
+    /// The committed database, if the sender's log no longer has all commits after the base, or
+    /// if the base has commits of an earlier term that the sender lacks.
     pub snapshot: Option<Snapshot<Image>>,
     /// The commits that follow the snapshot or the base, and then tentative writes.
     pub items: Vec<Item<Operation>>,
@@ -65,16 +67,19 @@ impl<S: Storage> Replica<S> {
         check_no_fork(&self.state, receiver)?;
         // A receiver with more commits has these among them, unless another primary has made them.
         let committed = &self.state.committed;
-        let lacks_commit = receiver.commit >= committed.commit && !receiver.covers(committed);
+        let term = committed.term().cmp(&receiver.term());
+        let lacks_commit =
+            term.is_eq() && receiver.commit >= committed.commit && !receiver.covers(committed);
         if lacks_commit || self.has_other_commits(receiver)? {
-            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+            return Err(Refusal::Fork(self.state.primary()).into());
         }
         if receiver.covers(&self.state.known) {
             return Ok(None);
         }
         let mut batch = self.empty_batch(receiver);
         // Fig. 4: the log no longer has a commit that the receiver lacks.
-        if receiver.commit < self.state.omitted {
+        let lacks_omitted = term.is_ge() && receiver.commit < self.state.omitted;
+        if lacks_omitted || (term.is_gt() && self.begins_with(receiver)? != Some(true)) {
             self.catch_up()?;
             let image = self.storage.image().map_err(Error::Storage)?;
             receiver.merge(&self.state.committed);
@@ -85,13 +90,20 @@ impl<S: Storage> Replica<S> {
             batch.items.push(item);
             is_last
         };
-        self.send_items(receiver, &mut push).map_err(Error::Storage)?;
+        let has_room = if term.is_lt() {
+            self.send_revoked(receiver, &mut push)?
+        } else {
+            self.send_commits(receiver, &mut push).map_err(Error::Storage)?
+        };
+        if has_room {
+            self.send_tentative(receiver, &mut push).map_err(Error::Storage)?;
+        }
         // Only copies leave nothing to send to a receiver that lacks something: it has later writes
         // of a replica that has retired here, or other commits. All further batches would be empty.
         if batch.items.is_empty() && batch.snapshot.is_none() {
             let mut active = receiver.vector.stamps().map(|(replica, _)| replica);
             let disputed = active.find(|replica| self.state.known.vector.is_retired(replica));
-            return Err(Refusal::Fork(disputed.cloned().unwrap_or(ReplicaId::PRIMARY)).into());
+            return Err(Refusal::Fork(disputed.cloned().unwrap_or(self.state.primary())).into());
         }
         Ok(Some(batch))
     }
@@ -102,28 +114,47 @@ impl<S: Storage> Replica<S> {
             return Err(Refusal::Gap.into());
         }
         check_no_fork(&self.state, &batch.sender)?;
-        // A file that was made for another replica may continue the commits of another primary.
-        let (base, known) = (&batch.base, &self.state.known);
-        let has_other_order = base.commit == known.commit && base.order != known.order;
-        if has_other_order || self.has_other_commits(base)? {
-            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
-        }
-        if batch.clock.max(batch.sender.commit) >= WriteId::MAX_STAMP {
+        if batch.clock.max(batch.sender.commit) >= TERM_BASE {
             return Err(Refusal::Malformed.into());
         }
+        let batch = match batch.sender.term().cmp(&self.state.known.term()) {
+            Ordering::Less => self.without_commits(batch)?,
+            Ordering::Greater if batch.snapshot.is_none() => {
+                if !self.has_news(&batch) {
+                    return Ok(());
+                }
+                self.check_continues(&batch)?;
+                batch
+            }
+            _ => batch,
+        };
+        // A file that was made for another replica may continue the commits of another primary.
+        let (base, known) = (&batch.base, &self.state.known);
+        if has_other_order(known, base) || self.has_other_commits(base)? {
+            return Err(Refusal::Fork(self.state.primary()).into());
+        }
         self.check_notices(&batch)?;
+        self.save_batch(batch)
+    }
+
+    fn save_batch(&mut self, batch: Batch<S::Operation, S::Image>) -> Result<(), Error<S::Error>> {
         let (mut state, mut changes) = (self.state.clone(), Vec::new());
         let mut number = batch.snapshot.as_ref().map_or(batch.base.commit, |it| it.summary.commit);
         if number > batch.sender.commit.max(batch.base.commit) {
             return Err(Refusal::Malformed.into());
         }
-        let snapshot = batch.snapshot.filter(|it| it.summary.commit > state.known.commit);
+        let position = |summary: &Summary| (summary.term(), summary.commit);
+        let snapshot = batch.snapshot.filter(|it| position(&it.summary) > position(&state.known));
         if let Some(snapshot) = &snapshot {
             // The next own write would otherwise get a stamp that is taken.
             if snapshot.summary.vector.stamps().any(|(_, stamp)| stamp > batch.clock) {
                 return Err(Refusal::Malformed.into());
             }
-            self.check_snapshot(snapshot)?;
+            if snapshot.summary.term() > state.known.term() {
+                self.revoke(snapshot, &mut state, &mut changes)?;
+            } else {
+                self.check_snapshot(snapshot)?;
+            }
             self.omit(&snapshot.summary, &mut state, &mut changes).map_err(Error::Storage)?;
         }
         for item in batch.items {
@@ -137,10 +168,16 @@ impl<S: Storage> Replica<S> {
         if self.mutant != Some(Mutant::LocalStamps) || !state.known.vector.is_active(&state.id) {
             state.clock = state.clock.max(batch.clock);
         }
+        if state.is_primary() && state.is_successor() && state.known != state.committed {
+            self.begin_term(&mut state, &mut changes).map_err(Error::Storage)?;
+        }
         if let Some(Snapshot { summary, image }) = snapshot {
             // An earlier image may still wait to be installed.
             self.catch_up()?;
             self.storage.stage(image, summary.commit).map_err(Error::Storage)?;
+        }
+        if state.snapshot_term > self.state.snapshot_term {
+            self.landmarks.clear();
         }
         self.is_stale = true;
         self.save(state, changes)
@@ -156,12 +193,12 @@ impl<S: Storage> Replica<S> {
         }
     }
 
-    /// Passes items to `push` until it returns true (fig. 3).
-    fn send_items(
+    /// Passes commits to `push` until it returns true (fig. 3). Returns whether it takes more.
+    fn send_commits(
         &self,
         receiver: &mut Summary,
         push: &mut impl FnMut(Item<S::Operation>) -> bool,
-    ) -> Result<(), S::Error> {
+    ) -> Result<bool, S::Error> {
         let mut comparable = None;
         while receiver.commit < self.state.known.commit {
             let write = self.storage.committed_write(receiver.commit + 1)?;
@@ -182,9 +219,34 @@ impl<S: Storage> Replica<S> {
                 Item::Committed(write)
             };
             if push(item) {
-                return Ok(());
+                return Ok(false);
             }
         }
+        Ok(true)
+    }
+
+    /// Passes the commits that a later term lacks to `push`, as tentative writes, until it returns
+    /// true. Returns whether it takes more.
+    fn send_revoked(
+        &self,
+        receiver: &mut Summary,
+        push: &mut impl FnMut(Item<S::Operation>) -> bool,
+    ) -> Result<bool, Error<S::Error>> {
+        for write in self.commits_beyond(&mut receiver.vector.clone())? {
+            receiver.vector.add(&write);
+            if push(Item::Tentative(write)) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Passes tentative writes to `push` until it returns true.
+    fn send_tentative(
+        &self,
+        receiver: &mut Summary,
+        push: &mut impl FnMut(Item<S::Operation>) -> bool,
+    ) -> Result<(), S::Error> {
         for id in self.storage.tentative_writes()? {
             if !receiver.vector.contains(&id) {
                 let write = self.storage.write(&id)?;
@@ -228,8 +290,11 @@ impl<S: Storage> Replica<S> {
             Item::Tentative(write) if is_known(&write.id) => return Ok(None),
             Item::Tentative(write) => {
                 check_is_next(&write, clock, state)?;
+                if write.id.replica.term() > Some(state.known.term()) {
+                    return Err(Refusal::Malformed.into());
+                }
                 // Terry 1995, 5: the primary commits writes in the order in which they arrive.
-                return Ok(Some(state.learn(write, state.id.is_primary())));
+                return Ok(Some(state.learn(write, state.is_committing())));
             }
             _ if number <= state.known.commit => return Ok(None),
             Item::Committed(write) if !is_known(&write.id) => {
@@ -243,7 +308,7 @@ impl<S: Storage> Replica<S> {
             return Err(Refusal::Malformed.into());
         }
         if state.committed.vector.contains(&id) {
-            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+            return Err(Refusal::Fork(self.state.primary()).into());
         }
         let write = self.find_tentative(&id).map_err(Error::Storage)?;
         // The vector has the name, but the log may have the writes of another copy of that replica.
@@ -274,13 +339,21 @@ fn check_is_next<Operation>(
     state: &State,
 ) -> Result<(), Refusal> {
     let WriteId { stamp, replica } = &write.id;
-    let retires_primary = replica.is_primary() && matches!(write.action, Action::Retire);
-    match state.known.vector.digest(replica) {
-        _ if *stamp > clock || retires_primary => Err(Refusal::Malformed),
-        None => Err(Refusal::Malformed),
-        Some(digest) if digest != write.previous => Err(Refusal::Fork(replica.clone())),
-        Some(_) => Ok(()),
+    let known = &state.known.vector;
+    if *stamp > clock {
+        Err(Refusal::Malformed)
+    } else if known.is_followed_by(write) {
+        Ok(())
+    } else if known.is_active(replica) && !matches!(write.action, Action::TakeOver) {
+        Err(Refusal::Fork(replica.clone()))
+    } else {
+        Err(Refusal::Malformed)
     }
+}
+
+/// Returns whether two summaries of one term have as many commits, but not the same ones.
+fn has_other_order(own: &Summary, other: &Summary) -> bool {
+    other.commit == own.commit && other.order != own.order && other.term() == own.term()
 }
 
 /// Checks that another replica's summary can come from the same history as this state.
@@ -289,9 +362,12 @@ pub(crate) fn check_no_fork(state: &State, other: &Summary) -> Result<(), Refusa
     if let Some(replica) = known.vector.find_fork(&other.vector) {
         return Err(Refusal::Fork(replica.clone()));
     }
-    let has_other_order = other.commit == known.commit && other.order != known.order;
-    if has_other_order || (id.is_primary() && other.commit > known.commit) {
-        return Err(Refusal::Fork(ReplicaId::PRIMARY));
+    let is_ahead = other.commit > known.commit && other.term() == known.term();
+    if has_other_order(known, other) || (state.is_committing() && is_ahead) {
+        return Err(Refusal::Fork(state.primary()));
+    }
+    if state.is_successor() && other.vector.complete(id) > 0 {
+        return Err(Refusal::Fork(id.clone()));
     }
     // No other replica knows more of this one's writes than it does itself.
     let own = known.vector.stamps().find(|(replica, _)| *replica == id);

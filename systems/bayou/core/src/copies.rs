@@ -59,19 +59,26 @@ impl<S: Storage> Replica<S> {
         batch: &Batch<S::Operation, S::Image>,
     ) -> Result<(), Error<S::Error>> {
         let mut number = batch.snapshot.as_ref().map_or(batch.base.commit, |it| it.summary.commit);
+        // The commit numbers of another term say nothing about this log.
+        let is_same_term = batch.sender.term() == self.state.known.term();
+        // A batch for a later term has the sender's commits as tentative writes.
+        let has_revoked = batch.base.term() > batch.sender.term();
+        let shared_commits = if is_same_term && !has_revoked { batch.sender.commit } else { 0 };
         for item in &batch.items {
             number = number.saturating_add(1); // The commits come first.
             if let Item::Committed(write) = item
+                && is_same_term
                 && number <= self.state.known.commit
                 && let Some(own) = self.storage.digest(number).map_err(Error::Storage)?
                 && own != write.digest
             {
-                return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+                return Err(Refusal::Fork(self.state.primary()).into());
             }
-            if let Item::Tentative(write) = item
+            if let Item::Tentative(write) | Item::Committed(write) = item
+                && (!is_same_term || matches!(item, Item::Tentative(_)))
                 && is_last_write(write, &batch.sender.vector)
                 && self.state.known.vector.contains(&write.id)
-                && !self.may_have(write, batch.sender.commit).map_err(Error::Storage)?
+                && !self.may_have(write, shared_commits).map_err(Error::Storage)?
             {
                 return Err(Refusal::Fork(write.id.replica.clone()).into());
             }
@@ -83,8 +90,17 @@ impl<S: Storage> Replica<S> {
     /// come from two copies of the primary. Returns false if the digests no longer tell.
     pub fn has_other_commits(&mut self, other: &Summary) -> Result<bool, Error<S::Error>> {
         let known = &self.state.known;
-        if other.commit == 0 || other.commit >= known.commit {
+        if other.commit == 0 || other.commit >= known.commit || other.term() != known.term() {
             return Ok(false);
+        }
+        Ok(self.begins_with(other)? == Some(false))
+    }
+
+    /// Returns whether the commits begin with those of a summary, unless the digests do not tell.
+    pub(crate) fn begins_with(&mut self, other: &Summary) -> Result<Option<bool>, Error<S::Error>> {
+        let known = &self.state.known;
+        if other.commit == 0 || other.commit > known.commit {
+            return Ok(Some(other.commit == 0));
         }
         let landmark = self.landmarks.range(other.commit..).next();
         let (&end, &expected) = landmark.unwrap_or((&known.commit, &known.order));
@@ -92,7 +108,7 @@ impl<S: Storage> Replica<S> {
         let mut passed = Vec::new();
         for number in other.commit + 1..=end {
             let Some(digest) = self.storage.digest(number).map_err(Error::Storage)? else {
-                return Ok(false);
+                return Ok(None);
             };
             order = extend_order(order, digest);
             if number.is_multiple_of(LANDMARK_INTERVAL) && number + LANDMARK_INTERVAL <= end {
@@ -102,7 +118,7 @@ impl<S: Storage> Replica<S> {
         if order == expected {
             self.landmarks.extend(passed);
         }
-        Ok(order != expected)
+        Ok(Some(order == expected))
     }
 
     /// Checks that a later snapshot has the commits and the tentative writes that it would replace,
@@ -113,7 +129,7 @@ impl<S: Storage> Replica<S> {
     ) -> Result<(), Error<S::Error>> {
         let known = &self.state.known;
         if !summary.vector.covers(&self.state.committed.vector) {
-            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+            return Err(Refusal::Fork(self.state.primary()).into());
         }
         self.check_remaining_writes(&summary.vector)?;
         let digests = self.storage.image_digests(image, known.commit).map_err(Error::Storage)?;
@@ -121,11 +137,43 @@ impl<S: Storage> Replica<S> {
             return Ok(());
         }
         if digests.iter().copied().fold(known.order, extend_order) != summary.order {
-            return Err(Refusal::Fork(ReplicaId::PRIMARY).into());
+            return Err(Refusal::Fork(self.state.primary()).into());
         }
-        let digests = BTreeSet::from_iter(digests);
+        self.check_replaced_writes(&summary.vector, &BTreeSet::from_iter(digests))
+    }
+
+    /// Checks that a snapshot of a later term has the writes that it would replace, in any order.
+    /// `kept` has its writes, and the `revoked` ones.
+    pub(crate) fn check_revoking_snapshot(
+        &self,
+        Snapshot { summary, image }: &Snapshot<S::Image>,
+        kept: &VersionVector,
+        revoked: &[Write<S::Operation>],
+    ) -> Result<(), Error<S::Error>> {
+        self.check_remaining_writes(kept)?;
+        let digests = self.storage.image_digests(image, 0).map_err(Error::Storage)?;
+        if digests.len() as u64 != summary.commit {
+            return Ok(());
+        }
+        let mut digests = BTreeSet::from_iter(digests);
+        digests.extend(revoked.iter().map(|write| write.digest));
+        for number in 1..=self.state.known.commit {
+            let own = self.storage.digest(number).map_err(Error::Storage)?;
+            if own.is_some_and(|digest| !digests.contains(&digest)) {
+                return Err(Refusal::Fork(self.state.primary()).into());
+            }
+        }
+        self.check_replaced_writes(&summary.vector, &digests)
+    }
+
+    /// Checks that the tentative writes which a snapshot names are among those with these digests.
+    fn check_replaced_writes(
+        &self,
+        snapshot: &VersionVector,
+        digests: &BTreeSet<u64>,
+    ) -> Result<(), Error<S::Error>> {
         for id in self.storage.tentative_writes().map_err(Error::Storage)? {
-            if summary.vector.contains(&id)
+            if snapshot.contains(&id)
                 && !digests.contains(&self.storage.write(&id).map_err(Error::Storage)?.digest)
             {
                 return Err(Refusal::Fork(id.replica).into());

@@ -33,6 +33,16 @@ pub enum Refusal {
     Fork(ReplicaId),
     /// A batch is not one that a replica sends.
     Malformed,
+    /// Only the primary can resign.
+    NotPrimary,
+    /// The replica is the primary already.
+    AlreadyPrimary,
+    /// This primary has not resigned, as far as the replica knows.
+    PrimaryIsActive(ReplicaId),
+    /// The replica has commits that a later primary lacks, and the batch has no snapshot.
+    NeedsSnapshot,
+    /// A replica has commits that a later primary lacks, and its log has omitted some of them.
+    OmittedCommits,
 }
 
 impl<StorageError> From<Refusal> for Error<StorageError> {
@@ -54,7 +64,7 @@ impl Display for Refusal {
             ),
             Refusal::Retired => f.write_str("this replica has retired: use another one"),
             Refusal::PrimaryCannotRetire => {
-                f.write_str("the primary cannot retire, because no other replica commits writes")
+                f.write_str("the primary cannot retire: let it resign, and promote another replica")
             }
             Refusal::TooDeep => write!(
                 f,
@@ -72,6 +82,22 @@ impl Display for Refusal {
                  have its writes"
             ),
             Refusal::Malformed => f.write_str("the transfer contradicts itself: make a new one"),
+            Refusal::NotPrimary => f.write_str("this replica is not the primary"),
+            Refusal::AlreadyPrimary => f.write_str("this replica is the primary already"),
+            Refusal::PrimaryIsActive(primary) => write!(
+                f,
+                "the primary {primary} may still commit writes: let it resign, and synchronise \
+                 this replica. If it is lost, force the promotion"
+            ),
+            Refusal::NeedsSnapshot => f.write_str(
+                "this replica has commits that the new primary lacks: ask for a transfer that is \
+                 made for this replica",
+            ),
+            Refusal::OmittedCommits => f.write_str(
+                "the replica that follows the former primary has commits that the new one lacks, \
+                 and has them only as data: make the transfer for its receiver, and if that does \
+                 not help, force the promotion of that replica",
+            ),
         }
     }
 }

@@ -28,10 +28,14 @@ fn attempt<S: Storage>(
     mutant: Option<Mutant>,
 ) -> Result<Execution, S::Error> {
     // Only a full transfer omits writes that the committed database has not executed.
-    if storage.position(View::Committed)? < state.omitted {
+    let is_revoked = storage.term(View::Committed)? < state.snapshot_term;
+    if is_revoked || storage.position(View::Committed)? < state.omitted {
         storage.install(state.omitted)?;
     }
-    if storage.position(View::Tentative)? < storage.position(View::Committed)? {
+    // A crash can take the tentative database back to revoked commits, at any position.
+    let has_earlier_term = storage.term(View::Tentative)? < storage.term(View::Committed)?
+        && mutant != Some(Mutant::KeepsRevokedDatabase);
+    if has_earlier_term || storage.position(View::Tentative)? < storage.position(View::Committed)? {
         storage.reset()?;
     }
     // Undoing needs the committed database at the position of the tentative one. It therefore

@@ -25,6 +25,7 @@ mod mutant;
 mod replica;
 mod session;
 mod storage;
+mod succession;
 mod vector;
 mod write;
 

@@ -17,5 +17,9 @@ named! {
         KeepsCoveredWrites,
         /// A replica takes a batch that begins after writes that it lacks.
         IgnoresGaps,
+        /// A replica drops the commits that a later primary lacks.
+        DropsRevokedWrites,
+        /// A replica keeps a tentative database that has executed revoked commits.
+        KeepsRevokedDatabase,
     }
 }

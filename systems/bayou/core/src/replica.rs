@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::hash::Hash;
 
 use model::Fingerprint;
 
@@ -112,7 +113,7 @@ impl<S: Storage> Replica<S> {
 
     /// Accepts this replica's last write. It must then synchronise once more with any other.
     pub fn retire(&mut self) -> Result<WriteId, Error<S::Error>> {
-        if self.state.id.is_primary() {
+        if self.state.is_primary() {
             return Err(Refusal::PrimaryCannotRetire.into());
         }
         self.accept(Action::Retire, &Session::default())
@@ -134,20 +135,6 @@ impl<S: Storage> Replica<S> {
         Ok(removed)
     }
 
-    /// Makes this replica the primary, and commits its tentative writes. It thereby founds another
-    /// database, and must never meet a replica of the old one, whose commits may differ.
-    pub fn become_primary(&mut self) -> Result<(), Error<S::Error>> {
-        let mut state = State { id: ReplicaId::PRIMARY, ..self.state.clone() };
-        let mut changes = Vec::new();
-        for id in self.storage.tentative_writes().map_err(Error::Storage)? {
-            let number = state.commit(&self.storage.write(&id).map_err(Error::Storage)?);
-            changes.push(Change::Commit(id, number));
-        }
-        self.save(state, changes)?;
-        self.is_stale = true;
-        self.catch_up()
-    }
-
     pub(crate) fn save(
         &mut self,
         state: State,
@@ -162,7 +149,7 @@ impl<S: Storage> Replica<S> {
     fn check_is_created(&self) -> Result<(), Refusal> {
         let State { id, known, .. } = &self.state;
         let is_created = known.vector.is_active(id) || known.vector.is_retired(id);
-        if is_created { Ok(()) } else { Err(Refusal::NotYetCreated) }
+        if is_created || self.state.is_successor() { Ok(()) } else { Err(Refusal::NotYetCreated) }
     }
 
     fn accept(
@@ -171,15 +158,11 @@ impl<S: Storage> Replica<S> {
         session: &Session,
     ) -> Result<WriteId, Error<S::Error>> {
         self.check_write(session)?;
+        self.take_over()?;
         self.catch_up()?;
         let mut state = self.state.clone();
-        state.clock += 1;
-        let id = WriteId { stamp: state.clock, replica: state.id.clone() };
-        let previous = state.known.vector.digest(&state.id).ok_or(Refusal::Retired)?;
-        let digest = Fingerprint::of(&(previous, &id, &action));
-        assert!(!state.known.vector.contains(&id), "A new write must have a new stamp.");
-        let write = Write { id, previous, digest, action };
-        let is_primary = state.id.is_primary();
+        let write = state.next_write(action);
+        let is_primary = state.is_primary();
         let change = state.learn(write.clone(), is_primary);
         self.save(state, vec![change])?;
         // The stamp is the highest, so the write is the last of the log, and nothing is undone.
@@ -194,5 +177,20 @@ impl<S: Storage> Replica<S> {
             return Ok(false);
         }
         self.storage.publish(View::Tentative).map(|()| true)
+    }
+}
+
+impl State {
+    /// Returns the next write of this replica, which must not have retired.
+    pub(crate) fn next_write<Operation: Hash>(
+        &mut self,
+        action: Action<Operation>,
+    ) -> Write<Operation> {
+        self.clock += 1;
+        let id = WriteId { stamp: self.clock, replica: self.id.clone() };
+        let previous = self.known.vector.digest(&self.id).unwrap_or(0);
+        let digest = Fingerprint::of(&(previous, &id, &action));
+        assert!(!self.known.vector.contains(&id), "A new write must have a new stamp.");
+        Write { id, previous, digest, action }
     }
 }

@@ -32,6 +32,9 @@ pub struct State {
     pub committed: Summary,
     /// The commit number up to which writes are omitted from the log.
     pub omitted: u64,
+    /// The term of the last snapshot that has replaced the commits of an earlier term. A database
+    /// with a lower term may have revoked commits.
+    pub snapshot_term: u64,
 }
 
 /// A change to the log.
@@ -45,6 +48,8 @@ pub enum Change<Operation> {
     Remove(WriteId),
     /// Removes the committed writes up to this number.
     Truncate(u64),
+    /// Removes all committed writes and their digests. Those of the staged image take their place.
+    Revoke,
 }
 
 /// The result of an attempt to execute a write.
@@ -105,6 +110,13 @@ pub trait Storage {
     /// Returns the highest commit number that a database has executed.
     fn position(&self, view: View) -> Result<u64, Self::Error>;
 
+    /// Returns the highest term whose [`TakeOver`](crate::Action::TakeOver) a database has
+    /// executed. A storage that keeps this default cannot follow a new primary.
+    fn term(&self, view: View) -> Result<u64, Self::Error> {
+        let _ = view;
+        Ok(0)
+    }
+
     /// Returns the writes that the tentative database has executed after its position, in order.
     fn executed(&self) -> Result<Vec<WriteId>, Self::Error>;
 
@@ -147,6 +159,26 @@ impl State {
         State { id, ..State::default() }
     }
 
+    /// Returns the name of the latest primary that this replica knows. It may have resigned.
+    pub fn primary(&self) -> ReplicaId {
+        ReplicaId::of_term(self.known.term())
+    }
+
+    /// Returns whether this replica commits the writes that it accepts or receives.
+    pub fn is_primary(&self) -> bool {
+        self.id.term() >= Some(self.known.term()) && !self.known.vector.is_retired(&self.id)
+    }
+
+    /// Returns whether this replica is restored, and has not yet made its first write.
+    pub fn is_successor(&self) -> bool {
+        self.id.term() > Some(0) && self.known.vector.complete(&self.id) == 0
+    }
+
+    /// Returns whether this is the primary, and its term has begun.
+    pub(crate) fn is_committing(&self) -> bool {
+        self.is_primary() && !self.is_successor()
+    }
+
     /// Returns the writes that a database shows.
     pub fn summary(&self, view: View) -> &Summary {
         match view {
@@ -157,27 +189,33 @@ impl State {
 
     /// Asserts that a replica may go from this state to the next one with these changes to its log.
     pub(crate) fn assert_leads_to<Operation>(&self, next: &State, changes: &[Change<Operation>]) {
-        assert!(next.id == self.id || next.id.is_primary(), "A replica must keep its name.");
+        let may_rename = next.id.term().is_some() || next.known.vector.is_retired(&self.id);
+        let is_revoked = next.snapshot_term > self.snapshot_term;
+        assert!(next.id == self.id || may_rename, "A replica must keep its name.");
         assert!(next.clock >= self.clock, "The clock must not go back.");
-        assert!(next.omitted >= self.omitted, "An omitted write must not return to the log.");
+        assert!(next.omitted >= self.omitted || is_revoked, "An omitted write must not return.");
         assert!(next.omitted <= next.known.commit, "The log must omit only committed writes.");
         assert!(
             next.committed.commit == next.known.commit && next.committed.order == next.known.order,
             "Both summaries must have the same commits."
         );
+        assert!(next.committed.term() == next.known.term(), "A term must begin with a commit.");
+        assert!(
+            !next.is_primary() || next.known == next.committed,
+            "The primary must commit each write at once."
+        );
         // A snapshot stands for the commits up to `omitted`.
-        let mut last = self.known.commit.max(next.omitted);
+        let mut last = if is_revoked { next.omitted } else { self.known.commit.max(next.omitted) };
         for change in changes {
             match change {
                 Change::Add(_, Some(number)) | Change::Commit(_, number) => {
                     last += 1;
                     assert!(*number == last, "Commits must enter the log without a gap.");
                 }
-                Change::Add(_, None) => {
-                    assert!(!next.id.is_primary(), "The primary must commit each write at once.");
-                }
+                Change::Add(_, None) => {}
+                Change::Revoke => assert!(is_revoked, "Only a later term may revoke commits."),
                 Change::Remove(_) => {
-                    let has_snapshot = next.omitted > self.known.commit;
+                    let has_snapshot = next.omitted > self.known.commit || is_revoked;
                     assert!(has_snapshot, "Only a snapshot may replace a tentative write.");
                 }
                 Change::Truncate(omitted) => {

@@ -4,11 +4,12 @@ use alloc::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::write::{Action, ReplicaId, Write, WriteId};
+use crate::write::{Action, MAX_TERM, ReplicaId, Write, WriteId};
 
 /// A set of writes that contains, with each write, all earlier ones of the same replica.
 ///
-/// A replica has an entry from its creation write until its retirement write.
+/// A replica has an entry from its creation write until its retirement write. A replica without a
+/// creator keeps its entry, because nothing else would show that it has existed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct VersionVector(BTreeMap<ReplicaId, Latest>);
 
@@ -53,7 +54,7 @@ impl VersionVector {
 
     /// Returns whether the set has the creation write of a replica, and not its retirement write.
     pub fn is_active(&self, replica: &ReplicaId) -> bool {
-        self.0.contains_key(replica)
+        self.active(replica).is_some()
     }
 
     /// Returns whether the set has the retirement write of a replica.
@@ -63,7 +64,13 @@ impl VersionVector {
 
     /// Iterates over the active replicas, each with its highest stamp.
     pub fn stamps(&self) -> impl Iterator<Item = (&ReplicaId, u64)> {
-        self.0.iter().map(|(replica, latest)| (replica, latest.stamp))
+        let all = self.0.iter().map(|(replica, latest)| (replica, latest.stamp));
+        all.filter(|(_, stamp)| *stamp != RETIRED)
+    }
+
+    /// Returns the highest term that has begun. Its primary has made the last commits.
+    pub fn term(&self) -> u64 {
+        self.0.last_key_value().map_or(0, |(replica, _)| replica.ancestry().0)
     }
 
     /// Adds the writes of another set.
@@ -78,22 +85,37 @@ impl VersionVector {
         let Write { id, digest, action, .. } = write;
         self.0.insert(id.replica.clone(), Latest { stamp: id.stamp, digest: *digest });
         match action {
-            Action::Update(_) => {}
+            Action::Update(_) | Action::TakeOver => {}
             Action::Create => {
                 self.0.insert(id.created(), Latest { stamp: id.stamp, digest: 0 });
+            }
+            Action::Retire if id.replica.term().is_some() => {
+                self.0.insert(id.replica.clone(), Latest { stamp: RETIRED, digest: *digest });
             }
             Action::Retire => _ = self.0.remove(&id.replica),
         }
     }
 
+    /// Returns whether a write that the set lacks directly follows the last one of its replica.
+    pub(crate) fn is_followed_by<Operation>(&self, write: &Write<Operation>) -> bool {
+        let replica = &write.id.replica;
+        match write.action {
+            Action::TakeOver => {
+                let has_term = replica.term().is_some_and(|term| 0 < term && term < MAX_TERM);
+                has_term && write.previous == 0 && !self.0.contains_key(replica)
+            }
+            _ => self.digest(replica) == Some(write.previous),
+        }
+    }
+
     /// Returns the digest of the last write of an active replica.
     pub(crate) fn digest(&self, replica: &ReplicaId) -> Option<u64> {
-        self.0.get(replica).map(|latest| latest.digest)
+        self.active(replica).map(|latest| latest.digest)
     }
 
     /// Returns the name and the digest of the last write of an active replica, if it has made one.
     pub(crate) fn last_write(&self, replica: &ReplicaId) -> Option<(WriteId, u64)> {
-        let latest = self.0.get(replica).filter(|latest| latest.digest != 0)?;
+        let latest = self.active(replica).filter(|latest| latest.digest != 0)?;
         Some((WriteId { stamp: latest.stamp, replica: replica.clone() }, latest.digest))
     }
 
@@ -116,17 +138,28 @@ impl VersionVector {
                 (Some(latest), None) => return latest.stamp,
                 (Some(latest), Some(creation)) if latest.stamp >= creation => return RETIRED,
                 (Some(_), Some(_)) => return 0,
-                (None, _) if ancestor.is_primary() => return 0,
+                (None, _) if ancestor.term().is_some() => return 0,
                 (None, _) => creation = ancestor.0.pop(),
             }
         }
     }
+
+    fn active(&self, replica: &ReplicaId) -> Option<&Latest> {
+        self.0.get(replica).filter(|latest| latest.stamp != RETIRED)
+    }
 }
 
 impl Summary {
-    /// Returns whether a replica with this summary knows all that another one knows.
+    /// Returns whether a replica with this summary knows all that another one knows. The
+    /// commits of an earlier term do not count, because the later primary orders those writes.
     pub fn covers(&self, other: &Summary) -> bool {
-        self.commit >= other.commit && self.vector.covers(&other.vector)
+        let has_commits = self.commit >= other.commit || self.term() > other.term();
+        has_commits && self.vector.covers(&other.vector)
+    }
+
+    /// Returns the term of the primary. Commit numbers can be compared only within one term.
+    pub fn term(&self) -> u64 {
+        self.vector.term()
     }
 
     /// Gives a write the next commit number.
@@ -135,7 +168,7 @@ impl Summary {
         self.order = extend_order(self.order, write.digest);
     }
 
-    /// Adds what a snapshot with a higher commit number contains.
+    /// Adds what a snapshot with a higher commit number or term contains.
     pub(crate) fn merge(&mut self, snapshot: &Summary) {
         (self.commit, self.order) = (snapshot.commit, snapshot.order);
         self.vector.merge(&snapshot.vector);

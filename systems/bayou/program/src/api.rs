@@ -10,12 +10,15 @@ use serde_json::{Value as Json, json};
 use crate::error::{Error, Result, invalid};
 use crate::files::Files;
 use crate::folder::{Folder, Replica};
+use crate::sql::acceptance::Acceptance;
 use crate::sql::database::KEPT_OUTCOMES;
+use crate::sql::fixed_keys::{self, NewKeys};
 use crate::sql::operation::{Document, Operation};
 use crate::sql::outcome::Outcome;
 use crate::sql::reader::Table;
+use crate::sql::terms::Commits;
 use crate::sql::value::{Parameters, Value};
-use crate::sql::{history, stale_keys};
+use crate::sql::{environment, history, retries, stale_keys};
 use crate::token::Token;
 
 /// The failed writes that a status names.
@@ -37,6 +40,12 @@ pub struct Fate {
     /// The write itself, if it has failed or met a conflict.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<Json>,
+    /// The write that has taken the place of a failed one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<String>,
+    /// The keys that the replica has fixed for the rows of a new write.
+    #[serde(skip_serializing_if = "NewKeys::is_empty")]
+    pub keys: NewKeys,
 }
 
 /// What a replica knows.
@@ -46,13 +55,16 @@ pub struct Status {
     pub replica: String,
     /// One of `primary`, `active`, `retired` and `incomplete`.
     pub role: &'static str,
+    /// The latest primary that the replica knows, unless that has resigned.
+    pub primary: Option<String>,
     /// Whether this directory is known to be an outdated copy of its replica.
     pub superseded: bool,
     pub sqlite: String,
     pub commit: u64,
     pub omitted: u64,
     pub tentative: usize,
-    /// The number of accepted writes that have since failed or met a conflict.
+    /// The number of accepted writes that have since failed or met a conflict, and that no retry
+    /// has replaced.
     pub failed: usize,
     /// The names of the last of them, the newest first.
     pub last_failed: Vec<String>,
@@ -60,9 +72,62 @@ pub struct Status {
     pub vector: BTreeMap<String, u64>,
 }
 
+/// A failed write that a new one replaces.
+pub struct Retry {
+    pub original: WriteId,
+    /// Whether the client has said that the keys in the new write mean their present rows.
+    pub has_checked_keys: bool,
+}
+
 pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> Result<Fate> {
     folder.check_is_current()?;
-    let mut operation = document.compile()?;
+    submit(folder, document.compile()?, None, session)
+}
+
+/// Makes a write in place of a failed one: a correction, or else the same write again.
+pub fn retry(
+    folder: &Folder,
+    retry: &Retry,
+    correction: Option<Document>,
+    session: &mut SessionText,
+) -> Result<Fate> {
+    folder.check_is_current()?;
+    let original = &retry.original;
+    let failed = folder.with(|replica| {
+        replica.catch_up()?;
+        check_is_open(replica, original)?;
+        content(replica, original)
+    })?;
+    let operation = match (correction, failed) {
+        (Some(correction), _) => correction.compile()?,
+        (None, Some(failed)) => failed.without_intent(),
+        (None, None) => return Err(invalid(format!("the content of {original} is not kept"))),
+    };
+    submit(folder, operation, Some(retry), session)
+}
+
+/// Returns the failed writes that no retry has replaced, with their contents, in order.
+pub fn failed(folder: &Folder) -> Result<Vec<Fate>> {
+    folder.with(|replica| {
+        replica.catch_up()?;
+        let ids = retries::open_failures(&replica.storage().tentative.connection)?;
+        ids.iter().map(|id| describe(replica, id)).collect()
+    })
+}
+
+fn check_is_open(replica: &Replica, original: &WriteId) -> Result<()> {
+    match retries::obstacle(&replica.storage().tentative.connection, original)? {
+        Some(obstacle) => Err(invalid(format!("{}: there is nothing to retry", obstacle.why))),
+        None => Ok(()),
+    }
+}
+
+fn submit(
+    folder: &Folder,
+    mut operation: Operation,
+    retry: Option<&Retry>,
+    session: &mut SessionText,
+) -> Result<Fate> {
     if let Err(full) = folder.check_room()
         && !operation.only_deletes()
     {
@@ -70,26 +135,68 @@ pub fn write(folder: &Folder, document: Document, session: &mut SessionText) -> 
     }
     in_session(folder, session, |replica, token| {
         replica.check_write(&token.session)?;
+        // The premises name the term in which the write is accepted.
+        replica.take_over()?;
         replica.catch_up()?;
-        add_premises(replica, &mut operation, token)?;
+        if let Some(Retry { original, has_checked_keys }) = retry {
+            check_is_open(replica, original)?;
+            if !has_checked_keys {
+                refuse_named_rows(replica, &operation, original)?;
+            }
+        }
+        let state = replica.state();
+        let mut keys = NewKeys::new();
+        if !state.is_primary() {
+            let connection = &replica.storage().tentative.connection;
+            keys = fixed_keys::add(connection, &mut operation, &state.id, environment::now())?;
+        }
+        add_premises(replica, &mut operation, token, retry.map(|it| &it.original))?;
         let before = replica.state().known.vector.clone();
         let id = replica.update(operation, &mut token.session)?;
         token.reads.note_write(&id, &before);
-        look_up(replica, &id)
+        Ok(Fate { keys, ..look_up(replica, &id)? })
     })
 }
 
+/// Refuses to repeat a write whose keys name rows. It may have failed because those are other rows
+/// than its author meant.
+fn refuse_named_rows(
+    replica: &mut Replica,
+    operation: &Operation,
+    original: &WriteId,
+) -> Result<()> {
+    let commits = Commits::of(replica.state());
+    let Files { tentative, log, .. } = replica.storage_mut();
+    let earlier = &|id: &WriteId| log.tentative_write(id);
+    let how = Acceptance { is_final: false, commits, earlier, original: None };
+    if tentative.names_rows(operation, how)? {
+        return Err(invalid(format!(
+            "{original} names rows by their keys, which may now belong to other rows than its \
+             author meant: check them, and then retry with --force or with a corrected write"
+        )));
+    }
+    Ok(())
+}
+
 /// Tries a new write out, and adds its premises. Refuses it if its client may mean other rows.
-fn add_premises(replica: &mut Replica, operation: &mut Operation, token: &Token) -> Result<()> {
+fn add_premises(
+    replica: &mut Replica,
+    operation: &mut Operation,
+    token: &Token,
+    original: Option<&WriteId>,
+) -> Result<()> {
     let state = replica.state();
     let sights = token.reads.sights(&token.session);
     // A token keeps an earlier read only if a later one has seen more, or another order.
     let is_behind = sights.len() > 1 || sights[0].is_behind(&state.known.vector);
-    let may_be_final = state.id.is_primary()
+    let commits = Commits::of(state);
+    let may_be_final = state.is_primary()
         && sights[0].displaced_writes(&replica.storage().tentative.connection, state)?.is_empty();
     let Files { tentative, log, .. } = replica.storage_mut();
-    let mut try_out =
-        |is_final| tentative.try_out(operation, is_final, &|id| log.tentative_write(id));
+    let earlier = &|id: &WriteId| log.tentative_write(id);
+    let mut try_out = |is_final| {
+        tentative.try_out(operation, Acceptance { is_final, commits, earlier, original })
+    };
     // Only the inference of premises finds the rows that a write names.
     let named = match try_out(may_be_final && !is_behind) {
         // Some writes are beyond that inference, and only the primary accepts them.
@@ -131,13 +238,17 @@ pub fn read(
 
 pub fn fate(folder: &Folder, write: &str) -> Result<Fate> {
     let id = write.parse().map_err(invalid)?;
-    folder.with(|replica| {
-        let mut fate = look_up(replica, &id)?;
-        if fate.outcome.as_ref().is_some_and(Outcome::is_failure) {
-            fate.content = content(replica, &id)?.as_ref().map(Operation::to_json);
-        }
-        Ok(fate)
-    })
+    folder.with(|replica| describe(replica, &id))
+}
+
+/// Returns the fate of a write, with the content and the replacement of a failed one.
+fn describe(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
+    let mut fate = look_up(replica, id)?;
+    if fate.outcome.as_ref().is_some_and(Outcome::is_failure) {
+        fate.content = content(replica, id)?.as_ref().map(Operation::to_json);
+        fate.replaced_by = retries::replacement(&replica.storage().tentative.connection, id)?;
+    }
+    Ok(fate)
 }
 
 pub fn status(folder: &Folder) -> Result<Status> {
@@ -146,16 +257,18 @@ pub fn status(folder: &Folder) -> Result<Status> {
         let (state, files) = (replica.state(), replica.storage());
         let vector = &state.known.vector;
         let role = match &state.id {
-            id if id.is_primary() => "primary",
-            id if vector.is_active(id) => "active",
+            _ if state.is_primary() => "primary",
+            id if vector.is_active(id) || state.is_successor() => "active",
             id if vector.is_retired(id) => "retired",
             _ => "incomplete",
         };
-        let failed = history::failed_writes(&files.tentative.connection)?;
+        let primary = if state.is_primary() { state.id.clone() } else { state.primary() };
+        let failed = retries::open_failures(&files.tentative.connection)?;
         Ok(Status {
             database: format!("{:016x}", files.identity.database),
             replica: state.id.to_string(),
             role,
+            primary: (!vector.is_retired(&primary)).then(|| primary.to_string()),
             superseded: folder.check_is_current().is_err(),
             sqlite: files.identity.sqlite.clone(),
             commit: state.known.commit,
@@ -202,14 +315,23 @@ pub fn look_up(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
         Some((commit, outcome)) => (commit, Some(outcome)),
         None => (None, history::deviation(&replica.storage().tentative.connection, id)?),
     };
-    Ok(Fate { write: id.to_string(), state, commit, outcome, content: None })
+    let write = id.to_string();
+    Ok(Fate {
+        write,
+        state,
+        commit,
+        outcome,
+        content: None,
+        replaced_by: None,
+        keys: NewKeys::new(),
+    })
 }
 
 /// Returns the content of a write, from the log or else from the history.
 fn content(replica: &Replica, id: &WriteId) -> Result<Option<Operation>> {
     Ok(match logged(replica, id)? {
         Some(Action::Update(operation)) => Some(operation),
-        Some(Action::Create | Action::Retire) => None,
+        Some(Action::Create | Action::Retire | Action::TakeOver) => None,
         None => history::content(&replica.storage().tentative.connection, id)?,
     })
 }
@@ -240,6 +362,10 @@ impl Display for Fate {
             _ => {
                 write!(f, "{write} is not among the last {KEPT_OUTCOMES} commits, but before them")
             }
+        }?;
+        match &self.replaced_by {
+            Some(retry) => write!(f, ". {retry} has replaced it"),
+            None => Ok(()),
         }
     }
 }
@@ -252,6 +378,11 @@ impl Display for Status {
         writeln!(f, "replica    {replica} ({role}) of the database {database}, SQLite {sqlite}")?;
         if self.superseded {
             writeln!(f, "outdated   the command stranded lists what only this copy has")?;
+        }
+        match &self.primary {
+            Some(primary) if primary == replica => {}
+            Some(primary) => writeln!(f, "primary    {primary}")?,
+            None => writeln!(f, "primary    none: promote one replica")?,
         }
         writeln!(f, "committed  {commit}, of which the log has {}", commit - omitted)?;
         writeln!(f, "tentative  {tentative}")?;

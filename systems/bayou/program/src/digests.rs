@@ -49,6 +49,7 @@ pub fn add(connection: &Connection, entries: &[Entry]) -> Result<()> {
     Ok(())
 }
 
+/// Removes the table.
 pub fn remove_all(connection: &Connection) -> Result<()> {
     Ok(connection.execute_batch("DROP TABLE IF EXISTS bayou_digests")?)
 }

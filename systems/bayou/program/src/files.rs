@@ -10,11 +10,11 @@ use tempfile::NamedTempFile;
 use crate::digests;
 use crate::error::{Error, Result, invalid};
 use crate::log::{Identity, Log};
-use crate::sql::connection;
 use crate::sql::database::{self, Database};
 use crate::sql::moved_keys::MovedKeys;
 use crate::sql::operation::Operation;
 use crate::sql::reader::Reader;
+use crate::sql::{connection, terms};
 
 pub const LOG: &str = "log.db";
 
@@ -63,7 +63,8 @@ impl Files {
         let open = |view| Database::open(&database_file(folder, view), identity.max_steps);
         let (committed, tentative) = (open(View::Committed)?, open(View::Tentative)?);
         for database in [&committed, &tentative] {
-            if database::position(&database.connection)? > state.known.commit {
+            let is_revoked = terms::current(&database.connection)? < state.snapshot_term;
+            if !is_revoked && database::position(&database.connection)? > state.known.commit {
                 return Err(Error::Damaged("its log is older than its databases".into()));
             }
         }
@@ -94,7 +95,8 @@ impl Files {
 
     fn note_undo(&mut self) -> Result<()> {
         if !self.has_noted_undo {
-            self.moved_keys().note_undo()?;
+            let (former, present) = (&self.tentative.connection, &self.committed.connection);
+            self.moved_keys().note_undo(terms::first_difference(former, present)?)?;
             self.has_noted_undo = true;
         }
         Ok(())
@@ -118,7 +120,7 @@ fn wrong_image() -> Error {
     invalid("the transfer has another database than it says: make a new one")
 }
 
-fn database_file(folder: &Path, view: View) -> PathBuf {
+pub fn database_file(folder: &Path, view: View) -> PathBuf {
     folder.join(format!("{view}.db"))
 }
 
@@ -157,6 +159,13 @@ impl Storage for Files {
             View::Committed => &self.committed.connection,
             View::Tentative => &self.tentative.connection,
         })
+    }
+
+    fn term(&self, view: View) -> Result<u64> {
+        Ok(terms::current(match view {
+            View::Committed => &self.committed.connection,
+            View::Tentative => &self.tentative.connection,
+        })?)
     }
 
     fn executed(&self) -> Result<Vec<WriteId>> {
@@ -217,12 +226,12 @@ impl Storage for Files {
         if database::position(&opened).ok() != Some(position) {
             return Err(wrong_image());
         }
-        let addition = self.log.connection.transaction()?;
-        digests::add(&addition, &digests::after(&opened, 0)?)?;
-        addition.commit()?;
+        let staged_digests = digests::after(&opened, 0)?;
         digests::remove_all(&opened)?;
         drop(opened);
-        persist(image, &self.folder.join(STAGED))
+        persist(image, &self.folder.join(STAGED))?;
+        self.log.staged_digests = staged_digests;
+        Ok(())
     }
 
     fn install(&mut self, position: u64) -> Result<()> {

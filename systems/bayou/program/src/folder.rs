@@ -116,12 +116,30 @@ impl Folder {
     /// Creates a replica that knows no write yet. A crash leaves either that or none.
     pub fn create(path: &Path, identity: &Identity, id: ReplicaId) -> Result<Folder> {
         Folder::prepare(path)?;
+        Folder::create_log(path, identity, id)
+    }
+
+    /// Creates the log of a replica that knows no write yet, beside any databases in the folder.
+    pub fn create_log(path: &Path, identity: &Identity, id: ReplicaId) -> Result<Folder> {
         let log = files::temporary_file(path)?;
         Log::open(log.path())?.save(identity, &State::new(id), Vec::new())?;
         files::persist(log, &path.join(files::LOG))?;
         let folder = Folder::open(path)?;
         folder.with(|_| Ok(()))?;
         Ok(folder)
+    }
+
+    /// Builds a replica in a temporary folder, and then moves it here. A failure thus leaves
+    /// nothing that looks like a replica. `build` must close the files.
+    pub fn assemble<T>(path: &Path, build: impl FnOnce(&Path) -> Result<T>) -> Result<T> {
+        Folder::prepare(path)?;
+        let partial = tempfile::TempDir::with_prefix_in(files::TEMPORARY, path)?;
+        let result = build(partial.path())?;
+        for name in ["committed.db", "tentative.db", files::LOG] {
+            fs::rename(partial.path().join(name), path.join(name))?;
+            files::sync_parent(&path.join(name))?;
+        }
+        Ok(result)
     }
 
     /// Works on the replica while no other thread or process does.

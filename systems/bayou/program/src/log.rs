@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bayou::{Change, State, Write, WriteId};
+use bayou::{Change, ReplicaId, State, Summary, Write, WriteId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -13,9 +13,9 @@ use crate::error::{Error, Result};
 use crate::sql::connection::{self, key, own, write_ids};
 use crate::sql::operation::Operation;
 
-/// The version of the log. Since format 5, it keeps the digests of truncated commits. Format 6
-/// can hold writes of format 5, and format 7 those of format 6.
-pub const FORMAT: u32 = 7;
+/// The version of the log. Since format 5, it keeps the digests of truncated commits. Each later
+/// format can hold writes of the format before its number. The state of format 8 has a term.
+pub const FORMAT: u32 = 8;
 
 const SCHEMA: &str = "\
 CREATE TABLE replica (id INTEGER PRIMARY KEY, content BLOB);
@@ -35,15 +35,28 @@ pub struct Identity {
 
 pub struct Log {
     pub connection: Connection,
+    /// The digests of the staged image. They enter the log together with its commits.
+    pub staged_digests: Vec<digests::Entry>,
 }
+
+/// The fields of a [`State`] before format 8.
+type StateOfFormat7 = (ReplicaId, u64, Summary, Summary, u64);
 
 impl Log {
     pub fn open(file: &Path) -> Result<Log> {
-        Ok(Log { connection: connection::open(file, SCHEMA, FORMAT, "FULL")? })
+        let connection = connection::open(file, SCHEMA, FORMAT, "FULL")?;
+        Ok(Log { connection, staged_digests: Vec::new() })
     }
 
     pub fn load(&self) -> Result<(Identity, State)> {
-        self.read("SELECT content FROM replica", [], "the state")
+        let query = "SELECT content FROM replica";
+        match self.read(query, [], "the state") {
+            Err(Error::Damaged(_)) => {}
+            result => return result,
+        }
+        let (identity, state): (Identity, StateOfFormat7) = self.read(query, [], "the state")?;
+        let (id, clock, known, committed, omitted) = state;
+        Ok((identity, State { id, clock, known, committed, omitted, snapshot_term: 0 }))
     }
 
     pub fn save(
@@ -79,7 +92,14 @@ impl Log {
                     digests::add(&log, &logged_digests(&log, 1, omitted)?)?;
                     own(&log, "DELETE FROM log WHERE number <= ?")?.execute([omitted as i64])?
                 }
+                Change::Revoke => {
+                    digests::remove_all(&log)?;
+                    own(&log, "DELETE FROM log WHERE number IS NOT NULL")?.execute([])?
+                }
             };
+        }
+        if !self.staged_digests.is_empty() {
+            digests::add(&log, &std::mem::take(&mut self.staged_digests))?;
         }
         Ok(log.commit()?)
     }
@@ -103,7 +123,7 @@ impl Log {
     /// Returns all known digests of the commits up to this one.
     pub fn digests(&self, last: u64) -> Result<Vec<digests::Entry>> {
         let mut entries = digests::after(&self.connection, 0)?;
-        // A crash may have left those of a snapshot that was never saved.
+        // After a crash, an older program may have left those of a snapshot that was never saved.
         entries.retain(|(number, _)| *number <= last);
         entries.extend(logged_digests(&self.connection, 1, last)?);
         Ok(entries)

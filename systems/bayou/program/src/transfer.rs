@@ -21,15 +21,16 @@ use crate::log::Identity;
 use crate::sql::operation::{MAX_WRITE_BYTES, Operation};
 
 /// The first line. Its number is the version of the format.
-const MAGIC: &[u8] = b"synod-bayou transfer 6\n";
+const MAGIC: &[u8] = b"synod-bayou transfer 7\n";
 
-/// Those of earlier formats, which differ only in that their writes have fewer premises or none.
-const OLD_MAGICS: [&[u8]; 5] = [
+/// Those of earlier formats, whose writes have no environment, and fewer premises or none.
+const OLD_MAGICS: [&[u8]; 6] = [
     b"synod-bayou transfer 1\n",
     b"synod-bayou transfer 2\n",
     b"synod-bayou transfer 3\n",
     b"synod-bayou transfer 4\n",
     b"synod-bayou transfer 5\n",
+    b"synod-bayou transfer 6\n",
 ];
 
 /// The last line of a backup, which keeps `export` and `invite` from replacing it.
@@ -131,7 +132,7 @@ pub fn read_header(input: &mut dyn Read) -> Result<Header> {
     input.take(MAGIC.len() as u64).read_to_end(&mut magic)?;
     match magic.starts_with(&MAGIC[..MAGIC.len() - 2]) {
         true if magic == MAGIC || OLD_MAGICS.contains(&&magic[..]) => read_frame(input),
-        true => Err(invalid("the transfer has another format than 1 to 6: use a newer program")),
+        true => Err(invalid("the transfer has another format than 1 to 7: use a newer program")),
         false => {
             Err(invalid("this is no transfer: the commands export, invite and backup make one"))
         }
@@ -167,7 +168,7 @@ pub fn check_identity(own: &Identity, other: &Identity) -> Result<()> {
 
 /// Creates the replica that a transfer invites.
 pub fn create_invited(path: &Path, header: &Header) -> Result<Folder> {
-    let id = header.invited.clone().filter(|id| !id.is_primary());
+    let id = header.invited.clone().filter(|id| id.term().is_none());
     let id = id.ok_or_else(|| invalid("this is no invitation: the command invite makes one"))?;
     let identity = Identity { sqlite: rusqlite::version().into(), ..header.identity.clone() };
     check_identity(&identity, &header.identity)?;
@@ -180,12 +181,16 @@ pub fn check_header(folder: &Folder, header: &Header) -> Result<()> {
     folder.check_is_current()?;
     folder.with(|replica| {
         let has_other_commits = replica.has_other_commits(&header.summary)?;
-        let is_rival_primary = has_other_commits && replica.state().id.is_primary();
+        let is_rival_primary = has_other_commits && replica.state().is_primary();
         if is_rival_primary || replica.is_superseded(&header.summary)? {
             folder.mark_superseded()?;
             return Err(Error::Superseded);
         }
-        if has_other_commits { Err(Refusal::Fork(ReplicaId::PRIMARY).into()) } else { Ok(()) }
+        if has_other_commits {
+            Err(Refusal::Fork(replica.state().primary()).into())
+        } else {
+            Ok(())
+        }
     })
 }
 

@@ -40,7 +40,8 @@ pub enum Request {
     Truncate(u64),
     /// Retires the replica. Its node then becomes a new one.
     Retire,
-    /// Runs the [rehearsal](super::rehearsal) of this seed on a copy of the replica.
+    /// Runs the [rehearsal](super::rehearsal) of this seed on a copy of the replica, and then its
+    /// [changes of the primary](super::successions).
     Rehearse(u64),
 }
 

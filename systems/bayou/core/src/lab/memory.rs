@@ -19,6 +19,7 @@ const ABORT_INTERVAL: u64 = 16;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Database {
     pub position: u64,
+    term: u64,
     executed: Vec<WriteId>,
     pub schedule: Schedule,
     /// The digests of all writes that it has executed, in order.
@@ -102,6 +103,10 @@ impl Storage for Memory {
                 Change::Commit(id, at) => commits.extend(tentative.remove(&id).map(|it| (at, it))),
                 Change::Remove(id) => _ = tentative.remove(&id),
                 Change::Truncate(omitted) => commits.retain(|number, _| *number > omitted),
+                Change::Revoke => {
+                    commits.clear();
+                    digests.clear();
+                }
             }
         }
         if state.omitted > digests.len() as u64 {
@@ -144,6 +149,10 @@ impl Storage for Memory {
         Ok(self.databases[view as usize].position)
     }
 
+    fn term(&self, view: View) -> Result<u64, String> {
+        Ok(self.databases[view as usize].term)
+    }
+
     fn executed(&self) -> Result<Vec<WriteId>, String> {
         Ok(self.databases[View::Tentative as usize].executed.clone())
     }
@@ -162,6 +171,9 @@ impl Storage for Memory {
                 return Ok(Execution::Aborted);
             }
             database.schedule.reserve(meeting);
+        }
+        if write.action == Action::TakeOver {
+            database.term = database.term.max(write.id.replica.term().unwrap_or(0));
         }
         database.digests.push(write.digest);
         match number {

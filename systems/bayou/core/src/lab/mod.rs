@@ -9,6 +9,7 @@ mod monitor;
 mod rehearsal;
 mod server;
 mod site;
+mod successions;
 mod transfer;
 mod traveller;
 

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::interface::{Meeting, Request, Response};
 use super::memory::{Database, Disk, Memory};
-use super::rehearsal;
 use super::transfer::{self, empty};
+use super::{rehearsal, successions};
 use crate::anti_entropy::{Batch, Item};
 use crate::error::{Error, Refusal};
 use crate::mutant::Mutant;
@@ -131,7 +131,8 @@ impl Server {
             Request::Truncate(kept) => return self.replica.truncate(kept).map(drop),
             Request::Retire => return self.replica.retire().map(drop),
             Request::Rehearse(seed) => {
-                return rehearsal::run(&self.replica, seed).map_err(Error::Storage);
+                rehearsal::run(&self.replica, seed).map_err(Error::Storage)?;
+                return successions::run(self.replica.mutant, seed).map_err(Error::Storage);
             }
         };
         out.send_durable(self.me, Message::Respond(response));

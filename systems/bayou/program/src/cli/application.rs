@@ -77,12 +77,7 @@ struct Request {
 impl Write {
     pub fn run(self) -> Result<()> {
         let mut document = match &self.file {
-            Some(path) => match file::read(path)? {
-                json if is_json(path, &json) => {
-                    Document::parse(json.as_bytes()).map_err(|why| file::fail(path, why))?
-                }
-                sql => Document::from_sql(sql),
-            },
+            Some(path) => read_document(path)?,
             None => Document::from_sql(self.sql.unwrap_or_default()),
         };
         document.params.extend(self.request.params.clone());
@@ -138,6 +133,15 @@ impl Request {
         writeln!(next, "{}", session.unwrap_or_default())?;
         files::persist(next, path)
     }
+}
+
+/// Reads a write in SQL or in JSON.
+pub fn read_document(path: &Path) -> Result<Document> {
+    let text = file::read(path)?;
+    if !is_json(path, &text) {
+        return Ok(Document::from_sql(text));
+    }
+    Ok(Document::parse(text.as_bytes()).map_err(|why| file::fail(path, why))?)
 }
 
 fn is_json(path: &Path, text: &str) -> bool {

@@ -1,12 +1,13 @@
-//! Announces the accepted writes that fail when replicas meet, and the keys that change.
+//! Announces the accepted writes that fail when replicas meet, the keys that change, and a new
+//! primary.
 
-use bayou::WriteId;
+use bayou::{ReplicaId, WriteId};
 use commands::print::{print_notice, visible};
 
 use crate::api;
 use crate::error::Result;
 use crate::folder::Folder;
-use crate::sql::history;
+use crate::sql::retries;
 
 /// The failures that get a line each in one announcement.
 const MAX_LINES: usize = 10;
@@ -16,20 +17,27 @@ pub struct Failures {
     /// The failed writes, in order.
     writes: Vec<WriteId>,
     last_move: i64,
+    term: u64,
 }
 
 impl Failures {
     pub fn of(folder: &Folder) -> Result<Failures> {
         folder.with(|replica| {
             let files = replica.storage();
-            let writes = history::failed_writes(&files.tentative.connection)?;
-            Ok(Failures { writes, last_move: files.moved_keys().last_number()? })
+            let writes = retries::open_failures(&files.tentative.connection)?;
+            let term = replica.state().known.term();
+            Ok(Failures { writes, last_move: files.moved_keys().last_number()?, term })
         })
     }
 
     /// Prints the writes that have failed since the last look, and the tables with changed keys.
     pub fn announce(&mut self, folder: &Folder) -> Result<()> {
-        let Failures { writes: known, last_move } = std::mem::replace(self, Failures::of(folder)?);
+        let Failures { writes: known, last_move, term } =
+            std::mem::replace(self, Failures::of(folder)?);
+        if self.term != term {
+            let primary = ReplicaId::of_term(self.term);
+            print_notice(format!("the primary of {} is now {primary}", folder.path.display()));
+        }
         for table in folder.with(|it| it.storage().moved_keys().tables_after(last_move))? {
             print_notice(format!(
                 "keys of {} have changed in {}: read them again, and check the references that \
@@ -42,9 +50,9 @@ impl Failures {
         for id in new.iter().take(MAX_LINES) {
             print_notice(api::fate(folder, &id.to_string())?);
         }
-        if let Some(first) = new.first() {
+        if !new.is_empty() {
             print_notice(format!(
-                "newly failed writes in {}: {}. They are kept: `status {first}` shows one",
+                "newly failed writes in {}: {}. They are kept: see the commands failed and retry",
                 folder.path.display(),
                 new.len()
             ));

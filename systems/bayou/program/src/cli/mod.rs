@@ -1,12 +1,15 @@
 //! The commands of `synod-bayou`.
 
+mod adopt;
 mod application;
 mod bench;
 mod chaos;
 mod drill;
 mod failures;
 mod flags;
+mod primary;
 mod replicas;
+mod retry;
 mod serve;
 mod simulate;
 mod stranded;
@@ -29,6 +32,8 @@ enum Command {
     Serve(serve::Serve),
     /// Create a new database, or a further replica of one
     Create(replicas::Create),
+    /// Found a database with the tables of an SQLite file or dump
+    Adopt(adopt::Adopt),
     /// Make a write; it is accepted at once, and tentative until the primary commits it
     #[command(after_help = application::WRITE_HELP)]
     Write(application::Write),
@@ -36,6 +41,10 @@ enum Command {
     Read(application::Read),
     /// Show what a replica knows, or what has become of a write
     Status(application::Status),
+    /// List the accepted writes that have since failed, with their contents
+    Failed(retry::Failed),
+    /// Make a failed write again, correct it, or discard it
+    Retry(retry::Retry),
     /// Exchange writes with a replica that is served, in both directions
     Sync(synchronise::Sync),
     /// Write a file with the writes that another replica lacks
@@ -48,11 +57,15 @@ enum Command {
     Truncate(replicas::Truncate),
     /// Retire a replica for good
     Retire(replicas::Retire),
+    /// Stop committing at the primary, so that another replica can be promoted
+    Resign(primary::Resign),
+    /// Make a replica the primary
+    Promote(primary::Promote),
     /// List the writes of a copied or outdated replica that a current one lacks
     Stranded(stranded::Stranded),
     /// Write all that a replica knows to a file
     Backup(replicas::Backup),
-    /// Found a new database from a backup, after the primary is lost
+    /// Create a new primary from a backup, after the old one is lost
     Restore(replicas::Restore),
     /// Measure synchronisation, and the redoing of tentative writes
     Bench(bench::Bench),
@@ -105,7 +118,12 @@ fn run(command: Command) -> Result<(), Failure> {
         Command::Up(up) => up.run(),
         Command::Serve(serve) => serve.run(),
         Command::Create(create) => create.run(),
+        Command::Adopt(adopt) => adopt.run(),
         Command::Write(write) => write.run(),
+        Command::Failed(failed) => failed.run(),
+        Command::Retry(retry) => retry.run(),
+        Command::Resign(resign) => resign.run(),
+        Command::Promote(promote) => promote.run(),
         Command::Read(read) => read.run(),
         Command::Status(status) => status.run(),
         Command::Sync(sync) => sync.run(),

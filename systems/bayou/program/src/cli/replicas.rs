@@ -8,12 +8,13 @@ use clap::Args;
 use commands::backup::{self, partial_directory, refuse_foreign};
 use serde_json::json;
 
+use super::adopt::{self, KeyChoice};
 use super::flags::{Secrets, Target, path};
 use super::synchronise::{self, Purpose};
 use crate::api;
 use crate::error::{Result, invalid};
-use crate::files;
 use crate::folder::{Folder, MAX_STEPS, new_identity};
+use crate::sql::environment;
 use crate::transfer::{self, BATCH_ITEMS, Counts, Extent};
 
 #[derive(Args)]
@@ -27,6 +28,9 @@ pub struct Create {
     #[arg(long, default_value_t = MAX_STEPS, conflicts_with = "from",
         value_parser = clap::value_parser!(u32).range(1_000..=2_000_000_000))]
     max_steps: u32,
+    /// How a new row gets its INTEGER PRIMARY KEY at a replica other than the primary
+    #[arg(long, value_enum, default_value_t = KeyChoice::Sequential, conflicts_with = "from")]
+    keys: KeyChoice,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]
@@ -60,7 +64,7 @@ pub struct Retire {
 
 #[derive(Args)]
 pub struct Backup {
-    /// The file to write. `import` adds its writes to any replica, and `restore` founds a database
+    /// The file to write. `import` adds its writes to any replica, and `restore` makes a primary
     #[arg(value_parser = path)]
     file: PathBuf,
     #[command(flatten)]
@@ -69,9 +73,12 @@ pub struct Backup {
 
 #[derive(Args)]
 pub struct Restore {
-    /// A backup of any replica. Its tentative writes are committed, and the old replicas cannot
-    /// meet the new one
+    /// A backup of any replica. Its tentative writes are committed, and the other replicas follow
+    /// the new primary when they meet it
     file: PathBuf,
+    /// Found another database, which the old replicas cannot meet, such as a copy for tests
+    #[arg(long)]
+    new_database: bool,
     /// Only verify the backup, and say what it has
     #[arg(long)]
     check: bool,
@@ -97,6 +104,10 @@ impl Create {
                 folder
             }
             (None, Some(invitation)) => accept(Path::new(invitation), data)?,
+            (None, None) if self.keys == KeyChoice::Fixed => {
+                adopt::found(data, self.max_steps, self.keys, None)?;
+                self.target.open()?
+            }
             (None, None) => {
                 Folder::create(data, &new_identity(self.max_steps)?, ReplicaId::PRIMARY)?
             }
@@ -188,28 +199,35 @@ impl Restore {
 
     fn restore(&self, data: &Path) -> Result<Counts> {
         let (mut header, mut input) = synchronise::open(&self.file)?;
-        Folder::prepare(data)?;
-        // The database is new, so no other replica has executed its writes with another SQLite.
-        let identity = new_identity(header.identity.max_steps)?;
-        if header.identity.sqlite != identity.sqlite {
-            commands::print::print_notice("the backup's log is executed with another SQLite");
+        // The other replicas may have got other results from the same log.
+        let has_other_sqlite = header.identity.sqlite != rusqlite::version();
+        if has_other_sqlite {
+            commands::print::print_notice(
+                "the backup's log is executed with another SQLite, so this founds a new database",
+            );
         }
-        header.identity = identity;
-        // A restore that fails must leave nothing that looks like a replica.
-        let partial = tempfile::TempDir::with_prefix_in(files::TEMPORARY, data)?;
-        let outsider = ReplicaId(vec![bayou::WriteId::MAX_STAMP]);
-        let folder = Folder::create(partial.path(), &header.identity, outsider)?;
-        let counts = synchronise::import(&folder, &header, &mut input)?;
-        folder.with(|replica| match replica.state().known.covers(&header.summary) {
-            true => Ok(replica.become_primary()?),
-            false => Err(invalid("this is only a summary: the command backup makes a backup")),
-        })?;
-        drop(folder);
-        for name in ["committed.db", "tentative.db", files::LOG] {
-            fs::rename(partial.path().join(name), data.join(name))?;
-            files::sync_parent(&data.join(name))?;
+        let is_new = self.new_database || has_other_sqlite;
+        if is_new {
+            header.identity = new_identity(header.identity.max_steps)?;
         }
-        Ok(counts)
+        Folder::assemble(data, |partial| {
+            let outsider = ReplicaId(vec![bayou::WriteId::MAX_STAMP]);
+            let folder = Folder::create(partial, &header.identity, outsider)?;
+            let counts = synchronise::import(&folder, &header, &mut input)?;
+            folder.with(|replica| {
+                if !replica.state().known.covers(&header.summary) {
+                    return Err(invalid(
+                        "this is only a summary: the command backup makes a backup",
+                    ));
+                }
+                if is_new {
+                    replica.become_primary()?
+                } else {
+                    replica.succeed(environment::now())?
+                }
+                Ok(counts)
+            })
+        })
     }
 }
 

@@ -228,7 +228,7 @@ fn open_or_create(path: PathBuf, node: u16, primary: SocketAddr) -> Result<Folde
         _ if Folder::has_replica(&path) => Folder::open(&path)?,
         0 if Folder::has_replica(&path.with_file_name("n1")) => {
             return Err(invalid(format!(
-                "the primary {} is gone: back up another replica, and restore that file",
+                "the primary {} is gone: back up another replica, and restore that file there",
                 path.display()
             )));
         }

@@ -64,8 +64,8 @@ impl Peer {
         let result = self.exchange(folder, batch_items, &mut exchange, &mut on_round);
         // A peer that notices the other copy first responds with this text, and with no summary.
         if let Err(Error::Invalid(why)) = &result {
-            let me = folder.with(|replica| Ok(replica.state().id.clone()))?;
-            let names_me = why.ends_with(&Refusal::Fork(me.clone()).to_string());
+            let me = folder.with(|replica| Ok(replica.state().clone()))?;
+            let names_me = why.ends_with(&Refusal::Fork(me.id.clone()).to_string());
             // The primary is also named if its commit meets the write of another replica's copy.
             if !me.is_primary() && names_me {
                 folder.mark_superseded()?;

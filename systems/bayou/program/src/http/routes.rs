@@ -13,15 +13,16 @@ use serde_json::{Value as Json, json};
 
 use super::body::Body;
 use super::console;
-use crate::api::{self, SessionText};
+use crate::api::{self, Retry, SessionText};
 use crate::error::{Error, Result, invalid};
 use crate::folder::Folder;
 use crate::sql::operation::Document;
 use crate::sql::value::parameters_from_json;
 use crate::transfer::{self, BATCH_ITEMS, Counts, Extent};
 
-const PATHS: &str = "POST /write, POST /read, GET /writes/NAME, GET /status, GET /health, \
-    GET /livez, GET /readyz, GET /metrics, and GET / for the console";
+const PATHS: &str = "POST /write, POST /read, GET /writes/NAME, GET /failed, \
+    POST /writes/NAME/retry, GET /status, GET /health, GET /livez, GET /readyz, GET /metrics, \
+    and GET / for the console";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an object with the field \"query\"")]
@@ -39,7 +40,7 @@ pub fn respond(folder: &Folder, request: &Parts, body: &mut dyn Read) -> Result<
     if parameters.is_some() && path != "/sync" {
         return Err(invalid("this path takes no parameters: put them into the body"));
     }
-    if matches!(path, "/write" | "/read" | "/health" | "/readyz")
+    if (matches!(path, "/write" | "/read" | "/health" | "/readyz") || path.ends_with("/retry"))
         && let Err(why) = folder.peers.check()
     {
         return Ok(refuse(StatusCode::SERVICE_UNAVAILABLE, &why.to_string()));
@@ -74,6 +75,10 @@ pub fn respond(folder: &Folder, request: &Parts, body: &mut dyn Read) -> Result<
             _ => json!({ "ready": true }),
         },
         ("GET", "/status") => json!(api::status(folder)?),
+        ("GET", "/failed") => json!({ "writes": api::failed(folder)? }),
+        ("POST", _) if path.starts_with("/writes/") && path.ends_with("/retry") => {
+            retry(folder, path, &read_all(body)?, &mut session)?
+        }
         ("GET", _) if path.starts_with("/writes/") => {
             json!(api::fate(folder, &path["/writes/".len()..].replace("%40", "@"))?)
         }
@@ -111,6 +116,15 @@ fn read(folder: &Folder, body: &[u8], session: &mut SessionText) -> Result<Json>
     let view = view.ok_or_else(|| invalid("the view is \"committed\" or \"tentative\""))?;
     let table = api::read(folder, view, &query, &parameters_from_json(&params)?, session)?;
     Ok(api::table_to_json(&table))
+}
+
+/// Retries the write in a path. A body is a correction of it.
+fn retry(folder: &Folder, path: &str, body: &[u8], session: &mut SessionText) -> Result<Json> {
+    let name = path.trim_start_matches("/writes/").trim_end_matches("/retry");
+    let original = name.replace("%40", "@").parse().map_err(invalid)?;
+    let correction = if body.is_empty() { None } else { Some(Document::parse(body)?) };
+    let retry = Retry { original, has_checked_keys: correction.is_some() };
+    Ok(json!(api::retry(folder, &retry, correction, session)?))
 }
 
 /// Takes the batches of a transfer, and responds with the next one that its sender lacks.

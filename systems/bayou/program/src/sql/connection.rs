@@ -10,10 +10,10 @@ use rusqlite::{CachedStatement, Connection, OpenFlags};
 use crate::error::{Error, Result};
 
 /// The version of a replica's tables in both databases. Snapshots carry it to other replicas.
-pub const FORMAT: u32 = 6;
+pub const FORMAT: u32 = 7;
 
 /// Marks the files of a replica: "BAYU".
-const APPLICATION_ID: u32 = 0x4241_5955;
+pub const APPLICATION_ID: u32 = 0x4241_5955;
 
 /// Opens a private file in WAL mode. A new one gets this schema.
 pub fn open(file: &Path, schema: &str, format: u32, synchronous: &str) -> Result<Connection> {
@@ -65,6 +65,12 @@ pub fn copy(from: &Connection, to: &mut Connection) -> Result<()> {
         StepResult::Done => Ok(()),
         _ => Err(Error::Failed("another program writes to the replica's files: stop it".into())),
     }
+}
+
+/// Makes a connection read its schema again, as a new one does.
+pub fn reload_schema(connection: &Connection) -> rusqlite::Result<()> {
+    connection.flush_prepared_statement_cache();
+    connection.execute_batch("PRAGMA writable_schema = RESET")
 }
 
 /// Returns a number that changes whenever another connection changes the database.

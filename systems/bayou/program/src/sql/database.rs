@@ -3,38 +3,34 @@
 //! Beside the application's tables it has two that list the writes which it has executed. They
 //! change in the same transaction as the data, so after a crash the file says where it stands.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex};
 
 use bayou::{Action, Execution, Write, WriteId};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::connection::{self, key, own, write_ids};
+use super::environment::Environment;
+use super::features::Features;
 use super::history::{self, Replaced};
-use super::intent::{Intent, Note, Premise};
-use super::journal::{Executed, Journal, Keys};
+use super::intent::{Intent, Note};
+use super::journal::{Executed, Journal};
 use super::key_changes::KeyChanges;
-use super::operation::{Alternative, Operation, changes_schema};
+use super::operation::{Operation, changes_schema};
 use super::outcome::Outcome;
-use super::pinning::{Earlier, Pinning};
 use super::runner::Runner;
 use super::sandbox::{Sandbox, Stop};
-
 use super::tentative::{self, TentativeIndex};
 use super::trial::Trial;
 use super::undo::{self, Tracker, Triggers};
-use super::{given_keys, origin_inference};
-use crate::error::{Result, invalid};
+use super::{given_keys, native, retries, terms};
+use crate::error::Result;
 
 /// The number of commits whose outcomes are kept. They take about 5 MB.
 pub const KEPT_OUTCOMES: u64 = 100_000;
 
-/// The time after which no further alternative of a new write is tried. One trial gets as long by
-/// default.
-const MAX_TRIAL_TIME: Duration = Duration::from_secs(100);
-
-const SCHEMA: &str = "\
+pub const SCHEMA: &str = "\
 CREATE TABLE bayou_committed (
   number INTEGER PRIMARY KEY, stamp INTEGER, replica TEXT,
   outcome TEXT, alternative INTEGER, error TEXT);
@@ -45,11 +41,11 @@ CREATE TABLE bayou_tentative (
 
 pub struct Database {
     pub connection: Connection,
-    sandbox: Sandbox,
-    tracker: Tracker,
+    pub(super) sandbox: Sandbox,
+    pub(super) tracker: Tracker,
     /// The outcomes of the writes whose failure has rolled back the open transaction.
     aborted: BTreeMap<WriteId, Outcome>,
-    index: TentativeIndex,
+    pub(super) index: TentativeIndex,
 }
 
 /// The way in which an operation is executed.
@@ -66,8 +62,9 @@ impl Database {
     pub fn open(file: &Path, max_steps: u32) -> Result<Database> {
         // The log is synced at every write, and restores what a power cut takes from here.
         let mut connection = connection::open(file, SCHEMA, connection::FORMAT, "NORMAL")?;
-        let sandbox = Sandbox::new(&mut connection, max_steps)?;
-        let tracker = Tracker::new(&connection)?;
+        let features = Arc::new(Mutex::new(Features::default()));
+        let sandbox = Sandbox::new(&mut connection, max_steps, features.clone())?;
+        let tracker = Tracker::new(&mut connection, features)?;
         Ok(Database {
             connection,
             sandbox,
@@ -101,6 +98,16 @@ impl Database {
         let (result, journal) = match &write.action {
             Action::Update(operation) => self.apply(&write.id, operation)?,
             Action::Create | Action::Retire => (Outcome::of(Some(0)), None),
+            Action::TakeOver => {
+                // The first write of a lower term only creates its replica.
+                if let (Some(term), Some(number)) = (write.id.replica.term(), number)
+                    && term > terms::current(&self.connection)?
+                {
+                    self.tracker.unwatch(&self.connection)?;
+                    terms::add(&self.connection, term, number)?;
+                }
+                (Outcome::of(Some(0)), None)
+            }
         };
         // SQLite too rolls everything back: after an interruption, and for ON CONFLICT ROLLBACK.
         if self.connection.is_autocommit() {
@@ -120,66 +127,6 @@ impl Database {
             }
         };
         Ok(Execution::Done)
-    }
-
-    /// Refuses an operation that would fail now, or that has an alternative which does not compile.
-    /// Otherwise adds its intent to it. `is_final` says that no write can come before it any more.
-    /// Returns the rows that it names by their primary keys.
-    pub fn try_out(
-        &mut self,
-        operation: &mut Operation,
-        is_final: bool,
-        earlier: Earlier<'_>,
-    ) -> Result<Keys> {
-        let began = Instant::now();
-        let (outcome, mut first) = self.trial(operation, is_final)?;
-        if let Some(why) = outcome.error {
-            return Err(invalid(why));
-        }
-        let mut intent = std::mem::take(&mut first.intent);
-        let mut named = Keys::new();
-        let mut searched = BTreeSet::new();
-        // The keys in the other alternatives also mean the rows that have them now.
-        for (index, Alternative { statements, .. }) in operation.alternatives.iter().enumerate() {
-            let trial = if intent.alternative == Some(index) {
-                std::mem::take(&mut first)
-            } else if is_final {
-                continue;
-            } else if began.elapsed() > MAX_TRIAL_TIME {
-                return Err(invalid("the alternatives of the write take too long: split it"));
-            } else {
-                let alternatives =
-                    vec![Alternative { check: None, statements: statements.clone() }];
-                let alone = Operation { alternatives, parameters: operation.parameters.clone() };
-                self.trial(&alone, is_final)?.1
-            };
-            intent.premises.extend(trial.notes(index));
-            if is_final {
-                continue;
-            }
-            let pinning = Pinning { index: &self.index, earlier, operation, alternative: index };
-            let runner = Runner::new(&self.connection, &mut self.sandbox, &mut self.tracker);
-            for (table, rows) in pinning.pin(runner, trial, &mut intent)? {
-                searched.insert(table.clone());
-                named.entry(table).or_default().extend(rows);
-            }
-        }
-        if !is_final {
-            let tables = &self.tracker.tables;
-            intent.premises.extend(origin_inference::names(
-                &self.connection,
-                tables,
-                operation,
-                &searched,
-            )?);
-        }
-        named.retain(|_, rows| !rows.is_empty());
-        intent.premises.extend([Note::Format5, Note::Format6].map(Premise::Note));
-        if !history::is_extended(&self.connection)? {
-            intent.premises.insert(Premise::Note(Note::ExtendsHistory));
-        }
-        intent.attach(operation)?;
-        Ok(named)
     }
 
     /// Marks an executed write as committed.
@@ -228,6 +175,8 @@ impl Database {
 
     /// Commits the open transaction, if there is one.
     pub fn publish(&mut self) -> Result<()> {
+        // The replica's own queries may compute a column with the functions of format 7.
+        self.set_format(false)?;
         if !self.connection.is_autocommit() {
             let forgotten = position(&self.connection)?.saturating_sub(KEPT_OUTCOMES);
             own(&self.connection, "DELETE FROM bayou_committed WHERE number <= ?")?
@@ -245,8 +194,33 @@ impl Database {
         Ok(())
     }
 
+    /// Prepares the connection for a write. One before format 7 has no environment.
+    pub(super) fn enter(
+        &mut self,
+        environment: Option<Environment>,
+        is_author: bool,
+    ) -> Result<()> {
+        self.set_format(environment.is_none())?;
+        if let Some(environment) = environment {
+            self.sandbox.enter(environment, is_author);
+        }
+        Ok(())
+    }
+
+    fn set_format(&mut self, is_outdated: bool) -> Result<()> {
+        if self.sandbox.set_format(&self.connection, is_outdated)? {
+            self.tracker.unwatch(&self.connection)?;
+            connection::reload_schema(&self.connection)?;
+        }
+        Ok(())
+    }
+
     /// Executes an operation and undoes it.
-    fn trial(&mut self, operation: &Operation, is_final: bool) -> Result<(Outcome, Trial)> {
+    pub(super) fn trial(
+        &mut self,
+        operation: &Operation,
+        is_final: bool,
+    ) -> Result<(Outcome, Trial)> {
         self.begin()?;
         let is_first = self.create_history()?;
         let mut trial = Trial::default();
@@ -274,39 +248,74 @@ impl Database {
     fn apply(&mut self, id: &WriteId, operation: &Operation) -> Result<(Outcome, Option<Journal>)> {
         let intent = Intent::of(operation)?;
         let mut is_first = intent.is_some() && self.create_history()?;
-        let notes = || intent.iter().flat_map(Intent::notes);
-        for note in notes() {
+        for note in intent.iter().flat_map(Intent::notes) {
             if let Some(extension) = note.missing_extension(&self.connection)? {
                 self.tracker.unwatch(&self.connection)?;
                 self.connection.execute_batch(extension)?;
                 is_first = true;
             }
         }
-        let outcome = match self.aborted.get(id) {
-            Some(outcome) => outcome.clone(),
-            None => {
-                let mode = intent.as_ref().map_or(Mode::Format1, |it| Mode::Checked(id, it));
-                self.attempt(operation, mode)?
-            }
+        let original = intent.as_ref().and_then(Intent::original);
+        let obstacle = original.map_or(Ok(None), |it| retries::obstacle(&self.connection, it))?;
+        let outcome = match (self.aborted.get(id), &obstacle) {
+            (Some(outcome), _) => outcome.clone(),
+            (None, Some(obstacle)) => Outcome::failed(&obstacle.why),
+            (None, None) => self.run(id, operation, intent.as_ref())?,
         };
         if self.connection.is_autocommit() {
             return Ok((outcome, None));
         }
+        if let Some(original) = original {
+            retries::settle(&self.connection, &self.tracker, id, original, obstacle)?;
+        }
         if is_first {
             self.tracker.touch_everything();
         }
-        let seen = Outcome::of(intent.as_ref().map_or(Some(0), |it| it.alternative));
+        let journal = self.add_to_history(id, operation, intent.as_ref(), &outcome)?;
+        Ok((outcome, intent.is_some().then_some(journal)))
+    }
+
+    /// Executes an update by the rules of its format.
+    fn run(
+        &mut self,
+        id: &WriteId,
+        operation: &Operation,
+        intent: Option<&Intent>,
+    ) -> Result<Outcome> {
+        let environment = intent.and_then(Intent::environment);
+        // Before format 7, the founder has committed its writes at once, and without premises.
+        if environment.is_none() && id.replica.is_primary() && terms::current(&self.connection)? > 0
+        {
+            return Ok(Outcome::failed(terms::REVOKED));
+        }
+        self.enter(environment.cloned(), false)?;
+        let outcome =
+            self.attempt(operation, intent.map_or(Mode::Format1, |it| Mode::Checked(id, it)));
+        self.sandbox.leave();
+        outcome
+    }
+
+    /// Records what an update has done, and returns its journal.
+    fn add_to_history(
+        &mut self,
+        id: &WriteId,
+        operation: &Operation,
+        intent: Option<&Intent>,
+        outcome: &Outcome,
+    ) -> Result<Journal> {
+        let is_as_seen = *outcome == Outcome::of(intent.map_or(Some(0), |it| it.alternative));
         if !outcome.is_failure() {
-            notes().try_for_each(|note| self.apply_note(id, note, outcome != seen))?;
+            let mut notes = intent.into_iter().flat_map(Intent::notes);
+            notes.try_for_each(|note| self.apply_note(id, note, !is_as_seen))?;
         }
         let mut journal = std::mem::take(&mut *self.tracker.journal());
-        let is_current = intent.as_ref().is_some_and(|it| it.has_note(Note::Format6));
+        let is_current = intent.is_some_and(|it| it.has_note(Note::Format6));
         if !outcome.is_failure()
-            && let Some(intent) = &intent
+            && let Some(intent) = intent
             && let Some(expected) = intent.given_rows()
         {
             let doubted = intent.doubted_copies(&self.connection)?;
-            let has_merged = outcome != seen;
+            let has_merged = !is_as_seen;
             history::add_given_rows(
                 &self.connection,
                 &self.tracker,
@@ -328,16 +337,17 @@ impl Database {
                 history::add_origin(&self.connection, &self.tracker, table, rowids, id)?;
             }
         }
-        if outcome != seen && history::exists(&self.connection)? {
-            history::add_deviation(&self.connection, &self.tracker, id, &outcome, operation)?;
+        if !is_as_seen && history::exists(&self.connection)? {
+            history::add_deviation(&self.connection, &self.tracker, id, outcome, operation)?;
         }
-        Ok((outcome, intent.is_some().then_some(journal)))
+        Ok(journal)
     }
 
     fn apply_note(&self, id: &WriteId, note: &Note, has_merged: bool) -> Result<()> {
         match note {
             Note::ExtendsHistory | Note::Format4 | Note::Format5 | Note::Format6 => {}
             Note::Rebuilds { .. } | Note::ListsValues(_) | Note::CopiesKeys { .. } => {}
+            Note::Format7(_) | Note::Retries(_) => {}
             Note::GivesKeys { table: name, keys } => {
                 let Some(table) = self.tracker.tables.get(name) else { return Ok(()) };
                 let present = self.inspect(|executed| given_keys::find(executed, table))?;
@@ -376,6 +386,7 @@ impl Database {
             let changes = KeyChanges::begin(&self.connection, has_schema)?;
             self.tracker.journal().key_changes = Some(changes);
         }
+        self.tracker.survey(&self.connection)?;
         if !has_schema {
             self.tracker.watch(&self.connection)?;
         }
@@ -396,6 +407,10 @@ impl Database {
             }
         };
         let outcome = match result {
+            // SQLite would check this only at the end of a transaction, which has many writes.
+            Ok(_) if native::has_deferred_violations(&self.connection) => {
+                Outcome::failed("FOREIGN KEY constraint failed")
+            }
             Ok(passed) => Outcome::of(passed),
             Err(Stop::Fails(why)) => Outcome::failed(&why),
             Err(Stop::Fault(error)) => return Err(error),

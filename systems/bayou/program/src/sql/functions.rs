@@ -3,13 +3,18 @@
 //! A connection for writes replaces every other function with one that fails. That also covers the
 //! defaults of columns, about which SQLite does not ask its authorizer.
 
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use rusqlite::functions::{Context, FunctionFlags};
-use rusqlite::types::ValueRef;
-use rusqlite::{Connection, params_from_iter};
+use rusqlite::{Connection, Result};
 
+use super::dates::{self, DATES};
+use super::environment::Running;
+use super::native;
 use super::value::Value;
+
+/// The maximum size of a value or a row that a write computes: four times that of a write.
+pub const MAX_VALUE_BYTES: i32 = 4 << 20;
 
 /// The scalar functions whose results depend only on their arguments, besides those for JSON. A
 /// function that a later SQLite adds is refused until it is listed here.
@@ -18,13 +23,20 @@ const PURE: &str = "-> ->> abs char coalesce concat concat_ws format glob hex if
     round rtrim sign soundex substr substring trim typeof unhex unicode unistr unistr_quote \
     unlikely upper zeroblob";
 
-/// The functions that read the clock or the time zone only with certain arguments.
-const DATES: [&str; 7] =
-    ["date", "datetime", "julianday", "strftime", "time", "timediff", "unixepoch"];
+/// The functions that a write may call from format 7 on. FTS5 itself answers `match`.
+const SINCE_FORMAT_7: [&str; 7] = [
+    "current_date",
+    "current_time",
+    "current_timestamp",
+    "last_insert_rowid",
+    "match",
+    "random",
+    "randomblob",
+];
 
 /// The names of all other scalar functions, each with a number of arguments.
 static REFUSED: LazyLock<Vec<(String, i32)>> = LazyLock::new(|| {
-    let list = || -> rusqlite::Result<Vec<(String, i32)>> {
+    let list = || -> Result<Vec<(String, i32)>> {
         let query =
             "SELECT DISTINCT name, max(narg, -1) FROM pragma_function_list WHERE type = 's'";
         let connection = Connection::open_in_memory()?;
@@ -36,30 +48,44 @@ static REFUSED: LazyLock<Vec<(String, i32)>> = LazyLock::new(|| {
     all
 });
 
-/// A connection on which the functions for dates are still SQLite's own.
-static CALENDAR: LazyLock<Mutex<Connection>> = LazyLock::new(|| {
-    Mutex::new(Connection::open_in_memory().expect("A database in memory needs no file."))
-});
+/// The environment of the running write, if that has format 7.
+pub type SharedEnvironment = Arc<Mutex<Option<Running>>>;
 
-/// Returns why a write must not call this function, if it must not.
+/// Returns why a new write must not call this function, if it must not.
 pub fn refusal(name: &str) -> Option<String> {
+    if SINCE_FORMAT_7.iter().any(|it| it.eq_ignore_ascii_case(name)) {
+        return None;
+    }
+    refusal_before_format_7(name)
+}
+
+/// Returns why a write of an earlier format must not call this function, if it must not.
+pub fn refusal_before_format_7(name: &str) -> Option<String> {
     REFUSED.iter().any(|(refused, _)| refused.eq_ignore_ascii_case(name)).then(|| {
         format!("{name} can differ between replicas: compute the value, and pass it as a parameter")
     })
 }
 
 /// Replaces the functions that could differ between replicas.
-pub fn restrict(connection: &Connection) -> rusqlite::Result<()> {
+pub fn restrict(connection: &Connection, environment: &SharedEnvironment) -> Result<()> {
     let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_INNOCUOUS;
     for (name, arguments) in REFUSED.iter() {
-        let fail =
-            |_: &mut Context<'_>| Err::<Value, _>(failure(refusal(name).unwrap_or_default()));
-        connection.create_scalar_function(name.as_str(), *arguments, flags, fail)?;
+        let environment = environment.clone();
+        let function = move |call: &mut Context<'_>| match lock(&environment).as_mut() {
+            Some(running) => call_in(running, name, call),
+            None => Err(refuse(name)),
+        };
+        connection.create_scalar_function(name.as_str(), *arguments, flags, function)?;
     }
     for name in DATES {
+        let environment = environment.clone();
+        let function = move |call: &mut Context<'_>| {
+            let arguments = (0..call.len()).map(|index| Value::from(call.get_raw(index)));
+            dates::call(name, arguments.collect(), lock(&environment).as_mut())?.map_err(failure)
+        };
         let flags = flags | FunctionFlags::SQLITE_DETERMINISTIC;
         let arguments = if name == "timediff" { 2 } else { -1 };
-        connection.create_scalar_function(name, arguments, flags, move |it| date(name, it))?;
+        connection.create_scalar_function(name, arguments, flags, function)?;
     }
     Ok(())
 }
@@ -69,30 +95,42 @@ pub fn failure(why: String) -> rusqlite::Error {
     rusqlite::Error::UserFunctionError(why.into())
 }
 
-/// Calls one of SQLite's functions for dates, unless it would read the clock or the time zone.
-fn date(name: &str, call: &Context<'_>) -> rusqlite::Result<Value> {
-    let is_one_of = |index: usize, words: &[&str]| match call.get_raw(index) {
-        // SQLite reads a blob as text, and text up to its first NUL.
-        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => {
-            let text = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
-            words.iter().any(|word| text.eq_ignore_ascii_case(word.as_bytes()))
+/// Locks what SQLite's callbacks share with their connection.
+pub fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Calls a function whose result comes from the environment.
+fn call_in(running: &mut Running, name: &str, call: &Context<'_>) -> Result<Value> {
+    match name {
+        "current_date" => dates::current("date", running),
+        "current_time" => dates::current("time", running),
+        "current_timestamp" => dates::current("datetime", running),
+        // It always means the write's own row, so a premise must not take it for a constant.
+        "last_insert_rowid" if running.position.statement.is_none() => Ok(Value::Integer(0)),
+        "last_insert_rowid" => native::last_rowid(call).map(Value::Integer),
+        "random" => {
+            let mut bytes = [0; 8];
+            running.fill(&mut bytes);
+            // As in SQLite, `abs` never overflows.
+            Ok(Value::Integer(i64::from_le_bytes(bytes).max(-i64::MAX)))
         }
-        _ => false,
-    };
-    let first = usize::from(name == "strftime");
-    let is_local = |index| match index == first || name == "timediff" {
-        true => is_one_of(index, &["now", "subsec", "subsecond"]),
-        false => is_one_of(index, &["localtime", "utc"]),
-    };
-    if call.len() <= first || (first..call.len()).any(is_local) {
-        return Err(failure(format!(
-            "{name} would read the clock or the time zone, which differ between replicas: pass \
-             the time as a parameter"
-        )));
+        "randomblob" => {
+            let length = match Value::from(call.get_raw(0)) {
+                Value::Real(bits) => f64::from_bits(bits) as i64,
+                length => length.to_rowid().unwrap_or(0),
+            };
+            if length > i64::from(MAX_VALUE_BYTES) {
+                return Err(failure("string or blob too big".into()));
+            }
+            let mut bytes = vec![0; length.max(1) as usize];
+            running.fill(&mut bytes);
+            Ok(Value::Blob(bytes))
+        }
+        _ => Err(refuse(name)),
     }
-    let query = format!("SELECT {name}({})", vec!["?"; call.len()].join(","));
-    let arguments = (0..call.len()).map(|index| Value::from(call.get_raw(index)));
-    let calendar = CALENDAR.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut statement = calendar.prepare_cached(&query)?;
-    statement.query_row(params_from_iter(arguments), |row| Ok(row.get_ref(0)?.into()))
+}
+
+fn refuse(name: &str) -> rusqlite::Error {
+    failure(refusal_before_format_7(name).unwrap_or_default())
 }

@@ -11,18 +11,20 @@ use bayou::WriteId;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use super::environment::Environment;
 use super::given_rows::Expected;
 use super::history::{self, Origin, Replaced};
 use super::journal::{Executed, Key, TOO_MANY_ROWS};
 use super::key_changes::{Name, NameOrigins};
-use super::migration;
 use super::named_rows::{NamedRows, OwnRow, is_reassigned, other_row};
 use super::operation::{INTENT, Operation};
 use super::outcome::Outcome;
 use super::reach::Reach;
 use super::sandbox::{Stop, classify};
 use super::table::Table;
+use super::terms::{self, Commits};
 use super::value::Value;
+use super::{migration, retries};
 use crate::encoding::{seal, unseal};
 use crate::error::{Error, invalid};
 
@@ -91,6 +93,8 @@ pub enum Premise {
     /// Before the write runs, a name belongs to the same table, or to none. If the write only adds
     /// rows, the successor of a dropped table will do.
     SameTable { table: String, origin: Option<String>, only_adds: bool },
+    /// Before the write runs, no later primary has revoked these commits.
+    SameCommits(Commits),
 }
 
 /// The value of a unique column, with the key of its row and the origin of that key.
@@ -124,6 +128,10 @@ pub enum Note {
     /// The write copies keys of the `source` into a table. They name the same rows as for its
     /// author as long as the source's [`Name::AnyKey`] has this origin.
     CopiesKeys { table: String, source: String, origin: Option<String> },
+    /// The write reads this environment, and checks the foreign keys of new tables at its end.
+    Format7(Environment),
+    /// The write takes the place of a failed one.
+    Retries(WriteId),
 }
 
 impl Intent {
@@ -155,6 +163,34 @@ impl Intent {
         self.premises.iter().rev().find_map(|premise| match premise {
             Premise::GivesRows(tables) => Some(tables),
             _ => None,
+        })
+    }
+
+    /// Returns the environment, if it is a write of format 7.
+    pub fn environment(&self) -> Option<&Environment> {
+        self.notes().find_map(|note| match note {
+            Note::Format7(environment) => Some(environment),
+            _ => None,
+        })
+    }
+
+    /// Returns the failed write that it retries.
+    pub fn original(&self) -> Option<&WriteId> {
+        self.notes().find_map(|note| match note {
+            Note::Retries(original) => Some(original),
+            _ => None,
+        })
+    }
+
+    /// Returns whether a key in the write names a row that its author saw.
+    pub fn names_rows(&self) -> bool {
+        self.premises.iter().any(|premise| {
+            matches!(
+                premise,
+                Premise::SameRow { .. }
+                    | Premise::SameKeyOrigins { .. }
+                    | Premise::SameNamedRows(_)
+            )
         })
     }
 
@@ -194,6 +230,11 @@ impl Intent {
         cache: &mut NameOrigins,
     ) -> Result<(), Stop> {
         for premise in &self.premises {
+            if let Premise::SameCommits(commits) = premise
+                && !commits.are_kept(connection)?
+            {
+                return Err(Stop::Fails(terms::REVOKED.into()));
+            }
             if let Premise::SameTable { table, origin, only_adds } = premise
                 && let present = history::name_origin(connection, cache, table, None)?
                 && present.map(|it| &it.write) != origin.as_ref()
@@ -293,6 +334,7 @@ impl Note {
         Ok(match self {
             Note::ExtendsHistory if !history::is_extended(connection)? => Some(history::EXTENSION),
             Note::Format5 if !history::has_key_origins(connection)? => Some(history::KEY_ORIGINS),
+            Note::Retries(_) if !retries::exists(connection)? => Some(retries::SCHEMA),
             _ => None,
         })
     }
@@ -323,6 +365,7 @@ impl Premise {
             | Premise::SameUniqueValue(..)
             | Premise::SameNamedRows(_)
             | Premise::SameOwnRow(_)
+            | Premise::SameCommits(_)
             | Premise::SameTable { .. } => true,
             Premise::GivesRows(tables) => {
                 !tables.iter().any(|(table, it)| it.misses_own_row(journal.given_rows(table)))
@@ -373,6 +416,7 @@ impl Premise {
             | Premise::SameUniqueValue(..)
             | Premise::SameNamedRows(_)
             | Premise::SameOwnRow(_)
+            | Premise::SameCommits(_)
             | Premise::SameTable { .. } => {
                 unreachable!("It always holds after the statements.")
             }

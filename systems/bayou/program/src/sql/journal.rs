@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex};
 use rusqlite::Connection;
 use rusqlite::functions::{Context, FunctionFlags};
 
+use super::functions::lock;
 use super::given_rows::{GivenRow, values_digest};
 use super::key_changes::{Event, KeyChanges, Name};
-use super::sandbox::lock;
 use super::table::Tables;
 use super::value::Value;
 
@@ -75,6 +75,8 @@ pub struct Journal {
     /// Whether it lists given rows. It does for a write of format 4 that began as tentative.
     pub is_detailed: bool,
     pub has_omitted_rows: bool,
+    /// The changes of rows that the write has already inserted or changed.
+    pub repeated_changes: usize,
     /// The old and the new name of each renamed table, in order.
     pub renames: Vec<(String, String)>,
     /// A write has these from format 5 on, except in its trial. They omit no row.
@@ -264,6 +266,9 @@ impl Journal {
         changes.has_omitted_insertions |= is_full && event != CHANGED;
         changes.has_changed_own_row |=
             event == CHANGED && (changes.inserted.contains(&key) || changes.rekeyed.contains(&key));
+        if event == CHANGED && (changes.inserted.contains(&key) || changes.changed.contains(&key)) {
+            self.repeated_changes += 1;
+        }
         if event == REKEYED && !is_full {
             self.bytes += bytes;
             changes.rekeyed.insert(key);

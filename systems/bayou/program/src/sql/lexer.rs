@@ -74,26 +74,35 @@ pub fn statements(sql: &str) -> Result<Vec<Statement<'_>>, String> {
     if sql.contains('\0') {
         return Err("SQL cannot contain the character NUL: pass such text as a parameter".into());
     }
-    let (mut all, mut tokens) = (Vec::new(), Vec::new());
-    let (mut at, mut span) = (0, 0..0);
-    while at < sql.len() {
-        let (token, length) = next_token(&sql[at..])?;
+    let mut all = Vec::new();
+    let mut rest = sql;
+    while let Some(statement) = next_statement(&mut rest)? {
+        all.push(statement);
+    }
+    Ok(all)
+}
+
+/// Returns the first statement of a text, and moves the text on. After an error, the text begins
+/// with the wrong token.
+pub fn next_statement<'a>(rest: &mut &'a str) -> Result<Option<Statement<'a>>, String> {
+    let sql = *rest;
+    let mut tokens = Vec::new();
+    let mut span = 0..0;
+    while !rest.is_empty() {
+        let at = sql.len() - rest.len();
+        let (token, length) = next_token(rest)?;
+        *rest = &rest[length..];
         match token {
-            Some(token) if token.is(";") && !is_inside_trigger(&tokens) => {
-                let tokens = std::mem::take(&mut tokens);
-                all.push(Statement { text: &sql[span.clone()], tokens });
-            }
+            Some(token) if token.is(";") && tokens.is_empty() => {}
+            Some(token) if token.is(";") && !is_inside_trigger(&tokens) => break,
             Some(token) => {
                 span = if tokens.is_empty() { at } else { span.start }..at + length;
                 tokens.push(token);
             }
             None => {}
         }
-        at += length;
     }
-    all.push(Statement { text: &sql[span], tokens });
-    all.retain(|statement| !statement.tokens.is_empty());
-    Ok(all)
+    Ok(if tokens.is_empty() { None } else { Some(Statement { text: &sql[span], tokens }) })
 }
 
 /// Returns whether a statement creates this kind of object, such as `TABLE`.

@@ -45,15 +45,18 @@ impl MovedKeys<'_> {
         Ok(())
     }
 
-    /// Stores the keys of the tentative writes, before those are undone.
-    pub fn note_undo(&self) -> Result<()> {
+    /// Stores the keys of the tentative writes, before those are undone. A new primary may also
+    /// have revoked the commits from `first_revoked` on.
+    pub fn note_undo(&self, first_revoked: Option<u64>) -> Result<()> {
         if !history::exists(self.tentative)? {
             return Ok(());
         }
-        let query = "SELECT name, write, first, last
-            FROM bayou_tentative CROSS JOIN bayou_origins ON write = stamp || '@' || replica";
+        let query = "SELECT name, write, first, last FROM (SELECT stamp, replica
+            FROM bayou_tentative UNION ALL SELECT stamp, replica FROM bayou_committed
+            WHERE number >= ?) CROSS JOIN bayou_origins ON write = stamp || '@' || replica";
         let mut query = own(self.tentative, query)?;
-        let mut entries = query.query_map([], read_entry)?.peekable();
+        let mut entries =
+            query.query_map([first_revoked.map(|it| it as i64)], read_entry)?.peekable();
         let log = self.log.unchecked_transaction()?;
         self.lost_keys().note_undo()?;
         if entries.peek().is_some() {

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::functions;
 use super::lexer::{self, Kind, Statement, Token};
 use super::value::{Parameters, Value, parameters_from_json};
+use super::{features, functions};
 use crate::error::{Result, invalid};
 
 /// The maximum size of a write, without its premises. A batch ends after as many bytes.
@@ -131,7 +131,7 @@ impl Document {
                  give it a check",
             ));
         }
-        let too_large = || invalid("the write is larger than 1 MiB: split it");
+        let too_large = || invalid("the write is larger than 1 MiB: split it, or adopt a dump");
         if documents.iter().map(|it| it.update.len()).sum::<usize>() > MAX_TEXT_BYTES {
             return Err(too_large());
         }
@@ -188,7 +188,7 @@ fn compile_alternative<'a>(
 }
 
 /// Refuses what the authorizer does not see, or sees too late. Collects the parameters.
-fn screen<'a>(
+pub fn screen<'a>(
     statement: &Statement<'a>,
     used: &mut BTreeSet<&'a str>,
 ) -> std::result::Result<(), String> {
@@ -201,8 +201,8 @@ fn screen<'a>(
             tokens[0].text
         ));
     }
-    if lexer::creates(tokens, "VIRTUAL") {
-        return Err("a write cannot create virtual tables, whose changes cannot be undone".into());
+    if let Some(module) = features::module(tokens).filter(|it| !features::is_supported(it)) {
+        return Err(format!("a virtual table cannot use {module:.30}: only fts5 is replicated"));
     }
     let mut head = tokens.iter().take_while(|it| !it.is("("));
     if lexer::creates(tokens, "TABLE") && head.any(|it| it.is("AS")) {
@@ -226,11 +226,13 @@ fn screen<'a>(
         if is_reserved {
             return Err(format!("{:.60} is a reserved name: choose another", token.text));
         }
-        if is_name && let Some(why) = is_call(tokens, at).then(|| functions::refusal(token.text)) {
+        // The module of a virtual table has the name of a function.
+        let is_module = at > 0 && tokens[at - 1].is("USING");
+        if is_name
+            && !is_module
+            && let Some(why) = is_call(tokens, at).then(|| functions::refusal(token.text))
+        {
             why.map_or(Ok(()), Err)?;
-        }
-        if token.is("DEFERRED") && at > 0 && tokens[at - 1].is("INITIALLY") {
-            return Err("a foreign key cannot be deferred: order the statements instead".into());
         }
         if token.is("RETURNING") {
             return Err("a write returns no rows, because it may be redone with others: leave \
@@ -247,9 +249,6 @@ fn screen<'a>(
 
 /// Returns whether a name is that of a function, and not of a table with its columns.
 fn is_call(tokens: &[Token<'_>], at: usize) -> bool {
-    if ["CURRENT_TIME", "CURRENT_DATE", "CURRENT_TIMESTAMP"].iter().any(|it| tokens[at].is(it)) {
-        return true;
-    }
     let before_table = ["TABLE", "EXISTS", "INTO", "ON", "REFERENCES", "VIEW", "WITH", "."];
     let is_table = at > 0 && before_table.iter().any(|keyword| tokens[at - 1].is(keyword));
     !is_table && tokens.get(at + 1).is_some_and(|next| next.is("("))

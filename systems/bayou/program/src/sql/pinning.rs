@@ -22,6 +22,7 @@ use super::runner::{Part, Runner};
 use super::sandbox::Stop;
 use super::table::{Table, Tables};
 use super::tentative::{self, Source, TentativeIndex};
+use super::terms::Commits;
 use super::trial::{Observer, Trial};
 use super::unique_key::KeyKind;
 use super::value::Value;
@@ -37,6 +38,7 @@ pub struct Pinning<'a> {
     pub earlier: Earlier<'a>,
     pub operation: &'a Operation,
     pub alternative: usize,
+    pub commits: Commits,
 }
 
 /// The rows that lookups have found.
@@ -110,6 +112,11 @@ impl Pinning<'_> {
             computed.entry(table).or_default().extend(rows);
         }
         intent.premises.extend(self.givers(connection, tables, &named, &computed, &found.all)?);
+        if !trial.joined.is_empty()
+            || self.has_committed_row(&[&named, &computed, &found.all], intent)
+        {
+            intent.premises.insert(Premise::SameCommits(self.commits));
+        }
         if operation.alternatives.len() == 1 && !statements.iter().any(|it| changes_schema(it)) {
             remove_covered_rowids(connection, intent, &found.by_primary_key)?;
         }
@@ -118,6 +125,18 @@ impl Pinning<'_> {
             named.entry(table).or_default().extend(rows);
         }
         Ok(named)
+    }
+
+    /// Returns whether no tentative write has inserted one of these rows, or one that an intent
+    /// gives by its rowid.
+    fn has_committed_row(&self, rows: &[&Keys], intent: &Intent) -> bool {
+        let is_committed = |table: &str, row: &Key| self.index.inserter(table, row).is_none();
+        let mut tables = rows.iter().copied().flatten();
+        tables.any(|(table, rows)| rows.iter().any(|row| is_committed(table, row)))
+            || intent.premises.iter().any(|premise| {
+                matches!(premise, Premise::SameRow { table, rowid, .. }
+                    if is_committed(table, &vec![Value::Integer(*rowid)]))
+            })
     }
 
     /// Returns the premises about the writes that have given keys to the rows of a trial: to those
@@ -413,7 +432,7 @@ impl Pinning<'_> {
     fn intent_of(&self, write: &WriteId) -> Result<Option<Intent>> {
         match (self.earlier)(write)?.action {
             Action::Update(operation) => Intent::of(&operation),
-            Action::Create | Action::Retire => Ok(None),
+            Action::Create | Action::Retire | Action::TakeOver => Ok(None),
         }
     }
 }

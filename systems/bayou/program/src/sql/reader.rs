@@ -9,10 +9,10 @@ use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::limits::Limit;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
-use super::connection;
-use super::sandbox::lock;
+use super::functions::lock;
 use super::value::{Parameters, Value};
 use super::watchdog::Watchdog;
+use super::{connection, math};
 use crate::error::{Error, Result, invalid};
 
 /// The maximum size of a result in memory. An SQLite client can read the files without a limit.
@@ -49,6 +49,7 @@ impl Reader {
     pub fn open(file: &Path) -> Result<Reader> {
         let mut connection = connection::open_existing(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
         connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, MAX_RESULT_BYTES as i32)?;
+        math::add(&connection)?;
         let used = Arc::new(Mutex::new(Columns::new()));
         let noted = used.clone();
         connection.authorizer(Some(move |context: AuthContext<'_>| match context.action {
@@ -62,9 +63,11 @@ impl Reader {
                 Authorization::Allow
             }
             AuthAction::Function { .. } => Authorization::Allow,
-            AuthAction::Pragma { pragma_name: "table_info" | "table_list", .. } => {
-                Authorization::Allow
-            }
+            // FTS5 reads `data_version`.
+            AuthAction::Pragma {
+                pragma_name: "table_info" | "table_list" | "data_version",
+                ..
+            } => Authorization::Allow,
             _ => Authorization::Deny,
         }))?;
         Ok(Reader { connection, used })

@@ -18,6 +18,7 @@ use super::journal::{Keys, rowid_of};
 use super::lexer;
 use super::operation::{Operation, changes_schema};
 use super::table::Table;
+use super::terms;
 use crate::error::{Error, Result, invalid};
 
 /// The overtaken writes that are examined for one new write. With more, no key is trusted.
@@ -63,7 +64,7 @@ pub fn overtaken(
     for replica in &replicas {
         let stamp = session.last_seen(replica);
         // The stamp of its creation means that the session has seen none of its writes.
-        if replica.0.last() == Some(&stamp) {
+        if replica.term().is_none() && replica.creation_stamp() == stamp {
             continue;
         }
         overtaken.extend(places(connection, replica, Scan::Backward, stamp, |it| *it > first)?);
@@ -81,7 +82,7 @@ pub fn reordered(connection: &Connection, session: &Session, commit: u64) -> Res
     for replica in &replicas {
         let stamp = session.last_read(replica);
         // The stamp of its creation means that the session has read none of its writes.
-        if stamp > replica.0.last().copied().unwrap_or(0) {
+        if stamp > replica.creation_stamp() {
             let was_tentative = |place: &Place| place.commit > commit;
             present.extend(places(connection, replica, Scan::Backward, stamp, was_tentative)?);
         }
@@ -164,11 +165,12 @@ pub fn check_values(
     }
     let query = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger'";
     let has_triggers = own(connection, query)?.exists([])?;
-    // A write that the primary has accepted has never had another effect.
-    for write in overtaken.iter().filter(|it| !it.replica.is_primary()) {
+    // A write that the present primary has accepted has never had another effect.
+    let primary = ReplicaId::of_term(terms::current(connection)?);
+    for write in overtaken.iter().filter(|it| it.replica != primary) {
         let earlier = match logged(write)? {
             Some(Action::Update(earlier)) => earlier,
-            Some(Action::Create | Action::Retire) => continue,
+            Some(Action::Create | Action::Retire | Action::TakeOver) => continue,
             None => return Err(refusal(first)),
         };
         let intent = Intent::of(&earlier)?.unwrap_or_default();

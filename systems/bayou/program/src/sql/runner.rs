@@ -6,17 +6,19 @@ use bayou::WriteId;
 use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
 use rusqlite::{Connection, Rows};
 
+use super::environment::Position;
 use super::intent::{Intent, Note, Premise};
 use super::journal::Executed;
 use super::key_changes::Event;
 use super::migration::{self, Migration};
 use super::named_rows::Search;
+use super::new_tables::NewTables;
 use super::operation::{Alternative, Operation, changes_schema, has_prefix};
 use super::sandbox::{Sandbox, Stop, classify};
 use super::table_changes::TableChanges;
 use super::undo::Tracker;
 use super::value::Parameters;
-use super::{history, mentions};
+use super::{connection, features, history, lexer, mentions, native};
 
 /// The result of a part of a write.
 pub type Part<T> = Result<T, Stop>;
@@ -27,6 +29,10 @@ pub struct Runner<'a> {
     pub tracker: &'a mut Tracker,
     /// A write of format 6 that changes the schema has these.
     table_changes: Option<TableChanges>,
+    /// The index of the running statement.
+    statement: usize,
+    /// Whether the write has added to the schema, and has not yet reloaded it.
+    has_additions: bool,
 }
 
 impl<'a> Runner<'a> {
@@ -35,7 +41,14 @@ impl<'a> Runner<'a> {
         sandbox: &'a mut Sandbox,
         tracker: &'a mut Tracker,
     ) -> Runner<'a> {
-        Runner { connection, sandbox, tracker, table_changes: None }
+        Runner {
+            connection,
+            sandbox,
+            tracker,
+            table_changes: None,
+            statement: 0,
+            has_additions: false,
+        }
     }
 
     /// Compiles the statements that need no earlier change of the schema.
@@ -124,9 +137,15 @@ impl<'a> Runner<'a> {
         mut before: impl FnMut(&mut Self, usize) -> Part<()>,
     ) -> Part<()> {
         let mut dropped = Vec::new();
+        let mut new_tables = NewTables::default();
         let parameters = &operation.parameters;
+        native::forget_last_rowid(self.connection);
         for (number, sql) in operation.alternatives[index].statements.iter().enumerate() {
             before(self, number)?;
+            self.statement = number;
+            if changes_schema(sql) && self.sandbox.has_environment() {
+                new_tables.note(self.connection, sql)?;
+            }
             match Migration::parse(sql) {
                 Some(Migration::DropTable(table)) => {
                     self.drop_table(sql, parameters, &table)?;
@@ -149,9 +168,19 @@ impl<'a> Runner<'a> {
                         changes.note_renamed_column(&table, &from, &to);
                     }
                 }
+                // A new parent must still resolve the violations that SQLite has counted.
+                None if !native::has_deferred_violations(self.connection)
+                    && new_tables.defer(sql) =>
+                {
+                    self.update_without_foreign_keys(sql, parameters)?;
+                }
                 None => self.update(sql, parameters)?,
             }
         }
+        if std::mem::take(&mut self.has_additions) {
+            connection::reload_schema(self.connection)?;
+        }
+        new_tables.check(self.connection)?;
         dropped.iter().try_for_each(|table| migration::check_children(self.connection, table))?;
         // A table that cannot have triggers must fail this write, and not all later ones.
         self.watch()
@@ -179,10 +208,7 @@ impl<'a> Runner<'a> {
             }
             None => keys.note_all(self.connection, table, Event::Deleted),
         })?;
-        self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
-        let result = self.update(sql, parameters);
-        self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
-        result?;
+        self.update_without_foreign_keys(sql, parameters)?;
         self.tracker.journal().tables.remove(table);
         Ok(history::add_drop(self.connection, table)?)
     }
@@ -212,13 +238,27 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
+    fn update_without_foreign_keys(&mut self, sql: &str, values: &Parameters) -> Part<()> {
+        self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
+        let result = self.update(sql, values);
+        self.connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
+        result
+    }
+
     fn update(&mut self, sql: &str, values: &Parameters) -> Part<()> {
         let is_schema = changes_schema(sql);
         if is_schema {
             self.tracker.touch_everything();
         }
-        // In format 1, DROP TABLE changes rows too, through foreign keys.
-        if is_schema && !has_prefix(sql, "DROP") {
+        // From format 7 on, a dump does not cost the triggers of all tables for each new one.
+        let is_addition = has_prefix(sql, "CREATE")
+            && self.sandbox.has_environment()
+            && !lexer::creates(&lexer::tokens(sql), "VIRTUAL");
+        if is_addition {
+            self.tracker.note_addition();
+            self.has_additions = true;
+        } else if is_schema && !has_prefix(sql, "DROP") {
+            // In format 1, DROP TABLE changes rows too, through foreign keys.
             self.tracker.unwatch(self.connection)?;
         } else {
             self.watch()?;
@@ -232,16 +272,29 @@ impl<'a> Runner<'a> {
         self.tracker.journal().counting = counting;
         self.tracker.journal().is_inserting =
             has_prefix(sql, "INSERT") || has_prefix(sql, "REPLACE");
+        let features = self.tracker.features();
+        let stored_dates = if is_schema { u8::MAX } else { features.stored_dates };
+        let may_replace = features.may_replace;
+        let has_full_text = !features.full_text.is_empty();
+        drop(features);
+        let may_replace = || may_replace || features::replaces(&lexer::tokens(sql));
+        self.sandbox.set_recursion(self.connection, may_replace)?;
         let mut statement = self.sandbox.prepare(self.connection, sql, values)?;
+        self.sandbox.position = Position { statement: Some(self.statement), stored_dates };
         self.sandbox.run(&mut statement, sql, |mut rows: Rows<'_>| {
             while rows.next()?.is_some() {}
             Ok(())
         })?;
         drop(statement);
+        // FTS5 stores its pending words at a savepoint. With one after each statement, its pages do
+        // not depend on how many writes share a transaction.
+        if has_full_text && !is_schema {
+            self.connection.execute_batch("SAVEPOINT words; RELEASE words").map_err(classify)?;
+        }
         // Plans depend on the order of indexes in memory. It must be that of a fresh connection.
-        if is_schema {
+        if is_schema && !is_addition {
             self.tracker.unwatch(self.connection)?;
-            self.connection.execute_batch("PRAGMA writable_schema = RESET")?;
+            connection::reload_schema(self.connection)?;
         }
         Ok(())
     }

@@ -4,24 +4,24 @@
 //! the same schema and rows, so a write that exceeds the limit does so on every replica. One step
 //! can store a large value, so the text and blobs of new rows count as further steps.
 
-use std::sync::atomic::{AtomicI64, AtomicU8, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 
 use rusqlite::config::DbConfig;
 use rusqlite::functions::{Context, FunctionFlags};
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::limits::Limit;
 use rusqlite::types::ValueRef;
-use rusqlite::{CachedStatement, Connection, ErrorCode, Row, Rows, StatementStatus};
+use rusqlite::{CachedStatement, Connection, ErrorCode, Row, Rows, StatementStatus, ffi};
 
-use super::functions;
+use super::environment::{Environment, Position, Running};
+use super::features::{self, Features};
+use super::functions::{self, MAX_VALUE_BYTES, SharedEnvironment, lock};
+use super::math;
 use super::operation::{Check, changes_schema, has_prefix};
 use super::value::{Parameters, Value};
 use super::watchdog::Watchdog;
 use crate::error::Error;
-
-/// The maximum size of a value or a row that a write computes: four times that of a write.
-const MAX_VALUE_BYTES: i32 = 4 << 20;
 
 /// The bytes of a row that count as one step. The default of 100 million steps thus allows 1 GB.
 const BYTES_PER_STEP: i64 = 10;
@@ -35,6 +35,10 @@ const TICK: i64 = 1_000;
 /// The steps beyond the limit after which a statement is interrupted. The progress handler also
 /// counts work that depends on caches, so only the statement's own counter decides the outcome.
 const SLACK: i64 = 1_000_000;
+
+/// The factor by which a schema with FTS5 delays that interruption. FTS5 runs statements of its
+/// own, which only the progress handler counts.
+const FULL_TEXT_FACTOR: i64 = 10;
 
 /// Whose statement runs.
 const REPLICA: u8 = 0;
@@ -53,12 +57,20 @@ pub struct Sandbox {
     shared: Arc<Shared>,
     max_steps: i64,
     steps_left: i64,
+    environment: SharedEnvironment,
+    /// The place of the SQL that runs next.
+    pub position: Position,
+    /// The value of `PRAGMA recursive_triggers`.
+    has_recursion: bool,
 }
 
 /// What the callbacks of SQLite see.
 #[derive(Default)]
 struct Shared {
     mode: AtomicU8,
+    /// Whether the connection has the functions of a format before 7.
+    is_outdated: AtomicBool,
+    features: Arc<Mutex<Features>>,
     ticks_left: AtomicI64,
     bytes_left: AtomicI64,
     /// Only a trial has one.
@@ -67,8 +79,18 @@ struct Shared {
 }
 
 impl Sandbox {
-    pub fn new(connection: &mut Connection, max_steps: u32) -> rusqlite::Result<Sandbox> {
-        functions::restrict(connection)?;
+    pub fn new(
+        connection: &mut Connection,
+        max_steps: u32,
+        features: Arc<Mutex<Features>>,
+    ) -> rusqlite::Result<Sandbox> {
+        let environment = SharedEnvironment::default();
+        functions::restrict(connection, &environment)?;
+        math::add(connection)?;
+        // SQLite looks up the functions of a schema when it loads that.
+        super::connection::reload_schema(connection)?;
+        // Only FTS5 may change the tables in which it stores an index.
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_DEFENSIVE, true)?;
         // REPLACE fires the triggers that note deleted rows only if triggers are recursive.
         connection.execute_batch("PRAGMA recursive_triggers = ON; PRAGMA foreign_keys = ON")?;
         // Plans must not depend on the parameters with which a cached statement first ran.
@@ -78,13 +100,66 @@ impl Sandbox {
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_DQS_DDL, false)?;
         connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, MAX_VALUE_BYTES)?;
         connection.set_limit(Limit::SQLITE_LIMIT_TRIGGER_DEPTH, 100)?;
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(Shared { features, ..Shared::default() });
         let (authorizer, progress, counter) = (shared.clone(), shared.clone(), shared.clone());
         connection.authorizer(Some(move |it: AuthContext<'_>| authorizer.authorize(&it)))?;
         connection.progress_handler(TICK as i32, Some(move || progress.is_over()))?;
         let count = move |call: &mut Context<'_>| counter.count_bytes(call).map(|()| 0);
         connection.create_scalar_function(COUNT_BYTES, -1, FunctionFlags::SQLITE_UTF8, count)?;
-        Ok(Sandbox { shared, max_steps: max_steps.into(), steps_left: 0 })
+        Ok(Sandbox {
+            shared,
+            max_steps: max_steps.into(),
+            steps_left: 0,
+            environment,
+            position: Position::default(),
+            has_recursion: true,
+        })
+    }
+
+    /// Gives the connection the functions of format 7, or those of the earlier formats. Returns
+    /// whether it has had the others.
+    pub fn set_format(&self, connection: &Connection, is_outdated: bool) -> rusqlite::Result<bool> {
+        if self.shared.is_outdated.swap(is_outdated, Relaxed) == is_outdated {
+            return Ok(false);
+        }
+        if is_outdated {
+            math::remove(connection)?
+        } else {
+            math::add(connection)?
+        }
+        Ok(true)
+    }
+
+    /// Lets SQL read an environment, until [`leave`](Sandbox::leave).
+    pub fn enter(&self, environment: Environment, is_author: bool) {
+        *lock(&self.environment) = Some(Running::new(environment, is_author));
+    }
+
+    /// Returns the environment, with what the author has recorded in it.
+    pub fn leave(&self) -> Option<Environment> {
+        lock(&self.environment).take().map(|running| running.environment)
+    }
+
+    /// Returns whether the running write has format 7.
+    pub fn has_environment(&self) -> bool {
+        lock(&self.environment).is_some()
+    }
+
+    /// Turns recursive triggers on or off for a statement. One that may replace rows needs them.
+    pub fn set_recursion(
+        &mut self,
+        connection: &Connection,
+        may_replace: impl FnOnce() -> bool,
+    ) -> rusqlite::Result<()> {
+        let is_wanted =
+            lock(&self.environment).as_ref().is_none_or(|it| it.environment.has_recursion);
+        let has_recursion = is_wanted || may_replace();
+        if self.has_recursion != has_recursion {
+            connection.execute_batch(&format!("PRAGMA recursive_triggers = {has_recursion}"))?;
+            connection.flush_prepared_statement_cache();
+            self.has_recursion = has_recursion;
+        }
+        Ok(())
     }
 
     /// Begins to count the steps of a write.
@@ -123,6 +198,10 @@ impl Sandbox {
         sql: &str,
         consume: impl FnOnce(Rows<'_>) -> rusqlite::Result<T>,
     ) -> Result<T, Stop> {
+        let position = std::mem::take(&mut self.position);
+        if let Some(running) = lock(&self.environment).as_mut() {
+            running.begin(position);
+        }
         statement.reset_status(StatementStatus::VmStep);
         let bytes = self.steps_left * BYTES_PER_STEP;
         self.shared.bytes_left.store(bytes, Relaxed);
@@ -201,7 +280,9 @@ impl Sandbox {
     }
 
     fn confine<T>(&self, sql: &str, work: impl FnOnce() -> rusqlite::Result<T>) -> Result<T, Stop> {
-        self.shared.ticks_left.store((self.steps_left + SLACK) / TICK, Relaxed);
+        let has_full_text = !lock(&self.shared.features).full_text.is_empty();
+        let factor = if has_full_text { FULL_TEXT_FACTOR } else { 1 };
+        self.shared.ticks_left.store(factor * (self.steps_left + SLACK) / TICK, Relaxed);
         self.shared.mode.store(if changes_schema(sql) { SCHEMA } else { ROWS }, Relaxed);
         let result = work();
         self.shared.mode.store(REPLICA, Relaxed);
@@ -213,10 +294,26 @@ impl Sandbox {
 impl Shared {
     fn authorize(&self, context: &AuthContext<'_>) -> Authorization {
         let mode = self.mode.load(Relaxed);
-        let Some(why) = (mode != REPLICA).then(|| refusal(context, mode == SCHEMA)).flatten()
-        else {
+        if mode == REPLICA {
             return Authorization::Allow;
+        }
+        let is_shadow = |table| lock(&self.features).owner(table).is_some();
+        let is_full_text =
+            |table: &str| lock(&self.features).full_text.contains_key(&table.to_ascii_lowercase());
+        let why = match context.action {
+            AuthAction::Function { function_name } if self.is_outdated.load(Relaxed) => {
+                functions::refusal_before_format_7(function_name)
+            }
+            // SQLite then deletes the rows one by one, and reports each for the undo.
+            AuthAction::Delete { table_name } if mode == ROWS && is_shadow(table_name) => {
+                return Authorization::Ignore;
+            }
+            AuthAction::Read { table_name, column_name: "rank" } if is_full_text(table_name) => {
+                Some("a write cannot use rank, whose last digits differ between replicas".into())
+            }
+            _ => refusal(context, mode == SCHEMA),
         };
+        let Some(why) = why else { return Authorization::Allow };
         lock(&self.denial).get_or_insert(why);
         Authorization::Deny
     }
@@ -246,11 +343,6 @@ impl Shared {
     }
 }
 
-/// Locks what SQLite's callbacks share with their connection.
-pub fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Returns why a write must not take an action, if it must not.
 fn refusal(context: &AuthContext<'_>, is_schema: bool) -> Option<String> {
     use AuthAction::*;
@@ -273,6 +365,12 @@ fn refusal(context: &AuthContext<'_>, is_schema: bool) -> Option<String> {
             in_main(temporary)
         }
         DropTable { .. } | DropIndex { .. } | DropView { .. } | DropTrigger { .. } => None,
+        CreateVtable { module_name, .. } if features::is_supported(module_name) => {
+            in_main(temporary)
+        }
+        DropVtable { .. } => None,
+        // FTS5 checks its cache in this way. No statement of a write can read the result.
+        Pragma { pragma_name: "data_version", .. } => None,
         // A table takes the replica's triggers with it. No write can name one.
         DropTempTrigger { .. } => None,
         CreateTempTable { .. } | CreateTempIndex { .. } => Some(temporary.into()),
@@ -288,6 +386,12 @@ pub fn classify(error: rusqlite::Error) -> Stop {
     use ErrorCode::*;
     match (&error, error.sqlite_error_code()) {
         (rusqlite::Error::SqlInputError { msg, .. }, _) => Stop::Fails(msg.clone()),
+        // FTS5 reports this after a write has deleted other words than its index has.
+        (rusqlite::Error::SqliteFailure(code, _), _)
+            if code.extended_code.get() == ffi::SQLITE_CORRUPT_VTAB =>
+        {
+            Stop::Fails("a full-text index differs from its content: rebuild it".into())
+        }
         (_, None | Some(Unknown | ConstraintViolation | TypeMismatch | TooBig))
         | (_, Some(OperationInterrupted | AuthorizationForStatementDenied)) => {
             Stop::Fails(error.to_string())

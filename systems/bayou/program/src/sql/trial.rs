@@ -15,10 +15,16 @@ use super::migration::Migration;
 use super::named_rows::OwnRow;
 use super::operation::{Operation, changes_schema};
 use super::runner::{Part, Runner};
-use super::sandbox::classify;
+use super::sandbox::{Stop, classify};
 use super::table::Table;
 use super::tentative::TentativeIndex;
 use super::value::{Parameters, Value};
+
+/// SQLite's error for triggers that nest too deeply.
+const TOO_DEEP: &str = "triggers nested too deep";
+
+/// The repeated changes from which a recursion counts as endless: a quarter of its 100 levels.
+const MIN_REPEATED_CHANGES: usize = 25;
 
 /// What the trial of one alternative has shown.
 #[derive(Default)]
@@ -37,6 +43,8 @@ pub struct Trial {
     pub own_rows: Vec<OwnRow>,
     /// The number of statements whose lookups are known. A failure leaves the others out.
     pub seen_statements: usize,
+    /// Whether it has failed because a trigger changes the same rows again and again.
+    pub is_endless: bool,
     /// Whether each rebuilt table keeps its unique values.
     rebuilt: BTreeMap<String, bool>,
     /// The tables in which it has spelled out all unique values that it gives.
@@ -69,13 +77,17 @@ impl Trial {
             let statements = &operation.alternatives[alternative].statements;
             let has_schema = statements.iter().any(|it| changes_schema(it));
             let mut observer = Observer::new(&runner)?;
-            runner.run_alternative(operation, alternative, |runner, number| {
+            let result = runner.run_alternative(operation, alternative, |runner, number| {
                 if is_final && !has_schema {
                     return Ok(());
                 }
                 let trial = if is_final { None } else { Some(&mut *self) };
                 observer.observe(runner, &statements[number], &operation.parameters, trial)
-            })?;
+            });
+            // A recursion that is merely deep changes each row once.
+            self.is_endless = matches!(&result, Err(Stop::Fails(why)) if why.contains(TOO_DEEP))
+                && runner.tracker.journal().repeated_changes >= MIN_REPEATED_CHANGES;
+            result?;
             self.conclude(&runner, &observer.lineage, has_schema)?;
         }
         if let Some(before) = &before {

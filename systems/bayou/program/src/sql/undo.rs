@@ -3,6 +3,7 @@
 //! Temporary triggers note the key of every row that a write inserts, changes or deletes. All other
 //! rows are the same in both databases, so undoing copies just these from the committed one. The
 //! same triggers enforce the limits on rowids and on the bytes of rows, and fill the journal.
+//! The tables in which FTS5 stores an index cannot have triggers, so a hook notes their rows.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -11,8 +12,9 @@ use rusqlite::config::DbConfig;
 use rusqlite::functions::{Context, FunctionFlags};
 use rusqlite::{Connection, params_from_iter};
 
-use super::connection::own;
-use super::functions;
+use super::connection::{self, own};
+use super::features::Features;
+use super::functions::{self, lock};
 use super::given_rows::COLUMNS_PER_CALL;
 use super::journal::{
     CHANGED, DIGEST, GAVE_KEY, GAVE_ROWID, INSERTED, INSERTING, Journal, KEY_DELETED, KEY_INSERTED,
@@ -20,22 +22,25 @@ use super::journal::{
     VALUE_MOVED_FROM, VALUE_MOVED_TO,
 };
 use super::key_changes::{KeyChanges, NameOrigins};
-use super::sandbox::{COUNT_BYTES, Stop, classify, lock};
+use super::sandbox::{COUNT_BYTES, Stop, classify};
 use super::table::{Table, Tables, condition, list, quote};
 use super::value::Value;
 use crate::error::Result;
 
 /// The highest rowid. After the highest possible one, SQLite would choose new ones at random.
-const MAX_ROWID: i64 = i64::MAX - 1;
+pub const MAX_ROWID: i64 = i64::MAX - 1;
 
 /// The highest rowid with AUTOINCREMENT, whose counter also advances for rows that a conflict
 /// skips. At the highest possible rowid, SQLite would report a full disk on every replica. This
 /// leaves room for 2 * 10^17 skipped rows.
-const MAX_COUNTED_ROWID: i64 = 9_000_000_000_000_000_000;
+pub const MAX_COUNTED_ROWID: i64 = 9_000_000_000_000_000_000;
 
 /// The memory for the keys of one write, enough for 30,000 rowids. A larger write is undone by a
 /// copy of the whole database.
 const MAX_KEY_BYTES: usize = 2 << 20;
+
+/// The row in which FTS5 lists the segments of an index.
+const FULL_TEXT_STRUCTURE: &str = "id = 10";
 
 /// The work of the triggers. It takes steps, so each write keeps that of its own format.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,6 +63,11 @@ pub struct Tracker {
     journal: Arc<Mutex<Journal>>,
     work: Triggers,
     has_triggers: bool,
+    /// The last rowid of SQLite's schema for which the triggers exist.
+    watched_entry: i64,
+    features: Arc<Mutex<Features>>,
+    /// Whether `features` describes the whole schema.
+    has_features: bool,
     /// The tables that have the triggers.
     pub tables: Tables,
     /// The origins of the names of tables and columns, as far as they were read. Only a change of
@@ -74,7 +84,7 @@ struct Touched {
 }
 
 impl Tracker {
-    pub fn new(connection: &Connection) -> Result<Tracker> {
+    pub fn new(connection: &mut Connection, features: Arc<Mutex<Features>>) -> Result<Tracker> {
         let touched = Arc::new(Mutex::new(Touched::default()));
         for (name, max_rowid) in [
             ("bayou_rowid", Some(MAX_ROWID)),
@@ -86,6 +96,16 @@ impl Tracker {
                 move |call: &mut Context<'_>| lock(&touched).note(call, max_rowid).map(|()| 0);
             connection.create_scalar_function(name, -1, FunctionFlags::SQLITE_UTF8, note)?;
         }
+        let (noted, schema) = (touched.clone(), features.clone());
+        connection.update_hook(Some(move |_, _: &str, table: &str, rowid| {
+            match lock(&schema).owner(table) {
+                Some(owner) if owner.has_fixed_layout => {
+                    lock(&noted).add(table.to_ascii_lowercase(), vec![Value::Integer(rowid)]);
+                }
+                Some(_) => lock(&noted).bytes = usize::MAX,
+                None => {}
+            }
+        }))?;
         let journal = Journal::attach(connection)?;
         let tables = Tables::new();
         Ok(Tracker {
@@ -93,6 +113,9 @@ impl Tracker {
             journal,
             work: Triggers::ValueChanges,
             has_triggers: false,
+            watched_entry: 0,
+            features,
+            has_features: false,
             tables,
             name_origins: NameOrigins::new(),
             records_values: None,
@@ -147,17 +170,48 @@ impl Tracker {
         lock(&self.touched).bytes = usize::MAX;
     }
 
-    /// Creates the triggers, unless they exist.
+    pub fn features(&self) -> MutexGuard<'_, Features> {
+        lock(&self.features)
+    }
+
+    /// Brings the features up to date.
+    pub fn survey(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+        if !self.has_features {
+            let last = self.features().last_entry;
+            // SQLite's callbacks lock the features, so no statement runs under that lock.
+            let entries = Features::entries_after(connection, last)?;
+            self.features().add(entries);
+            self.has_features = true;
+        }
+        Ok(())
+    }
+
+    /// Notes a statement that only adds to the schema. The other tables keep their triggers.
+    pub fn note_addition(&mut self) {
+        self.has_triggers = false;
+        self.has_features = false;
+        self.name_origins.clear();
+    }
+
+    /// Creates the triggers that are missing.
     pub fn watch(&mut self, connection: &Connection) -> rusqlite::Result<()> {
         if self.has_triggers {
             return Ok(());
         }
-        let tables = "SELECT name, sql LIKE '%autoincrement%',
+        self.survey(connection)?;
+        // A virtual table has no root page.
+        let tables = "SELECT rowid, name, sql LIKE '%autoincrement%',
             name IN (SELECT tbl_name FROM sqlite_schema WHERE type = 'index') FROM sqlite_schema
-            WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'bayou_*'";
-        let tables: rusqlite::Result<Vec<(String, bool, bool)>> =
-            own(connection, tables)?.query_map([], |row| row.try_into())?.collect();
-        for (number, (name, counts_up, has_index)) in tables?.iter().enumerate() {
+            WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'bayou_*'
+            AND rootpage > 0 AND (rowid > ?1
+            OR name IN (SELECT tbl_name FROM sqlite_schema WHERE type = 'index' AND rowid > ?1))";
+        let tables: rusqlite::Result<Vec<(i64, String, bool, bool)>> = own(connection, tables)?
+            .query_map([self.watched_entry], |row| row.try_into())?
+            .collect();
+        for (number, name, counts_up, has_index) in &tables? {
+            if self.features().owner(name).is_some() {
+                continue;
+            }
             let table = Table::describe(connection, name)?;
             let mut triggers = self.triggers(&table, *counts_up);
             if *has_index && self.work >= Triggers::ValueChanges {
@@ -167,6 +221,10 @@ impl Tracker {
                 }
             }
             for (index, (event, calls)) in triggers.iter().enumerate() {
+                if *number <= self.watched_entry {
+                    connection
+                        .execute_batch(&format!("DROP TRIGGER temp.bayou_{number}_{index}"))?;
+                }
                 connection.execute_batch(&format!(
                     "CREATE TEMP TRIGGER bayou_{number}_{index} {event} ON main.{}
                      BEGIN SELECT {}; END",
@@ -177,14 +235,17 @@ impl Tracker {
             self.tables.insert(table.name.clone(), table);
         }
         self.has_triggers = true;
+        let last_entry = self.features().last_entry;
+        self.watched_entry = last_entry;
         Ok(())
     }
 
     /// Drops the triggers. The schema may then change.
     pub fn unwatch(&mut self, connection: &Connection) -> Result<()> {
-        self.has_triggers = false;
+        self.note_addition();
+        self.watched_entry = 0;
+        *self.features() = Features::default();
         self.tables.clear();
-        self.name_origins.clear();
         self.records_values = None;
         let names: rusqlite::Result<Vec<String>> =
             own(connection, "SELECT name FROM sqlite_temp_schema")?
@@ -284,6 +345,7 @@ pub fn restore(keys: &Keys, from: &Connection, to: &Connection) -> Result<()> {
     // The keys include what triggers and foreign keys have done, so these must not act again.
     let enable_actions = |is_on| {
         to.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, is_on)?;
+        to.set_db_config(DbConfig::SQLITE_DBCONFIG_DEFENSIVE, is_on)?;
         to.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY, is_on)
     };
     enable_actions(false)?;
@@ -299,10 +361,28 @@ fn copy_rows(keys: &Keys, from: &Connection, to: &Connection) -> Result<()> {
         restore_table(&table, &condition(&table.key), keys, from, to)?;
     }
     if to.table_exists(None, "sqlite_sequence")? {
-        let all = BTreeSet::from([Vec::new()]);
-        restore_table(&Table::describe(to, "sqlite_sequence")?, "1", &all, from, to)?;
+        restore_all("sqlite_sequence", "1", from, to)?;
+    }
+    let full_text = Features::read(to)?.full_text;
+    // The hook sees neither the tables without rowids, nor the cookie in the structure's record.
+    for name in full_text.keys() {
+        let pages = format!("{name}_data");
+        if keys.contains_key(&pages) {
+            restore_all(&format!("{name}_idx"), "1", from, to)?;
+        }
+        restore_all(&format!("{name}_config"), "1", from, to)?;
+        restore_all(&pages, FULL_TEXT_STRUCTURE, from, to)?;
+    }
+    // FTS5 caches that record as long as the schema is loaded.
+    if !full_text.is_empty() {
+        connection::reload_schema(to)?;
     }
     Ok(())
+}
+
+/// Restores the rows of a table that meet a condition.
+fn restore_all(name: &str, condition: &str, from: &Connection, to: &Connection) -> Result<()> {
+    restore_table(&Table::describe(to, name)?, condition, &BTreeSet::from([Vec::new()]), from, to)
 }
 
 impl Touched {

@@ -20,6 +20,21 @@ fn call(url: &str, request: &str, header: &str, body: &str) -> (u16, String) {
 }
 
 #[test]
+fn applications_list_and_retry_failed_writes() {
+    let it = Workspace::with_writes(&["CREATE TABLE t (a)"]);
+    it.write("a", &["INSERT INTO t (a) VALUES (1)"]);
+    it.write("p", &["ALTER TABLE t RENAME a TO b"]);
+    it.send("a", "p");
+    let (_server, url) = it.serve("p", &[]);
+    let failed = || call(&url, "GET /failed", "", "").1.parse::<Value>().unwrap();
+    assert_eq!(failed()["writes"][0]["write"], "3@r0.2");
+    let retry = |body| call(&url, "POST /writes/3%40r0.2/retry", "", body).0;
+    let correction = r#"{"update": "INSERT INTO t (b) VALUES (1)"}"#;
+    assert_eq!([retry(""), retry(correction), retry(correction)], [400, 200, 400]);
+    assert_eq!(failed()["writes"], json!([]));
+}
+
+#[test]
 fn applications_write_and_read_with_a_session() {
     let (it, port) = (Workspace::empty(), free_ports(3));
     let data = format!("--data={}", it.path("all").display());

@@ -1,5 +1,7 @@
 //! Tests of the program, with real processes. They form one program, which is linked once.
 
+mod adoption;
+mod full_text;
 mod http;
 mod joins;
 mod keys;
@@ -7,8 +9,11 @@ mod limits;
 mod lookups;
 mod meaning;
 mod parsers;
+mod primaries;
 mod replicas;
+mod retries;
 mod reuse;
+mod schemas;
 mod sessions;
 mod sql;
 mod stored;

@@ -315,7 +315,7 @@ fn a_backup_founds_a_new_database() {
     it.refuses("new", &["restore", "cut"], "ends early");
     it.refuses("new", &["restore", "cut", "--check"], "ends early");
     assert!(it.ok("new", &["restore", "backup", "--check"]).contains("intact"));
-    assert!(it.ok("new", &["restore", "backup"]).contains("(primary)"));
+    assert!(it.ok("new", &["restore", "backup", "--new-database"]).contains("(primary)"));
     it.reserve("new", "Design");
     assert_eq!(it.rows("new", &[MEETINGS, "--committed"]), "10:Budget 11:Design");
     it.refuses("new", &["backup", "backup"], "no transfer of this database");

@@ -1,4 +1,4 @@
-//! Files of formats 1 to 7, which every later release must open.
+//! Files of formats 1 to 8, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -135,6 +135,30 @@ fn a_write_of_format_6_does_not_trust_the_values_that_older_writes_may_have_reus
     it.ok("a", &["write", "UPDATE users SET note = 'hit' WHERE name = 'bob'"]);
     it.ok("a", &["import", &source("program/tests/samples/v5-mixed.transfer")]);
     assert_eq!(it.rows("a", &["SELECT note FROM users"]), "new");
+}
+
+#[test]
+fn writes_of_format_6_have_no_clock_and_no_mathematical_functions() {
+    // Two insertions have failed in triggers. The same ones work as new writes.
+    let it = Workspace::empty();
+    it.ok("p", &["restore", &source("program/tests/samples/v6-functions.transfer")]);
+    let failed = it.ok("p", &["failed"]);
+    assert!(failed.contains("no such function: floor") && failed.contains("clock"), "{failed}");
+    it.ok("p", &["retry", "--all"]);
+    assert_eq!(it.rows("p", &["SELECT * FROM t, u, v"]), "1.5:now:1");
+}
+
+#[test]
+fn writes_of_format_7_keep_their_times_and_random_values() {
+    // The primary has moved, and a write is retried. The log has format 8.
+    let it = Workspace::empty();
+    it.ok("v7", &["restore", &source("program/tests/samples/v7.transfer")]);
+    it.copy(source("program/tests/samples/v8"), "v8");
+    let expected = fs::read_to_string(source("program/tests/samples/v7.rows")).unwrap();
+    for replica in ["v7", "v8"] {
+        assert_eq!(it.rows(replica, &["SELECT t.* FROM t, f('a')"]), expected.trim());
+        assert_eq!(it.ok(replica, &["failed"]), "");
+    }
 }
 
 #[test]

@@ -162,6 +162,36 @@ impl Workspace {
         self.ok(to, &["import", "transfer"])
     }
 
+    /// Lets `a` and `p` exchange all writes, and checks that all their databases are then equal.
+    #[track_caller]
+    pub fn settle(&self) {
+        self.send("a", "p");
+        self.send("p", "a");
+        let expected = self.dump("p/committed.db");
+        for file in ["p/tentative.db", "a/committed.db", "a/tentative.db"] {
+            assert_eq!(self.dump(file), expected, "{file}");
+        }
+    }
+
+    /// Returns all stored rows of an SQLite file.
+    pub fn dump(&self, file: &str) -> Vec<String> {
+        let database = rusqlite::Connection::open(self.path(file)).unwrap();
+        let tables = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage ORDER BY 1";
+        let mut tables = database.prepare(tables).unwrap();
+        let mut all = Vec::new();
+        for table in tables.query_map([], |row| row.get::<_, String>(0)).unwrap() {
+            let table = table.unwrap();
+            let mut query = database.prepare(&format!("SELECT * FROM \"{table}\"")).unwrap();
+            let width = query.column_count();
+            let mut rows = query.query([]).unwrap();
+            while let Some(row) = rows.next().unwrap() {
+                let values = Vec::from_iter((0..width).map(|at| row.get_ref_unwrap(at)));
+                all.push(format!("{table} {values:?}"));
+            }
+        }
+        all
+    }
+
     pub fn copy(&self, from: impl AsRef<Path>, to: &str) {
         fs::create_dir(self.path(to)).unwrap();
         for file in self.0.path().join(from).read_dir().unwrap().map(Result::unwrap) {

@@ -1,0 +1,53 @@
+//! `resign` and `promote`: the commands that move the primary.
+
+use clap::Args;
+
+use super::failures::Failures;
+use super::flags::Target;
+use crate::api;
+use crate::error::Result;
+use crate::sql::environment;
+
+#[derive(Args)]
+pub struct Resign {
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Args)]
+pub struct Promote {
+    /// Do it although the primary has not resigned, because it is lost. Synchronise with as many
+    /// replicas as you can first: the commits that this one lacks become tentative again
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Resign {
+    pub fn run(self) -> Result<()> {
+        let folder = self.target.open()?;
+        folder.check_is_current()?;
+        folder.with(|replica| Ok(replica.resign()?))?;
+        let status = api::status(&folder)?;
+        let text = format!(
+            "The primary has resigned, and goes on as {}. Synchronise one replica with it, and \
+             promote that one",
+            status.replica
+        );
+        self.target.print(&status, text);
+        Ok(())
+    }
+}
+
+impl Promote {
+    pub fn run(self) -> Result<()> {
+        let folder = self.target.open()?;
+        folder.check_is_current()?;
+        let mut failures = Failures::of(&folder)?;
+        folder.with(|replica| Ok(replica.promote(environment::now(), self.force)?))?;
+        let status = api::status(&folder)?;
+        self.target.print(&status, &status);
+        failures.announce(&folder)
+    }
+}

@@ -1,0 +1,99 @@
+//! The parts of a schema that change how a write runs: FTS5, stored dates and `REPLACE`.
+//!
+//! Outcomes depend on these rules, so they must not change within a format.
+
+use std::collections::BTreeMap;
+
+use rusqlite::{Connection, Result};
+
+use super::connection::own;
+use super::dates;
+use super::fragment::Source;
+use super::lexer::{self, Token};
+
+/// The ends of the names of the tables in which FTS5 stores an index.
+const SHADOW_SUFFIXES: [&str; 5] = ["_data", "_idx", "_content", "_docsize", "_config"];
+
+#[derive(Default)]
+pub struct Features {
+    /// The tables of FTS5, by their names in lower case.
+    pub full_text: BTreeMap<String, FullText>,
+    /// The functions for dates that an index or a generated column calls, as bits.
+    pub stored_dates: u8,
+    /// Whether a trigger or a constraint resolves a conflict by `REPLACE`.
+    pub may_replace: bool,
+    /// The last rowid of SQLite's schema that these describe.
+    pub last_entry: i64,
+}
+
+#[derive(Clone, Copy)]
+pub struct FullText {
+    /// Whether the same writes always give the same pages. With `contentless_delete`, these also
+    /// count the empty rows that a connection has inserted before.
+    pub has_fixed_layout: bool,
+}
+
+impl Features {
+    /// Returns the rowid, the name and the SQL of the entries after one in SQLite's schema.
+    pub fn entries_after(connection: &Connection, last: i64) -> Result<Vec<(i64, String, String)>> {
+        let query = "SELECT rowid, lower(name), sql FROM sqlite_schema
+            WHERE rowid > ? AND sql IS NOT NULL ORDER BY rowid";
+        own(connection, query)?.query_map([last], |row| row.try_into())?.collect()
+    }
+
+    /// Returns the features of a whole schema.
+    pub fn read(connection: &Connection) -> Result<Features> {
+        let mut features = Features::default();
+        features.add(Features::entries_after(connection, 0)?);
+        Ok(features)
+    }
+
+    pub fn add(&mut self, entries: Vec<(i64, String, String)>) {
+        for (rowid, name, sql) in entries {
+            self.last_entry = rowid;
+            let source = Source::new(&sql);
+            let all = source.all();
+            let tokens = all.tokens();
+            self.may_replace |= replaces(tokens);
+            if module(tokens).as_deref() == Some("fts5") {
+                let has_fixed_layout = !tokens.iter().any(|it| it.name() == "contentless_delete");
+                self.full_text.insert(name, FullText { has_fixed_layout });
+            } else if lexer::creates(tokens, "INDEX") || lexer::creates(tokens, "UNIQUE") {
+                self.stored_dates |= dates::called_in(tokens);
+            } else if lexer::creates(tokens, "TABLE") {
+                for column in all.first_group().split(",") {
+                    let expression = column.after(column.find(&["AS"])).first_group();
+                    self.stored_dates |= dates::called_in(expression.tokens());
+                }
+            }
+        }
+    }
+
+    /// Returns the table of FTS5 that stores its index in this one, if there is one.
+    pub fn owner(&self, table: &str) -> Option<FullText> {
+        if self.full_text.is_empty() {
+            return None;
+        }
+        let table = table.to_ascii_lowercase();
+        let mut owners = SHADOW_SUFFIXES.iter().filter_map(|suffix| table.strip_suffix(suffix));
+        owners.find_map(|owner| self.full_text.get(owner).copied())
+    }
+}
+
+/// Returns the module of the virtual table that a statement creates.
+pub fn module(tokens: &[Token<'_>]) -> Option<String> {
+    if !lexer::creates(tokens, "VIRTUAL") {
+        return None;
+    }
+    tokens.windows(2).find(|pair| pair[0].is("USING")).map(|pair| pair[1].name())
+}
+
+/// Returns whether a write may create virtual tables of this module.
+pub fn is_supported(module: &str) -> bool {
+    ["fts5", "fts5vocab"].iter().any(|it| it.eq_ignore_ascii_case(module))
+}
+
+/// Returns whether some tokens have the keyword `REPLACE`, and not only the function.
+pub fn replaces(tokens: &[Token<'_>]) -> bool {
+    tokens.windows(2).any(|pair| pair[0].is("REPLACE") && !pair[1].is("("))
+}

@@ -1,0 +1,83 @@
+//! Databases that begin with the tables of an SQLite file or dump.
+
+use std::fs;
+
+use rusqlite::Connection;
+
+use crate::workspace::Workspace;
+
+const OLD: &str =
+    "CREATE TABLE books (writer REFERENCES writers DEFERRABLE INITIALLY DEFERRED, title);
+    CREATE TABLE writers (id INTEGER PRIMARY KEY AUTOINCREMENT, made DEFAULT CURRENT_TIMESTAMP);
+    CREATE VIRTUAL TABLE search USING fts5 (title, content = books);
+    INSERT INTO writers (id) VALUES (1), (9); DELETE FROM writers WHERE id = 9;
+    INSERT INTO books (rowid, writer, title) VALUES (7, 1, 'two\r\nlines');
+    INSERT INTO search (search) VALUES ('rebuild'); ANALYZE;";
+
+fn check_adopted(it: &Workspace) {
+    it.open("p").invite(&it.path("a")).unwrap();
+    assert_eq!(it.rows("a", &["SELECT rowid, * FROM search('lines')"]), "7:two\r\nlines");
+    it.write("p", &["INSERT INTO writers DEFAULT VALUES"]);
+    it.write("a", &["INSERT INTO books VALUES (1, 'new')"]);
+    it.settle();
+    assert_eq!(it.rows("a", &["SELECT id FROM writers"]), "1 10");
+}
+
+#[test]
+fn a_file_in_use_is_adopted_with_its_rowids_and_counters() {
+    let it = Workspace::empty();
+    let old = Connection::open(it.path("old.db")).unwrap();
+    old.execute_batch("PRAGMA page_size = 512; PRAGMA journal_mode = WAL; PRAGMA user_version = 3")
+        .unwrap();
+    old.execute_batch(&format!("{OLD} BEGIN; INSERT INTO writers (id) VALUES (5)")).unwrap();
+    assert!(it.ok("p", &["adopt", "old.db"]).contains("user_version was 3"));
+    check_adopted(&it);
+
+    it.ok("p", &["backup", "backup"]);
+    it.ok("restored", &["restore", "backup"]);
+    it.ok("again", &["adopt", "a/committed.db"]);
+    fs::remove_file(it.path("p/tentative.db")).unwrap();
+    for replica in ["restored", "again", "p"] {
+        assert_eq!(it.rows(replica, &["SELECT count(*) FROM books"]), "2");
+    }
+}
+
+#[test]
+fn a_dump_is_adopted() {
+    let it = Workspace::empty();
+    fs::write(it.path("old.sql"), format!("\u{feff}BEGIN;\n{OLD}\nCOMMIT;\n")).unwrap();
+    it.ok("p", &["adopt", "old.sql"]);
+    check_adopted(&it);
+}
+
+#[test]
+fn a_refusal_says_why_and_leaves_nothing() {
+    let it = Workspace::empty();
+    for (dump, why) in [
+        ("BEGIN;\nCREATE TABLE t (a);", "without its COMMIT"),
+        ("BEGIN;\nCREATE TABLE t (a);\nROLLBACK; -- due to errors", "line 3: the dump rolls back"),
+        ("CREATE TABLE t (a);\n\nINSERT INTO t VALUES ('cut", "line 3: 'cut lacks"),
+        ("CREATE TABLE t (a);\nINSERT INTO u VALUES (1)", "line 2: no such table"),
+        ("ATTACH 'other.db' AS other", "not authorized"),
+        ("-- nothing", "no tables"),
+        ("CREATE TABLE bayou_committed (a)", "reserved"),
+        ("CREATE VIRTUAL TABLE t USING fts4 (a)", "only fts5"),
+        ("CREATE TABLE t (a); INSERT INTO t (rowid) VALUES (9223372036854775807)", "too high"),
+        ("SQLite format 3\0 and then no more", "not a database"),
+    ] {
+        fs::write(it.path("old"), dump).unwrap();
+        it.refuses("p", &["adopt", "old"], why);
+        assert_eq!(it.path("p").read_dir().unwrap().count(), 0, "{dump}");
+    }
+    assert!(!it.path("other.db").exists());
+}
+
+#[test]
+fn what_will_fail_later_is_announced() {
+    let it = Workspace::empty();
+    let dump = "CREATE TABLE p (id PRIMARY KEY); CREATE TABLE c (up REFERENCES p);
+        INSERT INTO c VALUES (1); CREATE TABLE t (a DEFAULT (uuid()))";
+    fs::write(it.path("old.sql"), dump).unwrap();
+    let text = it.ok("p", &["adopt", "old.sql"]);
+    assert!(text.contains("from c that have no parent: 1") && text.contains("uuid"), "{text}");
+}

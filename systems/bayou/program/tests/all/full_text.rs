@@ -1,0 +1,107 @@
+//! Tables of FTS5.
+
+use model::Random;
+
+use crate::workspace::Workspace;
+
+/// The schema that SQLite's manual gives for an index of another table.
+const NOTES: &str = "CREATE TABLE notes (id INTEGER PRIMARY KEY, text UNIQUE);
+    CREATE VIRTUAL TABLE search USING fts5 (text, content = notes, content_rowid = id);
+    CREATE TRIGGER added AFTER INSERT ON notes
+    BEGIN INSERT INTO search (rowid, text) VALUES (new.id, new.text); END;
+    CREATE TRIGGER removed AFTER DELETE ON notes
+    BEGIN INSERT INTO search (search, rowid, text) VALUES ('delete', old.id, old.text); END;
+    CREATE VIRTUAL TABLE pages USING fts5 (text, tokenize = porter)";
+
+#[test]
+fn an_index_follows_rows_that_are_undone_and_redone() {
+    let it = Workspace::with_writes(&[NOTES]);
+    it.write("a", &["INSERT INTO notes (text) VALUES ('red fox')"]);
+    it.write(
+        "a",
+        &["INSERT INTO pages VALUES ('running'); INSERT INTO notes (text) VALUES ('cat')"],
+    );
+    it.write("p", &["INSERT INTO notes (text) VALUES ('cat')"]);
+    it.settle();
+    assert_eq!(it.rows("a", &["SELECT rowid, text FROM search('fox') ORDER BY rank"]), "2:red fox");
+    assert_eq!(it.rows("a", &["SELECT count(*) FROM pages('run')"]), "0");
+}
+
+#[test]
+fn replicas_have_the_same_pages_however_their_writes_were_batched() {
+    let it =
+        Workspace::with_writes(&[NOTES, "INSERT INTO pages (pages, rank) VALUES ('pgsz', 64)"]);
+    let replicas = [it.open("p"), it.open("a")];
+    let mut random = Random::new(1);
+    for step in 0..100 {
+        let word = random.below(8);
+        let sql = match random.below(12) {
+            0..=3 => format!("INSERT INTO pages VALUES ('w{word} ' || hex(randomblob(40))), ('')"),
+            4 => format!("DELETE FROM pages WHERE pages MATCH 'w{word}'"),
+            5 => "INSERT INTO pages (pages) VALUES ('rebuild')".into(),
+            6 => format!("INSERT INTO search (search, rank) VALUES ('automerge', {})", word + 2),
+            7 => format!("DELETE FROM notes WHERE text LIKE 'w{word} %'"),
+            _ => format!("REPLACE INTO notes (text) VALUES ('w{word} x{}')", step % 3),
+        };
+        let replica = &replicas[random.below(2) as usize];
+        replica.read("SELECT * FROM notes").unwrap();
+        replica.write(&[&sql]).unwrap();
+        if step % 5 == 4 {
+            let from = usize::from(step % 30 == 29);
+            let (sender, receiver) = (&replicas[from], &replicas[1 - from]);
+            receiver.import(&sender.export(Some(receiver)).unwrap()).unwrap();
+        }
+    }
+    drop(replicas);
+    it.settle();
+    for table in ["pages", "search"] {
+        it.write(
+            "p",
+            &[&format!("INSERT INTO {table} ({table}, rank) VALUES ('integrity-check', 1)")],
+        );
+    }
+}
+
+#[test]
+fn a_write_that_finds_an_index_inconsistent_fails_and_stops_no_replica() {
+    let it = Workspace::with_writes(&[NOTES, "INSERT INTO notes VALUES (1, 'fox')"]);
+    it.write("a", &["INSERT INTO search (search, rank) VALUES ('integrity-check', 1)"]);
+    it.write("p", &["UPDATE notes SET text = 'dog'"]);
+    it.settle();
+    assert!(it.ok("a", &["failed"]).contains("rebuild it"));
+}
+
+#[test]
+fn a_table_can_be_renamed_and_dropped_offline() {
+    let it = Workspace::with_writes(&[NOTES]);
+    let contentless = "CREATE VIRTUAL TABLE c USING fts5 (a, content = '', contentless_delete = 1)";
+    it.write(
+        "a",
+        &["INSERT INTO pages VALUES ('a'); ALTER TABLE pages RENAME TO old", contentless],
+    );
+    it.write(
+        "a",
+        &["INSERT INTO old VALUES ('b')", "INSERT INTO c (rowid, a) SELECT rowid, text FROM old"],
+    );
+    it.write("p", &["INSERT INTO pages VALUES ('c')"]);
+    it.settle();
+    assert_eq!(it.rows("p", &["SELECT * FROM old"]), "c a b");
+    it.write("a", &["DELETE FROM c WHERE c MATCH 'a'; DROP TABLE old"]);
+    it.settle();
+    assert_eq!(it.rows("p", &["SELECT rowid FROM c"]), "1 3");
+}
+
+#[test]
+fn what_could_differ_between_replicas_is_refused() {
+    let it = Workspace::with_writes(&[NOTES, "INSERT INTO pages VALUES ('fox')"]);
+    for (sql, why) in [
+        ("DELETE FROM pages_data", "may not be modified"),
+        ("DROP TABLE pages_idx", "may not be dropped"),
+        ("DELETE FROM pages WHERE rowid = 1", "may differ"),
+        ("SELECT text FROM pages('fox') ORDER BY rank", "rank"),
+        ("SELECT bm25(pages) FROM pages('fox')", "can differ"),
+    ] {
+        it.refuses("a", &["write", sql], why);
+    }
+    it.write("p", &["DELETE FROM pages WHERE rowid = 1"]);
+}

@@ -1,0 +1,133 @@
+//! Primaries that move, and that are lost and restored.
+
+use std::fs;
+
+use crate::workspace::{Workspace, source};
+
+const SCHEMA: &str = "CREATE TABLE notes (id INTEGER PRIMARY KEY, text)";
+const NOTES: &str = "SELECT text FROM notes";
+
+fn add(text: &str) -> String {
+    format!("INSERT INTO notes (text) VALUES ('{text}')")
+}
+
+/// Restores `p` from a backup that lacks some commits, which `a` has.
+fn lose(commits: &[&str]) -> Workspace {
+    let it = Workspace::with_writes(&[SCHEMA]);
+    it.ok("p", &["backup", "nightly"]);
+    it.write("p", commits);
+    it.send("p", "a");
+    fs::remove_dir_all(it.path("p")).unwrap();
+    assert!(it.ok("p", &["restore", "nightly"]).contains("(primary)"));
+    it
+}
+
+#[test]
+fn the_primary_moves_without_a_full_transfer() {
+    let it = Workspace::with_writes(&[SCHEMA]);
+    it.open("p").invite(&it.path("away")).unwrap();
+    it.write("away", &[&add("offline")]);
+    it.refuses("a", &["promote"], "may still commit");
+    it.refuses("a", &["resign"], "not the primary");
+    it.ok("p", &["resign"]);
+    assert!(it.ok("p", &["write", &add("between")]).contains("tentative"));
+    assert!(it.ok("p", &["status"]).contains("primary    none"));
+    it.send("p", "a");
+    assert!(it.ok("a", &["promote"]).contains("(primary)"));
+    it.send("away", "a");
+    let text = it.carry("a", "away");
+    assert!(text.contains("the primary of away is now") && !text.contains("database"), "{text}");
+    it.send("a", "p");
+    it.ok("p", &["retire"]);
+    assert_eq!(it.rows("away", &[NOTES, "--committed"]), "between offline");
+}
+
+#[test]
+fn a_restored_primary_takes_the_commits_that_its_backup_lacks_as_they_are() {
+    let it = lose(&[&add("noon")]);
+    it.write("a", &["UPDATE notes SET text = 'edited' WHERE id = 1"]);
+    it.ok("a", &["export", "stick"]);
+    it.ok("p", &["import", "stick"]);
+    it.ok("p", &["export", "stick"]);
+    it.ok("a", &["import", "stick"]);
+    assert_eq!(it.rows("a", &[NOTES, "--committed"]), "edited");
+}
+
+#[test]
+fn revoked_commits_come_home_and_hit_no_other_row() {
+    for first in [("a", "p"), ("p", "a")] {
+        let it = lose(&[&add("noon"), &add("wrong"), "DELETE FROM notes WHERE id = 2"]);
+        it.write("a", &[&add("offline"), "UPDATE notes SET text = 'hit' WHERE id = 1"]);
+        it.write("p", &[&format!("{}; {}", add("x"), add("y"))]);
+        it.ok("p", &["export", "all"]);
+        it.refuses("a", &["import", "all"], "made for this replica");
+        it.send(first.0, first.1);
+        it.settle();
+        assert_eq!(it.rows("a", &[NOTES]), "x y offline");
+        assert_eq!(it.ok("a", &["failed"]).matches("lost with a primary").count(), 4);
+        it.refuses("a", &["write", "DELETE FROM notes WHERE id = 1"], "read the key again");
+        it.refuses("p", &["retry", "--all"], "--force");
+        assert_eq!(it.rows("p", &[NOTES]), "x y offline noon wrong");
+    }
+}
+
+#[test]
+fn a_crash_cannot_bring_revoked_commits_back() {
+    let it = lose(&[&add("1"), &add("2"), &add("3"), &add("4")]);
+    it.copy("a", "before");
+    it.write("p", &[&add("x")]);
+    it.send("p", "a");
+    fs::copy(it.path("before/tentative.db"), it.path("a/tentative.db")).unwrap();
+    assert_eq!(it.rows("a", &[NOTES]), "x");
+    it.settle();
+}
+
+#[test]
+fn a_replica_that_has_lost_commits_only_as_data_can_take_over() {
+    let it = lose(&[&add("noon")]);
+    it.ok("a", &["truncate"]);
+    it.write("a", &[&add("offline")]);
+    it.write("p", &[&add("x")]);
+    let (_server, url) = it.serve("p", &[]);
+    it.refuses("a", &["sync", &url], "force the promotion");
+    it.ok("a", &["promote", "--force"]);
+    it.ok("a", &["sync", &url]);
+    it.ok("a", &["retry", "--all"]);
+    it.ok("a", &["sync", &url]);
+    assert_eq!(it.rows("p", &[NOTES, "--committed"]), "noon offline x");
+}
+
+#[test]
+fn a_primary_that_was_taken_for_lost_follows_its_successor() {
+    let it = Workspace::with_writes(&[SCHEMA]);
+    it.ok("a", &["promote", "--force"]);
+    it.write("a", &[&add("new")]);
+    it.write("p", &[&add("old")]);
+    let (_server, url) = it.serve("p", &[]);
+    it.ok("a", &["sync", &url]);
+    assert!(it.ok("p", &["write", &add("later")]).contains("tentative"));
+    it.ok("p", &["retire"]);
+    it.ok("a", &["sync", &url]);
+    assert_eq!(it.rows("a", &[NOTES, "--committed"]), "new later");
+    assert!(it.ok("a", &["failed"]).contains("'old'"));
+}
+
+#[test]
+fn a_file_for_the_new_primary_shows_the_old_one_no_copy() {
+    let it = Workspace::with_writes(&[SCHEMA]);
+    it.open("p").invite(&it.path("b")).unwrap();
+    it.ok("a", &["promote", "--force"]);
+    it.carry("b", "a");
+    it.write("p", &[&add("later")]);
+    it.refuses("p", &["import", "transfer"], "knows more");
+}
+
+#[test]
+fn a_replica_of_an_earlier_release_follows_a_restored_primary() {
+    let it = Workspace::empty();
+    it.copy(source("program/tests/samples/v1"), "a");
+    it.ok("p", &["restore", &source("program/tests/samples/v1.transfer")]);
+    it.write("a", &["INSERT INTO unscheduled VALUES ('offline')"]);
+    it.settle();
+    assert_eq!(it.rows("p", &["SELECT * FROM unscheduled"]), "offline");
+}
