@@ -2,12 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use crate::install;
 use crate::process::{Run, command};
 use crate::system::Check;
-use crate::workspace::root;
 
 /// The checks that CI runs.
 pub const CHECKS: &[Check] = &[
@@ -18,7 +17,7 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "dump",
-        about: "the manual's command moves a database of sqlite3 in, with its counters",
+        about: "a file and a dump of sqlite3 are adopted, and a write has the same effect on them",
         run: move_in,
     },
 ];
@@ -93,29 +92,31 @@ fn compare(program: &Path) -> Result<()> {
 fn move_in(program: &Path) -> Result<()> {
     const OLD: &str = "
         CREATE TABLE bills (id INTEGER PRIMARY KEY AUTOINCREMENT, sum);
+        CREATE VIRTUAL TABLE notes USING fts5 (text);
         INSERT INTO bills (sum) VALUES (1), (2), (3);
+        INSERT INTO notes VALUES ('paid');
         DELETE FROM bills WHERE id > 1";
-    const NEXT: &str = "INSERT INTO bills (sum) VALUES (4)";
-    const IDS: &str = "SELECT group_concat(id) FROM bills";
+    const NEXT: &str = "INSERT INTO bills (sum) VALUES (4); INSERT INTO notes VALUES ('not paid')";
+    const QUERY: &str = "SELECT * FROM bills; SELECT rowid, * FROM notes('paid')";
     let (sqlite3, folder) = (install::debian("sqlite3", "sqlite3")?, tempfile::tempdir()?);
-    let manual = std::fs::read_to_string(root().join("docs/systems/bayou/usage.md"))?;
-    let recipe = manual.split("```").nth(1).and_then(|block| block.strip_prefix("sh"));
-    let script = format!(
-        "set -e
-        synod-bayou() {{ \"$0\" \"$@\" --data=new; }}
-        synod-bayou create
-        {}
-        synod-bayou write '{NEXT}'",
-        recipe.context("the manual begins with no command")?
-    );
+    let program = std::path::absolute(program)?;
     let shell = |file: &str, input: &str| {
         command(&sqlite3, "-bail").args([file, input]).current_dir(&folder).read()
     };
     shell("old.db", OLD)?;
-    let program = std::path::absolute(program)?;
-    command("bash", "-c").arg(script).arg(program).current_dir(&folder).read()?;
+    std::fs::write(folder.path().join("old.sql"), shell("old.db", ".dump")?)?;
+    let sources = [("old.db", "file"), ("old.sql", "dump")];
+    for (source, data) in sources {
+        for arguments in [["adopt", source], ["write", NEXT]] {
+            let mut bayou = command(&program, "");
+            bayou.args(arguments).args(["--data", data]).current_dir(&folder).read()?;
+        }
+    }
     shell("old.db", NEXT)?;
-    let (expected, found) = (shell("old.db", IDS)?, shell("new/committed.db", IDS)?);
-    ensure!(expected == found, "sqlite3 gives the ids {expected}, but the replica {found}");
+    let expected = shell("old.db", QUERY)?;
+    for (source, data) in sources {
+        let found = shell(&format!("{data}/committed.db"), QUERY)?;
+        ensure!(expected == found, "sqlite3 has\n{expected}\nbut {source} has given\n{found}");
+    }
     Ok(())
 }
