@@ -39,6 +39,18 @@ impl LoneNode {
     /// # Errors
     /// Returns why the node cannot go on alone.
     pub fn start<S: System>(copy: DataCopy, users: &str) -> io::Result<LoneNode> {
+        LoneNode::start_with::<S>(copy, users, &[])
+    }
+
+    /// Does the same with further flags of `serve`.
+    ///
+    /// # Errors
+    /// Returns why the node cannot go on alone.
+    pub fn start_with<S: System>(
+        copy: DataCopy,
+        users: &str,
+        flags: &[String],
+    ) -> io::Result<LoneNode> {
         let secrets = copy.path().join("backup-secrets");
         let Addresses { clients, peers } = Addresses::local(children::free_ports(1));
         let files = TlsFiles::self_signed(&secrets, vec![peers.host.clone()]);
@@ -55,7 +67,7 @@ impl LoneNode {
             format!("--listen={clients}/{peers}"),
             format!("--users-file={}", secrets.join("users").display()),
         ];
-        let arguments = [&fixed.map(String::from)[..], &own, &tls].concat();
+        let arguments = [&fixed.map(String::from)[..], &own, &tls, flags].concat();
         let contact = operator(&tls).contact::<S>(Some(peers))?;
         let (sender, outputs) = mpsc::channel();
         let process =

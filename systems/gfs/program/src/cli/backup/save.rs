@@ -1,9 +1,9 @@
 //! `backup`: writes a tree to a file.
 
 use std::collections::HashMap;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use commands::backup::{BackupFlags, DataCopy, DataFlag, Output, Summary};
 use commands::failure::Failure;
@@ -41,6 +41,10 @@ pub struct Backup {
     path: String,
     #[command(flatten)]
     directory: DataFlag,
+    /// With --data, a further directory with replicas: a --disk, or the data directory of a
+    /// chunkserver. Can be repeated
+    #[arg(long, value_name = "DIR", requires = "data")]
+    disk: Vec<PathBuf>,
 }
 
 impl Backup {
@@ -61,7 +65,12 @@ impl Backup {
         let copy = DataCopy::of_log(data, Gfs::NUMBER, &self.flags.file)?;
         // The node warns of missing chunks too, but a backup that needs one fails.
         let warning = copy.warning();
-        let node = LoneNode::start::<Gfs>(copy, &format!("backup:supergroup:{token}\n"))?;
+        let disks = self.disk.iter().map(|it| DataCopy::new(it, has_replicas, &self.flags.file));
+        let disks = disks.collect::<io::Result<Vec<_>>>()?;
+        let flags =
+            Vec::from_iter(disks.iter().map(|it| format!("--disk={}", it.path().display())));
+        let users = format!("backup:supergroup:{token}\n");
+        let node = LoneNode::start_with::<Gfs>(copy, &users, &flags)?;
         let mut config = Config::new([&node.clients]);
         config.token = Some(token);
         Ok(self.save(&Client::new(config)?, output)?.warn([warning]))
@@ -147,6 +156,12 @@ impl Backup {
         }
         gfs_names::path::join(&names)
     }
+}
+
+/// Returns whether a directory has the replicas of some cluster.
+fn has_replicas(directory: &Path) -> bool {
+    let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_name().to_string_lossy().starts_with("chunks-"))
 }
 
 /// Returns whether a request can name a path. The rename of a folder can push those below it past

@@ -81,6 +81,23 @@ fn the_directory_of_a_stopped_node_is_saved() {
 }
 
 #[test]
+fn a_stopped_node_is_saved_with_its_disks() {
+    let mut old = Shell::new(1);
+    let new = Shell::new(1);
+    let disks = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let flags = disks.each_ref().map(|disk| format!("--disk={}", disk.path().display()));
+    old.cluster.kill(0);
+    old.cluster.restart_with(0, &flags).unwrap();
+    testkit::wait_for("the master", || old.client().status("/").ok());
+    fill(&old.client());
+    old.cluster.kill_all();
+    let data = old.cluster.node_data(0);
+    new.ok(&format!("backup saved --data {} {}", data.display(), flags.join(" ")));
+    new.ok("restore saved");
+    assert_eq!(new.ok("get /logs/monday -"), "All is well.\n");
+}
+
+#[test]
 fn the_kept_sample_is_restored() {
     let it = Shell::new(1);
     let client = it.client();
