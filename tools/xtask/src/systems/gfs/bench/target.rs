@@ -18,6 +18,12 @@ use crate::systems::gfs::hdfs;
 /// The time within which a cluster must serve or respond.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The nodes whose ports fit into one block of [`ports::reserve`].
+const MAX_RESERVED_NODES: u16 = 25;
+
+/// The first port of a larger cluster. Those of 100 nodes end below the reserved ones.
+const LARGE_PORT: u16 = 10_000;
+
 const MIB: usize = 1 << 20;
 
 /// A running cluster.
@@ -64,7 +70,9 @@ impl Target {
         profile: Option<&Path>,
     ) -> Result<Target> {
         let nodes = seated + workers;
-        let (port, folder) = (ports::reserve(10 * nodes), tempfile::tempdir()?);
+        let port =
+            if nodes <= MAX_RESERVED_NODES { ports::reserve(10 * nodes) } else { LARGE_PORT };
+        let folder = tempfile::tempdir()?;
         // An earlier release, which may be a contender, lacks the flag.
         let more = if workers > 0 { format!("--workers {workers} ") } else { String::new() };
         let flags = format!("up --json --nodes {seated} {more}--base-port {port} --data");
