@@ -13,6 +13,9 @@ use crate::work::Job;
 /// The blocks that one attempt of a request asks for at most.
 pub const MAX_MISSES: usize = 64;
 
+/// The blocks that a request keeps while it waits for more, if it can go on without them.
+pub const MAX_PINS: usize = 256;
+
 /// The block cache and the fetches, which the leaders and the gateway share.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Blocks {

@@ -155,10 +155,14 @@ impl Status {
     /// The bit of a node that knows [`Message::Locality`] and [`Message::StaleRead`].
     pub const KNOWS_LOCALITY: u64 = 1 << 57;
 
+    /// The bit of a node that knows [`Step::Stage`], and the commands and parts that follow from it.
+    pub const KNOWS_STAGING: u64 = 1 << 56;
+
     pub const FEATURES: u64 = Status::KNOWS_PATIENCE
         | Status::KNOWS_FEED
         | Status::KNOWS_DOWNGRADE
-        | Status::KNOWS_LOCALITY;
+        | Status::KNOWS_LOCALITY
+        | Status::KNOWS_STAGING;
 
     pub fn bytes(&self) -> u64 {
         (self.mebibytes & !Status::FEATURES) << 20
@@ -239,6 +243,8 @@ pub enum Step {
     Prepare(Bytes),
     /// It commits at this time or later, and then tells the participants in these spans.
     Commit(Timestamp, Vec<Span>),
+    /// Like `Prepare`, for a large commit. The replicas may move its changes to files.
+    Stage(Bytes),
 }
 
 /// The answer of a leader.
@@ -358,6 +364,7 @@ impl Display for RangeRequest {
                 let step = match piece.step {
                     Step::Validate => "Validate",
                     Step::Prepare(_) => "Prepare",
+                    Step::Stage(_) => "Stage",
                     Step::Commit(..) => "Commit",
                 };
                 write!(f, "{step} {} of {} {}", piece.commit, piece.owner.id, Shown(&piece.span))

@@ -161,7 +161,8 @@ impl Default for Settings {
             lock_bytes: 64 << 10,
             lock_prefix: 0,
             scan_versions: 8192,
-            max_transaction_bytes: 512 << 20,
+            // A commit names a span for each of its ranges in one entry: some 2,000 of them.
+            max_transaction_bytes: 16 << 30,
             max_bytes: 4 << 30,
             memory_bytes: 2 << 30,
             // A read of one row decompresses a whole block.
@@ -228,6 +229,12 @@ impl Settings {
     /// twice that, and an entry takes about twice its bytes.
     pub(crate) fn log_bytes(&self) -> u64 {
         self.memory_bytes / 16
+    }
+
+    /// Returns the size of a commit above which its writes are staged. Until then they stay in
+    /// memory, where a short one takes about four times its size.
+    pub(crate) fn unstaged_bytes(&self) -> u64 {
+        self.memory_bytes / 64
     }
 
     /// Returns whether an escalated lock may reach from one key to another.

@@ -17,8 +17,8 @@ use lsm::tree::{
 };
 use model::NodeId;
 
-use crate::message::RangeId;
-use crate::range::{Loader, Range, RangePart};
+use crate::message::{CommitId, RangeId};
+use crate::range::{Loader, Range, RangePart, Slice, Staged};
 
 /// Opens the files at a place.
 pub trait Disk {
@@ -61,6 +61,7 @@ pub(crate) enum Job {
     Scrub(Box<Check>),
     /// Reads all files of a range whose leader is about to freeze it.
     CheckForMerge(RangeId, Box<Check>),
+    ReadStaged(Box<StagedRead>),
 }
 
 /// The key and the revision of a version.
@@ -84,6 +85,18 @@ pub(crate) struct Offer {
     pub part_bytes: usize,
 }
 
+/// A leader's read of the next staged writes of a commit.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct StagedRead {
+    pub number: u64,
+    pub range: RangeId,
+    pub generation: u64,
+    pub commit: CommitId,
+    pub staged: Staged,
+    /// The bytes after which it ends.
+    pub limit: usize,
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Outcome {
     /// The files that should exist and do not.
@@ -94,6 +107,7 @@ pub(crate) enum Outcome {
     Fetched(Vec<(BlockId, Block)>),
     Exported(RangePart, Option<Bytes>),
     Offered(Vec<RangePart>),
+    Sliced(Slice),
     /// The bytes of the versions that are sound, and the next version if there is one.
     Checked(u64, Option<Place>),
     Unreadable(Unreadable),
@@ -158,6 +172,7 @@ impl Job {
                 offer.range.read_parts(offer.part_bytes, files).map(Outcome::Offered)
             }
             Job::Scrub(check) | Job::CheckForMerge(_, check) => check.run(files),
+            Job::ReadStaged(read) => read.staged.read(read.limit, files).map(Outcome::Sliced),
         };
         read.unwrap_or_else(Outcome::Unreadable)
     }

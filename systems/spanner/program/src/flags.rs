@@ -17,6 +17,9 @@ const MIN_MEMORY_BYTES: u64 = 4 << 20;
 /// The share of that memory which the log of one idle range may keep.
 const KEPT_LOG_DIVISOR: u64 = 1 << 14;
 
+/// The greatest limit of a transaction. Its commit names some 16,000 ranges in one entry of a log.
+const MAX_TRANSACTION_BYTES: u64 = 128 << 30;
+
 /// The length of the name of a region or a zone. Nodes send it to each other twice a second.
 const MAX_PLACE_BYTES: usize = 64;
 
@@ -69,7 +72,7 @@ pub struct Spanner {
     data_memory_bytes: u64,
     /// The size of the writes of one transaction
     #[arg(long, value_name = "BYTES", default_value_t = usual().max_transaction_bytes,
-        value_parser = value_parser!(u64).range(1024..=2 << 30))]
+        value_parser = value_parser!(u64).range(1024..=MAX_TRANSACTION_BYTES))]
     max_transaction_bytes: u64,
     /// The memory of one statement, for sorts, joins, groups and results. Above half of it,
     /// they use temporary files

@@ -6,7 +6,8 @@
 //!
 //! The writes of a large commit arrive in parts. The first part chooses the anchor, and has all
 //! claims. The pieces of each part are prepared before the next one comes, so the gateway holds
-//! only one part, and the piece with the anchor. The ranges see no difference.
+//! only one part, and the piece with the anchor. Once the commit is large, the ranges *stage* its
+//! further pieces, so that those can move to files.
 
 use alloc::format;
 use alloc::sync::Arc;
@@ -29,6 +30,11 @@ const MAX_FULL_PIECES: usize = 4;
 
 /// The bytes that a transaction with removals may set on a full node, such as a table's new schema.
 const SMALL_BYTES: u64 = 64 << 10;
+
+/// The greatest limit of a transaction that a release without staging has accepted, and its
+/// default. That replaces a greater limit until all nodes are upgraded.
+const MAX_UNSTAGED_LIMIT: u64 = 2 << 30;
+const USUAL_UNSTAGED_LIMIT: u64 = 512 << 20;
 
 /// A call that commits.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -242,7 +248,11 @@ impl Gateway {
                     commit.last = Some(piece)
                 }
                 anchor => {
-                    let step = anchor.clone().map_or(Step::Validate, Step::Prepare);
+                    let is_staged = local.may_stage
+                        && commit.size.weight > local.settings.unstaged_bytes()
+                        && !piece.1.changes.is_empty();
+                    let step = if is_staged { Step::Stage } else { Step::Prepare };
+                    let step = anchor.clone().map_or(Step::Validate, step);
                     self.send_piece(commit, (route, step), piece, requests, cx);
                 }
             }
@@ -319,11 +329,14 @@ impl Size {
         self.has_removals |=
             !writes.clears.is_empty() || writes.changes.iter().any(|it| it.value.is_none());
         let Size { weight, bytes, has_removals, fullest } = *self;
-        let limit = settings.max_transaction_bytes;
+        let (limit, until) = match settings.max_transaction_bytes {
+            limit if cx.local.may_stage || limit <= MAX_UNSTAGED_LIMIT => (limit, ""),
+            _ => (USUAL_UNSTAGED_LIMIT, " until all nodes are upgraded"),
+        };
         if weight > limit {
             let more = if is_partial(&operation.request) { " or more" } else { "" };
             return Err(Refusal::TooLarge(format!(
-                "The transaction has {weight} bytes{more}. The limit is {limit}; divide it."
+                "The transaction has {weight} bytes{more}. The limit is {limit}{until}; divide it."
             )));
         }
         let is_exempt = bytes == 0 || bytes <= SMALL_BYTES && has_removals;

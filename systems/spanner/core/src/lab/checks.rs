@@ -123,6 +123,19 @@ impl Protocol for Server {
             seen: |event, it| restarts(event, it, |_, it| it.versions.sealed().is_some()),
         },
         Mark {
+            name: "a node restarts with staged writes",
+            seen: |event, it| restarts(event, it, |_, it| !it.staged.is_empty()),
+        },
+        Mark {
+            name: "a participant with staged writes in a file learns of a commit",
+            seen: |event, it| {
+                gets(event, it, |request, range| {
+                    let RangeRequest::Resolve(commit, Some(_), _) = request else { return false };
+                    range.staged.get(commit).is_some_and(|it| !it.tree.is_only_memtable())
+                })
+            },
+        },
+        Mark {
             name: "a member that has joined commits",
             seen: |_, it| it.joined.is_some() && has(it, |counts| counts.commits),
         },

@@ -18,7 +18,7 @@ use spanner_keys::Timestamp;
 
 use super::interface::{Record, Response, Timer};
 use super::server::Server;
-use crate::range::{Range, Version};
+use crate::range::{Change, Range, Staged, Version};
 use crate::work::{Job, Outcome};
 use crate::{Directory, Disk, Node, Work};
 
@@ -102,8 +102,9 @@ impl Drive {
     /// Returns whether a replica can read all its versions, despite the rot.
     pub(super) fn is_sound(&self, range: &Range) -> bool {
         let view = View { drive: self, has_rot: true, is_full: false, changes: BTreeMap::new() };
-        let mut stream = lsm::tree::Stream::new(&range.versions, Position::FIRST);
-        self.rot.is_empty() || stream.run(&view, |_| ControlFlow::Continue(())).is_ok()
+        let mut streams = range.trees().map(|(_, it)| lsm::tree::Stream::new(it, Position::FIRST));
+        self.rot.is_empty()
+            || streams.all(|mut it| it.run(&view, |_| ControlFlow::Continue(())).is_ok())
     }
 
     /// Notes the files that a node does not need, when it begins to wait for its log.
@@ -139,8 +140,8 @@ impl Drive {
         })
     }
 
-    /// Returns the versions of a replica that a read may need.
-    pub(super) fn contents(&self, range: &Range) -> Vec<Version> {
+    /// Returns the versions of a replica that a read may need, and its staged writes.
+    pub(super) fn contents(&self, range: &Range) -> (Vec<Version>, Vec<Vec<Change>>) {
         let retention = range.retention();
         let mut collector = retention.collector(true);
         let mut versions = Vec::new();
@@ -152,7 +153,12 @@ impl Drive {
             ControlFlow::Continue(())
         });
         result.expect("A replica has all its files.");
-        versions
+        (versions, range.staged.values().map(|it| self.staged_changes(it)).collect())
+    }
+
+    /// Returns the staged writes of a commit that are not applied yet.
+    pub(super) fn staged_changes(&self, staged: &Staged) -> Vec<Change> {
+        staged.read(usize::MAX, &self.view()).expect("A replica has all its files.").changes
     }
 
     /// Returns the files without their rot.
@@ -182,7 +188,7 @@ pub(super) fn are_equal(
     (one, drive): (&Range, &Drive),
     (other, its_drive): (&Range, &Drive),
 ) -> bool {
-    let is_copy = one.versions.files().is_empty() && one == other;
+    let is_copy = one.files().next().is_none() && one == other;
     is_copy || (one.agrees_with(other) && drive.contents(one) == its_drive.contents(other))
 }
 

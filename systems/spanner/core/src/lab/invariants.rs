@@ -135,7 +135,8 @@ fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
 
 /// No two locks conflict, and every prepared write has one that only the log can end.
 fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
-    for (id, _, leader, range) in leaders(servers) {
+    let led = servers.chunks(1).flat_map(|one| leaders(one).map(|it| (it, &one[0].drive)));
+    for ((id, _, leader, range), drive) in led {
         let mut held = Vec::new();
         for (name, owner) in &leader.locks.owners {
             for (target, mode) in &owner.locks {
@@ -151,7 +152,9 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
         }
         for (commit, prepared) in &range.prepared {
             let is_safe = leader.locks.owners.get(&prepared.owner.id).is_some_and(|owner| {
-                let mut changes = prepared.pieces.iter().flat_map(|piece| &piece.changes);
+                let staged = range.staged.get(commit).map(|it| drive.staged_changes(it));
+                let in_memory = prepared.pieces.iter().flat_map(|piece| &piece.changes);
+                let mut changes = in_memory.chain(staged.iter().flatten());
                 owner.promise.as_ref().is_some_and(|promise| promise.at <= prepared.at)
                     && changes.all(|it| has_lock(&owner.locks, &it.key, Lock::Exclusive))
             });

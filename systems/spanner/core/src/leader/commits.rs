@@ -2,15 +2,15 @@
 
 use alloc::vec::Vec;
 
-use lsm::tree::{Fetch, Pins, Reader};
+use lsm::tree::{Fetch, Reader};
 use spanner_keys::{Lock, Refusal, Span, Timestamp};
 
 use super::locks::Promise;
 use super::{Context, Leader, Parked, Phase, Progress, refuse};
-use crate::blocks::MAX_MISSES;
-use crate::message::{Answer, CommitId, Piece, Step, TransactionId};
+use crate::blocks::{MAX_MISSES, MAX_PINS};
+use crate::message::{Answer, CommitId, Piece, RangeRequest, Step, TransactionId};
 use crate::mutant::Mutant;
-use crate::range::{RangeCommand, Target, Writes};
+use crate::range::{Change, Preparation, RangeCommand, Target, Writes};
 use crate::spans::{ITEM_BYTES, Keys, between};
 
 pub const LOST_LOCK: &str = "The transaction has lost a lock to an older one, or with a leader.";
@@ -56,7 +56,7 @@ impl Leader {
         if !targets.iter().all(|target| self.make_way(locker, target, parked, cx)) {
             return Progress::Wait;
         }
-        let refusal = match refusal(piece, &parked.needs.pins, cx) {
+        let refusal = match refusal(piece, parked, cx) {
             Ok(refusal) => refusal,
             Err(fetches) => match self.await_blocks(fetches, &mut parked.needs, cx) {
                 None => return Progress::Wait,
@@ -87,6 +87,27 @@ impl Leader {
         }
     }
 
+    /// Lets the waiting pieces check their inserts again if a command may give one a value. They
+    /// have no locks yet. The locks of that command keep them waiting until it takes effect.
+    pub(super) fn review_checked_inserts(&mut self, command: &RangeCommand) {
+        for parked in self.parked.iter_mut().filter(|it| it.checked > 0) {
+            let RangeRequest::Piece(piece) = &parked.request else { continue };
+            let checked = &piece.writes.changes[..parked.checked];
+            let is_checked =
+                |change: &Change| checked.binary_search_by(|it| it.key.cmp(&change.key)).is_ok();
+            let is_outdated = match command {
+                RangeCommand::Prepare(Preparation { writes, .. })
+                | RangeCommand::Stage(Preparation { writes, .. })
+                | RangeCommand::Commit { writes, .. } => writes.changes.iter().any(is_checked),
+                RangeCommand::Absorb(_) => true,
+                _ => false,
+            };
+            if is_outdated {
+                parked.checked = 0;
+            }
+        }
+    }
+
     /// Ends a transaction without writes. It takes effect at the start of its commit call: it had
     /// all its locks then, and later writes come after that time.
     fn validate(&mut self, piece: &Piece, cx: &mut Context<'_>) -> Progress {
@@ -106,11 +127,13 @@ impl Leader {
         let spans = writes.clears.iter().chain(&writes.fences).cloned().map(Target::Span);
         let weight: usize = writes.changes.iter().map(|it| ITEM_BYTES + it.key.len()).sum();
         let held = self.locks.owners.get(&piece.owner.id).map_or(0, |owner| owner.weight);
+        // The locks of a large commit must stay small in each of its many ranges.
+        let is_heavy = held + weight > settings.lock_bytes || matches!(piece.step, Step::Stage(_));
         let mut targets = Vec::from_iter(spans);
         for run in writes.changes.chunk_by(|a, b| settings.may_share_lock(&a.key, &b.key)) {
             let owner = piece.owner.id;
             if let [first, .., last] = run
-                && held + weight > settings.lock_bytes
+                && is_heavy
             {
                 let span = Target::Span(between(&first.key, &last.key));
                 let wide = self.locks.escalate(owner, span, Lock::Exclusive, settings);
@@ -159,19 +182,16 @@ impl Leader {
         let (owner, writes) = (self.locks.enter(piece.owner, probe_at), piece.writes.clone());
         let promise = owner.promise.get_or_insert(Promise { commit, at, anchor: None });
         let command = match &piece.step {
-            Step::Prepare(anchor) => {
+            Step::Prepare(anchor) | Step::Stage(anchor) => {
                 promise.anchor = Some(anchor.clone());
                 // If the command finds an outcome instead, the coordinator has the same one.
                 parked.memo = Some(Answer::Prepared(at));
                 let (locks, anchor) = (owner.locks.clone(), anchor.clone());
-                RangeCommand::Prepare {
-                    commit,
-                    settled,
-                    owner: piece.owner,
-                    anchor,
-                    at,
-                    locks,
-                    writes,
+                let owner = piece.owner;
+                let preparation = Preparation { commit, settled, owner, anchor, at, locks, writes };
+                match piece.step {
+                    Step::Stage(_) => RangeCommand::Stage(preparation),
+                    _ => RangeCommand::Prepare(preparation),
                 }
             }
             Step::Commit(_, participants) => {
@@ -188,28 +208,39 @@ impl Leader {
 }
 
 /// Returns why the writes of a piece must not commit, and the time of the commit that is to blame.
-/// It fails with the blocks that it lacks for that.
+/// It fails with the blocks that it lacks for that, and the next attempt goes on there.
 fn refusal(
     piece: &Piece,
-    pins: &Pins,
+    parked: &mut Parked,
     cx: &Context<'_>,
 ) -> Result<Option<(Refusal, Timestamp)>, Vec<Fetch>> {
     let is_touched = |span: &Span| touches(&piece.writes, span);
     if let Some(at) = cx.range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
         return Ok(Some((Refusal::Fenced(at), at)));
     }
-    let mut reader = Reader::new(&cx.blocks.cache, pins);
-    for insert in piece.writes.changes.iter().filter(|change| change.is_insert) {
+    let mut reader = Reader::new(&cx.blocks.cache, &parked.needs.pins);
+    let mut first_miss = None;
+    let unchecked = piece.writes.changes.iter().enumerate().skip(parked.checked);
+    for (place, insert) in unchecked.filter(|(_, change)| change.is_insert) {
         match cx.range.written_at(&insert.key, &mut reader) {
-            Ok(Some(at)) if reader.misses() == 0 => {
+            Ok(Some(at)) if first_miss.is_none() => {
                 return Ok(Some((Refusal::Exists(insert.key.clone()), at)));
             }
             Ok(Some(_)) => break,
-            Err(_) if reader.misses() >= MAX_MISSES => break,
-            Ok(None) | Err(_) => {}
+            Ok(None) => {}
+            Err(_) => _ = first_miss.get_or_insert(place),
+        }
+        if reader.misses() >= MAX_MISSES {
+            break;
         }
     }
-    if reader.misses() == 0 { Ok(None) } else { Err(reader.into_fetches()) }
+    let Some(first_miss) = first_miss else { return Ok(None) };
+    let fetches = reader.into_fetches();
+    if first_miss > parked.checked && parked.needs.pins.len() >= MAX_PINS {
+        parked.needs.pins.clear();
+    }
+    parked.checked = first_miss;
+    Err(fetches)
 }
 
 fn touches(writes: &Writes, span: &Span) -> bool {

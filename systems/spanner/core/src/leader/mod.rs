@@ -10,6 +10,7 @@ mod locks;
 mod reads;
 mod report;
 mod resolution;
+mod unstaging;
 mod upkeep;
 mod waits;
 
@@ -33,6 +34,7 @@ pub use commits::LOST_LOCK;
 use demand::Demand;
 use fetches::Needs;
 use locks::{Locks, NO_CALL, Promise};
+use unstaging::Unstaging;
 use upkeep::Load;
 use waits::Blockage;
 
@@ -81,6 +83,7 @@ pub struct Leader {
     is_collecting: bool,
     /// The prepared transactions whose outcome is being applied.
     resolving: BTreeSet<CommitId>,
+    unstaging: Unstaging,
     /// The participants that have not applied a decision, and when they are told again.
     unresolved: BTreeMap<CommitId, (Vec<Span>, Ticks)>,
     /// The decisions that all participants have applied.
@@ -125,6 +128,8 @@ struct Parked {
     /// Its answer, once its command is applied.
     memo: Option<Answer>,
     needs: Needs,
+    /// The number of a piece's first changes among which no insert has found a value.
+    checked: usize,
 }
 
 /// The result of examining a request.
@@ -182,6 +187,7 @@ impl Leader {
             is_renewing: false,
             is_collecting: false,
             resolving: BTreeSet::new(),
+            unstaging: Unstaging::default(),
             unresolved: decisions
                 .map(|(commit, (_, spans))| (*commit, (spans.clone(), now)))
                 .collect(),
@@ -228,6 +234,7 @@ impl Leader {
             searches: Vec::new(),
             memo: None,
             needs: Needs::default(),
+            checked: 0,
         };
         self.examine(parked, cx);
     }
@@ -242,12 +249,14 @@ impl Leader {
         self.applied += 1;
         assert!(self.applied <= self.proposed, "A leader is told only of its own commands.");
         self.is_stirred = true;
+        self.review_checked_inserts(command);
         match command {
             RangeCommand::Lease { .. } => self.is_renewing = false,
             RangeCommand::Collect(..) => self.is_collecting = false,
-            RangeCommand::Prepare { commit, owner, .. } => {
-                self.end_unless_prepared(*commit, owner.id, cx)
+            RangeCommand::Prepare(it) | RangeCommand::Stage(it) => {
+                self.end_unless_prepared(it.commit, it.owner.id, cx)
             }
+            RangeCommand::Unstage { commit, at, .. } => self.note_unstaged(*commit, *at, cx),
             RangeCommand::Commit { commit, owner, .. } => {
                 self.end_unless_prepared(*commit, *owner, cx);
                 self.begin_resolution(*commit, cx);

@@ -11,14 +11,11 @@ use spanner_keys::{Lock, Page, Read, Span, Timestamp};
 
 use super::waits::{Availability, Blockage};
 use super::{Context, Leader, Parked, Progress, refuse};
-use crate::blocks::MAX_MISSES;
+use crate::blocks::{MAX_MISSES, MAX_PINS};
 use crate::message::{Answer, Attempt, Claim, Reads, TransactionId};
 use crate::mutant::Mutant;
 use crate::range::{Budget, RangeCommand, Seen, Target};
 use crate::spans::{Keys, widen};
-
-/// The blocks that a request keeps while it waits for more, if it could answer some reads instead.
-const MAX_PINS: usize = 256;
 
 impl Leader {
     /// Serves as many of the reads as fit into one answer.

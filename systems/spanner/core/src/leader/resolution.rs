@@ -97,6 +97,12 @@ impl Leader {
     ) {
         if self.resolving.insert(commit) {
             self.floor = self.floor.max(at.unwrap_or_default());
+            if let Some(at) = at
+                && cx.range.staged.contains_key(&commit)
+            {
+                self.unstaging.due.insert(commit, at);
+                return;
+            }
             let piece = cx.range.prepared.get(&commit).and_then(|it| it.pieces.front());
             let weight = piece.filter(|_| at.is_some()).map_or(0, |piece| piece.weight());
             self.propose(RangeCommand::Resolve { commit, at, weight });

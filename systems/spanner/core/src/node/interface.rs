@@ -16,15 +16,15 @@ use truetime::MachineTime;
 use super::Member;
 use crate::gateway::Operation;
 use crate::locality::Locality;
-use crate::message::{RangeId, TransactionId};
+use crate::message::{CommitId, RangeId, TransactionId};
 use crate::range::{RangeCommand, RangePart, Trace};
 use crate::registry::RegistryCommand;
 use crate::routes::Route;
 use crate::spans::Key;
 
-/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, and format 2
-/// names no files.
-pub const FORMAT: u32 = 3;
+/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, format 2
+/// names no files, and format 3 stages no writes.
+pub const FORMAT: u32 = 4;
 
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =
@@ -144,6 +144,10 @@ pub enum Record {
     Sealed(RangeId, FileId),
     /// A flush has ended in all replicas with its seal. No version of these clears is left.
     Flushed(Flushed, Vec<(Bounds, i64)>),
+    /// The memtable with a commit's staged writes in a replica is sealed for the flush to this file.
+    StagedSealed(RangeId, CommitId, FileId),
+    /// All members know the staging of large commits.
+    Upgraded,
 }
 
 impl From<Request> for Call {
@@ -240,6 +244,10 @@ impl Display for Record {
             Record::Trace(range, _) => write!(f, "{range} Trace"),
             Record::Sealed(range, file) => write!(f, "{range} Sealed for {file}"),
             Record::Flushed(flushed, _) => write!(f, "Flushed {}", flushed.id()),
+            Record::StagedSealed(range, commit, file) => {
+                write!(f, "{range} Sealed {commit} for {file}")
+            }
+            Record::Upgraded => f.write_str("Upgraded"),
         }
     }
 }

@@ -3,6 +3,7 @@
 mod closing;
 mod files;
 mod interface;
+mod large_commits;
 mod members;
 mod nearby;
 mod placement;
@@ -35,6 +36,7 @@ use crate::settings::{Settings, Ticks};
 use closing::Closing;
 use files::Store;
 pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
+use large_commits::LargeCommits;
 use members::Chores;
 use nearby::Nearby;
 
@@ -62,6 +64,7 @@ pub struct Node {
     chores: Chores,
     closing: Closing,
     nearby: Nearby,
+    large_commits: LargeCommits,
     pub(crate) gateway: Gateway,
     pub(crate) leaders: BTreeMap<RangeId, Leader>,
     upkeep: Upkeep,
@@ -83,6 +86,8 @@ pub struct Local {
     pub scanner: Scanner,
     pub routes: Routes,
     pub localities: Localities,
+    /// Whether all members know the staging of large commits.
+    pub may_stage: bool,
 }
 
 /// What a node has done since its start.
@@ -171,12 +176,23 @@ impl Node {
             store: Store::default(),
             blocks: Blocks::default(),
             counts: Counts::default(),
-            local: Local { me, boot: 0, now: 0, settings, mutant, scanner, routes, localities },
+            local: Local {
+                me,
+                boot: 0,
+                now: 0,
+                settings,
+                mutant,
+                scanner,
+                routes,
+                localities,
+                may_stage: false,
+            },
             stage: Stage::Starting,
             has_filled: false,
             chores: Chores::default(),
             closing: Closing::default(),
             nearby: Nearby::default(),
+            large_commits: LargeCommits::default(),
             gateway: Gateway::default(),
             leaders: BTreeMap::new(),
             upkeep: Upkeep::default(),

@@ -13,6 +13,7 @@ use truetime::{Status, TrueTime};
 use super::{Call, FORMAT, Member, Node, Record, Reply, Stage, Timer};
 use crate::gateway::Operation;
 use crate::message::{Message, RangeRequest};
+use crate::range::TreeId;
 
 /// The most keys of [`Response::RangeStarts`]: the ranges of 4 GiB, at 8 MiB each.
 const MAX_RANGE_STARTS: usize = 512;
@@ -34,7 +35,13 @@ impl Process for Node {
             Record::Ranges(record) => self.groups.recover(record),
             Record::Aligned => self.closing.is_aligned = true,
             Record::Trace(range, trace) => self.closing.traces.push((range, trace)),
-            Record::Sealed(range, file) => _ = self.groups.edit(range, |range| range.seal(file)),
+            Record::Sealed(range, file) => {
+                self.groups.edit(range, |range| range.seal(TreeId::Versions, file));
+            }
+            Record::StagedSealed(range, commit, file) => {
+                self.groups.edit(range, |range| range.seal(TreeId::Staged(commit), file));
+            }
+            Record::Upgraded => self.large_commits.was_upgraded = true,
             Record::Flushed(flushed, purged) => self.apply_flushed(&flushed, &purged),
         }
     }
@@ -157,6 +164,7 @@ impl Process for Node {
             if core::mem::take(&mut self.upkeep.has_new_routes) {
                 self.with_gateway(out, |gateway, cx| gateway.review(cx));
             }
+            self.begin_slices(out);
             self.groups.flush(out);
             self.take_events(out);
             self.review_memory(out);
@@ -174,7 +182,13 @@ impl Node {
         let start = Record::Start { format: FORMAT, boot: self.local.boot };
         let clock = self.time.records().into_iter().map(Record::Clock);
         let ranges = self.groups.checkpoint().map(Record::Ranges).chain(self.closing_records());
-        [start].into_iter().chain(clock).chain(member.map(Record::Member)).chain(ranges)
+        let upgraded = self.large_commits.was_upgraded.then_some(Record::Upgraded);
+        [start]
+            .into_iter()
+            .chain(upgraded)
+            .chain(clock)
+            .chain(member.map(Record::Member))
+            .chain(ranges)
     }
 
     /// Runs a handler of the clock.
@@ -248,6 +262,7 @@ impl Node {
         self.groups.tick(out);
         self.take_events(out);
         self.tick_ranges(out);
+        self.review_upgrade(out);
         self.tick_nearby(out);
         self.do_chores(out);
         self.has_filled = self.has_filled || self.holds_its_share();

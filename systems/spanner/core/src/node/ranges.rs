@@ -49,6 +49,9 @@ impl Node {
                 break;
             }
         }
+        if let Some((at, _)) = leader.next_to_unstage(self.local.now) {
+            self.large_commits.waiting.insert((at, id));
+        }
         self.upkeep.busy.insert(id);
     }
 

@@ -1,6 +1,7 @@
 //! The execution of a range's log.
 
 use alloc::collections::VecDeque;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -8,7 +9,7 @@ use groups::Machine;
 use spanner_keys::{Span, Timestamp};
 
 use super::versions;
-use super::{Mark, Prepared, Range, RangeCommand, RangePart, Writes};
+use super::{Mark, Preparation, Prepared, Range, RangeCommand, RangePart, Writes};
 use crate::message::{CommitId, RangeId, TransactionId};
 use crate::mutant::Mutant;
 use crate::spans::Keys;
@@ -35,14 +36,17 @@ impl Machine for Range {
                 self.close(*at);
                 (self.head.lease, self.head.inherited) = (*at, locks.clone());
             }
-            RangeCommand::Prepare { commit, settled, owner, anchor, at, locks, writes } => {
-                self.head.outcomes.settle(commit.gateway, settled);
-                self.close(*at);
-                if self.outcome(*commit, *mutant).is_none() {
-                    let (owner, anchor, locks) = (*owner, anchor.clone(), locks.clone());
-                    let pieces = VecDeque::from([writes.clone()]);
-                    self.add_prepared(*commit, Prepared { owner, anchor, at: *at, locks, pieces });
+            RangeCommand::Prepare(piece) => _ = self.prepare(piece, piece.writes.clone(), *mutant),
+            RangeCommand::Stage(piece) => {
+                let Writes { changes, clears, fences } = &*piece.writes;
+                let marks =
+                    Writes { changes: Vec::new(), clears: clears.clone(), fences: fences.clone() };
+                if self.prepare(piece, Arc::new(marks), *mutant) {
+                    self.stage(piece.commit, changes);
                 }
+            }
+            RangeCommand::Unstage { commit, at, writes, rest } => {
+                self.unstage((*commit, *at), writes, rest.as_ref());
             }
             RangeCommand::Commit { commit, settled, at, participants, writes, .. } => {
                 self.head.outcomes.settle(commit.gateway, settled);
@@ -92,9 +96,13 @@ impl Machine for Range {
         self.bytes()
     }
 
-    /// Compares all but the versions, which may be in files.
+    /// Compares all but the versions and the staged writes, which may be in files.
     fn agrees_with(&self, other: &Range) -> bool {
-        self.prepared == other.prepared && self.common_head() == other.common_head()
+        let [own, others] =
+            [self, other].map(|it| it.staged.iter().map(|(id, it)| (id, &it.start)));
+        self.prepared == other.prepared
+            && own.eq(others)
+            && self.common_head() == other.common_head()
     }
 }
 
@@ -131,6 +139,26 @@ impl Range {
         self.head.closed = self.head.closed.max(at);
     }
 
+    /// Adds a piece with the writes that stay in memory. Returns false if its commit has ended.
+    fn prepare(
+        &mut self,
+        piece: &Preparation,
+        writes: Arc<Writes>,
+        mutant: Option<Mutant>,
+    ) -> bool {
+        let Preparation { commit, owner, at, .. } = *piece;
+        self.head.outcomes.settle(commit.gateway, &piece.settled);
+        self.close(at);
+        if self.outcome(commit, mutant).is_some() {
+            return false;
+        }
+        let anchor = piece.anchor.clone();
+        let locks = piece.locks.clone();
+        let pieces = VecDeque::from([writes]);
+        self.add_prepared(commit, Prepared { owner, anchor, at, locks, pieces });
+        true
+    }
+
     fn commit(&mut self, commit: CommitId, at: Timestamp, participants: &[Span], writes: &Writes) {
         self.head.outcomes.record(commit, Some(at));
         if !participants.is_empty() {
@@ -149,14 +177,17 @@ impl Range {
             self.prepared_bytes -= piece.weight() as u64;
             at.inspect(|at| self.write(&piece, *at));
         }
-        if prepared.pieces.is_empty() {
+        if at.is_none() {
+            self.drop_staged(commit);
+        }
+        if prepared.pieces.is_empty() && !self.staged.contains_key(&commit) {
             return Some(prepared.owner.id);
         }
         self.prepared.insert(commit, prepared);
         None
     }
 
-    fn write(&mut self, writes: &Writes, at: Timestamp) {
+    pub(super) fn write(&mut self, writes: &Writes, at: Timestamp) {
         let mut ends = writes.changes.first().into_iter().chain(writes.changes.last());
         assert!(ends.all(|it| self.head.span.contains(&it.key)), "A range writes only its keys.");
         assert!(!self.head.is_frozen, "A write after the freeze would miss the merge.");

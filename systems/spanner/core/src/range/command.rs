@@ -38,15 +38,7 @@ pub enum RangeCommand {
     /// Ends the lease at this time, and hands the locks to the next leader.
     Abdicate(Timestamp, Vec<Holding>),
     /// Adds a piece to a prepared transaction.
-    Prepare {
-        commit: CommitId,
-        settled: Settled,
-        owner: Contender,
-        anchor: Bytes,
-        at: Timestamp,
-        locks: Vec<(Target, Lock)>,
-        writes: Arc<Writes>,
-    },
+    Prepare(Preparation),
     /// Decides to commit, unless there is an outcome, and applies the coordinator's own writes.
     Commit {
         commit: CommitId,
@@ -72,6 +64,22 @@ pub enum RangeCommand {
     Freeze(Timestamp),
     /// Takes over the frozen range after this one.
     Absorb(Arc<Vec<RangePart>>),
+    /// Adds a piece of a large commit to a prepared transaction. Its changes may move to files.
+    Stage(Preparation),
+    /// Applies the staged writes of a commit that are before the key `rest`, or all that are left.
+    Unstage { commit: CommitId, at: Timestamp, writes: Arc<Writes>, rest: Option<Bytes> },
+}
+
+/// A piece of a commit that a participant logs.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Preparation {
+    pub commit: CommitId,
+    pub settled: Settled,
+    pub owner: Contender,
+    pub anchor: Bytes,
+    pub at: Timestamp,
+    pub locks: Vec<(Target, Lock)>,
+    pub writes: Arc<Writes>,
 }
 
 impl Change {
@@ -104,7 +112,10 @@ impl RangeCommand {
     /// Returns the bytes of the command, or those that it applies.
     pub fn weight(&self) -> usize {
         match self {
-            RangeCommand::Prepare { locks, writes, .. } => weight_of_locks(locks) + writes.weight(),
+            RangeCommand::Prepare(it) | RangeCommand::Stage(it) => {
+                weight_of_locks(&it.locks) + it.writes.weight()
+            }
+            RangeCommand::Unstage { writes, .. } => writes.weight(),
             RangeCommand::Commit { participants, writes, .. } => {
                 participants.iter().map(Keys::weight).sum::<usize>() + writes.weight()
             }
@@ -124,7 +135,9 @@ impl Display for RangeCommand {
         match self {
             RangeCommand::Lease { until, .. } => write!(f, "lease until {}", until.0),
             RangeCommand::Abdicate(at, _) => write!(f, "abdicate at {}", at.0),
-            RangeCommand::Prepare { commit, at, .. } => write!(f, "prepare {commit} at {}", at.0),
+            RangeCommand::Prepare(it) => write!(f, "prepare {} at {}", it.commit, it.at.0),
+            RangeCommand::Stage(it) => write!(f, "stage {} at {}", it.commit, it.at.0),
+            RangeCommand::Unstage { commit, at, .. } => write!(f, "unstage {commit} at {}", at.0),
             RangeCommand::Commit { commit, at, .. } => write!(f, "commit {commit} at {}", at.0),
             RangeCommand::Abort(commit) => write!(f, "abort {commit}"),
             RangeCommand::Resolve { commit, at, .. } => write!(f, "{commit} {}", Verdict(*at)),

@@ -49,8 +49,11 @@ impl Trace {
     /// Returns the trace of a command, unless it is no part of a commit after `since`.
     pub fn of(command: &RangeCommand, since: Timestamp) -> Option<Trace> {
         match command {
-            RangeCommand::Prepare { commit, at, locks, writes, .. } if *at > since => {
-                Trace::of_piece(*commit, writes, locks)
+            RangeCommand::Prepare(it) | RangeCommand::Stage(it) if it.at > since => {
+                Trace::of_piece(it.commit, &it.writes, &it.locks)
+            }
+            RangeCommand::Unstage { commit, at, .. } if *at > since => {
+                Some(Trace::Resolved(*commit, Some(*at)))
             }
             RangeCommand::Commit { commit, at, participants, writes, .. } if *at > since => {
                 let participants = participants.clone();

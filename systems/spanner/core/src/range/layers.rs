@@ -4,15 +4,44 @@
 //! the horizon, each of which stays until its versions are gone. No command depends on either.
 
 use alloc::vec::Vec;
+use core::iter;
 
-use lsm::tree::{Bounds, FileId, Flushed, Retention};
+use lsm::tree::{Bounds, File, FileId, Flushed, Retention, Tree};
+use serde::{Deserialize, Serialize};
 use spanner_keys::Span;
 
 use super::versions::{bounds_of, revision_of};
 use super::{Head, Mark, Range};
+use crate::message::CommitId;
 use crate::spans::Keys;
 
+/// One of the trees of a replica. The variants are in the order of its parts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub enum TreeId {
+    Versions,
+    Staged(CommitId),
+}
+
 impl Range {
+    /// Returns its trees, in ascending order.
+    pub(crate) fn trees(&self) -> impl Iterator<Item = (TreeId, &Tree)> {
+        let staged = self.staged.iter().map(|(commit, it)| (TreeId::Staged(*commit), &it.tree));
+        iter::once((TreeId::Versions, &self.versions)).chain(staged)
+    }
+
+    /// Returns one of its trees.
+    pub(crate) fn tree(&self, id: TreeId) -> &Tree {
+        match id {
+            TreeId::Versions => &self.versions,
+            TreeId::Staged(commit) => &self.staged[&commit].tree,
+        }
+    }
+
+    /// Returns the size of its memtables.
+    pub(crate) fn memory(&self) -> u64 {
+        self.trees().map(|(_, tree)| tree.memory()).sum()
+    }
+
     /// Returns the versions that reads may still need.
     pub(crate) fn retention(&self) -> Retention {
         let clears = self.head.clears.iter().map(|it| (bounds_of(&it.span), revision_of(it.at)));
@@ -40,13 +69,19 @@ impl Range {
         !self.versions.is_only_memtable() && (has_cleared || self.versions.is_worth_merging())
     }
 
-    /// Seals the memtable for the flush to this file.
-    pub(crate) fn seal(&mut self, id: FileId) {
-        self.versions.seal(id, bounds_of(&self.head.span));
+    /// Seals the memtable of a tree for the flush to this file.
+    pub(crate) fn seal(&mut self, tree: TreeId, id: FileId) {
+        let keys = bounds_of(&self.head.span);
+        if let Some(tree) = self.tree_mut(tree) {
+            tree.seal(id, keys);
+        }
     }
 
     /// Takes the result of a flush that has dropped all versions of some clears.
     pub(crate) fn finish_flush(&mut self, flushed: &Flushed, purged: &[(Bounds, i64)]) {
+        for staged in self.staged.values_mut() {
+            staged.tree.finish_flush(flushed);
+        }
         let Some(flushed_keys) = self.versions.finish_flush(flushed) else { return };
         let covers = |keys: &Bounds, clear: &Mark| {
             Span { start: keys.start.clone(), end: keys.end.clone() }.covers(&clear.span)
@@ -63,8 +98,19 @@ impl Range {
     }
 
     /// Returns its files.
+    pub(crate) fn files(&self) -> impl Iterator<Item = &File> {
+        self.trees().flat_map(|(_, tree)| tree.files())
+    }
+
     pub(crate) fn file_ids(&self) -> impl Iterator<Item = FileId> {
-        self.versions.files().iter().map(|file| file.id())
+        self.files().map(File::id)
+    }
+
+    pub(super) fn tree_mut(&mut self, id: TreeId) -> Option<&mut Tree> {
+        match id {
+            TreeId::Versions => Some(&mut self.versions),
+            TreeId::Staged(commit) => self.staged.get_mut(&commit).map(|it| &mut it.tree),
+        }
     }
 
     /// Returns the head without what replicas decide by themselves.

@@ -11,6 +11,7 @@ mod parts;
 mod reads;
 mod resizing;
 mod salvage;
+mod staging;
 mod versions;
 
 use alloc::collections::{BTreeMap, VecDeque};
@@ -18,17 +19,19 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use lsm::tree::Tree;
+use lsm::tree::{FileId, Tree};
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
-pub use command::{Change, RangeCommand, Writes};
+pub use command::{Change, Preparation, RangeCommand, Writes};
 pub use evidence::Trace;
+pub use layers::TreeId;
 pub use loader::Loader;
 pub use outcomes::{Outcomes, Settled};
 pub use parts::RangePart;
 pub use reads::{Budget, Scanner, Seen};
 pub use salvage::{Rows, Salvage};
+pub use staging::{Slice, Staged};
 #[cfg(feature = "lab")]
 pub use versions::Version;
 
@@ -41,6 +44,11 @@ pub struct Range {
     pub(crate) head: Head,
     pub(crate) prepared: BTreeMap<CommitId, Prepared>,
     prepared_bytes: u64,
+    /// The further writes of some prepared transactions.
+    pub(crate) staged: BTreeMap<CommitId, Staged>,
+    /// The files that commands have dropped. Recovery needs them until the node's log says that
+    /// those commands are applied.
+    pub(crate) dropped_files: Vec<FileId>,
     pub(crate) versions: Tree,
 }
 
@@ -95,7 +103,7 @@ pub struct Prepared {
     pub at: Timestamp,
     /// Its locks, with those of its reads.
     pub locks: Vec<(Target, Lock)>,
-    /// The writes that are not applied yet.
+    /// The writes that are neither staged nor applied yet.
     pub pieces: VecDeque<Arc<Writes>>,
 }
 
@@ -155,7 +163,7 @@ impl Range {
 
     /// Returns the approximate bytes of its versions and of its prepared writes.
     pub fn bytes(&self) -> u64 {
-        self.versions.size() + self.prepared_bytes
+        self.trees().map(|(_, tree)| tree.size()).sum::<u64>() + self.prepared_bytes
     }
 }
 

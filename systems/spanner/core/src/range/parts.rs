@@ -1,7 +1,8 @@
 //! The state in parts, for checkpoints, transfers and merges.
 //!
-//! The head comes first, and then the prepared transactions. A checkpoint goes on with the layers,
-//! the oldest first, and only names the files. Another node gets the versions of all layers.
+//! The head comes first, then the prepared transactions, the versions, and the staged writes of
+//! each commit. For each tree, a checkpoint has the layers, the oldest first, and only names the
+//! files. Another node gets the versions of all layers.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -10,12 +11,12 @@ use core::ops::ControlFlow;
 
 use bytes::Bytes;
 use files::Files;
-use lsm::tree::{Bounds, File, FileId, Memtable, Stream, Unreadable};
+use lsm::tree::{Bounds, File, FileId, Memtable, Stream, Tree, Unreadable};
 use serde::{Deserialize, Serialize};
 use spanner_keys::Timestamp;
 
 use super::versions::{self, Entry, Version, position};
-use super::{Head, Prepared, Range, weight_of_locks};
+use super::{Head, Prepared, Range, TreeId, weight_of_locks};
 use crate::message::CommitId;
 use crate::spans::{ITEM_BYTES, Shown};
 
@@ -30,17 +31,42 @@ pub enum RangePart {
     Files(Vec<File>),
     /// The versions so far are a checkpoint's sealed memtable.
     Seal(FileId, Bounds),
+    /// A commit has staged writes from this key on.
+    Staged(CommitId, Bytes),
+    /// A part of their tree.
+    StagedLayer(CommitId, Layer),
+}
+
+/// A part of a tree. The variants mean the same as those of [`RangePart`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Layer {
+    Versions(Vec<Version>),
+    Files(Vec<File>),
+    Seal(FileId, Bounds),
 }
 
 /// The beginning of a part after the first.
 #[derive(Serialize, Deserialize)]
 enum Place {
     Prepared(CommitId, usize),
+    Staged(CommitId),
+    Tree(TreeId, TreePlace),
+}
+
+#[derive(Serialize, Deserialize)]
+enum TreePlace {
     /// A version of the memtable, or of all layers if the part is for another node.
     Versions(Bytes, Timestamp),
     Files,
     Sealed(Bytes, Timestamp),
     Seal,
+}
+
+/// The one who gets the parts.
+#[derive(Clone, Copy, PartialEq)]
+enum Receiver {
+    Checkpoint,
+    Peer,
 }
 
 /// Gathers the versions of one part.
@@ -60,9 +86,13 @@ impl RangePart {
             RangePart::Prepared(_, it) => {
                 weight_of_locks(&it.locks) + it.pieces.iter().map(|it| it.weight()).sum::<usize>()
             }
-            RangePart::Versions(versions) => versions.iter().map(Version::weight).sum(),
-            RangePart::Files(files) => ITEM_BYTES * files.len(),
-            RangePart::Seal(..) => ITEM_BYTES,
+            RangePart::Versions(all) | RangePart::StagedLayer(_, Layer::Versions(all)) => {
+                all.iter().map(Version::weight).sum()
+            }
+            RangePart::Files(files) | RangePart::StagedLayer(_, Layer::Files(files)) => {
+                ITEM_BYTES * files.len()
+            }
+            RangePart::Seal(..) | RangePart::Staged(..) | RangePart::StagedLayer(..) => ITEM_BYTES,
         }
     }
 }
@@ -70,26 +100,7 @@ impl RangePart {
 impl Range {
     /// Returns a part of a checkpoint.
     pub(super) fn own_part(&self, from: &Bytes, limit: usize) -> (RangePart, Option<Bytes>) {
-        let tree = &self.versions;
-        let memtable = first_version(tree.memtable().size());
-        let (part, next) = match postcard::from_bytes(from) {
-            Ok(Place::Files) => {
-                let sealed = tree.sealed().map(|_| Place::Sealed(Bytes::new(), LATEST));
-                (RangePart::Files(tree.files().to_vec()), sealed.or(memtable))
-            }
-            Ok(Place::Sealed(key, at)) => {
-                let (sealed, ..) = tree.sealed().expect("Only a sealed range names this place.");
-                let (part, next) = Gatherer::of_memtable(sealed, &key, at, limit);
-                (part, Some(next.map_or(Place::Seal, |(key, at)| Place::Sealed(key, at))))
-            }
-            Ok(Place::Seal) => {
-                let (_, id, keys) = tree.sealed().expect("Only a sealed range names this place.");
-                (RangePart::Seal(id, keys.clone()), memtable)
-            }
-            place if tree.is_only_memtable() => self.common_part(place.ok(), memtable, limit),
-            place => self.common_part(place.ok(), Some(Place::Files), limit),
-        };
-        (part, next.map(encode))
+        self.part_at(postcard::from_bytes(from).ok(), Receiver::Checkpoint, limit)
     }
 
     /// Returns a part for another node, unless that needs the files.
@@ -99,19 +110,17 @@ impl Range {
         limit: usize,
     ) -> Option<(RangePart, Option<Bytes>)> {
         let place = postcard::from_bytes(from).ok();
-        let has_layers = !self.versions.is_only_memtable();
-        if has_layers && matches!(place, Some(Place::Versions(..))) {
+        if matches!(place, Some(Place::Tree(id, _)) if !self.tree(id).is_only_memtable()) {
             return None;
         }
-        let first = first_version(self.versions.size());
-        let (mut part, next) = self.common_part(place, first, limit);
+        let (mut part, next) = self.part_at(place, Receiver::Peer, limit);
         if let RangePart::Head(head) = &mut part
-            && has_layers
+            && !self.versions.is_only_memtable()
         {
             // The sweep has passed only the memtable.
             head.sweep = Some(head.span.start.clone());
         }
-        Some((part, next.map(encode)))
+        Some((part, next))
     }
 
     /// Returns any part for another node.
@@ -124,13 +133,14 @@ impl Range {
         if let Some(part) = self.portable_part(from, limit) {
             return Ok(part);
         }
-        let Ok(Place::Versions(key, at)) = postcard::from_bytes(from) else {
+        let Ok(Place::Tree(id, TreePlace::Versions(key, at))) = postcard::from_bytes(from) else {
             unreachable!("Only versions are in files.");
         };
         let mut gatherer = Gatherer::new(limit);
-        Stream::new(&self.versions, position(&key, at)).run(files, |it| gatherer.add(it))?;
-        let next = gatherer.next.map(|(key, at)| encode(Place::Versions(key, at)));
-        Ok((RangePart::Versions(gatherer.versions), next))
+        Stream::new(self.tree(id), position(&key, at)).run(files, |it| gatherer.add(it))?;
+        let next = gatherer.next.map(|(key, at)| TreePlace::Versions(key, at));
+        let (part, next) = self.tree_part(id, Layer::Versions(gatherer.versions), next);
+        Ok((part, next.map(encode)))
     }
 
     /// Returns all parts for another node, if the range is only a memtable.
@@ -154,19 +164,36 @@ impl Range {
             RangePart::Versions(all) => versions::import(self.versions.memtable_mut(), all),
             RangePart::Files(files) => self.versions.set_files(files.clone()),
             RangePart::Seal(id, keys) => self.versions.seal(*id, keys.clone()),
+            RangePart::Staged(commit, start) => {
+                self.staged.entry(*commit).or_default().start = start.clone();
+            }
+            RangePart::StagedLayer(commit, layer) => {
+                let tree = &mut self.staged.entry(*commit).or_default().tree;
+                match layer {
+                    Layer::Versions(all) => versions::import(tree.memtable_mut(), all),
+                    Layer::Files(files) => tree.set_files(files.clone()),
+                    Layer::Seal(id, keys) => tree.seal(*id, keys.clone()),
+                }
+            }
         }
     }
 
-    /// Returns the head, a prepared piece, or versions of the memtable. `sequel` follows the last
-    /// prepared piece.
-    fn common_part(
+    /// Returns a part that needs no file, and the next place.
+    fn part_at(
         &self,
         place: Option<Place>,
-        sequel: Option<Place>,
+        receiver: Receiver,
         limit: usize,
-    ) -> (RangePart, Option<Place>) {
-        let after = |commit: Option<&CommitId>| commit.map(|it| Place::Prepared(*it, 0)).or(sequel);
-        match place {
+    ) -> (RangePart, Option<Bytes>) {
+        let prepared = |commit: Option<&CommitId>| match commit {
+            Some(commit) => Some(Place::Prepared(*commit, 0)),
+            None => self.first_place(TreeId::Versions, receiver),
+        };
+        let (part, next) = match place {
+            None => (
+                RangePart::Head(Box::new(self.head.clone())),
+                prepared(self.prepared.keys().next()),
+            ),
             Some(Place::Prepared(commit, index)) => {
                 let whole = &self.prepared[&commit];
                 let part = Prepared {
@@ -177,16 +204,57 @@ impl Range {
                 };
                 let next = match index + 1 < whole.pieces.len() {
                     true => Some(Place::Prepared(commit, index + 1)),
-                    false => after(self.prepared.range(commit..).nth(1).map(|(next, _)| next)),
+                    false => prepared(self.prepared.range(commit..).nth(1).map(|(next, _)| next)),
                 };
                 (RangePart::Prepared(commit, part), next)
             }
-            Some(Place::Versions(key, at)) => {
-                let (part, next) = Gatherer::of_memtable(self.versions.memtable(), &key, at, limit);
-                (part, next.map(|(key, at)| Place::Versions(key, at)))
+            Some(Place::Staged(commit)) => {
+                let part = RangePart::Staged(commit, self.staged[&commit].start.clone());
+                (part, self.first_place(TreeId::Staged(commit), receiver))
             }
-            _ => (RangePart::Head(Box::new(self.head.clone())), after(self.prepared.keys().next())),
+            Some(Place::Tree(id, place)) => {
+                let (layer, next) = layer_at(self.tree(id), place, limit);
+                self.tree_part(id, layer, next)
+            }
+        };
+        (part, next.map(encode))
+    }
+
+    /// Returns the place of a tree's first layer, or the place after the tree if it has none.
+    fn first_place(&self, id: TreeId, receiver: Receiver) -> Option<Place> {
+        let tree = self.tree(id);
+        let first = match (receiver, id) {
+            (Receiver::Checkpoint, _) if !tree.is_only_memtable() => Some(TreePlace::Files),
+            (Receiver::Peer, TreeId::Staged(commit)) => {
+                Some(TreePlace::Versions(self.staged[&commit].start.clone(), LATEST))
+            }
+            _ => first_version(tree.size()),
+        };
+        self.place_from(id, first)
+    }
+
+    /// Returns a layer as a part, and the next place.
+    fn tree_part(
+        &self,
+        id: TreeId,
+        layer: Layer,
+        next: Option<TreePlace>,
+    ) -> (RangePart, Option<Place>) {
+        let part = match (id, layer) {
+            (TreeId::Staged(commit), layer) => RangePart::StagedLayer(commit, layer),
+            (TreeId::Versions, Layer::Versions(all)) => RangePart::Versions(all),
+            (TreeId::Versions, Layer::Files(files)) => RangePart::Files(files),
+            (TreeId::Versions, Layer::Seal(file, keys)) => RangePart::Seal(file, keys),
+        };
+        (part, self.place_from(id, next))
+    }
+
+    /// Returns a place within a tree, or without one the beginning of the next tree.
+    fn place_from(&self, id: TreeId, within: Option<TreePlace>) -> Option<Place> {
+        if let Some(place) = within {
+            return Some(Place::Tree(id, place));
         }
+        self.staged.keys().copied().find(|it| TreeId::Staged(*it) > id).map(Place::Staged)
     }
 }
 
@@ -201,10 +269,10 @@ impl Gatherer {
         key: &[u8],
         at: Timestamp,
         limit: usize,
-    ) -> (RangePart, Option<(Bytes, Timestamp)>) {
+    ) -> (Layer, Option<(Bytes, Timestamp)>) {
         let mut gatherer = Gatherer::new(limit);
         _ = memtable.versions(position(key, at)).try_for_each(|entry| gatherer.add(entry));
-        (RangePart::Versions(gatherer.versions), gatherer.next)
+        (Layer::Versions(gatherer.versions), gatherer.next)
     }
 
     fn add(&mut self, entry: Entry<'_>) -> ControlFlow<()> {
@@ -216,6 +284,30 @@ impl Gatherer {
         self.room = self.room.saturating_sub(version.weight());
         self.versions.push(version);
         ControlFlow::Continue(())
+    }
+}
+
+/// Returns a layer of a tree that needs no file, and the next place in that tree.
+fn layer_at(tree: &Tree, place: TreePlace, limit: usize) -> (Layer, Option<TreePlace>) {
+    let memtable = first_version(tree.memtable().size());
+    let sealed = || tree.sealed().expect("Only a sealed tree names this place.");
+    match place {
+        TreePlace::Files => {
+            let next = tree.sealed().map(|_| TreePlace::Sealed(Bytes::new(), LATEST));
+            (Layer::Files(tree.files().to_vec()), next.or(memtable))
+        }
+        TreePlace::Sealed(key, at) => {
+            let (layer, next) = Gatherer::of_memtable(sealed().0, &key, at, limit);
+            (layer, Some(next.map_or(TreePlace::Seal, |(key, at)| TreePlace::Sealed(key, at))))
+        }
+        TreePlace::Seal => {
+            let (_, id, keys) = sealed();
+            (Layer::Seal(id, keys.clone()), memtable)
+        }
+        TreePlace::Versions(key, at) => {
+            let (layer, next) = Gatherer::of_memtable(tree.memtable(), &key, at, limit);
+            (layer, next.map(|(key, at)| TreePlace::Versions(key, at)))
+        }
     }
 }
 
@@ -233,8 +325,8 @@ fn all_parts<E>(
 }
 
 /// Returns the place of the first version in layers of this size.
-fn first_version(size: u64) -> Option<Place> {
-    (size > 0).then_some(Place::Versions(Bytes::new(), LATEST))
+fn first_version(size: u64) -> Option<TreePlace> {
+    (size > 0).then_some(TreePlace::Versions(Bytes::new(), LATEST))
 }
 
 fn encode(place: Place) -> Bytes {
@@ -249,6 +341,8 @@ impl Display for RangePart {
             RangePart::Versions(versions) => write!(f, "{} versions", versions.len()),
             RangePart::Files(files) => write!(f, "{} files", files.len()),
             RangePart::Seal(id, _) => write!(f, "sealed for {id}"),
+            RangePart::Staged(commit, _) => write!(f, "staged {commit}"),
+            RangePart::StagedLayer(commit, _) => write!(f, "a layer of {commit}"),
         }
     }
 }

@@ -14,7 +14,8 @@ use crate::spans::{Keys, clip};
 impl Range {
     /// Returns a key that divides the bytes about evenly, unless one key has most of them.
     pub(crate) fn middle(&self) -> Option<Bytes> {
-        let middle = if self.prepared_bytes > self.versions.size() {
+        let (_, largest) = self.trees().max_by_key(|(_, tree)| tree.size())?;
+        let middle = if self.prepared_bytes > largest.size() {
             let pieces = self.prepared.values().flat_map(|prepared| &prepared.pieces);
             let mut keys = Vec::from_iter(
                 pieces.filter_map(|it| Some(&it.changes.get(it.changes.len() / 2)?.key)),
@@ -22,7 +23,7 @@ impl Range {
             keys.sort_unstable();
             keys.get(keys.len() / 2).map(|key| Bytes::copy_from_slice(key))
         } else {
-            self.versions.middle()
+            largest.middle()
         };
         middle.filter(|key| *key > self.head.span.start)
     }
@@ -35,7 +36,8 @@ impl Range {
         self.head.generation += 1;
         let Span { start, end } = self.head.span.clone();
         let mut right = self.restricted(Span { start: key.clone(), end });
-        *self = self.restricted(Span { start, end: Some(key.clone()) });
+        let dropped_files = core::mem::take(&mut self.dropped_files);
+        *self = Range { dropped_files, ..self.restricted(Span { start, end: Some(key.clone()) }) };
         self.head.next = Some(id);
         // The leader has stopped serving these keys, so its lease on them ends here.
         right.head.lease = right.head.closed;
@@ -84,6 +86,9 @@ impl Range {
                 let pieces = prepared.pieces.iter().map(|it| restricted(it, &span)).collect();
                 let anchor = prepared.anchor.clone();
                 range.add_prepared(*commit, Prepared { locks, pieces, anchor, ..*prepared });
+                range
+                    .staged
+                    .extend(self.staged.get(commit).map(|it| (*commit, it.restricted(&span))));
             }
         }
         range

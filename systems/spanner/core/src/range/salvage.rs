@@ -22,7 +22,7 @@ use spanner_keys::{Span, Timestamp};
 
 use super::evidence::{Decision, Evidence, Trace};
 use super::versions::{self, Version, bounds_of, position, revision_of};
-use super::{Loader, Range, RangeCommand};
+use super::{Loader, Range, RangeCommand, Staged, Writes};
 use crate::message::RangeId;
 use crate::spans::{Key, Keys};
 
@@ -117,7 +117,7 @@ impl Salvage {
             loader,
             lacks_rows: AtomicBool::new(false),
         };
-        salvage.finish_commits();
+        salvage.finish_commits().map_err(|why| unreadable(&why))?;
         for (_, range) in &mut salvage.ranges {
             // The tail must be in the memtable, where it can be undone.
             let tree = &mut range.versions;
@@ -195,7 +195,7 @@ impl Salvage {
     }
 
     /// Ends all commits, merges and locks. Their gateways and leaders are gone.
-    fn finish_commits(&mut self) {
+    fn finish_commits(&mut self) -> Result<(), String> {
         for index in 0..self.ranges.len() {
             while let Some((&commit, prepared)) = self.ranges[index].1.prepared.first_key_value() {
                 let outcomes = &self.ranges[self.index_of(&prepared.anchor)].1.head.outcomes;
@@ -211,6 +211,13 @@ impl Salvage {
                 let (_, range) = &mut self.ranges[index];
                 let closed = range.head.closed;
                 let outcomes = range.head.outcomes.clone();
+                if let Some((at, staged)) = at.zip(range.staged.get(&commit)) {
+                    let tree = self.loader.load(staged.tree.clone())?;
+                    let loaded = Staged { tree, start: staged.start.clone() };
+                    let all = loaded.read_from_memory(usize::MAX).expect("It has no files.");
+                    let writes = Writes { changes: all.changes, ..Writes::default() };
+                    range.unstage((commit, at), &writes, None);
+                }
                 range.apply(&RangeCommand::Resolve { commit, at, weight: 0 }, &None);
                 // The log has not come this far, so this step is evidence for nothing.
                 range.head.closed = closed;
@@ -222,6 +229,7 @@ impl Salvage {
             range.head.inherited.clear();
             range.head.is_frozen = false;
         }
+        Ok(())
     }
 
     /// Returns the ranges, all closed at the same time.

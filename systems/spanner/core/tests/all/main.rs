@@ -12,6 +12,7 @@ mod ranges;
 mod reads;
 mod regions;
 mod savepoints;
+mod staging;
 mod storage;
 mod takeover;
 mod waits;

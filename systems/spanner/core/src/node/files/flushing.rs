@@ -8,14 +8,15 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::ops::Bound::{Excluded, Unbounded};
 
-use lsm::tree::{Bounds, FileId, Flush, Flushed};
+use lsm::tree::{Bounds, FileId, Flush, Flushed, Retention};
 use model::Out;
 use served::Output;
+use spanner_keys::Timestamp;
 
 use crate::message::RangeId;
 use crate::mutant::Mutant;
 use crate::node::{Node, Record};
-use crate::range::Range;
+use crate::range::{Range, TreeId};
 use crate::settings::Ticks;
 use crate::work::{Job, Outcome, describe};
 
@@ -53,6 +54,15 @@ pub(super) struct Flushing {
     is_congested: bool,
 }
 
+/// What a flush writes to its file.
+#[derive(Clone, Copy, PartialEq)]
+enum Input {
+    /// The memtable of a tree, with the files of similar size.
+    Memtable(TreeId),
+    /// All layers of the versions.
+    AllLayers,
+}
+
 impl Node {
     /// Bounds the logs and the memtables, and begins a flush if one is due.
     pub(in crate::node) fn review_memory(&mut self, out: &mut Out<Node>) {
@@ -72,10 +82,10 @@ impl Node {
         let flushing = &self.store.flushing;
         if !flushing.is_running
             && self.local.now >= flushing.pause_until
-            && let Some((id, is_merge)) = self.next_to_flush()
+            && let Some((id, input)) = self.next_to_flush()
             && self.groups.save_applied(id, out)
         {
-            self.begin_flush(id, is_merge, out);
+            self.begin_flush(id, input, out);
         }
     }
 
@@ -110,12 +120,14 @@ impl Node {
     }
 
     fn replicas_with_seal(&self, file: FileId) -> Vec<RangeId> {
-        let has_seal = |range: &Range| range.versions.sealed().is_some_and(|it| it.1 == file);
+        let has_seal = |range: &Range| {
+            range.trees().filter_map(|(_, tree)| tree.sealed()).any(|it| it.1 == file)
+        };
         self.replicas().filter(|(_, _, range)| has_seal(range)).map(|(id, ..)| id).collect()
     }
 
     pub(super) fn count_memory(&mut self) {
-        let memory = self.replicas().map(|(_, _, range)| range.versions.memory()).sum();
+        let memory = self.replicas().map(|(_, _, range)| range.memory()).sum();
         let stored = self.replicas().map(|(_, _, range)| stored_size(range)).sum();
         let flushing = &mut self.store.flushing;
         flushing.memory = memory;
@@ -182,22 +194,22 @@ impl Node {
         }
     }
 
-    /// Returns the replica whose flush is due, and whether that merges all its layers.
+    /// Returns the replica whose flush is due, with the input of that.
     ///
     /// Merges go first until the memory is urgent. While flushes fail, both kinds take turns,
     /// because a merge may free the disk, and a memtable may fit where a merge does not.
-    fn next_to_flush(&mut self) -> Option<(RangeId, bool)> {
+    fn next_to_flush(&mut self) -> Option<(RangeId, Input)> {
         let (flushing, settings) = (&self.store.flushing, &self.local.settings);
         let is_urgent =
             2 * flushing.memory > settings.memtable_bytes() + settings.congestion_bytes();
         let prefers_merge =
             if flushing.failure.is_some() { !flushing.is_merge } else { !is_urgent };
         if prefers_merge && let Some(id) = self.next_to_merge() {
-            return Some((id, true));
+            return Some((id, Input::AllLayers));
         }
         match self.next_to_shrink() {
-            Some(id) => Some((id, false)),
-            None => Some((self.next_to_merge()?, true)),
+            Some((id, tree)) => Some((id, Input::Memtable(tree))),
+            None => Some((self.next_to_merge()?, Input::AllLayers)),
         }
     }
 
@@ -214,31 +226,50 @@ impl Node {
         }
     }
 
-    /// Returns a replica with a large memtable, if all memtables together are too large.
-    fn next_to_shrink(&mut self) -> Option<RangeId> {
+    /// Returns a tree with a large memtable, if all memtables together are too large.
+    fn next_to_shrink(&mut self) -> Option<(RangeId, TreeId)> {
         if self.store.flushing.memory <= self.local.settings.memtable_bytes() {
             return None;
         }
         // A sweep or a replica that has left may have freed memory since the last count.
         self.count_memory();
-        let largest = self.replicas().map(|(_, _, range)| range.versions.memory()).max()?;
-        let large = self.replicas().filter(|(_, _, range)| {
-            largest > 0 && CANDIDATE_DIVISOR * range.versions.memory() >= largest
-        });
-        large.min_by_key(|(_, _, range)| range.head.changed).map(|(id, ..)| id)
+        let largest = self.memtables().map(|(_, size, _)| size).max()?;
+        let large = self
+            .memtables()
+            .filter(|(_, size, _)| *size > 0 && CANDIDATE_DIVISOR * size >= largest);
+        large.min_by_key(|(.., changed)| *changed).map(|(tree, ..)| tree)
     }
 
-    fn begin_flush(&mut self, id: RangeId, is_merge: bool, out: &mut Out<Node>) {
+    /// Returns all trees, each with the size of its memtables and about the time of its last write.
+    fn memtables(&self) -> impl Iterator<Item = ((RangeId, TreeId), u64, Timestamp)> {
+        self.replicas().flat_map(|(id, _, range)| {
+            range.trees().map(move |(name, tree)| {
+                let head = &range.head;
+                let changed = if name == TreeId::Versions { head.changed } else { head.closed };
+                ((id, name), tree.memory(), changed)
+            })
+        })
+    }
+
+    fn begin_flush(&mut self, id: RangeId, input: Input, out: &mut Out<Node>) {
+        let is_merge = input == Input::AllLayers;
+        let tree = if let Input::Memtable(tree) = input { tree } else { TreeId::Versions };
         let flushing = &mut self.store.flushing;
         flushing.is_running = true;
         flushing.is_merge = is_merge;
         flushing.seals += 1;
         // The number of this start is durable, so no other start has such a file.
         let file = FileId(u64::from(self.local.boot) << u32::BITS | u64::from(flushing.seals));
-        out.save(Record::Sealed(id, file));
-        self.groups.edit(id, |range| range.seal(file));
+        self.groups.edit(id, |range| range.seal(tree, file));
         let range = self.groups.get(id).expect("Only a replica is flushed.").machine();
-        let tree = &range.versions;
+        let (record, retention) = match tree {
+            TreeId::Versions => (Record::Sealed(id, file), range.retention()),
+            TreeId::Staged(commit) => {
+                (Record::StagedSealed(id, commit, file), Retention::new(0, core::iter::empty()))
+            }
+        };
+        out.save(record);
+        let tree = range.tree(tree);
         let settings = &self.local.settings;
         let merged = if is_merge {
             self.store.merging.remove(&id);
@@ -250,7 +281,7 @@ impl Node {
             let sound = newest_first.take_while(|it| !self.store.damaged.contains_key(&it.id()));
             tree.files_to_merge().min(sound.count()).min(settings.batches.layers - 1)
         };
-        let mut flush = tree.flush(merged, range.retention(), settings.block_bytes);
+        let mut flush = tree.flush(merged, retention, settings.block_bytes);
         if self.local.mutant == Some(Mutant::DropsRemovals) {
             flush.pretend_to_be_whole();
         }
@@ -259,5 +290,5 @@ impl Node {
 }
 
 fn stored_size(range: &Range) -> u64 {
-    range.versions.size() - range.versions.memory()
+    range.trees().map(|(_, tree)| tree.size() - tree.memory()).sum()
 }

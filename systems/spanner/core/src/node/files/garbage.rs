@@ -47,8 +47,8 @@ impl Node {
             return;
         }
         self.count_memory();
-        let replicas = self.replicas().map(|(_, _, range)| range);
-        let mut used = BTreeSet::from_iter(replicas.flat_map(Range::file_ids));
+        let mut used = self.release_dropped_files(out);
+        used.extend(self.replicas().flat_map(|(_, _, range)| range.file_ids()));
         if self.local.mutant != Some(Mutant::RemovesSentFiles) {
             used.extend(self.groups.outgoing_states().flat_map(Range::file_ids));
         }
@@ -70,6 +70,18 @@ impl Node {
         }
         self.blocks.cache.forget(files.iter().copied());
         self.store.changes.push_back(Job::Remove(files));
+    }
+
+    /// Logs that the commands which have dropped files are applied. Returns the files for which it
+    /// cannot do so yet.
+    fn release_dropped_files(&mut self, out: &mut Out<Node>) -> BTreeSet<FileId> {
+        let droppers = self.replicas().filter(|(_, _, range)| !range.dropped_files.is_empty());
+        for id in Vec::from_iter(droppers.map(|(id, ..)| id)) {
+            if self.groups.save_applied(id, out) {
+                self.groups.edit(id, |range| range.dropped_files = Vec::new());
+            }
+        }
+        self.replicas().flat_map(|(_, _, range)| &range.dropped_files).copied().collect()
     }
 
     /// Lets the next round find the files again if their removal has failed.

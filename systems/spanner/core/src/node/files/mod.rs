@@ -67,7 +67,7 @@ impl Node {
     /// Takes the files of the recovered replicas. The log is durable, and is this node's own.
     pub(super) fn start_files(&mut self) {
         for (_, group) in self.groups.from(RangeId(0)) {
-            let files = group.machine().versions.files().iter();
+            let files = group.machine().files();
             self.store.files.extend(files.map(|file| (file.id(), file.length())));
         }
         self.store.changes.push_back(Job::Tidy(self.store.files.keys().copied().collect()));
@@ -114,6 +114,13 @@ impl Node {
             }
             (Job::CheckForMerge(id, _), Outcome::Checked(..)) => {
                 self.with_leader(id, out, |leader, cx| leader.note_sound_files(cx));
+            }
+            (Job::ReadStaged(read), Outcome::Sliced(slice)) => {
+                self.with_leader(read.range, out, |it, cx| it.take_slice(&read, Some(slice), cx));
+            }
+            (Job::ReadStaged(read), outcome) => {
+                self.with_leader(read.range, out, |it, cx| it.take_slice(&read, None, cx));
+                self.note_failure(outcome, out);
             }
             (Job::Remove(files), outcome) => self.end_removal(files, outcome, out),
             (_, Outcome::Tidied(missing)) => {

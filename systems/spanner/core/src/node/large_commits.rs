@@ -1,0 +1,64 @@
+//! A node's part in large commits: it knows whether all members can stage writes, and lets its
+//! leaders take turns in applying them.
+
+use alloc::collections::BTreeSet;
+
+use model::{NodeId, Out};
+use spanner_keys::Timestamp;
+
+use super::{Node, Record};
+use crate::leader::Leader;
+use crate::message::{RangeId, Status};
+
+/// The slices of staged writes that a node reads or logs at a time. They have 1 MiB.
+const MAX_SLICES: usize = 4;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct LargeCommits {
+    /// Whether all members have known staging at some time. None can return to an earlier release.
+    pub was_upgraded: bool,
+    /// The leaders that wait for a turn. The earliest commit comes first.
+    pub waiting: BTreeSet<(Timestamp, RangeId)>,
+    running: BTreeSet<RangeId>,
+    /// The number of turns so far.
+    turns: u64,
+}
+
+impl Node {
+    /// Decides whether the gateway may stage writes. A member that has been silent since this
+    /// node's start counts only if the upgrade had ended before.
+    pub(super) fn review_upgrade(&mut self, out: &mut Out<Node>) {
+        let was_upgraded = self.large_commits.was_upgraded;
+        let knows = |node: NodeId| match self.statuses.get(&node) {
+            Some(status) => status.knows(Status::KNOWS_STAGING),
+            None => was_upgraded,
+        };
+        let directory = self.member.directory();
+        self.local.may_stage =
+            directory.is_some_and(|it| it.members().all(|(node, _)| knows(node)));
+        if self.local.may_stage && !was_upgraded {
+            self.large_commits.was_upgraded = true;
+            out.save(Record::Upgraded);
+        }
+    }
+
+    /// Lets the next leaders apply a slice each, unless the memtables must shrink first.
+    pub(super) fn begin_slices(&mut self, out: &mut Out<Node>) {
+        if self.large_commits.waiting.is_empty() || self.is_congested() {
+            return;
+        }
+        let limit = MAX_SLICES.min(self.local.settings.batches.pieces);
+        loop {
+            let LargeCommits { waiting, running, turns, .. } = &mut self.large_commits;
+            running.retain(|id| self.leaders.get(id).is_some_and(Leader::is_unstaging));
+            if running.len() >= limit {
+                return;
+            }
+            let Some((_, id)) = waiting.pop_first() else { return };
+            running.insert(id);
+            *turns += 1;
+            let number = *turns;
+            self.with_leader(id, out, |leader, cx| leader.unstage(number, cx));
+        }
+    }
+}
