@@ -262,11 +262,6 @@ impl ForeignKey {
     pub fn action(&self, is_update: bool) -> char {
         if is_update { self.on_update } else { self.on_delete }
     }
-
-    /// Returns whether that action is CASCADE, SET NULL or SET DEFAULT.
-    pub fn changes_children(&self, is_update: bool) -> bool {
-        !matches!(self.action(is_update), 'a' | 'r')
-    }
 }
 
 impl CheckOption {

@@ -85,6 +85,29 @@ impl Firing {
         let (table, trigger) = (table.clone(), trigger.clone());
         Firing { table, trigger, operation, old: None, new: None, subject: 0, change: 0 }
     }
+
+    /// Returns what a file must keep of a trigger AFTER a row, besides the change.
+    pub fn to_value(&self) -> Value {
+        let place = self.table.triggers.iter().position(|it| it.oid == self.trigger.oid);
+        let place = place.expect("A table has its triggers.");
+        Vec::from([place, self.subject].map(Value::from)).into()
+    }
+
+    /// Returns the trigger AFTER a change for a result of [`Self::to_value`].
+    pub fn of_value(value: &Value, table: &Arc<Table>, change: &RowChange) -> Firing {
+        let [place, subject] = value.elements() else { unreachable!("It has two numbers.") };
+        let operation = match (&change.old, &change.new) {
+            (None, _) => Operation::Insert,
+            (_, None) => Operation::Delete,
+            _ => Operation::Update,
+        };
+        Firing {
+            old: change.old.as_ref().map(|(_, row)| row.clone()),
+            new: change.new.clone(),
+            subject: subject.int() as usize,
+            ..Firing::new(table, &table.triggers[place.int() as usize], operation)
+        }
+    }
 }
 
 impl Context {

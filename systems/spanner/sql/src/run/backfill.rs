@@ -26,6 +26,9 @@ const WRITE_BYTES: usize = 200;
 /// The bytes of writes below which a table is never filled in batches.
 pub(super) const LEAST_STAGED_BYTES: usize = 1 << 20;
 
+/// The bytes of writes above which it always is, however large a transaction may be.
+pub(super) const MOST_BUFFERED_BYTES: usize = 512 << 20;
+
 /// The pages of rows whose index entries are one batch.
 const BATCH_PAGES: usize = 4;
 
@@ -302,7 +305,8 @@ impl Context {
 
     pub fn most_buffered_bytes(&self) -> usize {
         let database = &self.transaction.database;
-        let usual = LEAST_STAGED_BYTES.max(database.limits.transaction_bytes / 2);
+        let usual =
+            (database.limits.transaction_bytes / 2).clamp(LEAST_STAGED_BYTES, MOST_BUFFERED_BYTES);
         database.sizes.staged_bytes.unwrap_or(usual)
     }
 

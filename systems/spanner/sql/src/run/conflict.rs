@@ -1,6 +1,6 @@
 //! ON CONFLICT.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
 use spanner_keys::Lock;
@@ -9,6 +9,7 @@ use spanner_values::{Result, Row, Value, fail};
 
 use super::Context;
 use super::rows::is_row_key;
+use super::spill::KeySet;
 use super::writer::Writer;
 use crate::bind::{Change, Conflict};
 use crate::store::{Access, Entry, Mode};
@@ -16,9 +17,19 @@ use crate::store::{Access, Entry, Mode};
 /// The keys that the rows of a statement have taken in the arbiters, also inside its WITH.
 #[derive(Default)]
 pub struct Claims {
-    taken: HashSet<Bytes>,
+    taken: KeySet,
+    /// The keys that its updates have given up. The transaction's buffer may not know that yet.
+    vacated: KeySet,
     /// The places of the tables for which `taken` has the rows of WITH.
     tables: BTreeSet<usize>,
+}
+
+impl Claims {
+    /// Moves the keys to files if they take too much memory.
+    pub async fn relieve(&mut self, context: &mut Context) -> Result<()> {
+        self.taken.relieve(context).await?;
+        self.vacated.relieve(context).await
+    }
 }
 
 impl Context {
@@ -45,13 +56,23 @@ impl Context {
         }
         let updates = !conflict.assignments.is_empty();
         let keys = proposed.iter().flat_map(|it| &it.0).cloned().collect();
-        let mut stored = self.lock_claims(keys, updates).await?;
+        let stored = self.lock_claims(keys, updates).await?;
         let mut returned = Vec::new();
         for (keys, place, row) in proposed {
             self.tick(1).await?;
-            let is_taken = keys.iter().any(|key| claims.taken.contains(key));
-            match keys.iter().find_map(|key| Some((key.clone(), stored.get(key)?.clone()))) {
-                found if !updates && (is_taken || found.is_some()) => continue,
+            let mut is_taken = false;
+            let mut found = None;
+            for key in &keys {
+                is_taken |= claims.taken.contains(key).await?;
+                if let (None, Some(value)) = (&found, stored.get(key))
+                    && !claims.vacated.contains(key).await?
+                {
+                    found = Some((key.clone(), value.clone()));
+                }
+            }
+            let is_update = found.is_some();
+            match found {
+                _ if !updates && (is_taken || is_update) => continue,
                 _ if is_taken => {
                     fail!(
                         CARDINALITY,
@@ -63,14 +84,17 @@ impl Context {
                     if !self.update_existing(writer, place, conflict, entry, &row).await? {
                         continue;
                     }
-                    keys.iter().for_each(|key| _ = stored.remove(key));
                 }
             }
             let new = writer.batches[&place].rows.last().and_then(|it| it.new.as_ref());
             let Some(new) = new else {
                 fail!(UNSUPPORTED, "ON CONFLICT DO UPDATE cannot move a row to another partition");
             };
-            claims.taken.extend(self.claims(writer, place, conflict, new)?);
+            let taken = self.claims(writer, place, conflict, new)?;
+            if is_update && !writer.is_stepwise {
+                claims.vacated.extend(keys.into_iter().filter(|key| !taken.contains(key)));
+            }
+            claims.taken.extend(taken);
             self.add_returned((writer, change), &[], &mut returned).await?;
         }
         Ok(returned)

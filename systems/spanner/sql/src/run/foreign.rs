@@ -8,13 +8,15 @@ use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_syntax::ast::LockStrength;
 use spanner_values::stored::encode_key;
-use spanner_values::{Comparison, Error, Expr, Result, Row, Type, Value, cast, error, fit};
+use spanner_values::{Comparison, Error, Expr, Result, Row, Type, Value, error};
 
+use super::actions::{Link, Parents};
 use super::deferred::Side;
 use super::rows::is_row_key;
+use super::spill::Stream;
 use super::writer::{Batch, Rows, Writer};
-use super::{Context, Operator, RowChange};
-use crate::bind::{Action, Binder, Family, Rules};
+use super::{Context, Operator, RowChange, Spool};
+use crate::bind::{Binder, Family};
 use crate::catalog::{ForeignKey, Relation, Table, index_prefix};
 use crate::plan::{Plan, Query, RowLock, Tree};
 use crate::store::{Access, Mode, concurrent_update, key_lock};
@@ -29,7 +31,7 @@ pub(super) enum Phase {
 }
 
 /// The old values of a parent's key that are gone, each with the values that replace it.
-type Departures = BTreeMap<Row, Option<Row>>;
+pub(super) type Departures = BTreeMap<Row, Option<Row>>;
 
 /// A foreign key whose parent has lost some values.
 pub(super) struct Reference {
@@ -81,9 +83,7 @@ impl Context {
         }
         let missing = self.missing(key, values).await?;
         // A cascade within the table may have changed the row again.
-        let Some((_, row)) = self.children(table, key, &missing).await?.into_iter().next() else {
-            return Ok(());
-        };
+        let Some(row) = self.first_child(table, key, &missing).await? else { return Ok(()) };
         let parent = self.transaction.snapshot.catalog.table(key.parent)?;
         if side == Side::Parent {
             return Err(self.orphan_error(parent, table, key, &pick(&row, &key.columns)));
@@ -149,8 +149,8 @@ impl Context {
             if phase == Phase::Check {
                 self.check_departures(&child, &key, departures.into_keys().collect()).await?;
             } else if !departures.is_empty() {
-                let parent = catalog.table(key.parent)?;
-                caused.push(self.run_action(parent, (&child, &key), &departures).await?);
+                let link = Link { parent: catalog.table(key.parent)?, child: &child, key: &key };
+                caused.push(self.run_action(link, Parents::Memory(&departures)).await?);
             }
         }
         Ok(caused)
@@ -163,11 +163,7 @@ impl Context {
         rows: Rows,
         phase: Phase,
     ) -> Result<Vec<Reference>> {
-        let has_departures = |(batch, places): &(&Batch, Range<usize>)| {
-            batch.rules.is_referenced
-                && batch.rows[places.clone()].iter().any(|row| row.old.is_some())
-        };
-        let batches = Vec::from_iter(writer.select(rows).filter(has_departures));
+        let batches = writer.departing_batches(rows);
         let mut references = Vec::new();
         if batches.is_empty() || self.settings.is_replica() {
             return Ok(references);
@@ -175,22 +171,19 @@ impl Context {
         let catalog = &self.transaction.snapshot.catalog;
         // The key of a partitioned table stands for its copies in the partitions.
         for (child, key) in catalog.foreign_keys().filter(|it| it.1.inherited_from.is_none()) {
-            let mut parts = batches.iter().filter(|it| it.0.is_part_of(key.parent)).peekable();
-            if parts.peek().is_none() {
-                continue;
+            if batches.iter().any(|it| it.0.is_part_of(key.parent)) {
+                let departures =
+                    writer.departures(rows, (catalog.table(key.parent)?, key), phase)?;
+                references.push(Reference { child: child.clone(), key: key.clone(), departures });
             }
-            let parent = catalog.table(key.parent)?;
-            // One action serves all partitions. A second would take a child's new key for its old.
-            let mut departures = Departures::new();
-            for part in parts {
-                departures.extend(departures_in(writer, part, (parent, key), phase)?);
-            }
-            references.push(Reference { child: child.clone(), key: key.clone(), departures });
         }
         Ok(references)
     }
 
     pub(super) fn has_actions(&self, writer: &Writer, rows: Rows) -> Result<bool> {
+        if let Some(spilled) = &writer.spilled {
+            return Ok(!spilled.acting_keys.is_empty());
+        }
         Ok(self.departures(writer, rows, Phase::Action)?.iter().any(|it| !it.departures.is_empty()))
     }
 
@@ -207,88 +200,11 @@ impl Context {
         self.check_values(child, key, Side::Parent, gone).await
     }
 
-    /// Runs an action, with its defaults and its BEFORE triggers, as the owner of the child.
-    async fn run_action(
-        &mut self,
-        parent: &Table,
-        (child, key): (&Arc<Table>, &ForeignKey),
-        departures: &Departures,
-    ) -> Result<Writer> {
-        let caller = self.act_as(child.properties.owner);
-        let result = self.change_children(parent, (child, key), departures).await;
-        self.set_definer(caller);
-        result
-    }
-
-    async fn change_children(
-        &mut self,
-        parent: &Table,
-        (child, key): (&Arc<Table>, &ForeignKey),
-        departures: &Departures,
-    ) -> Result<Writer> {
-        let children = self.children(child, key, &departures.keys().cloned().collect()).await?;
-        let rules = Arc::new(self.rules(child)?);
-        let family = self.family(child)?;
-        let mut writer = self.writer(rules.clone(), family).await?;
-        let mut actions = Vec::new();
-        for (_, row) in &children {
-            let old = pick(row, &key.columns);
-            let target = &departures[&old];
-            if key.action(target.is_some()) == 'r' {
-                return Err(self.orphan_error(parent, child, key, &old));
-            }
-            actions.push(self.reaction(parent, &rules, key, target)?);
-        }
-        for is_update in [false, true] {
-            if let Some(target) = departures.values().find(|it| it.is_some() == is_update)
-                && writer.has_routines
-                && key.action(is_update) != 'r'
-            {
-                let action = self.reaction(parent, &rules, key, target)?;
-                self.begin_action(&mut writer, &action).await?;
-            }
-        }
-        let keys = Vec::from_iter(children.iter().map(|(key, _)| key.clone()));
-        self.transaction.check_unchanged(&keys).await?;
-        for ((row_key, row), action) in children.into_iter().zip(actions) {
-            self.change_row(&mut writer, &action, row_key, &row).await?;
-        }
-        self.flush(&mut writer, false).await.map(|()| writer)
-    }
-
     pub fn family(&self, table: &Table) -> Result<Option<Arc<Family>>> {
         if !table.is_partitioned() {
             return Ok(None);
         }
         Binder::new(&self.namespace(), &self.environment).family(table)
-    }
-
-    /// Returns the change of a child whose parent now has the key `target`.
-    fn reaction(
-        &self,
-        parent: &Table,
-        child: &Rules,
-        key: &ForeignKey,
-        target: &Option<Row>,
-    ) -> Result<Action> {
-        let action = key.action(target.is_some());
-        if action == 'c' && target.is_none() {
-            return Ok(Action::Delete);
-        }
-        let value = |(at, column): (usize, &usize)| {
-            let own = &child.table.columns[*column];
-            let value = match (action, target) {
-                ('d', _) => return Ok((*column, child.defaults[*column].clone())),
-                ('c', Some(new)) => {
-                    let from = parent.columns[key.parent_columns[at]].ty();
-                    let converted = cast(&new[at], from, own.ty(), &self.environment)?;
-                    fit(converted, own.ty(), own.modifier, false)?
-                }
-                _ => Value::Null,
-            };
-            Ok((*column, Expr::Constant(value, own.ty())))
-        };
-        key.columns.iter().enumerate().map(value).collect::<Result<_>>().map(Action::Update)
     }
 
     /// Returns those values of a foreign key that no row of its parent has.
@@ -382,15 +298,33 @@ impl Context {
         Ok(latest)
     }
 
-    /// Returns the rows whose foreign key has one of these values, with their keys.
-    async fn children(
+    /// Returns a row whose foreign key has one of these values.
+    async fn first_child(
         &mut self,
         table: &Arc<Table>,
         key: &ForeignKey,
         values: &BTreeSet<Row>,
-    ) -> Result<Vec<(Bytes, Row)>> {
+    ) -> Result<Option<Row>> {
+        let mut rows = self.candidates(table, key, values.iter()).await?;
+        while let Some(row) = rows.next(self).await? {
+            if values.contains(&pick(&row, &key.columns)) {
+                return Ok(Some(row));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the rows in which each column of a foreign key has that of one of these values.
+    /// Each row ends with its key.
+    pub(super) async fn candidates<'a>(
+        &mut self,
+        table: &Arc<Table>,
+        key: &ForeignKey,
+        values: impl Iterator<Item = &'a Row>,
+    ) -> Result<Stream> {
+        let values = Vec::from_iter(values);
         if values.is_empty() {
-            return Ok(Vec::new());
+            return Ok(Stream::default());
         }
         let term = |(at, column): (usize, &usize)| {
             let among: BTreeSet<Value> = values.iter().map(|it| it[at].clone()).collect();
@@ -416,26 +350,24 @@ impl Context {
             terms,
         );
         let plan = Query::plan_rows(tree, &vec![true; width])?.into();
-        let rows = self.latest_rows(&plan).await?.into_iter();
-        let keyed =
-            |mut row: Row| (Bytes::copy_from_slice(row.pop().unwrap_or_default().bytes()), row);
-        Ok(rows.filter(|row| values.contains(&pick(row, &key.columns))).map(keyed).collect())
+        Ok(self.latest_rows(&plan).await?.into_stream())
     }
 
     /// Runs a plan in the present, and again if a row may have got another key meanwhile.
-    async fn latest_rows(&mut self, plan: &Arc<Plan>) -> Result<Vec<Row>> {
+    async fn latest_rows(&mut self, plan: &Arc<Plan>) -> Result<Spool> {
         let statement_time = self.transaction.statement_time;
         loop {
             self.transaction.statement_time = None;
-            let rows = Operator::new(plan).collect(self, usize::MAX).await;
+            let rows = Operator::new(plan).spool(self).await;
             self.transaction.statement_time = statement_time;
             if !std::mem::take(&mut self.frame.has_missed_row) || rows.is_err() {
                 return rows;
             }
+            self.frame.budget.release(rows?.bytes());
         }
     }
 
-    fn orphan_error(
+    pub(super) fn orphan_error(
         &self,
         parent: &Table,
         child: &Table,
@@ -470,6 +402,32 @@ impl Context {
         };
         let (names, values): (Vec<_>, Vec<_>) = columns.iter().zip(values).map(pair).unzip();
         format!("Key ({})=({})", names.join(", "), values.join(", "))
+    }
+}
+
+impl Writer {
+    /// Returns the departures among some changes that concern a key in a phase.
+    pub(super) fn departures(
+        &self,
+        rows: Rows,
+        (parent, key): (&Table, &ForeignKey),
+        phase: Phase,
+    ) -> Result<Departures> {
+        // One action serves all partitions. A second would take a child's new key for its old.
+        let mut departures = Departures::new();
+        for part in self.departing_batches(rows).iter().filter(|it| it.0.is_part_of(key.parent)) {
+            departures.extend(departures_in(self, part, (parent, key), phase)?);
+        }
+        Ok(departures)
+    }
+
+    /// Returns the batches in which some changes may remove a key that others refer to.
+    fn departing_batches(&self, rows: Rows) -> Vec<(&Batch, Range<usize>)> {
+        let has_departures = |(batch, places): &(&Batch, Range<usize>)| {
+            batch.rules.is_referenced
+                && batch.rows[places.clone()].iter().any(|row| row.old.is_some())
+        };
+        self.select(rows).filter(has_departures).collect()
     }
 }
 

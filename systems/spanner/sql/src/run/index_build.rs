@@ -8,6 +8,7 @@ use spanner_values::stored::decode_row;
 use spanner_values::{Result, Value};
 
 use super::Context;
+use super::backfill::MOST_BUFFERED_BYTES;
 use crate::INDEX_PREFIX_BYTES;
 use crate::bind::Rules;
 use crate::store::{Entry, PAGE_ROWS};
@@ -82,7 +83,7 @@ impl Context {
         Ok(true)
     }
 
-    /// Returns the entries in the order of their rows, unless no transaction could hold them.
+    /// Returns the entries in the order of their rows, unless they are too large.
     async fn unsorted_entries(
         &mut self,
         rules: &Rules,
@@ -96,6 +97,7 @@ impl Context {
             is_needed[column] = true;
         }
         let mut row = vec![Value::Null; columns.len()];
+        let limit = self.transaction.database.limits.transaction_bytes.min(2 * MOST_BUFFERED_BYTES);
         let mut bytes = Vec::new();
         let mut places = Vec::with_capacity(rows.len());
         for (row_key, value) in rows {
@@ -119,7 +121,7 @@ impl Context {
                 value_bytes: row_key.len() as u32,
             });
             bytes.extend_from_slice(row_key);
-            if bytes.len() > self.transaction.database.limits.transaction_bytes {
+            if bytes.len() > limit {
                 return Ok(None);
             }
         }

@@ -75,8 +75,13 @@ impl MemoryMark {
 }
 
 impl Context {
-    pub(super) fn memory_mark(&self) -> MemoryMark {
+    pub fn memory_mark(&self) -> MemoryMark {
         MemoryMark(self.frame.budget.used.saturating_sub(self.frame.kept.bytes))
+    }
+
+    /// Returns the memory that was taken since a mark, and is not kept.
+    pub(super) fn memory_since(&self, mark: MemoryMark) -> usize {
+        self.memory_mark().0.saturating_sub(mark.0)
     }
 
     /// Releases the memory that was taken since a mark, unless it is kept.

@@ -4,7 +4,6 @@
 //! such a row has changed meanwhile, the clause is chosen again for the latest version. A row that
 //! is gone, or that no longer matches, leaves its source row without a match.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,6 +11,7 @@ use spanner_keys::Lock;
 use spanner_values::stored::decode_row;
 use spanner_values::{Result, Row, Value, error};
 
+use super::spill::KeySet;
 use super::writer::Writer;
 use super::{Context, Operator};
 use crate::bind::{Action, Merge};
@@ -27,8 +27,8 @@ impl Context {
     ) -> Result<()> {
         let width = writer.rules.table.columns.len();
         let mut source = Operator::new(source);
-        let mut seen = HashSet::new();
-        while let Some(batch) = self.next_batch(&mut source, writer).await? {
+        let mut seen = KeySet::default();
+        while let Some((batch, mark)) = self.next_part(&mut source, writer).await? {
             let mut chosen = Vec::new();
             for row in batch {
                 if let Some(action) = self.choose_action(merge, &row, width).await? {
@@ -57,7 +57,7 @@ impl Context {
                         let new = self.new_row(exprs, &row, 1).await?;
                         self.insert_row(writer, new).await?;
                     }
-                    (Some(action), Some(key)) if seen.insert(key.clone()) => {
+                    (Some(action), Some(key)) if seen.insert(&key).await? => {
                         self.change_row(writer, action, key, &row).await?;
                     }
                     (Some(_), _) => {
@@ -69,6 +69,10 @@ impl Context {
                     }
                     (None, _) => {}
                 }
+            }
+            self.end_part(writer, &mut Vec::new(), mark).await?;
+            if writer.spilled.is_some() {
+                seen.relieve(self).await?;
             }
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
 
+mod actions;
 mod advisory;
 mod analyze;
 mod backends;
@@ -60,6 +61,7 @@ pub use backfill::index_bytes;
 pub use checkpoint::Checkpoint;
 pub use deferred::{Deferred, Timings};
 pub use foreign::pick;
+pub use large_change::Effects;
 pub use locked_ahead::LockedAhead;
 pub use operator::Operator;
 pub use rows::{RowChange, duplicate_error};

@@ -17,7 +17,7 @@ use spanner_values::{Error, Result, code};
 
 use super::Context;
 use super::foreign::Phase;
-use super::writer::{RowEvent, Rows, Writer};
+use super::writer::{Batch, RowEvent, Rows, Writer};
 use crate::catalog::ForeignKey;
 
 #[derive(Clone, Copy)]
@@ -89,7 +89,14 @@ impl Context {
     async fn drain(&mut self, mut queue: Queue) -> Result<()> {
         while let Some(writer) = queue.waiting.pop_front() {
             let has_triggers = writer.events.iter().any(|it| !it.firings.is_empty());
-            if has_triggers || self.may_actions_fire_triggers(&writer)? {
+            if let Some(spilled) = &writer.spilled {
+                if spilled.has_firings {
+                    self.take_turns_in_parts(&writer, &mut queue).await?;
+                } else {
+                    queue.add(self.act_in_parts(&writer).await?);
+                    queue.due.extend(CHECKS.map(|check| (writer.clone(), check, Rows::All)));
+                }
+            } else if has_triggers || self.may_actions_fire_triggers(&writer)? {
                 self.take_turns(&writer, &mut queue).await?;
             } else {
                 queue.add(self.act(&writer, Rows::All, Phase::Action).await?);
@@ -104,6 +111,17 @@ impl Context {
         }
         for (writer, check, rows) in queue.postponed.into_iter().chain(queue.due) {
             self.run_check(&writer, check, rows).await?;
+        }
+        Ok(())
+    }
+
+    /// Lets the changes in the file of a writer take their turns. No action follows from them.
+    async fn take_turns_in_parts(&mut self, writer: &Writer, queue: &mut Queue) -> Result<()> {
+        let mut next = 0;
+        while let Some(part) = self.load_part(writer, &mut next).await? {
+            let mark = self.memory_mark();
+            self.take_turns(&Arc::new(part), queue).await?;
+            self.release_since(mark);
         }
         Ok(())
     }
@@ -234,6 +252,25 @@ impl Context {
     }
 
     async fn run_check(&mut self, writer: &Writer, check: Check, rows: Rows) -> Result<()> {
+        if writer.spilled.is_none() {
+            return self.check_rows(writer, check, rows).await;
+        }
+        let is_needed = writer.batches.values().any(|Batch { rules, .. }| match check {
+            Check::Departures => rules.is_referenced,
+            Check::Unique => rules.indexes.iter().any(|it| it.is_deferrable),
+            Check::References => !rules.table.foreign_keys.is_empty(),
+        });
+        let mut next = 0;
+        while is_needed && let Some(part) = self.load_part(writer, &mut next).await? {
+            let mark = self.memory_mark();
+            Box::pin(self.check_rows(&part, check, Rows::All)).await?;
+            self.release_since(mark);
+        }
+        Ok(())
+    }
+
+    /// Runs a check for changes that are in memory.
+    async fn check_rows(&mut self, writer: &Writer, check: Check, rows: Rows) -> Result<()> {
         if let Check::Departures = check {
             return self.act(writer, rows, Phase::Check).await.map(drop);
         }
@@ -249,8 +286,7 @@ impl Context {
 
     /// Returns whether the actions for a change, or those that they cause, may fire a trigger.
     fn may_actions_fire_triggers(&self, writer: &Writer) -> Result<bool> {
-        let catalog = &self.transaction.snapshot.catalog;
-        if !catalog.has_routines() {
+        if !self.transaction.snapshot.catalog.has_routines() {
             return Ok(false);
         }
         let mut reached = Vec::new();
@@ -259,6 +295,13 @@ impl Context {
             let caused = kinds.into_iter().filter_map(|it| caused_change(&reference.key, it));
             reached.extend(caused.map(|is_update| (reference.child.oid, is_update)));
         }
+        self.may_reach_triggers(reached)
+    }
+
+    /// Returns whether some changes, or their actions, may fire a trigger. Each has the OID of its
+    /// table, and whether it is an update.
+    pub(super) fn may_reach_triggers(&self, mut reached: Vec<(u32, bool)>) -> Result<bool> {
+        let catalog = &self.transaction.snapshot.catalog;
         let mut seen = BTreeSet::new();
         while let Some((oid, is_update)) = reached.pop() {
             if !seen.insert((oid, is_update)) {
@@ -285,7 +328,7 @@ impl Context {
 }
 
 /// Returns whether a key updates or deletes its rows after such a change of their parent.
-fn caused_change(key: &ForeignKey, is_update: bool) -> Option<bool> {
+pub(super) fn caused_change(key: &ForeignKey, is_update: bool) -> Option<bool> {
     match key.action(is_update) {
         'a' | 'r' => None,
         'c' => Some(is_update),

@@ -3,20 +3,16 @@
 //! A statement computes all its changes before it applies any, so it never sees its own writes.
 //! Only one that runs the functions of users applies each row before it computes the next.
 
-use std::collections::HashSet;
-
 use bytes::Bytes;
 use spanner_values::{Error, Expr, Result, Row, Value, fail};
 
 use super::conflict::Claims;
-use super::large_change::may_repeat_rows;
+use super::large_change::{Effects, may_repeat_rows};
+use super::spill::KeySet;
 use super::writer::Writer;
 use super::{Context, Operator, Spool};
 use crate::bind::{Action, Change, Conflict};
 use crate::store::Mode;
-
-/// The memory of a short key in a set.
-const SEEN_KEY_BYTES: usize = 64;
 
 impl Context {
     /// Runs a change. Returns the number of rows, and those of RETURNING.
@@ -32,12 +28,14 @@ impl Context {
             && matches!(change.action, Action::Insert(_, None))
             && (self.transaction.mode == Mode::Locking || !writer.has_foreign_keys());
         let count = writer.count;
-        if writer.spilled.is_some() {
-            let returned = Box::pin(self.finish_in_parts(writer, &change.action, may_defer));
-            return Ok((count, returned.await?));
-        }
-        self.flush(&mut writer, may_defer).await?;
-        self.end_change(vec![writer]).await.map(|()| (count, Spool::of_rows(returned, 0)))
+        let returned = if writer.spilled.is_some() {
+            Box::pin(self.apply_in_parts(&mut writer, returned, may_defer)).await?;
+            writer.spilled.as_mut().map(|it| std::mem::take(&mut it.returned)).unwrap_or_default()
+        } else {
+            self.flush(&mut writer, may_defer).await?;
+            Spool::of_rows(returned, 0)
+        };
+        self.end_change(vec![writer]).await.map(|()| (count, returned))
     }
 
     /// Returns the changes of a statement, and the rows of RETURNING. If it `is_alone`, without
@@ -48,7 +46,7 @@ impl Context {
         is_alone: bool,
     ) -> Result<(Writer, Vec<Row>)> {
         let mut writer = self.writer(change.rules.clone(), change.family.clone()).await?;
-        writer.is_alone = is_alone;
+        writer.effects = is_alone.then(|| Effects::of(&change.action));
         self.begin_action(&mut writer, &change.action).await?;
         let returned = match &change.action {
             Action::Insert(exprs, None) => self.insert_all(&mut writer, change, exprs).await?,
@@ -62,17 +60,6 @@ impl Context {
             }
         };
         Ok((writer, returned))
-    }
-
-    /// Returns the remaining rows of a source, or only one if the statement runs row by row.
-    pub(super) async fn next_batch(
-        &mut self,
-        source: &mut Operator,
-        writer: &Writer,
-    ) -> Result<Option<Vec<Row>>> {
-        let most = if self.frame.is_row_by_row || writer.is_stepwise { 1 } else { usize::MAX };
-        let rows = source.collect(self, most).await?;
-        Ok(if rows.is_empty() { None } else { Some(rows) })
     }
 
     /// Computes a new row from given values. `left` counts it and the rows that follow.
@@ -131,7 +118,7 @@ impl Context {
     ) -> Result<Vec<Row>> {
         let mut source = Operator::new(&change.source);
         let mut returned = Vec::new();
-        while let Some((batch, mark)) = self.next_part(&mut source, (writer, change)).await? {
+        while let Some((batch, mark)) = self.next_part(&mut source, writer).await? {
             for (left, values) in (1..=batch.len()).rev().zip(batch) {
                 let row = self.new_row(exprs, &values, left).await?;
                 if self.insert_row(writer, row).await? {
@@ -154,20 +141,30 @@ impl Context {
         let mut claims = Claims::default();
         let mut rows = Vec::new();
         let mut returned = Vec::new();
-        while let Some(batch) = self.next_batch(&mut source, writer).await? {
+        // The functions of sequences must see all new rows before any conflict is resolved.
+        let is_whole = self.frame.is_row_by_row && !writer.is_stepwise;
+        if is_whole {
+            writer.effects = None;
+        }
+        while let Some((batch, mark)) = self.next_part(&mut source, writer).await? {
             for (left, values) in (1..=batch.len()).rev().zip(batch) {
                 rows.push(self.new_row(exprs, &values, left).await?);
             }
-            if writer.is_stepwise {
+            if !is_whole {
                 let rows = std::mem::take(&mut rows);
                 returned.extend(self.upsert(writer, (change, conflict), rows, &mut claims).await?);
+                self.end_part(writer, &mut returned, mark).await?;
+            }
+            if writer.spilled.is_some() {
+                claims.relieve(self).await?;
             }
         }
-        if rows.len() > 1 && change.has_late_currval && self.frame.is_row_by_row {
+        if rows.len() > 1 && change.has_late_currval {
             let error = Error::unsupported("currval or lastval after ON CONFLICT of several rows");
             return Err(error.with_hint("Use the column instead, or insert one row at a time."));
+        } else if is_whole {
+            returned = self.upsert(writer, (change, conflict), rows, &mut claims).await?;
         }
-        returned.extend(self.upsert(writer, (change, conflict), rows, &mut claims).await?);
         Ok(returned)
     }
 
@@ -176,13 +173,12 @@ impl Context {
         let mut source = Operator::new(&change.source);
         let width = change.rules.table.columns.len();
         let may_repeat = may_repeat_rows(&change.source);
-        let mut seen = HashSet::new();
+        let mut seen = KeySet::default();
         let mut returned = Vec::new();
-        while let Some((batch, mark)) = self.next_part(&mut source, (writer, change)).await? {
-            let known = seen.len();
+        while let Some((batch, mark)) = self.next_part(&mut source, writer).await? {
             for row in batch {
                 let key = Bytes::copy_from_slice(row[width].bytes());
-                if (!may_repeat || seen.insert(key.clone()))
+                if (!may_repeat || seen.insert(&key).await?)
                     && !self.frame.kept.computed.has_changed(&key)
                     && self.change_row(writer, &change.action, key, &row).await?
                 {
@@ -193,7 +189,7 @@ impl Context {
             }
             self.end_part(writer, &mut returned, mark).await?;
             if writer.spilled.is_some() {
-                self.frame.budget.take((seen.len() - known) * SEEN_KEY_BYTES)?;
+                seen.relieve(self).await?;
             }
         }
         Ok(returned)

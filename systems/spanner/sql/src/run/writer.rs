@@ -13,7 +13,7 @@ use bytes::Bytes;
 use spanner_syntax::ast::Operation;
 use spanner_values::{Expr, Result, Row, Value};
 
-use super::large_change::Spilled;
+use super::large_change::{Effects, Spilled};
 use super::rows::generate;
 use super::{Context, RowChange};
 use crate::bind::{Action, Family, Member, Rules};
@@ -39,8 +39,10 @@ pub struct Writer {
     pub(super) events: Vec<RowEvent>,
     /// The triggers AFTER the whole statement.
     pub(super) closing: Vec<Firing>,
-    /// Whether its statement has no other change in a WITH.
-    pub(super) is_alone: bool,
+    /// The kinds of its changes, while it may still begin to spill.
+    pub effects: Option<Effects>,
+    /// The memory that its changes count towards the statement.
+    pub(super) held: usize,
     /// Its earlier changes, if they have moved to a file.
     pub spilled: Option<Box<Spilled>>,
 }
@@ -74,7 +76,7 @@ impl Writer {
         self.batches.values().any(|it| !it.rules.table.foreign_keys.is_empty())
     }
 
-    /// Returns a writer for the same tables, if it has no routines.
+    /// Returns a writer for the same tables.
     pub(super) fn without_changes(&self) -> Writer {
         let empty = |(place, batch): (&usize, &Batch)| (*place, Batch::new(batch.rules.clone()));
         Writer {
@@ -83,6 +85,8 @@ impl Writer {
             batches: self.batches.iter().map(empty).collect(),
             events: Vec::new(),
             closing: Vec::new(),
+            effects: None,
+            held: 0,
             spilled: None,
             ..*self
         }
@@ -100,11 +104,9 @@ impl Writer {
             Rows::All => self.batches.range(..),
             Rows::One(place, _) => self.batches.range(place..=place),
         };
-        batches.filter_map(move |(_, batch)| match rows {
-            Rows::All => Some((batch, 0..batch.rows.len())),
-            // COPY forgets the rows that no constraint needs.
-            Rows::One(_, row) if row >= batch.rows.len() => None,
-            Rows::One(_, row) => Some((batch, row..row + 1)),
+        batches.map(move |(_, batch)| match rows {
+            Rows::All => (batch, 0..batch.rows.len()),
+            Rows::One(_, row) => (batch, row..row + 1),
         })
     }
 
@@ -115,17 +117,21 @@ impl Writer {
         rows.map(|row| RowEvent { row, firings: Vec::new() }).collect()
     }
 
-    /// Forgets the applied rows that no check at the end of the statement needs.
+    /// Forgets the applied rows that the end of the statement does not need.
     pub fn forget_checked_rows(&mut self) {
+        if !self.events.is_empty() {
+            return; // They name rows by their places.
+        }
         for batch in self.batches.values_mut().filter(|it| !it.is_checked_later()) {
             batch.rows.drain(..std::mem::take(&mut batch.applied));
         }
     }
 
-    /// Returns the row of the last change if a check at the end of the statement needs it.
+    /// Returns the row of the last change unless it is going to be forgotten.
     pub fn last_kept_row(&self) -> Option<&Row> {
         let batch = &self.batches[&self.last];
-        if batch.is_checked_later() { batch.rows.last()?.new.as_ref() } else { None }
+        let is_kept = batch.is_checked_later() || !self.events.is_empty();
+        if is_kept { batch.rows.last()?.new.as_ref() } else { None }
     }
 
     /// Returns the OID of the table of the last change, and its new row, or else its old one.
@@ -166,6 +172,11 @@ impl Batch {
         std::mem::replace(self, Batch::new(self.rules.clone())).rows
     }
 
+    /// Returns whether the transaction's buffer has all its changes.
+    pub(super) fn is_applied(&self) -> bool {
+        self.applied == self.rows.len()
+    }
+
     /// Returns whether its rows are rows of a table, which may be one above its own.
     pub(super) fn is_part_of(&self, table: u32) -> bool {
         self.rules.table.oid == table || self.rules.bounds.iter().any(|it| it.parent.oid == table)
@@ -202,7 +213,8 @@ impl Context {
             last: 0,
             events: Vec::new(),
             closing: Vec::new(),
-            is_alone: false,
+            effects: None,
+            held: 0,
             spilled: None,
         })
     }

@@ -9,7 +9,7 @@ use crate::Message;
 use crate::bind::Action;
 use crate::catalog::{Namespace, Relation, Table, privilege};
 use crate::copy::{Fields, Format, Reader};
-use crate::store::row_bytes;
+use crate::run::Effects;
 
 impl Session {
     pub(super) async fn copy_in(
@@ -51,10 +51,11 @@ impl Session {
         output.has_sent = true;
         output.client.send(Message::CopyIn(columns.len() as u16, is_binary));
         self.context.transaction.race(output.client.flush()).await??;
-        self.context.begin_action(&mut writer, &Action::Insert(Vec::new(), None)).await?;
+        let action = Action::Insert(Vec::new(), None);
+        writer.effects = Some(Effects::of(&action));
+        self.context.begin_action(&mut writer, &action).await?;
         let may_defer = is_single && !writer.has_routines;
         let mut rows = Vec::new();
-        let mut kept_bytes = 0;
         let mut is_at_end = false;
         while !is_at_end {
             let chunk = self.context.transaction.race(output.client.receive()).await??;
@@ -70,25 +71,22 @@ impl Session {
                 rows.push(row.map_err(|error| locate(error, reader.line))?);
                 self.context.tick(1).await?;
             }
+            let mark = self.context.memory_mark();
             for (left, values) in (1..=rows.len()).rev().zip(rows.drain(..)) {
                 let row = self.context.new_row(&exprs, &values, left).await?;
                 if self.context.insert_row(&mut writer, row).await?
                     && let Some(kept) = writer.last_kept_row()
                 {
-                    kept_bytes += row_bytes(kept);
                     self.context.frame.budget.take_row(kept)?;
                 }
             }
             self.context.flush(&mut writer, may_defer).await?;
             writer.forget_checked_rows();
-            if !writer.has_routines && self.context.must_spill(kept_bytes) {
-                self.context.frame.budget.release(std::mem::take(&mut kept_bytes));
-                self.context.spill_changes(&mut writer, Vec::new()).await?;
-            }
+            self.context.end_part(&mut writer, &mut Vec::new(), mark).await?;
         }
         let count = writer.count;
-        if let Some(mut spilled) = writer.spilled.take() {
-            self.context.check_in_parts(&writer, &mut spilled).await?;
+        if writer.spilled.is_some() {
+            self.context.spill_changes(&mut writer, Vec::new()).await?;
         }
         self.context.end_change(vec![writer]).await.map(|()| count)
     }

@@ -25,7 +25,7 @@ const FILTER_PROBES: u64 = 8;
 /// The bytes of a write besides its key and value, as the map counts them.
 const WRITE_BYTES: usize = 16;
 
-/// The bytes of values after which a scan takes no further key from a run.
+/// The bytes of values after which a scan takes no further key.
 const MAX_SCAN_BYTES: usize = 4 << 20;
 
 pub(super) struct Run {
@@ -193,8 +193,8 @@ impl Transaction {
         Ok(self.buffer.get(key, &found).cloned())
     }
 
-    /// Adds all versions in the first part of a span, and returns that part. No run has more than
-    /// `limit` keys there.
+    /// Adds all versions in the first part of a span, and returns that part. It has at most `limit`
+    /// keys.
     pub(super) async fn scan_spilled(
         &self,
         (span, is_reversed): (&Span, bool),
@@ -205,9 +205,9 @@ impl Transaction {
         let mut own = Found::default();
         for run in &self.buffer.runs {
             run.scan((&mut part, is_reversed), limit, &mut own, self).await?;
+            own.keep_first((&mut part, is_reversed), limit);
         }
-        // Outside the part, a later run may have a version that was not read.
-        found.0.extend(own.range(&part).map(|(key, version)| (key.clone(), version.clone())));
+        found.0.extend(own.0);
         Ok(part)
     }
 
@@ -228,7 +228,36 @@ impl Transaction {
 }
 
 impl Found {
-    pub(super) fn range(&self, span: &Span) -> impl Iterator<Item = (&Bytes, &Pending)> + use<'_> {
+    /// Keeps at most the first `limit` keys of a span, and shortens the span to those. Outside it,
+    /// a later run may have a version that was not read.
+    fn keep_first(&mut self, (span, is_reversed): (&mut Span, bool), limit: usize) {
+        let mut keys = 0;
+        let mut bytes = 0;
+        let is_beyond = |(_, version): &(&Bytes, &Pending)| {
+            let is_full = keys >= limit || bytes > MAX_SCAN_BYTES;
+            keys += 1;
+            bytes += version.value.as_ref().map_or(0, Bytes::len);
+            is_full
+        };
+        let beyond = match is_reversed {
+            true => self.range(span).rfind(is_beyond),
+            false => self.range(span).find(is_beyond),
+        };
+        match beyond {
+            Some((key, _)) if is_reversed => span.start = successor(key),
+            Some((key, _)) => span.end = Some(key.clone()),
+            None => {}
+        }
+        self.0 = self.0.split_off(&span.start);
+        if let Some(end) = &span.end {
+            self.0.split_off(end);
+        }
+    }
+
+    pub(super) fn range(
+        &self,
+        span: &Span,
+    ) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
         let end =
             span.end.as_ref().map_or(Bound::Unbounded, |end| Bound::Excluded(end.max(&span.start)));
         self.0.range::<Bytes, _>((Bound::Included(&span.start), end))

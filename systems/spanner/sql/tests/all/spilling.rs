@@ -93,6 +93,10 @@ fn answers_without_any_memory_are_those_of_postgresql() {
         include_str!("../values/records.txt"),
         include_str!("../tables/changes.txt"),
         include_str!("../tables/unique.txt"),
+        include_str!("../tables/queue.txt"),
+        include_str!("../tables/firing.txt"),
+        include_str!("../tables/partitions.txt"),
+        include_str!("../routines/triggers.txt"),
     ] {
         let mut session = spilling(MemoryFiles::new(u64::MAX), Limits::default(), Some(0));
         let mut expected = transcript.lines().peekable();
@@ -129,6 +133,101 @@ fn statements_on_many_times_their_memory_succeed() {
     assert_eq!(run(session, "update t set id = id + 1"), "UPDATE 4000");
     assert_eq!(run(session, "alter table t alter k type bigint"), "ALTER TABLE");
     assert_eq!(run(session, "delete from t"), "DELETE 4000");
+}
+
+#[test]
+fn upserts_merges_cascades_and_triggers_on_many_times_their_memory_succeed() {
+    let limits = Limits { statement_bytes: 400_000, ..Limits::default() };
+    let session = &mut spilling(MemoryFiles::new(u64::MAX), limits, None);
+    let rows = "select i, repeat(' ', 500) || i s from generate_series(1, 1500) i";
+    let schema = "create table t (id int primary key, s text); create table log (s text);
+        create table c (id int primary key references t on update cascade on delete cascade, s text);
+        create function note() returns trigger language plpgsql as $$ begin
+            insert into log values (tg_when); return new; end $$";
+    run(session, schema);
+    let upsert = format!("insert into t {rows} on conflict (id) do update set s = excluded.s");
+    let merge = format!(
+        "merge into c using ({rows}) r on id = i when matched then update set s = r.s
+         when not matched then insert values (i, r.s)"
+    );
+    let trigger = "create trigger a before update on t for each row execute function note();
+        create trigger b after insert or update on c for each row execute function note()";
+    for (statement, expected) in [
+        (&*upsert, "INSERT 0 1500"),
+        (&upsert, "INSERT 0 1500"),
+        (&merge, "MERGE 1500"),
+        (&merge, "MERGE 1500"),
+        ("update t set id = id + 1", "UPDATE 1500"),
+        (trigger, "CREATE TRIGGER\nCREATE TRIGGER"),
+        ("update t set s = s || '.'", "UPDATE 1500"),
+        ("update c set s = s || '.'", "UPDATE 1500"),
+        ("select min(id), count(*) from c", "2|1500"),
+        ("delete from t", "DELETE 1500"),
+        ("select count(*) from c", "0"),
+        ("insert into t select generate_series(1, 1500)", "INSERT 0 1500"),
+    ] {
+        assert_eq!(run(session, statement), expected, "{statement}");
+    }
+    let lines = Vec::from_iter((1..=1500).map(|id| format!("{id}\t{id:500}\n")));
+    assert_eq!(run_with_input(session, "copy c from stdin", lines), "COPY 1500");
+    let log = "select s, count(*) from log group by s order by s";
+    assert_eq!(run(session, log), "AFTER|3000\nBEFORE|1500");
+}
+
+#[test]
+fn upserts_merges_cascades_and_triggers_give_the_same_answers_in_parts() {
+    let schema = "create table log (n serial primary key, what text);
+        create function note() returns trigger language plpgsql as $$ begin
+            insert into log (what) values (concat(tg_name, tg_op, old, new, (select max(k) from t)));
+            return coalesce(new, old); end $$;
+        create table c (id int primary key,
+            t int references t on update cascade on delete cascade, up int references t);
+        create table g (c int references c on delete set null, n int);
+        insert into c select id, id, 121 - id from t;
+        insert into g select 1 + i % 120, i from generate_series(1, 200) i";
+    let upsert = "insert into t (id, k) select";
+    let merge = "merge into t using";
+    let set = "do update set k = excluded.k + 1";
+    let statements = [
+        format!("{upsert} 100 + i % 40, i from generate_series(1, 90) i on conflict do nothing"),
+        format!("{upsert} 100 + i % 40, i from generate_series(1, 41) i on conflict (id) {set}"),
+        format!("{upsert} id + 20, k from t on conflict (id) {set} returning id, k"),
+        // Each key is free again when its second row comes.
+        format!(
+            "{upsert} 130 + i % 20, i from generate_series(0, 39) i
+             on conflict (id) do update set id = t.id + 1000 returning id"
+        ),
+        format!("{merge} generate_series(1, 31) i on id = 1 + i % 30 when matched then delete"),
+        format!(
+            "{merge} generate_series(100, 180) i on id = i when matched and i > 125 then delete
+             when matched then update set k = i when not matched then insert (id) values (i)"
+        ),
+        "update t set id = id + 1".into(),
+        "update t set id = 121 - id where id < 121".into(),
+        "delete from t where id < 60".into(),
+        // The rows of `c` that refer to these are gone only after all cascades.
+        "update c set up = 121 - t; delete from t where id < 40 or id > 81".into(),
+        "create trigger a after insert or update or delete on t for each row
+            execute function note();
+        create trigger b after update on t for each row when (new.id % 3 = 0) execute function note();
+        create trigger c after update on t execute function note()"
+            .into(),
+        "update t set k = id returning id".into(),
+        format!("{upsert} id + 30, 1 from t on conflict (id) {set}"),
+        "create trigger d before update on t for each row execute function note()".into(),
+        "update t set k = k + 1 returning k".into(),
+        "update c set up = null; delete from t where id < 70".into(),
+    ];
+    let mut sessions = [usize::MAX, 0, 1500].map(|it| with_tables(MemoryFiles::new(u64::MAX), it));
+    let mut errors = Vec::new();
+    for statement in [schema].into_iter().chain(statements.iter().map(String::as_str)) {
+        let [expected, others @ ..] = sessions.each_mut().map(|session| {
+            [run(session, statement), run(session, "table t; table c; table g; table log")]
+        });
+        assert!(others.iter().all(|it| *it == expected), "{statement}");
+        errors.extend(expected[0].split_once("ERROR:  ").map(|it| it.1.to_string()));
+    }
+    assert_eq!(errors, ["21000", "21000", "23503", "23503"]);
 }
 
 #[test]

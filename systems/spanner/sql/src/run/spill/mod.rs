@@ -5,16 +5,19 @@
 //! | [`Spool`] | rows in the order of their arrival | WITH, cursors, windows, large changes |
 //! | [`Sorter`] | sorted runs, which a [`Stream`] merges | sorts, groups, DISTINCT, sets |
 //! | [`SortedTable`] | sorted rows, and the first key of each block | joins, subqueries |
+//! | [`KeySet`] | keys | changes that must not affect a row twice |
 //!
 //! A step that would hash its rows sorts them by their keys instead, which no skew can defeat. It
 //! numbers them first, and sorts its results by those numbers. So a step returns the same rows in
 //! the same order, whatever its memory is.
 
+mod key_set;
 mod sorted_table;
 mod sorter;
 mod spool;
 mod stream;
 
+pub use key_set::KeySet;
 pub use sorted_table::{Matches, SortedTable};
 pub use sorter::{Sorter, check_sorted, compare};
 pub use spool::Spool;
@@ -71,7 +74,7 @@ impl Context {
         Ok(())
     }
 
-    fn disk(&self) -> Disk<'_> {
+    pub(super) fn disk(&self) -> Disk<'_> {
         let limit = self.settings.temporary_bytes();
         Disk { transaction: &self.transaction, block_bytes: self.block_bytes(), limit }
     }
