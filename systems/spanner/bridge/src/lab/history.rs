@@ -14,8 +14,10 @@ use super::terms::{Filter, SERIES};
 #[derive(Default)]
 pub struct History {
     pub transactions: Vec<Transaction>,
-    /// The commits with writes, except the steps of sequences.
+    /// The commits with writes, except the steps of sequences and the batches of builds.
     pub commits: Vec<Commit>,
+    /// Whether a build has sent a batch. If it fails, it leaves keys that no table needs.
+    pub has_batches: bool,
     /// The first violation that a client has noticed itself.
     pub violation: Option<String>,
     pub draws: Draws,

@@ -40,6 +40,7 @@ pub enum Situation {
     FullQueue,
     RollbackAfterConflict,
     CommitInParts,
+    Batch,
 }
 
 impl Host {
@@ -142,6 +143,7 @@ impl Protocol for Host {
         mark!(FullQueue, "the node's queue refuses a call"),
         mark!(RollbackAfterConflict, "a client returns to a savepoint after a conflict"),
         mark!(CommitInParts, "a commit reads its writes from files, and sends them in parts"),
+        mark!(Batch, "a batch of a new index or column commits"),
     ];
 }
 

@@ -2,7 +2,7 @@
 //!
 //! It also records each commit with the node's own reply, even if no session waits for that.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
@@ -12,8 +12,12 @@ use bytes::Bytes;
 use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS, SECONDS};
 use spanner::{Call, Reply};
-use spanner_keys::{Part, Refusal, Request, Response, Timestamp, TransactionNumber, Write, feed};
-use spanner_sql::{Database, INDEX_PREFIX_BYTES, Map, MemoryFiles, Task, TemporaryFiles};
+use spanner_keys::{
+    Part, Read, Refusal, Request, Response, Timestamp, TransactionNumber, Write, feed,
+};
+use spanner_sql::{
+    CATALOG_END, Database, INDEX_PREFIX_BYTES, Map, MemoryFiles, Task, TemporaryFiles,
+};
 
 use super::executor::Clock;
 use super::history::{Commit, Fate, History};
@@ -57,6 +61,8 @@ pub struct World {
     pub is_traced: bool,
     /// The transactions that may have locks, with their clients.
     pub lockers: BTreeMap<(NodeId, TransactionNumber), usize>,
+    /// The helper transactions that fill an index or a column for a definition of their client.
+    pub batches: BTreeSet<(NodeId, TransactionNumber)>,
     /// The time at which each client has last waited for a commit.
     pub committing: BTreeMap<usize, u64>,
     /// The SQL of each node, unless that is down. Its owner clears this, which ends a cycle.
@@ -117,6 +123,7 @@ impl Shared {
             has_small_limits: false,
             is_traced: true,
             lockers: BTreeMap::new(),
+            batches: BTreeSet::new(),
             committing: BTreeMap::new(),
             databases: Vec::new(),
             last_key: Bytes::new(),
@@ -194,10 +201,14 @@ impl World {
 
     /// Records a call of the running client.
     fn note(&mut self, node: NodeId, request: &Request) -> Purpose {
-        if let Request::Read { view, .. } = request
+        if let Request::Read { view, reads, .. } = request
             && let Some((transaction, _)) = view.locker()
         {
-            self.lockers.insert((node, transaction.number), self.client);
+            let owner = (node, transaction.number);
+            if self.begins_batch(owner, reads) {
+                self.batches.insert(owner);
+            }
+            self.lockers.insert(owner, self.client);
             self.history.note_age(self.client, transaction.age);
         }
         let all;
@@ -218,11 +229,17 @@ impl World {
         };
         self.history.note_age(self.client, transaction.age);
         let mut purpose = Purpose { ends: Some((node, transaction.number)), ..Purpose::default() };
+        let is_batch = self.batches.remove(&(node, transaction.number));
         match &writes[..] {
             [] => {}
             // The key of a sequence's state has no values.
             [Write::Put(key, _)] if key.len() == INDEX_PREFIX_BYTES => {
                 self.reach(node, Situation::SequenceStep);
+            }
+            // The reference model never applies a batch, so it notices a client that sees one.
+            _ if is_batch => {
+                self.history.has_batches = true;
+                self.reach(node, Situation::Batch);
             }
             [.., last] => {
                 if let Write::Put(key, _) = last {
@@ -242,6 +259,16 @@ impl World {
             }
         }
         purpose
+    }
+
+    /// Returns whether reads take a transaction's first lock, on the marker of a build, while its
+    /// client has locks in another one. Only markers and sequences have keys without values.
+    fn begins_batch(&self, owner: (NodeId, TransactionNumber), reads: &[Read]) -> bool {
+        let [Read::Get(key)] = reads else { return false };
+        key.len() <= INDEX_PREFIX_BYTES
+            && key[..] >= *CATALOG_END
+            && !self.lockers.contains_key(&owner)
+            && self.lockers.values().any(|client| *client == self.client)
     }
 
     /// Begins a range at some of the tables that a commit writes.
@@ -367,6 +394,7 @@ impl Map for Link {
         world.history.transactions[current].aborts += 1;
         world.is_starved |= world.history.transactions[current].aborts >= MAX_ABORTS;
         world.lockers.remove(&(self.node, number));
+        world.batches.remove(&(self.node, number));
         world.deliver(self.node, &Request::Abort(number), Request::Abort(number).into());
     }
 

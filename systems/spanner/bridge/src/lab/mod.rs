@@ -11,7 +11,7 @@
 //! | in the order of the commits, the reference model gives the same answers | `replay.rs` |
 //! | a transaction that does not commit has read one current state | `replay.rs` |
 //! | a statement that needs no row sees every acknowledged change of the schema | `replay.rs` |
-//! | a short history leaves as many keys as its rows and indexes need | `replay.rs` |
+//! | a short history without batches leaves only the keys that it needs | `replay.rs` |
 //! | a transaction commits at most once, and as its client is told | `history.rs` |
 //! | no value of a sequence is returned twice, or after a later `setval` | `draws.rs` |
 //! | no sequence without a cache returns a value during an open restart | `restarts.rs` |

@@ -19,11 +19,6 @@ pub trait Application {
         Limits::default()
     }
 
-    /// Returns whether a statement may commit several times, as one that fills in batches does.
-    fn allows_batches(&self) -> bool {
-        false
-    }
-
     /// Returns a task for each of the clients of a node that has just started.
     fn connect(&self, link: &Link, database: &Database, clients: &[usize]) -> Vec<Task>;
 
@@ -77,9 +72,7 @@ impl Sessions {
         sizes.work_bytes = pick(&mut random, &[Some(0), Some(300), None, None]);
         sizes.buffer_bytes = pick(&mut random, &[Some(0), Some(500), None, None]);
         sizes.part_keys = pick(&mut random, &[1, 3]);
-        if self.application.allows_batches() {
-            sizes.staged_bytes = pick(&mut random, &[None, Some(0)]);
-        }
+        sizes.staged_bytes = pick(&mut random, &[None, None, Some(0)]);
         let limits = self.application.limits();
         let database = Database::with_sizes(Arc::new(link.clone()), limits, sizes);
         let clients = Vec::from_iter((node.index()..self.count).step_by(self.nodes));
@@ -100,6 +93,7 @@ impl Sessions {
         world.databases[node.index()] = None;
         world.outbox.retain(|(to, _)| *to != node);
         world.lockers.retain(|(at, _), _| *at != node);
+        world.batches.retain(|(at, _)| *at != node);
     }
 
     pub fn has_work(&self) -> bool {

@@ -83,7 +83,8 @@ pub fn run(seed: u64, mut lines: Option<&mut VecDeque<String>>) -> Result<(), St
         }
     }
     let end = sessions.check_end();
-    let keys = end.is_ok().then(|| map.count_keys().wrapping_sub(counter_keys));
+    let has_exact_keys = end.is_ok() && !shared.lock().history.has_batches;
+    let keys = has_exact_keys.then(|| map.count_keys().wrapping_sub(counter_keys));
     match replay::check(&shared.lock().history, keys) {
         HistoryVerdict::Violated(violation) => Err(violation),
         HistoryVerdict::Holds | HistoryVerdict::Undecided(_) => end,

@@ -164,10 +164,6 @@ impl Levels {
 }
 
 impl Application for Levels {
-    fn allows_batches(&self) -> bool {
-        true
-    }
-
     fn connect(&self, link: &Link, database: &Database, clients: &[usize]) -> Vec<Task> {
         let presence = Rc::new(());
         let start = |&number: &usize| {
