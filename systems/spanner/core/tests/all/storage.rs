@@ -7,7 +7,7 @@ use served::Served;
 use spanner::{Advice, Call, Settings};
 use spanner_keys::{View, Write};
 
-use crate::cluster::{Cluster, bytes, forwards, put, span};
+use crate::cluster::{Cluster, bytes, commit, forwards, put, span};
 use crate::drive::{Drive, with_drive};
 
 const ROWS: usize = 60;
@@ -130,6 +130,27 @@ fn the_scrub_keeps_to_its_rate() {
     let scrubbed = gauge(&cluster, 0, "scrubbed_bytes") - before;
     // Those are 200 ticks, and one step may have begun early.
     assert!((15_000..21_000).contains(&scrubbed), "{scrubbed}");
+}
+
+#[test]
+fn a_few_deleted_rows_make_room_at_the_limit() {
+    let mut cluster = Cluster::with(1, Settings { max_bytes: 20_000, ..settings() }, None, 1);
+    let key = |row: usize| format!("m{row:03}");
+    for row in 0.. {
+        let request = commit(cluster.begin(), vec![put(&key(row), &"x".repeat(100))]);
+        if cluster.call(0, request).is_err() {
+            break;
+        }
+    }
+    cluster.run_for(4_000);
+    cluster.write(0, Vec::from_iter((0..8).map(|row| Write::Delete(bytes(&key(row))))));
+    cluster.until("their room is free", |it| gauge(it, 0, "range_bytes") < 19_400);
+    cluster.write(0, vec![put("z", &"x".repeat(500))]);
+
+    cluster.run_for(4_000);
+    let flushed = gauge(&cluster, 0, "flushed_bytes");
+    cluster.run_for(4_000);
+    assert_eq!(gauge(&cluster, 0, "flushed_bytes"), flushed, "The merges never end.");
 }
 
 #[test]

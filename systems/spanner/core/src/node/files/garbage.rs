@@ -15,10 +15,14 @@ use crate::work::{Job, Outcome};
 /// The steps of sweeps in one tick. With the usual settings they pass a million versions a second.
 const SWEEP_STEPS: usize = 6;
 
+/// A node tolerates no garbage once less than this share of its limit is left.
+const NEARLY_FULL_DIVISOR: u64 = 16;
+
 impl Node {
     /// Continues the sweeps, and begins those that are due among some replicas. A sweep ends with
     /// the decision whether the files are worth a merge.
     pub(in crate::node) fn tick_sweeps(&mut self, visited: &[RangeId]) {
+        self.merge_if_nearly_full(visited);
         let is_due = |id: &&RangeId| {
             self.groups.get(**id).is_some_and(|group| group.machine().head.sweep.is_some())
         };
@@ -35,6 +39,25 @@ impl Node {
                 self.store.sweeping.remove(&id);
             }
             if has_ended && is_worth_merging {
+                self.store.merging.insert(id);
+            }
+        }
+    }
+
+    /// Lets those of some replicas merge whose garbage takes the last room. Each waits until all
+    /// its versions are behind the horizon, so one merge leaves no garbage and none follows it.
+    fn merge_if_nearly_full(&mut self, visited: &[RangeId]) {
+        let limit = self.local.settings.max_bytes;
+        let has_room = self.groups.size() < limit - limit / NEARLY_FULL_DIVISOR;
+        if has_room || !self.store.damaged.is_empty() {
+            return;
+        }
+        for &id in visited {
+            let Some(range) = self.groups.get(id).map(|group| group.machine()) else { continue };
+            if range.head.changed <= range.head.horizon
+                && range.versions.sealed().is_none()
+                && range.versions.may_have_garbage()
+            {
                 self.store.merging.insert(id);
             }
         }
