@@ -13,7 +13,8 @@ use files::Files;
 use groups::PartRequest;
 use lsm::table::Block;
 use lsm::tree::{
-    BlockId, Fetch, FileId, Flush, FlushError, Flushed, Position, Stream, Tree, Unreadable,
+    BlockId, Fetch, FileId, Flush, FlushError, Flushed, Position, Retention, Stream, Tree,
+    Unreadable,
 };
 use model::NodeId;
 
@@ -67,13 +68,24 @@ pub(crate) enum Job {
 /// The key and the revision of a version.
 pub(crate) type Place = (Vec<u8>, i64);
 
-/// A read of a replica's files that only tests their checksums.
+/// A read of a replica's versions that tests the checksums of its files, and measures its garbage.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Check {
-    files: Tree,
+    tree: Tree,
+    retention: Retention,
     from: Option<Place>,
     /// The bytes of versions after which it ends.
     limit: u64,
+}
+
+/// The result of a [`Check`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct Checked {
+    /// The bytes of the versions that are sound, and of those among them that no read needs.
+    pub bytes: u64,
+    pub garbage: u64,
+    /// The next version, if there is one.
+    pub next: Option<Place>,
 }
 
 /// A frozen range, for the leader of the range before it.
@@ -108,8 +120,7 @@ pub(crate) enum Outcome {
     Exported(RangePart, Option<Bytes>),
     Offered(Vec<RangePart>),
     Sliced(Slice),
-    /// The bytes of the versions that are sound, and the next version if there is one.
-    Checked(u64, Option<Place>),
+    Checked(Checked),
     Unreadable(Unreadable),
     Failed(files::Error),
 }
@@ -180,9 +191,7 @@ impl Job {
 
 impl Check {
     pub fn new(range: &Range, from: Option<Place>, limit: u64) -> Check {
-        let mut files = Tree::default();
-        files.set_files(range.versions.files().to_vec());
-        Check { files, from, limit }
+        Check { tree: range.versions.clone(), retention: range.retention(), from, limit }
     }
 
     fn run(&self, files: &impl Files) -> Result<Outcome, Unreadable> {
@@ -190,19 +199,22 @@ impl Check {
             Some((name, revision)) => Position { name, revision: *revision },
             None => Position::FIRST,
         };
-        let mut bytes = 0;
-        let mut next = None;
-        Stream::new(&self.files, from).run(files, |version| {
-            if bytes >= self.limit.max(1) {
-                next = Some((version.key().to_vec(), version.revision()));
+        let mut checked = Checked::default();
+        let mut collector = self.retention.collector(true);
+        Stream::new(&self.tree, from).run(files, |version| {
+            if checked.bytes >= self.limit.max(1) {
+                checked.next = Some((version.key().to_vec(), version.revision()));
                 return ControlFlow::Break(());
             }
-            bytes += (size_of::<i64>()
-                + version.key().len()
-                + version.value().map_or(0, <[u8]>::len)) as u64;
+            let value_bytes = version.value().map_or(0, <[u8]>::len);
+            let bytes = (size_of::<i64>() + version.key().len() + value_bytes) as u64;
+            checked.bytes += bytes;
+            if !collector.keeps(&version) {
+                checked.garbage += bytes;
+            }
             ControlFlow::Continue(())
         })?;
-        Ok(Outcome::Checked(bytes, next))
+        Ok(Outcome::Checked(checked))
     }
 }
 

@@ -123,6 +123,18 @@ fn damage_that_no_read_meets_is_repaired_before_the_next_replica_rots() {
 }
 
 #[test]
+fn one_large_deleted_row_among_small_ones_leaves_the_disk() {
+    let mut cluster = with_files(1, Settings { scrub_period: 20, ..settings() });
+    let large = String::from_iter((0..12_000).map(|_| char::from(b'0' + cluster.draw(64) as u8)));
+    cluster.write(0, vec![put("m30a", &large)]);
+    cluster.run_for(4_000);
+    let before = used(0);
+    cluster.write(0, vec![Write::Delete(bytes("m30a"))]);
+    cluster.until("the row is gone", |_| used(0) < before / 2);
+    assert_eq!(count_rows(&mut cluster, 0), ROWS);
+}
+
+#[test]
 fn the_scrub_keeps_to_its_rate() {
     let mut cluster = with_files(1, Settings { scrub_period: 1, scrub_bytes: 100, ..settings() });
     let before = gauge(&cluster, 0, "scrubbed_bytes");

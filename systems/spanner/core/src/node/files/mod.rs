@@ -107,9 +107,9 @@ impl Node {
                 // Harmless to forget: it states only what a log has committed.
                 out.send(leader, Message::Request(range, None, request));
             }
-            (Job::Scrub(_), Outcome::Checked(bytes, next)) => self.end_scrub_step(bytes, next),
+            (Job::Scrub(_), Outcome::Checked(checked)) => self.end_scrub_step(checked),
             (Job::Scrub(_), outcome) => {
-                self.end_scrub_step(0, None);
+                self.leave_scrubbed_replica();
                 self.note_failure(outcome, out);
             }
             (Job::CheckForMerge(id, _), Outcome::Checked(..)) => {

@@ -1,5 +1,5 @@
 //! Reads the files of all replicas in the background, so that damage shows while other replicas
-//! are still sound.
+//! are still sound. It also finds the garbage that counts of versions miss: a few large rows.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -9,16 +9,22 @@ use model::Out;
 use crate::message::RangeId;
 use crate::node::Node;
 use crate::settings::Ticks;
-use crate::work::{Check, Job, Place};
+use crate::work::{Check, Checked, Job, Place};
 
 /// The ticks whose bytes one job reads: 1 MB, which keeps a thread for some milliseconds.
 const STEP_TICKS: u64 = 5;
+
+/// A replica merges its files if more than this share of its bytes is garbage.
+const GARBAGE_DIVISOR: u64 = 4;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Scrub {
     /// The replicas that are left in this pass, and the place in the first of them.
     ranges: VecDeque<RangeId>,
     place: Option<Place>,
+    /// The bytes of that replica before the place, and the garbage among them.
+    bytes: u64,
+    garbage: u64,
     is_running: bool,
     /// The ticks before which no job, and no pass, begins.
     next_step: Ticks,
@@ -44,7 +50,7 @@ impl Node {
             }
         }
         let Some(&id) = scrub.ranges.front() else { return };
-        let Some(group) = self.groups.get(id) else { return self.end_scrub_step(0, None) };
+        let Some(group) = self.groups.get(id) else { return self.leave_scrubbed_replica() };
         let limit = STEP_TICKS * settings.scrub_bytes;
         let check = Check::new(group.machine(), scrub.place.take(), limit);
         scrub.is_running = true;
@@ -52,14 +58,30 @@ impl Node {
     }
 
     /// Continues after a job that has read some bytes, at a place or else with the next replica.
-    pub(super) fn end_scrub_step(&mut self, bytes: u64, next: Option<Place>) {
+    pub(super) fn end_scrub_step(&mut self, Checked { bytes, garbage, next }: Checked) {
         let scrub = &mut self.store.scrub;
         self.counts.scrubbed_bytes += bytes;
         scrub.is_running = false;
         scrub.next_step = self.local.now + bytes.div_ceil(self.local.settings.scrub_bytes.max(1));
-        if next.is_none() {
-            scrub.ranges.pop_front();
-        }
+        scrub.bytes += bytes;
+        scrub.garbage += garbage;
         scrub.place = next;
+        if scrub.place.is_some() {
+            return;
+        }
+        if GARBAGE_DIVISOR * scrub.garbage > scrub.bytes {
+            self.store.merging.extend(scrub.ranges.front().copied());
+        }
+        self.leave_scrubbed_replica();
+    }
+
+    /// Continues with the next replica.
+    pub(super) fn leave_scrubbed_replica(&mut self) {
+        let scrub = &mut self.store.scrub;
+        scrub.ranges.pop_front();
+        scrub.place = None;
+        scrub.bytes = 0;
+        scrub.garbage = 0;
+        scrub.is_running = false;
     }
 }
