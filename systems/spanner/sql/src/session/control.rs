@@ -65,11 +65,8 @@ impl Session {
             context.is_read_only = context.settings.is_read_only();
             context.failed_modes = None;
             self.block = Block::Fresh;
-            if let Some(time) = context.settings.read_timestamp() {
+            if let Some(time) = self.time_of_settings() {
                 self.read_at(time);
-            } else if let Some(staleness) = context.settings.read_staleness() {
-                let now = self.database.map.now();
-                self.read_at(Timestamp(now.0.saturating_sub(staleness.as_micros() as u64)));
             }
         }
         // A transaction whose tables have changed keeps its catalog, and meets their fences.
@@ -172,6 +169,15 @@ impl Session {
         decode_row(&bytes, |_| true, &mut row).ok()?;
         let index = rules.indexes.iter().find(|it| rest.first() == Some(&it.number))?;
         Some(duplicate_error(&rules, index, &row, &self.context.environment))
+    }
+
+    /// Returns the time in the past that the settings make a transaction read, if any.
+    fn time_of_settings(&self) -> Option<Timestamp> {
+        let settings = &self.context.settings;
+        settings.read_timestamp().or_else(|| {
+            let staleness = settings.read_staleness()?.as_micros() as u64;
+            Some(Timestamp(self.database.map.now().0.saturating_sub(staleness)))
+        })
     }
 
     fn read_at(&mut self, time: Timestamp) {
@@ -480,6 +486,13 @@ impl Session {
                 }
                 let time = Timestamp((micros - UNIX_EPOCH) as u64);
                 self.set_read_timestamp(Some(time), is_local);
+            }
+            ("spanner.read_staleness", _) if is_local => {
+                if has_begun || !self.savepoints.is_empty() {
+                    fail!(ACTIVE_TRANSACTION, "set the staleness before any query or savepoint");
+                }
+                self.context.set(name, value, true)?;
+                self.set_read_timestamp(self.time_of_settings(), true);
             }
             _ => self.context.set(name, value, is_local)?,
         }

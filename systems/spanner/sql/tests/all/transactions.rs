@@ -133,6 +133,14 @@ fn a_staleness_makes_new_transactions_read_the_past() {
     assert_eq!(run(&mut a, "delete from t"), "ERROR:  25006");
     run(&mut a, "reset spanner.read_staleness");
     assert_eq!(run(&mut a, "select v from t where k = 1"), "0");
+
+    let local = "set local spanner.read_staleness = '2s'";
+    run(&mut a, "begin");
+    run(&mut a, local);
+    assert_eq!(run(&mut a, "select v from t where k = 1"), "1");
+    assert_eq!(run(&mut a, local), "ERROR:  25001");
+    run(&mut a, "rollback");
+    assert_eq!(run(&mut a, "select v from t where k = 1"), "0");
 }
 
 #[test]
