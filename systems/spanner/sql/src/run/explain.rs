@@ -56,6 +56,14 @@ impl Context {
         }
     }
 
+    /// Notes that a node gets rows back, which it will return and count again.
+    pub(super) fn discount_rows(&mut self, plan: &Plan, rows: usize) {
+        if let Some(profile) = &mut self.frame.kept.profile {
+            let actual = profile.of(plan);
+            actual.rows = actual.rows.saturating_sub(rows);
+        }
+    }
+
     /// Returns the bytes of temporary files that no node has claimed, if the statement is measured.
     #[inline]
     pub(super) fn unclaimed_bytes(&self) -> Option<u64> {

@@ -78,6 +78,7 @@ impl Operator {
             }
             state.count += rows.len();
             if state.merge.is_some() {
+                context.discount_rows(&self.inputs[0].plan, rows.len());
                 rows.into_iter().rev().for_each(|row| self.inputs[0].output.push_front(row));
                 self.is_done = false;
             } else if is_needed {

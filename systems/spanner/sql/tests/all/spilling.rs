@@ -288,6 +288,16 @@ fn explain_names_the_steps_that_have_used_the_disk() {
     assert_eq!(run(session, query), plan.join("\n"));
 }
 
+#[test]
+fn explain_counts_the_left_rows_of_a_spilled_join_once() {
+    let session = &mut with_tables(MemoryFiles::new(u64::MAX), 3000);
+    let query = "explain (analyze, timing off, summary off)
+        select a.s, b.s from t a full join t b on a.k = b.k";
+    let plan = run(session, query);
+    assert!(plan.contains("Disk Usage"), "{plan}");
+    assert_eq!(plan.matches("(actual rows=120 loops=1)").count(), 2, "{plan}");
+}
+
 /// Files whose reads have a wrong last bit.
 struct Damaged<T>(T);
 
