@@ -155,7 +155,7 @@ impl Status {
     /// The bit of a node that knows [`Message::Locality`] and [`Message::StaleRead`].
     pub const KNOWS_LOCALITY: u64 = 1 << 57;
 
-    /// The bit of a node that knows [`Step::Stage`], and the commands and parts that follow from it.
+    /// The bit of a node that knows [`Step::Stage`], and its commands and parts.
     pub const KNOWS_STAGING: u64 = 1 << 56;
 
     pub const FEATURES: u64 = Status::KNOWS_PATIENCE

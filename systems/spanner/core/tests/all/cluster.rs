@@ -216,8 +216,8 @@ impl Cluster {
         self.take_held();
         self.world.packets.clear();
         self.world.ready.clear();
-        let mut survivor = self.recovered(node);
-        let report = survivor.take_over(false)?;
+        let mut survivor = StoredNode::new(self.recovered(node), directory(node));
+        let report = survivor.node_mut().take_over(false)?;
         self.disks.insert(node, survivor.records());
         self.founders = 0;
         self.start(node);

@@ -193,36 +193,10 @@ fn nothing_is_staged_until_all_members_are_known_to_be_upgraded() {
 /// applies some.
 #[test]
 fn the_records_of_format_4_are_served() {
-    let sample = std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/format-4"));
-    let (records, files) = postcard::from_bytes(&sample.unwrap()).unwrap();
+    let (records, files) = postcard::from_bytes(include_bytes!("../samples/format-4")).unwrap();
     let mut cluster = Cluster::stopped(1, settings(), None, 1);
     cluster.disks.insert(0, records);
     with_drive(0, |drive| drive.files = files);
     cluster.start(0);
     check_rows(&mut cluster, 0);
-}
-// TEMPORARY
-#[test]
-fn make_sample() {
-    let mut cluster = Cluster::with(1, settings(), None, 1);
-    cluster.run_for(200);
-    let transaction = cluster.begin();
-    for number in 0..PARTS - 1 {
-        assert_eq!(cluster.call(0, part(transaction, number)), Ok(Response::Done));
-    }
-    cluster.run_for(1100);
-    cluster.checkpoint(0);
-    let mut ticket = cluster.submit(0, part(transaction, PARTS - 1));
-    cluster.until("unstage", |it| {
-        it.poll(&mut ticket);
-        format!("{:?}", it.disks[&0].iter().rev().take(8).collect::<Vec<_>>()).contains("Unstage")
-    });
-    let text = format!("{:?}", cluster.disks[&0]);
-    for word in
-        ["Unstage", "Stage(", "StagedSealed", "StagedLayer", "Files(", "Upgraded", "Staged("]
-    {
-        println!("{word} {}", text.matches(word).count());
-    }
-    let all = (cluster.disks[&0].clone(), with_drive(0, |it| it.files.clone()));
-    std::fs::write("/tmp/sp/format-4", postcard::to_allocvec(&all).unwrap()).unwrap();
 }

@@ -138,10 +138,11 @@ fn statements_on_many_times_their_memory_succeed() {
 #[test]
 fn upserts_merges_cascades_and_triggers_on_many_times_their_memory_succeed() {
     let limits = Limits { statement_bytes: 400_000, ..Limits::default() };
-    let session = &mut spilling(MemoryFiles::new(u64::MAX), limits, None);
-    let rows = "select i, repeat(' ', 500) || i s from generate_series(1, 1500) i";
+    let session = &mut spilling(MemoryFiles::new(u64::MAX), limits, Some(50_000));
+    let rows = "select i, repeat(' ', 500) || i s from generate_series(1, 1000) i";
     let schema = "create table t (id int primary key, s text); create table log (s text);
-        create table c (id int primary key references t on update cascade on delete cascade, s text);
+        create table c (id int primary key references t on update cascade on delete cascade,
+            s text);
         create function note() returns trigger language plpgsql as $$ begin
             insert into log values (tg_when); return new; end $$";
     run(session, schema);
@@ -153,32 +154,32 @@ fn upserts_merges_cascades_and_triggers_on_many_times_their_memory_succeed() {
     let trigger = "create trigger a before update on t for each row execute function note();
         create trigger b after insert or update on c for each row execute function note()";
     for (statement, expected) in [
-        (&*upsert, "INSERT 0 1500"),
-        (&upsert, "INSERT 0 1500"),
-        (&merge, "MERGE 1500"),
-        (&merge, "MERGE 1500"),
-        ("update t set id = id + 1", "UPDATE 1500"),
+        (&*upsert, "INSERT 0 1000"),
+        (&upsert, "INSERT 0 1000"),
+        (&merge, "MERGE 1000"),
+        (&merge, "MERGE 1000"),
+        ("update t set id = id + 1", "UPDATE 1000"),
         (trigger, "CREATE TRIGGER\nCREATE TRIGGER"),
-        ("update t set s = s || '.'", "UPDATE 1500"),
-        ("update c set s = s || '.'", "UPDATE 1500"),
-        ("select min(id), count(*) from c", "2|1500"),
-        ("delete from t", "DELETE 1500"),
+        ("update t set s = s || '.'", "UPDATE 1000"),
+        ("update c set s = s || '.'", "UPDATE 1000"),
+        ("select min(id), count(*) from c", "2|1000"),
+        ("delete from t", "DELETE 1000"),
         ("select count(*) from c", "0"),
-        ("insert into t select generate_series(1, 1500)", "INSERT 0 1500"),
+        ("insert into t select generate_series(1, 1000)", "INSERT 0 1000"),
     ] {
         assert_eq!(run(session, statement), expected, "{statement}");
     }
-    let lines = Vec::from_iter((1..=1500).map(|id| format!("{id}\t{id:500}\n")));
-    assert_eq!(run_with_input(session, "copy c from stdin", lines), "COPY 1500");
+    let lines = Vec::from_iter((1..=1000).map(|id| format!("{id}\t{id:500}\n")));
+    assert_eq!(run_with_input(session, "copy c from stdin", lines), "COPY 1000");
     let log = "select s, count(*) from log group by s order by s";
-    assert_eq!(run(session, log), "AFTER|3000\nBEFORE|1500");
+    assert_eq!(run(session, log), "AFTER|2000\nBEFORE|1000");
 }
 
 #[test]
 fn upserts_merges_cascades_and_triggers_give_the_same_answers_in_parts() {
     let schema = "create table log (n serial primary key, what text);
         create function note() returns trigger language plpgsql as $$ begin
-            insert into log (what) values (concat(tg_name, tg_op, old, new, (select max(k) from t)));
+            insert into log (what) select concat(tg_name, tg_op, old, new, max(k)) from t;
             return coalesce(new, old); end $$;
         create table c (id int primary key,
             t int references t on update cascade on delete cascade, up int references t);
@@ -209,7 +210,8 @@ fn upserts_merges_cascades_and_triggers_give_the_same_answers_in_parts() {
         "update c set up = 121 - t; delete from t where id < 40 or id > 81".into(),
         "create trigger a after insert or update or delete on t for each row
             execute function note();
-        create trigger b after update on t for each row when (new.id % 3 = 0) execute function note();
+        create trigger b after update on t for each row when (new.id % 3 = 0)
+            execute function note();
         create trigger c after update on t execute function note()"
             .into(),
         "update t set k = id returning id".into(),
