@@ -172,17 +172,6 @@ impl Tree {
             || self.files.iter().any(is_sparse)
     }
 
-    /// Returns whether a merge of all layers may free anything at all.
-    pub fn may_have_garbage(&self) -> bool {
-        match &self.files[..] {
-            [] => false,
-            [file] => {
-                self.memory() > 0 || file.contents.stale > 0 || file.share < file.contents.size
-            }
-            _ => true,
-        }
-    }
-
     /// Returns its memtables, the newest first.
     #[inline]
     pub(super) fn memtables(&self) -> impl Iterator<Item = &Memtable> {

@@ -1,13 +1,17 @@
-//! The directory of a node's data files.
+//! The directory of a node's data files, and the room on its disk.
 
 use std::ffi::OsStr;
 use std::io::ErrorKind;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+use std::time::Duration;
 
 use bytes::Bytes;
-use node::{Config, DiskFiles, atomic_file, private};
-use spanner::{Directory, Disk};
+use node::{Config, DiskFiles, Handle, atomic_file, private};
+use spanner::{Call, Directory, Disk, StoredNode};
+
+/// The time between two looks at the room.
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The disk of this machine. A place is a path.
 struct LocalDisk;
@@ -17,6 +21,18 @@ struct LocalDisk;
 pub fn directory(config: &Config) -> Directory {
     let path = config.data.join(format!("sstables-{:016x}-{}", config.cluster, config.me));
     Directory::new::<LocalDisk>(Bytes::copy_from_slice(path.as_os_str().as_bytes()))
+}
+
+/// Tells a node whether a full disk refuses new rows, until the node stops.
+pub async fn pass_room(node: Handle<StoredNode>) {
+    let mut known = false;
+    while !node.queue().is_stopping() {
+        tokio::time::sleep(INTERVAL).await;
+        let lacks_room = node.status().health().check_room().is_err();
+        if lacks_room != known && node.call(Call::LacksRoom(lacks_room), 0).await.is_ok() {
+            known = lacks_room;
+        }
+    }
 }
 
 impl Disk for LocalDisk {

@@ -48,6 +48,9 @@ pub enum Call {
     /// Advises the leader of the range with this key, and returns [`Reply::Accepted`] at once. The
     /// advice may be lost or ignored.
     Advise(Bytes, Advice),
+    /// Says whether a full disk refuses new rows, and returns [`Reply::Accepted`]. The node then
+    /// merges its files for any garbage.
+    LacksRoom(bool),
 }
 
 /// A change of a range that would otherwise follow from its size, its load or the balance.
@@ -75,7 +78,7 @@ pub enum Reply {
     Moment(Moment),
     /// The ranges and locks as this node sees them.
     Overview(Box<Overview>),
-    /// The advice was passed on.
+    /// The advice was passed on, or the fact is noted.
     Accepted,
 }
 
@@ -144,7 +147,7 @@ pub enum Record {
     Sealed(RangeId, FileId),
     /// A flush has ended in all replicas with its seal. No version of these clears is left.
     Flushed(Flushed, Vec<(Bounds, i64)>),
-    /// The memtable with a commit's staged writes in a replica is sealed for the flush to this file.
+    /// A replica's memtable with a commit's staged writes is sealed for the flush to this file.
     StagedSealed(RangeId, CommitId, FileId),
     /// All members know the staging of large commits.
     Upgraded,
@@ -184,6 +187,7 @@ impl Display for Call {
             Call::Member(operation) => operation.fmt(f),
             Call::Machine(time) => time.fmt(f),
             Call::Overview => f.write_str("overview"),
+            Call::LacksRoom(lacks_room) => write!(f, "lacks room: {lacks_room}"),
             Call::Advise(key, advice) => write!(f, "advise {} to {advice}", Key(key)),
         }
     }

@@ -236,6 +236,10 @@ impl Node {
                 Reply::Moment(out.now())
             }
             Call::Overview => Reply::Overview(Box::new(self.overview(out.now()))),
+            Call::LacksRoom(lacks_room) => {
+                self.store.lacks_room = lacks_room;
+                Reply::Accepted
+            }
             Call::Advise(key, advice) => {
                 if let Some(route) = self.local.routes.find(&key) {
                     // Harmless to forget: it may be lost anyway.

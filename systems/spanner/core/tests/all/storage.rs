@@ -166,6 +166,18 @@ fn a_few_deleted_rows_make_room_at_the_limit() {
 }
 
 #[test]
+fn a_few_deleted_rows_make_room_on_a_full_disk() {
+    let mut cluster = with_files(1, settings());
+    let before = used(0);
+    cluster.write(0, Vec::from_iter((0..5).map(|row| Write::Delete(bytes(&format!("m{row:02}"))))));
+    cluster.run_for(8_000);
+    assert_eq!(used(0), before, "So little garbage is not worth a merge.");
+    cluster.submit(0, Call::LacksRoom(true));
+    cluster.until("their room is free", |_| used(0) < before - 300);
+    assert_eq!(count_rows(&mut cluster, 0), ROWS - 5);
+}
+
+#[test]
 fn a_clear_frees_a_full_disk_for_the_memtables_that_wait() {
     let mut cluster = with_files(1, settings());
     fill(&mut cluster, "n");

@@ -44,7 +44,7 @@ pub(super) struct Flushing {
     trimmed_at: u64,
     /// The number of seals since the start.
     seals: u32,
-    is_running: bool,
+    pub is_running: bool,
     /// The replica of the last merge, and whether no other flush has begun since.
     merged: RangeId,
     is_merge: bool,
@@ -151,6 +151,9 @@ impl Node {
                     let capacity = self.local.settings.cache_bytes();
                     self.blocks.cache.insert((file.id(), offset), index, capacity);
                     self.store.files.insert(file.id(), file.length());
+                    if flush.whole_retention().is_none_or(|it| it.horizon < file.newest()) {
+                        self.store.uncollected.insert(file.id());
+                    }
                     self.counts.flushed_bytes += file.length();
                 }
                 self.store.flushing.failure = None;

@@ -44,23 +44,32 @@ impl Node {
         }
     }
 
-    /// Lets those of some replicas merge whose garbage takes the last room. Each waits until all
-    /// its versions are behind the horizon, so one merge leaves no garbage and none follows it.
-    fn merge_if_nearly_full(&mut self, visited: &[RangeId]) {
+    /// Returns whether it tolerates no garbage, because its disk or its limit refuses new rows.
+    pub(super) fn is_nearly_full(&self) -> bool {
         let limit = self.local.settings.max_bytes;
-        let has_room = self.groups.size() < limit - limit / NEARLY_FULL_DIVISOR;
-        if has_room || !self.store.damaged.is_empty() {
+        self.store.lacks_room || self.groups.size() >= limit - limit / NEARLY_FULL_DIVISOR
+    }
+
+    /// Lets one of some replicas merge whose garbage may take the last room. It waits until all its
+    /// versions are behind the horizon, so one merge leaves no garbage and none follows it.
+    fn merge_if_nearly_full(&mut self, visited: &[RangeId]) {
+        let store = &self.store;
+        // Each merge needs room for its file, so they do not pile up.
+        let is_busy = store.flushing.is_running || !store.merging.is_empty();
+        if !self.is_nearly_full() || is_busy || !store.damaged.is_empty() {
             return;
         }
-        for &id in visited {
-            let Some(range) = self.groups.get(id).map(|group| group.machine()) else { continue };
-            if range.head.changed <= range.head.horizon
-                && range.versions.sealed().is_none()
-                && range.versions.may_have_garbage()
-            {
-                self.store.merging.insert(id);
-            }
-        }
+        let is_due = |range: &Range| {
+            let may_have_garbage = match range.versions.files() {
+                [] => false,
+                [file] => range.versions.memory() > 0 || store.uncollected.contains(&file.id()),
+                _ => true,
+            };
+            may_have_garbage && range.head.changed <= range.head.horizon
+        };
+        let mut due = visited.iter().copied();
+        let id = due.find(|id| self.groups.get(*id).is_some_and(|group| is_due(group.machine())));
+        self.store.merging.extend(id);
     }
 
     /// Finds the files that no replica and no transfer has. They are removed once the records that
@@ -90,6 +99,7 @@ impl Node {
     pub(in crate::node) fn remove_files(&mut self, files: Vec<FileId>) {
         for file in &files {
             self.store.files.remove(file);
+            self.store.uncollected.remove(file);
         }
         self.blocks.cache.forget(files.iter().copied());
         self.store.changes.push_back(Job::Remove(files));

@@ -43,6 +43,10 @@ pub(crate) struct Store {
     changes: VecDeque<Job>,
     /// The files that may exist, with their lengths.
     files: BTreeMap<FileId, u64>,
+    /// Those written since the start that may have garbage. The scrub finds that of earlier ones.
+    uncollected: BTreeSet<FileId>,
+    /// Whether the program refuses new rows because a disk is full.
+    pub lacks_room: bool,
     flushing: Flushing,
     /// The replicas whose memtables are being swept.
     sweeping: BTreeSet<RangeId>,

@@ -59,6 +59,7 @@ impl Node {
 
     /// Continues after a job that has read some bytes, at a place or else with the next replica.
     pub(super) fn end_scrub_step(&mut self, Checked { bytes, garbage, next }: Checked) {
+        let is_nearly_full = self.is_nearly_full();
         let scrub = &mut self.store.scrub;
         self.counts.scrubbed_bytes += bytes;
         scrub.is_running = false;
@@ -69,7 +70,7 @@ impl Node {
         if scrub.place.is_some() {
             return;
         }
-        if GARBAGE_DIVISOR * scrub.garbage > scrub.bytes {
+        if GARBAGE_DIVISOR * scrub.garbage > scrub.bytes || (is_nearly_full && scrub.garbage > 0) {
             self.store.merging.extend(scrub.ranges.front().copied());
         }
         self.leave_scrubbed_replica();
