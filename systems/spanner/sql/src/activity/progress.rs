@@ -1,4 +1,4 @@
-//! The progress of the indexes that are being built.
+//! The progress of the indexes and columns that are being built.
 
 use serde::{Deserialize, Serialize};
 use spanner_keys::SessionNumber;
@@ -9,12 +9,17 @@ use crate::Database;
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct IndexBuild {
     pub table: u32,
+    /// It is [`IndexBuild::NO_INDEX`] for a new column.
     pub index: u32,
     pub is_concurrent: bool,
     pub phase: BuildPhase,
     /// The rows of this phase so far, and those of the whole table once it is scanned.
     pub rows_done: u64,
     pub rows_total: u64,
+}
+
+impl IndexBuild {
+    pub const NO_INDEX: u32 = 0;
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]

@@ -13,7 +13,7 @@ use spanner_values::stored::{decode_row, encode_row};
 use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
 
 use super::{Context, TablePages, duplicate_error};
-use crate::activity::Progress;
+use crate::activity::{IndexBuild, Progress};
 use crate::bind::Rules;
 use crate::catalog::{Table, index_prefix};
 use crate::store::{
@@ -261,6 +261,8 @@ impl Context {
         if !committed.is_ok_and(|it| it.columns.len() == position) {
             return Ok(());
         }
+        let owner = (&self.transaction.database, self.transaction.signal.session);
+        let mut progress = Progress::begin(owner, (table.oid, IndexBuild::NO_INDEX), false);
         let mut cursor = [rows_of(table)];
         while !cursor[0].is_done() {
             let (mut batch, found) = self.begin_batch(marker, tried).await?;
@@ -278,6 +280,7 @@ impl Context {
             }
             batch.buffer.write(marker.clone(), Some(Bytes::from_static(b"staged")), false)?;
             batch.commit().await?.map_err(batch_error)?;
+            progress.advance(keys.len());
             self.tick(keys.len()).await?;
         }
         Ok(())

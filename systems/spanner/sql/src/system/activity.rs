@@ -3,7 +3,7 @@
 use spanner_values::{Environment, Result, Row, Type, Value};
 
 use super::SystemTable;
-use crate::activity::{Activity, BuildPhase, Lockable, SessionLock, State, Survey};
+use crate::activity::{Activity, BuildPhase, IndexBuild, Lockable, SessionLock, State, Survey};
 use crate::catalog::{Namespace, READ_ALL_STATS};
 
 /// The columns between `application_name` and `query` that depend on the session.
@@ -94,11 +94,14 @@ fn build(session: &Activity, names: &Namespace) -> Option<Row> {
         row.extend(vec![Value::Null; PROGRESS_COLUMNS]);
         return Some(row);
     }
+    let is_column = build.index == IndexBuild::NO_INDEX;
     let (index, command) = match build.is_concurrent {
         true => (build.index, "CREATE INDEX CONCURRENTLY"),
+        false if is_column => (0, "ALTER TABLE"),
         false => (0, "CREATE INDEX"),
     };
     let phase = match build.phase {
+        _ if is_column => "adding column: writing rows",
         BuildPhase::Scanning => "building index: scanning table",
         BuildPhase::Loading => "building index: loading tuples in tree",
         BuildPhase::Validating => "index validation: scanning table",

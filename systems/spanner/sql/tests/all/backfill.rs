@@ -34,6 +34,15 @@ fn large_database(map: &Arc<TestMap>) -> Database {
 /// Builds an index concurrently, while another client runs a statement after the third batch.
 /// Returns the answers of both.
 fn build_during(index: &str, statement: &'static str) -> (Session, [String; 2]) {
+    // The first commit writes the marker.
+    define_during(&format!("create unique index concurrently on t {index}"), 4, statement)
+}
+
+fn define_during(
+    definition: &str,
+    commits: usize,
+    statement: &'static str,
+) -> (Session, [String; 2]) {
     let map = Arc::<TestMap>::default();
     let database = large_database(&map);
     let [mut builder, mut other] = [connect(&database), connect(&database)];
@@ -41,9 +50,8 @@ fn build_during(index: &str, statement: &'static str) -> (Session, [String; 2]) 
     let answer = Arc::new(Mutex::new(String::new()));
     let shared = answer.clone();
     let action = move || *shared.lock().unwrap() = run(&mut other, statement);
-    // The first commit writes the marker.
-    *map.before_commit.lock().unwrap() = Some((4, Box::new(action)));
-    let built = run(&mut builder, &format!("create unique index concurrently on t {index}"));
+    *map.before_commit.lock().unwrap() = Some((commits, Box::new(action)));
+    let built = run(&mut builder, definition);
     let answer = answer.lock().unwrap().clone();
     (builder, [built, answer])
 }
@@ -69,6 +77,8 @@ fn a_build_shows_its_progress() {
     let (mut session, [_, shown]) = build_during("(v)", query);
     assert_eq!(shown, "t|CREATE INDEX CONCURRENTLY|building index: scanning table|100");
     assert_eq!(run(&mut session, query), "");
+    let (_, [_, shown]) = define_during("alter table t add w int default 1", 0, query);
+    assert_eq!(shown, "t|ALTER TABLE|adding column: writing rows|0");
 }
 
 #[test]

@@ -134,6 +134,8 @@ fn a_staleness_makes_new_transactions_read_the_past() {
     run(&mut a, "reset spanner.read_staleness");
     assert_eq!(run(&mut a, "select v from t where k = 1"), "0");
 
+    let call = "select set_config('spanner.read_staleness', '2s', true)";
+    assert_eq!(run(&mut a, call), "ERROR:  0A000");
     let local = "set local spanner.read_staleness = '2s'";
     run(&mut a, "begin");
     run(&mut a, local);
