@@ -161,8 +161,7 @@ impl Default for Settings {
             lock_bytes: 64 << 10,
             lock_prefix: 0,
             scan_versions: 8192,
-            // A commit names a span for each of its ranges in one entry: some 2,000 of them.
-            max_transaction_bytes: 16 << 30,
+            max_transaction_bytes: 512 << 20,
             max_bytes: 4 << 30,
             memory_bytes: 2 << 30,
             // A read of one row decompresses a whole block.

@@ -70,7 +70,8 @@ pub struct Spanner {
     #[arg(long, value_name = "BYTES", default_value_t = usual().memory_bytes,
         value_parser = value_parser!(u64).range(MIN_MEMORY_BYTES..))]
     data_memory_bytes: u64,
-    /// The size of the writes of one transaction
+    /// The size of the writes of one transaction. They need not fit into memory, so it may be
+    /// raised up to 128 GiB
     #[arg(long, value_name = "BYTES", default_value_t = usual().max_transaction_bytes,
         value_parser = value_parser!(u64).range(1024..=MAX_TRANSACTION_BYTES))]
     max_transaction_bytes: u64,

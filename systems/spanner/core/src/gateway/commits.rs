@@ -31,10 +31,9 @@ const MAX_FULL_PIECES: usize = 4;
 /// The bytes that a transaction with removals may set on a full node, such as a table's new schema.
 const SMALL_BYTES: u64 = 64 << 10;
 
-/// The greatest limit of a transaction that a release without staging has accepted, and its
-/// default. That replaces a greater limit until all nodes are upgraded.
+/// The greatest limit of a transaction that a release without staging has accepted. It replaces a
+/// greater one until all nodes are upgraded.
 const MAX_UNSTAGED_LIMIT: u64 = 2 << 30;
-const USUAL_UNSTAGED_LIMIT: u64 = 512 << 20;
 
 /// A call that commits.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -329,14 +328,16 @@ impl Size {
         self.has_removals |=
             !writes.clears.is_empty() || writes.changes.iter().any(|it| it.value.is_none());
         let Size { weight, bytes, has_removals, fullest } = *self;
-        let (limit, until) = match settings.max_transaction_bytes {
-            limit if cx.local.may_stage || limit <= MAX_UNSTAGED_LIMIT => (limit, ""),
-            _ => (USUAL_UNSTAGED_LIMIT, " until all nodes are upgraded"),
+        let limit = settings.max_transaction_bytes;
+        let (limit, remedy) = match cx.local.may_stage || limit <= MAX_UNSTAGED_LIMIT {
+            true => (limit, "raise --max-transaction-bytes"),
+            false => (MAX_UNSTAGED_LIMIT, "upgrade all nodes"),
         };
         if weight > limit {
             let more = if is_partial(&operation.request) { " or more" } else { "" };
             return Err(Refusal::TooLarge(format!(
-                "The transaction has {weight} bytes{more}. The limit is {limit}{until}; divide it."
+                "The transaction has {weight} bytes{more}. The limit is {limit}; divide it, or \
+                 {remedy}."
             )));
         }
         let is_exempt = bytes == 0 || bytes <= SMALL_BYTES && has_removals;

@@ -302,7 +302,8 @@ impl Buffer {
     /// Replaces the versions in memory by their run.
     pub(super) fn add_run(&mut self, run: Run) -> Result<()> {
         if run.bytes + self.runs.iter().map(|it| it.bytes).sum::<usize>() > self.budget.limit {
-            return Err(too_large(OWNER, self.budget.limit));
+            let error = too_large(OWNER, self.budget.limit);
+            return Err(error.with_hint("Divide the work, or raise --max-transaction-bytes."));
         }
         self.runs.push(run);
         self.empty_memory();

@@ -151,16 +151,17 @@ fn upserts_merges_cascades_and_triggers_on_many_times_their_memory_succeed() {
         "merge into c using ({rows}) r on id = i when matched then update set s = r.s
          when not matched then insert values (i, r.s)"
     );
-    let trigger = "create trigger a before update on t for each row execute function note();
-        create trigger b after insert or update on c for each row execute function note()";
+    let before = "create trigger a before update on t for each row execute function note()";
+    let after = "create trigger b after insert or update on c for each row execute function note()";
     for (statement, expected) in [
         (&*upsert, "INSERT 0 1000"),
         (&upsert, "INSERT 0 1000"),
         (&merge, "MERGE 1000"),
         (&merge, "MERGE 1000"),
         ("update t set id = id + 1", "UPDATE 1000"),
-        (trigger, "CREATE TRIGGER\nCREATE TRIGGER"),
+        (before, "CREATE TRIGGER"),
         ("update t set s = s || '.'", "UPDATE 1000"),
+        (after, "CREATE TRIGGER"),
         ("update c set s = s || '.'", "UPDATE 1000"),
         ("select min(id), count(*) from c", "2|1000"),
         ("delete from t", "DELETE 1000"),
