@@ -230,6 +230,12 @@ impl Settings {
         self.memory_bytes / 16
     }
 
+    /// Returns the size of a commit above which its writes are staged. Until then they stay in
+    /// memory, where a short one takes about four times its size.
+    pub(crate) fn unstaged_bytes(&self) -> u64 {
+        self.memory_bytes / 64
+    }
+
     /// Returns whether an escalated lock may reach from one key to another.
     pub(crate) fn may_share_lock(&self, one: &[u8], other: &[u8]) -> bool {
         one.iter().take(self.lock_prefix).eq(other.iter().take(self.lock_prefix))

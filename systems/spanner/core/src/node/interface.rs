@@ -16,15 +16,15 @@ use truetime::MachineTime;
 use super::Member;
 use crate::gateway::Operation;
 use crate::locality::Locality;
-use crate::message::{RangeId, TransactionId};
+use crate::message::{CommitId, RangeId, TransactionId};
 use crate::range::{RangeCommand, RangePart, Trace};
 use crate::registry::RegistryCommand;
 use crate::routes::Route;
 use crate::spans::Key;
 
-/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, and format 2
-/// names no files.
-pub const FORMAT: u32 = 3;
+/// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, format 2
+/// names no files, and format 3 stages no writes.
+pub const FORMAT: u32 = 4;
 
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =
@@ -48,6 +48,9 @@ pub enum Call {
     /// Advises the leader of the range with this key, and returns [`Reply::Accepted`] at once. The
     /// advice may be lost or ignored.
     Advise(Bytes, Advice),
+    /// Says whether a full disk refuses new rows, and returns [`Reply::Accepted`]. The node then
+    /// merges its files for any garbage.
+    LacksRoom(bool),
 }
 
 /// A change of a range that would otherwise follow from its size, its load or the balance.
@@ -75,7 +78,7 @@ pub enum Reply {
     Moment(Moment),
     /// The ranges and locks as this node sees them.
     Overview(Box<Overview>),
-    /// The advice was passed on.
+    /// The advice was passed on, or the fact is noted.
     Accepted,
 }
 
@@ -144,6 +147,10 @@ pub enum Record {
     Sealed(RangeId, FileId),
     /// A flush has ended in all replicas with its seal. No version of these clears is left.
     Flushed(Flushed, Vec<(Bounds, i64)>),
+    /// A replica's memtable with a commit's staged writes is sealed for the flush to this file.
+    StagedSealed(RangeId, CommitId, FileId),
+    /// All members know the staging of large commits.
+    Upgraded,
 }
 
 impl From<Request> for Call {
@@ -180,6 +187,7 @@ impl Display for Call {
             Call::Member(operation) => operation.fmt(f),
             Call::Machine(time) => time.fmt(f),
             Call::Overview => f.write_str("overview"),
+            Call::LacksRoom(lacks_room) => write!(f, "lacks room: {lacks_room}"),
             Call::Advise(key, advice) => write!(f, "advise {} to {advice}", Key(key)),
         }
     }
@@ -240,6 +248,10 @@ impl Display for Record {
             Record::Trace(range, _) => write!(f, "{range} Trace"),
             Record::Sealed(range, file) => write!(f, "{range} Sealed for {file}"),
             Record::Flushed(flushed, _) => write!(f, "Flushed {}", flushed.id()),
+            Record::StagedSealed(range, commit, file) => {
+                write!(f, "{range} Sealed {commit} for {file}")
+            }
+            Record::Upgraded => f.write_str("Upgraded"),
         }
     }
 }

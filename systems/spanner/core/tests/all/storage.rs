@@ -7,7 +7,7 @@ use served::Served;
 use spanner::{Advice, Call, Settings};
 use spanner_keys::{View, Write};
 
-use crate::cluster::{Cluster, bytes, forwards, put, span};
+use crate::cluster::{Cluster, bytes, commit, forwards, put, span};
 use crate::drive::{Drive, with_drive};
 
 const ROWS: usize = 60;
@@ -123,6 +123,18 @@ fn damage_that_no_read_meets_is_repaired_before_the_next_replica_rots() {
 }
 
 #[test]
+fn one_large_deleted_row_among_small_ones_leaves_the_disk() {
+    let mut cluster = with_files(1, Settings { scrub_period: 20, ..settings() });
+    let large = String::from_iter((0..12_000).map(|_| char::from(b'0' + cluster.draw(64) as u8)));
+    cluster.write(0, vec![put("m30a", &large)]);
+    cluster.run_for(4_000);
+    let before = used(0);
+    cluster.write(0, vec![Write::Delete(bytes("m30a"))]);
+    cluster.until("the row is gone", |_| used(0) < before / 2);
+    assert_eq!(count_rows(&mut cluster, 0), ROWS);
+}
+
+#[test]
 fn the_scrub_keeps_to_its_rate() {
     let mut cluster = with_files(1, Settings { scrub_period: 1, scrub_bytes: 100, ..settings() });
     let before = gauge(&cluster, 0, "scrubbed_bytes");
@@ -130,6 +142,39 @@ fn the_scrub_keeps_to_its_rate() {
     let scrubbed = gauge(&cluster, 0, "scrubbed_bytes") - before;
     // Those are 200 ticks, and one step may have begun early.
     assert!((15_000..21_000).contains(&scrubbed), "{scrubbed}");
+}
+
+#[test]
+fn a_few_deleted_rows_make_room_at_the_limit() {
+    let mut cluster = Cluster::with(1, Settings { max_bytes: 20_000, ..settings() }, None, 1);
+    let key = |row: usize| format!("m{row:03}");
+    for row in 0.. {
+        let request = commit(cluster.begin(), vec![put(&key(row), &"x".repeat(100))]);
+        if cluster.call(0, request).is_err() {
+            break;
+        }
+    }
+    cluster.run_for(4_000);
+    cluster.write(0, Vec::from_iter((0..8).map(|row| Write::Delete(bytes(&key(row))))));
+    cluster.until("their room is free", |it| gauge(it, 0, "range_bytes") < 19_400);
+    cluster.write(0, vec![put("z", &"x".repeat(500))]);
+
+    cluster.run_for(4_000);
+    let flushed = gauge(&cluster, 0, "flushed_bytes");
+    cluster.run_for(4_000);
+    assert_eq!(gauge(&cluster, 0, "flushed_bytes"), flushed, "The merges never end.");
+}
+
+#[test]
+fn a_few_deleted_rows_make_room_on_a_full_disk() {
+    let mut cluster = with_files(1, settings());
+    let before = used(0);
+    cluster.write(0, Vec::from_iter((0..5).map(|row| Write::Delete(bytes(&format!("m{row:02}"))))));
+    cluster.run_for(8_000);
+    assert_eq!(used(0), before, "So little garbage is not worth a merge.");
+    cluster.submit(0, Call::LacksRoom(true));
+    cluster.until("their room is free", |_| used(0) < before - 300);
+    assert_eq!(count_rows(&mut cluster, 0), ROWS - 5);
 }
 
 #[test]

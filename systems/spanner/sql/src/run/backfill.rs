@@ -13,7 +13,7 @@ use spanner_values::stored::{decode_row, encode_row};
 use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
 
 use super::{Context, TablePages, duplicate_error};
-use crate::activity::Progress;
+use crate::activity::{IndexBuild, Progress};
 use crate::bind::Rules;
 use crate::catalog::{Table, index_prefix};
 use crate::store::{
@@ -25,6 +25,9 @@ const WRITE_BYTES: usize = 200;
 
 /// The bytes of writes below which a table is never filled in batches.
 pub(super) const LEAST_STAGED_BYTES: usize = 1 << 20;
+
+/// The bytes of writes above which it always is, however large a transaction may be.
+pub(super) const MOST_BUFFERED_BYTES: usize = 512 << 20;
 
 /// The pages of rows whose index entries are one batch.
 const BATCH_PAGES: usize = 4;
@@ -258,6 +261,8 @@ impl Context {
         if !committed.is_ok_and(|it| it.columns.len() == position) {
             return Ok(());
         }
+        let owner = (&self.transaction.database, self.transaction.signal.session);
+        let mut progress = Progress::begin(owner, (table.oid, IndexBuild::NO_INDEX), false);
         let mut cursor = [rows_of(table)];
         while !cursor[0].is_done() {
             let (mut batch, found) = self.begin_batch(marker, tried).await?;
@@ -275,6 +280,7 @@ impl Context {
             }
             batch.buffer.write(marker.clone(), Some(Bytes::from_static(b"staged")), false)?;
             batch.commit().await?.map_err(batch_error)?;
+            progress.advance(keys.len());
             self.tick(keys.len()).await?;
         }
         Ok(())
@@ -302,7 +308,8 @@ impl Context {
 
     pub fn most_buffered_bytes(&self) -> usize {
         let database = &self.transaction.database;
-        let usual = LEAST_STAGED_BYTES.max(database.limits.transaction_bytes / 2);
+        let usual =
+            (database.limits.transaction_bytes / 2).clamp(LEAST_STAGED_BYTES, MOST_BUFFERED_BYTES);
         database.sizes.staged_bytes.unwrap_or(usual)
     }
 

@@ -133,6 +133,16 @@ fn a_staleness_makes_new_transactions_read_the_past() {
     assert_eq!(run(&mut a, "delete from t"), "ERROR:  25006");
     run(&mut a, "reset spanner.read_staleness");
     assert_eq!(run(&mut a, "select v from t where k = 1"), "0");
+
+    let call = "select set_config('spanner.read_staleness', '2s', true)";
+    assert_eq!(run(&mut a, call), "ERROR:  0A000");
+    let local = "set local spanner.read_staleness = '2s'";
+    run(&mut a, "begin");
+    run(&mut a, local);
+    assert_eq!(run(&mut a, "select v from t where k = 1"), "1");
+    assert_eq!(run(&mut a, local), "ERROR:  25001");
+    run(&mut a, "rollback");
+    assert_eq!(run(&mut a, "select v from t where k = 1"), "0");
 }
 
 #[test]

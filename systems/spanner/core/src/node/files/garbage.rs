@@ -15,10 +15,14 @@ use crate::work::{Job, Outcome};
 /// The steps of sweeps in one tick. With the usual settings they pass a million versions a second.
 const SWEEP_STEPS: usize = 6;
 
+/// A node tolerates no garbage once less than this share of its limit is left.
+const NEARLY_FULL_DIVISOR: u64 = 16;
+
 impl Node {
     /// Continues the sweeps, and begins those that are due among some replicas. A sweep ends with
     /// the decision whether the files are worth a merge.
     pub(in crate::node) fn tick_sweeps(&mut self, visited: &[RangeId]) {
+        self.merge_if_nearly_full(visited);
         let is_due = |id: &&RangeId| {
             self.groups.get(**id).is_some_and(|group| group.machine().head.sweep.is_some())
         };
@@ -40,6 +44,34 @@ impl Node {
         }
     }
 
+    /// Returns whether it tolerates no garbage, because its disk or its limit refuses new rows.
+    pub(super) fn is_nearly_full(&self) -> bool {
+        let limit = self.local.settings.max_bytes;
+        self.store.lacks_room || self.groups.size() >= limit - limit / NEARLY_FULL_DIVISOR
+    }
+
+    /// Lets one of some replicas merge whose garbage may take the last room. It waits until all its
+    /// versions are behind the horizon, so one merge leaves no garbage and none follows it.
+    fn merge_if_nearly_full(&mut self, visited: &[RangeId]) {
+        let store = &self.store;
+        // Each merge needs room for its file, so they do not pile up.
+        let is_busy = store.flushing.is_running || !store.merging.is_empty();
+        if !self.is_nearly_full() || is_busy || !store.damaged.is_empty() {
+            return;
+        }
+        let is_due = |range: &Range| {
+            let may_have_garbage = match range.versions.files() {
+                [] => false,
+                [file] => range.versions.memory() > 0 || store.uncollected.contains(&file.id()),
+                _ => true,
+            };
+            may_have_garbage && range.head.changed <= range.head.horizon
+        };
+        let mut due = visited.iter().copied();
+        let id = due.find(|id| self.groups.get(*id).is_some_and(|group| is_due(group.machine())));
+        self.store.merging.extend(id);
+    }
+
     /// Finds the files that no replica and no transfer has. They are removed once the records that
     /// have replaced them are durable.
     pub(in crate::node) fn find_unused_files(&mut self, out: &mut Out<Node>) {
@@ -47,8 +79,8 @@ impl Node {
             return;
         }
         self.count_memory();
-        let replicas = self.replicas().map(|(_, _, range)| range);
-        let mut used = BTreeSet::from_iter(replicas.flat_map(Range::file_ids));
+        let mut used = self.release_dropped_files(out);
+        used.extend(self.replicas().flat_map(|(_, _, range)| range.file_ids()));
         if self.local.mutant != Some(Mutant::RemovesSentFiles) {
             used.extend(self.groups.outgoing_states().flat_map(Range::file_ids));
         }
@@ -67,9 +99,22 @@ impl Node {
     pub(in crate::node) fn remove_files(&mut self, files: Vec<FileId>) {
         for file in &files {
             self.store.files.remove(file);
+            self.store.uncollected.remove(file);
         }
         self.blocks.cache.forget(files.iter().copied());
         self.store.changes.push_back(Job::Remove(files));
+    }
+
+    /// Logs that the commands which have dropped files are applied. Returns the files for which it
+    /// cannot do so yet.
+    fn release_dropped_files(&mut self, out: &mut Out<Node>) -> BTreeSet<FileId> {
+        let droppers = self.replicas().filter(|(_, _, range)| !range.dropped_files.is_empty());
+        for id in Vec::from_iter(droppers.map(|(id, ..)| id)) {
+            if self.groups.save_applied(id, out) {
+                self.groups.edit(id, |range| range.dropped_files = Vec::new());
+            }
+        }
+        self.replicas().flat_map(|(_, _, range)| &range.dropped_files).copied().collect()
     }
 
     /// Lets the next round find the files again if their removal has failed.

@@ -43,6 +43,10 @@ pub(crate) struct Store {
     changes: VecDeque<Job>,
     /// The files that may exist, with their lengths.
     files: BTreeMap<FileId, u64>,
+    /// Those written since the start that may have garbage. The scrub finds that of earlier ones.
+    uncollected: BTreeSet<FileId>,
+    /// Whether the program refuses new rows because a disk is full.
+    pub lacks_room: bool,
     flushing: Flushing,
     /// The replicas whose memtables are being swept.
     sweeping: BTreeSet<RangeId>,
@@ -67,7 +71,7 @@ impl Node {
     /// Takes the files of the recovered replicas. The log is durable, and is this node's own.
     pub(super) fn start_files(&mut self) {
         for (_, group) in self.groups.from(RangeId(0)) {
-            let files = group.machine().versions.files().iter();
+            let files = group.machine().files();
             self.store.files.extend(files.map(|file| (file.id(), file.length())));
         }
         self.store.changes.push_back(Job::Tidy(self.store.files.keys().copied().collect()));
@@ -107,13 +111,20 @@ impl Node {
                 // Harmless to forget: it states only what a log has committed.
                 out.send(leader, Message::Request(range, None, request));
             }
-            (Job::Scrub(_), Outcome::Checked(bytes, next)) => self.end_scrub_step(bytes, next),
+            (Job::Scrub(_), Outcome::Checked(checked)) => self.end_scrub_step(checked),
             (Job::Scrub(_), outcome) => {
-                self.end_scrub_step(0, None);
+                self.leave_scrubbed_replica();
                 self.note_failure(outcome, out);
             }
             (Job::CheckForMerge(id, _), Outcome::Checked(..)) => {
                 self.with_leader(id, out, |leader, cx| leader.note_sound_files(cx));
+            }
+            (Job::ReadStaged(read), Outcome::Sliced(slice)) => {
+                self.with_leader(read.range, out, |it, cx| it.take_slice(&read, Some(slice), cx));
+            }
+            (Job::ReadStaged(read), outcome) => {
+                self.with_leader(read.range, out, |it, cx| it.take_slice(&read, None, cx));
+                self.note_failure(outcome, out);
             }
             (Job::Remove(files), outcome) => self.end_removal(files, outcome, out),
             (_, Outcome::Tidied(missing)) => {
