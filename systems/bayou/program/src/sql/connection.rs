@@ -73,6 +73,13 @@ pub fn reload_schema(connection: &Connection) -> rusqlite::Result<()> {
     connection.execute_batch("PRAGMA writable_schema = RESET")
 }
 
+/// Sets SQLite's count of deferred violations to 0. A new parent of old orphans can leave it
+/// negative, which would hide the violations of the next write, and fail the `COMMIT`.
+pub fn reset_deferred_violations(connection: &Connection) -> rusqlite::Result<()> {
+    // The pragma acts when it is compiled. Running it would only expire all cached statements.
+    connection.prepare("PRAGMA defer_foreign_keys = OFF").map(drop)
+}
+
 /// Returns a number that changes whenever another connection changes the database.
 pub fn data_version(connection: &Connection) -> Result<i64> {
     Ok(own(connection, "PRAGMA data_version")?.query_row([], |row| row.get(0))?)

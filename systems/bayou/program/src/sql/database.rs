@@ -415,6 +415,7 @@ impl Database {
             Err(Stop::Fails(why)) => Outcome::failed(&why),
             Err(Stop::Fault(error)) => return Err(error),
         };
+        connection::reset_deferred_violations(&self.connection)?;
         let is_undone = is_trial || outcome.error.is_some();
         if is_undone {
             self.tracker.forget_write();

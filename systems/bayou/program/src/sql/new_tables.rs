@@ -19,6 +19,10 @@ pub struct NewTables {
     plain: BTreeSet<String>,
     /// Those that have got rows with foreign keys off.
     unchecked: BTreeSet<String>,
+    /// Whether a statement may have left orphans that SQLite has not counted.
+    has_uncounted_orphans: bool,
+    /// Whether SQLite has counted a violation of a deferred key after some statement.
+    pub has_counted_orphans: bool,
 }
 
 impl NewTables {
@@ -40,6 +44,7 @@ impl NewTables {
             Some(Migration::DropTable(table)) => {
                 self.plain.remove(&table);
                 self.unchecked.remove(&table);
+                self.has_uncounted_orphans = true;
             }
             Some(Migration::RenameTable { from, to }) => {
                 self.plain.remove(&from);
@@ -66,12 +71,21 @@ impl NewTables {
             && !rest.iter().any(|it| it.is("CONFLICT"));
         if is_plain {
             self.unchecked.insert(table.name());
+            self.has_uncounted_orphans = true;
         }
         is_plain
     }
 
     /// Fails a write that has left a row of a new table without its parent.
-    pub fn check(&self, connection: &Connection) -> Result<(), Stop> {
+    pub fn check(&mut self, connection: &Connection) -> Result<(), Stop> {
+        // The parent of an uncounted orphan lowers the count, and so can hide another violation.
+        if self.has_counted_orphans && self.has_uncounted_orphans {
+            let query = "SELECT lower(name) FROM sqlite_schema
+                WHERE type = 'table' AND sql LIKE '%initially%deferred%'";
+            let names: rusqlite::Result<Vec<String>> =
+                own(connection, query)?.query_map([], |row| row.get(0))?.collect();
+            self.unchecked.extend(names?);
+        }
         let orphans = "SELECT 1 FROM pragma_foreign_key_check(?)";
         for table in &self.unchecked {
             if own(connection, orphans)?.exists([table]).map_err(classify)? {

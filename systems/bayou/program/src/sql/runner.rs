@@ -176,6 +176,7 @@ impl<'a> Runner<'a> {
                 }
                 None => self.update(sql, parameters)?,
             }
+            new_tables.has_counted_orphans |= native::has_deferred_violations(self.connection);
         }
         if std::mem::take(&mut self.has_additions) {
             connection::reload_schema(self.connection)?;

@@ -43,6 +43,23 @@ fn a_file_in_use_is_adopted_with_its_rowids_and_counters() {
 }
 
 #[test]
+fn the_parent_of_adopted_orphans_stops_no_replica() {
+    let it = Workspace::empty();
+    let old = "CREATE TABLE parent (id INTEGER PRIMARY KEY);
+        CREATE TABLE child (up REFERENCES parent DEFERRABLE INITIALLY DEFERRED);
+        INSERT INTO parent VALUES (1); INSERT INTO child VALUES (7), (7), (7);";
+    fs::write(it.path("old.sql"), old).unwrap();
+    it.ok("p", &["adopt", "old.sql"]);
+    it.open("p").invite(&it.path("a")).unwrap();
+    it.write("a", &["INSERT INTO child VALUES (7); INSERT INTO parent VALUES (7)"]);
+    // The redo has both in one transaction. The first must not hide the violation of this one.
+    it.write("a", &["INSERT INTO child VALUES (1)"]);
+    it.write("p", &["DELETE FROM parent WHERE id = 1"]);
+    it.settle();
+    assert_eq!(it.rows("a", &["SELECT * FROM child"]), "7 7 7 7");
+}
+
+#[test]
 fn a_dump_is_adopted() {
     let it = Workspace::empty();
     fs::write(it.path("old.sql"), format!("\u{feff}BEGIN;\n{OLD}\nCOMMIT;\n")).unwrap();

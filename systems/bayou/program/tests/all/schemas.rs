@@ -75,6 +75,19 @@ fn a_new_table_may_be_filled_before_its_parent_exists() {
 }
 
 #[test]
+fn the_parent_of_a_row_in_a_new_table_hides_no_other_orphan() {
+    let key = "up REFERENCES parent DEFERRABLE INITIALLY DEFERRED";
+    let schema = format!("CREATE TABLE parent (id PRIMARY KEY); CREATE TABLE child ({key})");
+    let it = Workspace::with_writes(&[&schema]);
+    let write = format!(
+        "CREATE TABLE other ({key}); INSERT INTO other VALUES (7); INSERT INTO child VALUES (8);
+         INSERT INTO parent VALUES (7)"
+    );
+    it.refuses("p", &["write", &write], "FOREIGN KEY");
+    it.write("p", &[&format!("{write}, (8)")]);
+}
+
+#[test]
 fn an_index_in_the_middle_of_a_write_gets_its_unique_values_followed() {
     let it = Workspace::with_writes(&["CREATE TABLE t (id PRIMARY KEY, name, note);
         INSERT INTO t VALUES (1, 'bob', 'old'); CREATE UNIQUE INDEX i ON t (name)"]);
