@@ -287,6 +287,7 @@ impl<'a> Runner<'a> {
             Ok(())
         })?;
         drop(statement);
+        self.tracker.check_document_rowids()?;
         // FTS5 stores its pending words at a savepoint. With one after each statement, its pages do
         // not depend on how many writes share a transaction.
         if has_full_text && !is_schema {

@@ -71,6 +71,8 @@ struct Shared {
     /// Whether the connection has the functions of a format before 7.
     is_outdated: AtomicBool,
     features: Arc<Mutex<Features>>,
+    /// The `MATCH` operators in the compiled statement that have yet to name a table.
+    open_matches: AtomicI64,
     ticks_left: AtomicI64,
     bytes_left: AtomicI64,
     /// Only a trial has one.
@@ -283,6 +285,7 @@ impl Sandbox {
         let has_full_text = !lock(&self.shared.features).full_text.is_empty();
         let factor = if has_full_text { FULL_TEXT_FACTOR } else { 1 };
         self.shared.ticks_left.store(factor * (self.steps_left + SLACK) / TICK, Relaxed);
+        self.shared.open_matches.store(0, Relaxed);
         self.shared.mode.store(if changes_schema(sql) { SCHEMA } else { ROWS }, Relaxed);
         let result = work();
         self.shared.mode.store(REPLICA, Relaxed);
@@ -310,6 +313,19 @@ impl Shared {
             }
             AuthAction::Read { table_name, column_name: "rank" } if is_full_text(table_name) => {
                 Some("a write cannot use rank, whose last digits differ between replicas".into())
+            }
+            // SQLite asks about an operator before it asks about the operands.
+            AuthAction::Function { function_name: name } if name.eq_ignore_ascii_case("match") => {
+                self.open_matches.fetch_add(1, Relaxed);
+                None
+            }
+            // The column with the table's name holds a number that counts the connection's cursors.
+            AuthAction::Read { table_name, column_name }
+                if column_name.eq_ignore_ascii_case(table_name) && is_full_text(table_name) =>
+            {
+                let is_matched = self.open_matches.fetch_sub(1, Relaxed) > 0;
+                let why = "a write can use the column with the name of its table only before MATCH";
+                (!is_matched).then(|| why.to_string())
             }
             _ => refusal(context, mode == SCHEMA),
         };

@@ -81,6 +81,8 @@ pub struct Tracker {
 struct Touched {
     keys: Keys,
     bytes: usize,
+    /// Whether a row of FTS5 has got a rowid above [`MAX_ROWID`]. A hook cannot refuse that.
+    has_highest_rowid: bool,
 }
 
 impl Tracker {
@@ -97,8 +99,9 @@ impl Tracker {
             connection.create_scalar_function(name, -1, FunctionFlags::SQLITE_UTF8, note)?;
         }
         let (noted, schema) = (touched.clone(), features.clone());
-        connection.update_hook(Some(move |_, _: &str, table: &str, rowid| {
+        connection.update_hook(Some(move |_, _: &str, table: &str, rowid: i64| {
             match lock(&schema).owner(table) {
+                Some(_) if rowid > MAX_ROWID => lock(&noted).has_highest_rowid = true,
                 Some(owner) if owner.has_fixed_layout => {
                     lock(&noted).add(table.to_ascii_lowercase(), vec![Value::Integer(rowid)]);
                 }
@@ -147,6 +150,14 @@ impl Tracker {
         note: impl FnOnce(&mut KeyChanges) -> rusqlite::Result<()>,
     ) -> std::result::Result<(), Stop> {
         self.journal().key_changes.as_mut().map_or(Ok(()), note).map_err(classify)
+    }
+
+    /// Fails a write that has given a row of FTS5 the highest possible rowid.
+    pub fn check_document_rowids(&self) -> std::result::Result<(), Stop> {
+        if lock(&self.touched).has_highest_rowid {
+            return Err(Stop::Fails(format!("a rowid of FTS5 cannot be above {MAX_ROWID}")));
+        }
+        Ok(())
     }
 
     /// Notes a row of one of the replica's own tables, which have no triggers.

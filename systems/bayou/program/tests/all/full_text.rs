@@ -99,9 +99,13 @@ fn what_could_differ_between_replicas_is_refused() {
         ("DROP TABLE pages_idx", "may not be dropped"),
         ("DELETE FROM pages WHERE rowid = 1", "may differ"),
         ("SELECT text FROM pages('fox') ORDER BY rank", "rank"),
+        ("INSERT INTO notes (text) SELECT pages FROM pages", "only before MATCH"),
+        ("SELECT pages FROM pages WHERE pages MATCH 'fox'", "only before MATCH"),
         ("SELECT bm25(pages) FROM pages('fox')", "can differ"),
     ] {
         it.refuses("a", &["write", sql], why);
     }
+    let highest = format!("INSERT INTO pages (rowid, text) VALUES ({}, 'last')", i64::MAX);
+    it.refuses("p", &["write", &highest], "cannot be above");
     it.write("p", &["DELETE FROM pages WHERE rowid = 1"]);
 }
