@@ -82,7 +82,7 @@ fn the_directory_of_a_stopped_node_is_saved() {
 
 #[test]
 fn a_stopped_node_is_saved_with_its_disks() {
-    let mut old = Shell::new(1);
+    let mut old = Shell::with(1, &["--trust-user-name"]);
     let new = Shell::new(1);
     let disks = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let flags = disks.each_ref().map(|disk| format!("--disk={}", disk.path().display()));
