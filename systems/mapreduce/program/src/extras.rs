@@ -13,9 +13,9 @@ pub struct Extras {
     pub input: InputFormat,
     /// Whether an input has a codec that a worker of format 1 would take for text.
     pub has_later_codecs: bool,
-    /// What maps do in the place of a program.
+    /// The built-in mapper that replaces a program.
     pub mapper: Option<BuiltInMapper>,
-    /// What reduces do in the place of a program.
+    /// The built-in reducer that replaces a program.
     pub reducer: Option<BuiltInReducer>,
     /// Whether the reducer and the combiner read keys without values.
     pub reducer_reads_keys: bool,

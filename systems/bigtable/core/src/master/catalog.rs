@@ -35,7 +35,7 @@ pub enum Row {
     Tablet(TabletId, Option<Descriptor>),
     /// The position before which no tablet needs a server's log.
     Log(Session, Option<LogPosition>),
-    /// Marks format 2, in which tables and backups can share files. It stays for ever, because a
+    /// Marks format 2, in which tables and backups can share files. It is permanent, because a
     /// master of format 1 would delete such files. That master cannot decode it, and never starts.
     Extended,
     Instance(Name, Option<Instance>),

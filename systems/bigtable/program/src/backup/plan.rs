@@ -10,7 +10,7 @@ use bigtable_rows::{Code, Error, Name, Request, Response, Schema, is_staging_nam
 use super::retry::execute;
 use crate::operator::{find_table, table_id};
 
-/// What becomes of a table of the file.
+/// The way in which a table of the file is restored.
 pub struct Target {
     pub name: Name,
     pub is_protected: bool,

@@ -39,7 +39,7 @@ pub enum Framing {
     Detected,
 }
 
-/// What a mapper reads of a record.
+/// The parts of a record that a mapper reads.
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Shown {
     #[default]

@@ -1,4 +1,4 @@
-//! What the readers of all input formats share.
+//! The code that the readers of all input formats share.
 
 use std::io::{self, ErrorKind};
 

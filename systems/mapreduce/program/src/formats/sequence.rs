@@ -28,7 +28,7 @@ const MARKER_INTERVAL: usize = 100 << 10;
 /// The plain bytes of a block. It is Hadoop's default.
 const BLOCK: usize = 1_000_000;
 
-/// What is compressed in a file.
+/// The unit of compression in a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Packing {
     Plain,

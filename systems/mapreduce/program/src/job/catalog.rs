@@ -108,7 +108,7 @@ const TUNING: &[&str] = &[
      mapreduce.task.skip.start.attempts mapred.skip.attempts.to.start.skipping",
 ];
 
-/// What becomes of a property that no setting of a job has asked for.
+/// The treatment of a property that no setting of a job has asked for.
 #[derive(PartialEq, Eq, Debug)]
 pub enum Treatment {
     /// It is the user's own, or it says what happens anyway.

@@ -29,7 +29,7 @@ const OTHER_CODECS: &[&str] = &[".7z", ".lzma", ".lzo", ".xz", ".zip"];
 /// The maximum depth of folders in an input. It ends a cycle of links.
 const MAX_DEPTH: u32 = 32;
 
-/// What becomes of a directory within an input.
+/// The treatment of a directory within an input.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Subdirectories {
     Refused,

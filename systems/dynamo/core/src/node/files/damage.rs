@@ -1,4 +1,4 @@
-//! What a node knows of its damaged replicas.
+//! A node's record of its damaged replicas.
 //!
 //! A failed read leads to a *check*, which reads all files of the replica and lists their holes.
 //! [Repairs](super::repair) then patch those. The damage ends with a check that finds no hole, so

@@ -54,7 +54,7 @@ pub(super) struct Flushing {
     is_congested: bool,
 }
 
-/// What a flush writes to its file.
+/// The layers that a flush writes to its file.
 #[derive(Clone, Copy, PartialEq)]
 enum Input {
     /// The memtable of a tree, with the files of similar size.
