@@ -7,8 +7,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use server::{Credentials, Tls};
 use tempfile::TempDir;
-use testkit::Running;
-use testkit::free_ports;
+use testkit::{Running, free_ports, wait_for};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The extensions of an ordinary certificate.
@@ -171,7 +170,13 @@ impl Machine {
     /// Returns the URLs of a kind of all members, with `@` for their ports.
     pub fn listed(&self, url: &str, kind: &str) -> String {
         let (tls, request) = (self.client(Some("node")), r#"{"linearizable": true}"#);
-        let list = self.http(&tls, url, "/v3/cluster/member/list", request).expect("It is listed.");
+        let list = wait_for("a list of the members", || {
+            match self.http(&tls, url, "/v3/cluster/member/list", request) {
+                // A node that has restarted is ready before it has a leader.
+                Err(response) if response.contains("503 Service Unavailable") => None,
+                list => Some(list.expect("It is listed.")),
+            }
+        });
         let list: Value = serde_json::from_str(&list).expect("The list is JSON.");
         let members = list["members"].as_array().into_iter().flatten();
         let urls = members.filter_map(|member| member[kind].as_array()).flatten();

@@ -19,6 +19,7 @@ fn start(machine: &Machine, schemes: [&str; 2], flags: [&str; 2]) -> [Running; 2
 fn serve(machine: &Machine, schemes: [&str; 2], flags: [&str; 2]) -> [Running; 2] {
     let mut nodes = start(machine, schemes, flags);
     nodes.iter_mut().for_each(|node| node.wait_for("ready to serve"));
+    nodes.iter_mut().for_each(|node| node.wait_for("leads term"));
     machine.listed("http://127.0.0.1:@0", "peerURLs"); // This needs both nodes.
     nodes
 }
