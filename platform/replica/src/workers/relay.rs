@@ -2,10 +2,12 @@
 //! the calls of workers.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use model::NodeId;
-use served::Peer;
+use served::{Output, Peer};
 
 use super::{
     Asker, Effect, Effects, HasWorkers, OperationOf, Registry, ReplyOf, Seated, SessionId, Ticks,
@@ -18,6 +20,10 @@ const LEASE: Ticks = 20;
 
 /// The number of calls that a worker may have sent after its oldest open one.
 pub(super) const WINDOW: u64 = 1024;
+
+/// How often two starts of a worker must displace each other before they count as two processes. A
+/// late renewal of a start that has ended makes two such turns.
+const TURNS_OF_COPIES: u32 = 5;
 
 /// The leases and the calls of workers. None of it is logged.
 ///
@@ -37,7 +43,7 @@ pub(super) struct Relay<M: HasWorkers> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Session<R> {
     id: SessionId,
-    boot: u32,
+    start: Start,
     /// The tick of the last renewal.
     renewed: Ticks,
     /// The changes of the directory that the worker knows.
@@ -47,6 +53,35 @@ struct Session<R> {
     /// The number of the next call to execute. So the calls keep their order.
     next: u64,
     replies: BTreeMap<u64, Option<R>>,
+}
+
+/// One start of a worker.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Start {
+    boot: u32,
+    urls: Vec<String>,
+    /// The start whose session this one has ended.
+    displaced: Option<u32>,
+    /// How often in a row one of these two has returned after the other.
+    turns: u32,
+}
+
+impl Start {
+    /// Notes that this start ends the session of another. Returns a warning if both still run.
+    fn displace(&mut self, other: &Start, worker: NodeId) -> Option<String> {
+        self.displaced = Some(other.boot);
+        if other.displaced == Some(self.boot) {
+            self.turns = other.turns.saturating_add(1);
+        }
+        (self.turns == TURNS_OF_COPIES).then(|| {
+            format!(
+                "two processes run as the worker {worker}, at {} and at {}, and their calls fail. \
+                 Its data directory was copied. Stop the copy, and start it with an empty directory",
+                other.urls.join(","),
+                self.urls.join(",")
+            )
+        })
+    }
 }
 
 /// The state of the member during one step.
@@ -104,7 +139,7 @@ impl<M: HasWorkers> Relay<M> {
                 effects.extend(self.referral(view).map(|it| Effect::Send(from, it)));
             }
             WorkerMessage::Renew { boot, own, changes, oldest } => {
-                let session = self.open(from, boot, view.now);
+                let session = self.open(from, boot, &own, view.now, effects);
                 session.changes = changes;
                 session.forget_before(oldest);
                 self.register(from, *own, view, effects);
@@ -178,16 +213,28 @@ impl<M: HasWorkers> Relay<M> {
     }
 
     /// Renews the session of this start of a worker, or opens one.
-    fn open(&mut self, worker: NodeId, boot: u32, now: Ticks) -> &mut Session<ReplyOf<M>> {
-        if self.sessions.get(&worker).is_some_and(|session| session.boot != boot) {
-            self.sessions.remove(&worker);
-        }
-        let session = self.sessions.entry(worker).or_insert_with(|| {
+    fn open(
+        &mut self,
+        worker: NodeId,
+        boot: u32,
+        own: &Member,
+        now: Ticks,
+        effects: &mut Effects<M>,
+    ) -> &mut Session<ReplyOf<M>> {
+        let earlier = self.sessions.get(&worker).map(|session| &session.start);
+        if earlier.is_none_or(|earlier| earlier.boot != boot) {
+            let mut start = Start { boot, urls: own.peers.clone(), displaced: None, turns: 0 };
+            if let Some(text) = earlier.and_then(|earlier| start.displace(earlier, worker)) {
+                effects.push(Effect::Output(Output::Warning { event: "copied".into(), text }));
+            }
             self.last_session += 1;
             let id = SessionId { term: self.term, count: self.last_session };
             let replies = BTreeMap::new();
-            Session { id, boot, renewed: now, changes: 0, oldest: 0, next: 0, replies }
-        });
+            let session =
+                Session { id, start, renewed: now, changes: 0, oldest: 0, next: 0, replies };
+            self.sessions.insert(worker, session);
+        }
+        let session = self.sessions.get_mut(&worker).expect("The session is open.");
         session.renewed = now;
         session
     }
@@ -202,7 +249,8 @@ impl<M: HasWorkers> Relay<M> {
     }
 
     fn grant(&self, worker: NodeId, view: &View<'_>, effects: &mut Effects<M>) {
-        let Some(&Session { id, boot, changes, .. }) = self.sessions.get(&worker) else { return };
+        let Some(session) = self.sessions.get(&worker) else { return };
+        let Session { id, start: Start { boot, .. }, changes, .. } = *session;
         let is_news = changes != view.directory.changes() && view.directory.get(view.me).is_some();
         let seated = is_news.then(|| view.seated());
         effects.push(Effect::Send(worker, WorkerMessage::Granted { boot, session: id, seated }));

@@ -122,6 +122,7 @@ pub struct Fleet {
     pub replies: BTreeMap<u64, Option<ReplicatedReply<Reply>>>,
     pub exits: BTreeSet<NodeId>,
     pub sent: BTreeMap<NodeId, u64>,
+    pub warnings: Vec<String>,
     seated: usize,
     limit: Option<VoterLimit>,
     out: Out<Node>,
@@ -145,6 +146,7 @@ impl Fleet {
             replies,
             exits,
             sent,
+            warnings: Vec::new(),
             seated,
             limit,
             out,
@@ -296,6 +298,7 @@ impl Fleet {
                 self.peers.insert(node, peers);
                 self.schedule(Duration::from_millis(1), node, Event::Connected);
             }
+            Effect::Indicate(Output::Warning { text, .. }) => self.warnings.push(text),
             Effect::Indicate(Output::Exit(_)) => _ = self.exits.insert(node),
             Effect::Indicate(_) | Effect::Save(_) => {}
         }

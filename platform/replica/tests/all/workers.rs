@@ -81,6 +81,26 @@ fn a_lease_expires_and_returns_at_a_new_address_until_the_worker_is_removed() {
 }
 
 #[test]
+fn the_leader_warns_once_of_two_workers_with_one_number_and_never_of_restarts() {
+    let mut fleet = Fleet::new(3, None, 1);
+    let worker = fleet.add_worker();
+    for _ in 0..6 {
+        fleet.start(worker, "original".into());
+        fleet.run_for(600);
+    }
+    assert_eq!(fleet.warnings, [""; 0]);
+
+    let mut other = fleet.nodes[&worker].clone();
+    fleet.start(worker, "copy".into());
+    for _ in 0..10 {
+        fleet.run_for(600);
+        other = fleet.nodes.insert(worker, other).unwrap();
+    }
+    let [warning] = &fleet.warnings[..] else { panic!("{:?}", fleet.warnings) };
+    assert!(warning.contains("http://original:1") && warning.contains("http://copy:1"));
+}
+
+#[test]
 fn a_new_leader_finds_the_workers_before_their_lease_lapses() {
     let mut fleet = Fleet::new(3, None, 1);
     let worker = fleet.add_worker();
