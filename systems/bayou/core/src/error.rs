@@ -95,8 +95,9 @@ impl Display for Refusal {
             ),
             Refusal::OmittedCommits => f.write_str(
                 "the replica that follows the former primary has commits that the new one lacks, \
-                 and has them only as data: make the transfer for its receiver, and if that does \
-                 not help, force the promotion of that replica",
+                 and has them only as data: make the transfer for its receiver. If that does not \
+                 help, create a new replica and salvage the writes of the old one, or force the \
+                 promotion of the old one",
             ),
         }
     }

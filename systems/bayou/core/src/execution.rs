@@ -13,7 +13,7 @@ pub(crate) fn catch_up<S: Storage>(
     state: &State,
     mutant: Option<Mutant>,
 ) -> Result<(), S::Error> {
-    // Each aborted attempt settles the outcome of one write, so this ends.
+    // Each write aborts a finite number of attempts, so this ends.
     while attempt(storage, state, mutant)? == Execution::Aborted {}
     for view in [View::Committed, View::Tentative] {
         let position = storage.position(view)?;

@@ -58,7 +58,7 @@ pub enum Execution {
     /// The write has an outcome. That may be a failure, which every replica computes alike.
     Done,
     /// The write has failed, and the database has lost all changes since
-    /// [`publish`](Storage::publish). The next attempt at this write will be done.
+    /// [`publish`](Storage::publish). One of the next attempts at this write will be done.
     Aborted,
 }
 

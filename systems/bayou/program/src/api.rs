@@ -32,7 +32,7 @@ pub type SessionText = Option<String>;
 #[derive(Serialize)]
 pub struct Fate {
     pub write: String,
-    /// One of `tentative`, `committed`, `unknown` and `forgotten`.
+    /// One of `tentative`, `committed`, `salvaged`, `unknown` and `forgotten`.
     pub state: &'static str,
     pub commit: Option<u64>,
     #[serde(flatten)]
@@ -305,15 +305,17 @@ pub fn look_up(replica: &mut Replica, id: &WriteId) -> Result<Fate> {
     replica.catch_up()?;
     let committed = &replica.state().committed;
     let found = replica.storage().tentative.outcome(id)?;
-    let state = match found {
-        Some((Some(_), _)) => "committed",
-        Some((None, _)) => "tentative",
-        None if committed.commit > KEPT_OUTCOMES && committed.vector.contains(id) => "forgotten",
-        None => "unknown",
-    };
+    let is_listed = found.is_some();
     let (commit, outcome) = match found {
         Some((commit, outcome)) => (commit, Some(outcome)),
         None => (None, history::deviation(&replica.storage().tentative.connection, id)?),
+    };
+    let state = match commit {
+        Some(_) => "committed",
+        None if is_listed => "tentative",
+        None if committed.commit > KEPT_OUTCOMES && committed.vector.contains(id) => "forgotten",
+        None if outcome.is_some() => "salvaged",
+        None => "unknown",
     };
     let write = id.to_string();
     Ok(Fate {
@@ -354,8 +356,8 @@ impl Display for Fate {
         let Fate { write, state, commit, outcome, .. } = self;
         match (commit, outcome) {
             (Some(number), Some(outcome)) => write!(f, "{write} is commit {number}: {outcome}"),
-            (None, Some(outcome)) if *state == "tentative" => {
-                write!(f, "{write} is tentative: {outcome}")
+            (None, Some(outcome)) if *state != "forgotten" => {
+                write!(f, "{write} is {state}: {outcome}")
             }
             (None, Some(outcome)) => write!(f, "{write} is committed: {outcome}"),
             _ if *state == "unknown" => write!(f, "{write} is unknown to this replica"),

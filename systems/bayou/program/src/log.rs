@@ -15,7 +15,7 @@ use crate::sql::operation::Operation;
 
 /// The version of the log. Since format 5, it keeps the digests of truncated commits. Each later
 /// format can hold writes of the format before its number. The state of format 8 has a term.
-pub const FORMAT: u32 = 8;
+pub const FORMAT: u32 = 9;
 
 const SCHEMA: &str = "\
 CREATE TABLE replica (id INTEGER PRIMARY KEY, content BLOB);

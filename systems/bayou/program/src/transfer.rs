@@ -21,16 +21,17 @@ use crate::log::Identity;
 use crate::sql::operation::{MAX_WRITE_BYTES, Operation};
 
 /// The first line. Its number is the version of the format.
-const MAGIC: &[u8] = b"synod-bayou transfer 7\n";
+const MAGIC: &[u8] = b"synod-bayou transfer 8\n";
 
-/// Those of earlier formats, whose writes have no environment, and fewer premises or none.
-const OLD_MAGICS: [&[u8]; 6] = [
+/// Those of earlier formats, whose writes have fewer premises or none.
+const OLD_MAGICS: [&[u8]; 7] = [
     b"synod-bayou transfer 1\n",
     b"synod-bayou transfer 2\n",
     b"synod-bayou transfer 3\n",
     b"synod-bayou transfer 4\n",
     b"synod-bayou transfer 5\n",
     b"synod-bayou transfer 6\n",
+    b"synod-bayou transfer 7\n",
 ];
 
 /// The last line of a backup, which keeps `export` and `invite` from replacing it.
@@ -132,7 +133,7 @@ pub fn read_header(input: &mut dyn Read) -> Result<Header> {
     input.take(MAGIC.len() as u64).read_to_end(&mut magic)?;
     match magic.starts_with(&MAGIC[..MAGIC.len() - 2]) {
         true if magic == MAGIC || OLD_MAGICS.contains(&&magic[..]) => read_frame(input),
-        true => Err(invalid("the transfer has another format than 1 to 7: use a newer program")),
+        true => Err(invalid("the transfer has another format than 1 to 8: use a newer program")),
         false => {
             Err(invalid("this is no transfer: the commands export, invite and backup make one"))
         }

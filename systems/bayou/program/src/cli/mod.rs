@@ -10,6 +10,7 @@ mod flags;
 mod primary;
 mod replicas;
 mod retry;
+mod salvage;
 mod serve;
 mod simulate;
 mod stranded;
@@ -61,6 +62,8 @@ enum Command {
     Resign(primary::Resign),
     /// Make a replica the primary
     Promote(primary::Promote),
+    /// Take over the writes of a replica that can no longer synchronise, after a lost primary
+    Salvage(salvage::Salvage),
     /// List the writes of a copied or outdated replica that a current one lacks
     Stranded(stranded::Stranded),
     /// Write all that a replica knows to a file
@@ -132,6 +135,7 @@ fn run(command: Command) -> Result<(), Failure> {
         Command::Invite(invite) => invite.run(),
         Command::Truncate(truncate) => truncate.run(),
         Command::Retire(retire) => retire.run(),
+        Command::Salvage(salvage) => salvage.run(),
         Command::Stranded(stranded) => stranded.run(),
         Command::Backup(backup) => backup.run(),
         Command::Restore(restore) => restore.run(),

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use rusqlite::{Connection, OpenFlags};
+use rusqlite::{Connection, OpenFlags, OptionalExtension};
 
 use super::connection::{self, APPLICATION_ID, FORMAT};
 use super::database::{self, Database};
 use super::features::Features;
+use super::functions::MAX_VALUE_BYTES;
 use super::operation::{has_prefix, screen};
 use super::sandbox::{Stop, classify};
 use super::table::{self, Table, quote};
@@ -18,6 +19,13 @@ use crate::error::{Error, Result, invalid};
 
 /// The size of a page in every replica. SQLite copies a snapshot only between equal sizes.
 const PAGE_BYTES: u32 = 4_096;
+
+/// The bytes that a column adds to a row beyond the length of its text, at most: 4 in the header,
+/// and 8 for a number.
+const COLUMN_OVERHEAD: usize = 12;
+
+/// The terms in one pair of parentheses. SQLite allows 2,000 columns, but a depth of only 1,000.
+const TERMS_IN_GROUP: usize = 100;
 
 /// Copies one consistent state of a database into an empty file. The rows keep their rowids.
 pub fn copy(original: &Connection, target: &Path) -> Result<()> {
@@ -73,6 +81,7 @@ pub fn check(file: &Path) -> Result<Vec<String>> {
     }
     for name in stored_tables(&database)? {
         check_rowids(&database, &name)?;
+        check_sizes(&database, &name)?;
         let orphans = "SELECT count(*) FROM pragma_foreign_key_check(?)";
         // `warnings` reports a foreign key that cannot be checked.
         if let Ok(count @ 1..) = database.query_row(orphans, [&name], |row| row.get::<_, i64>(0)) {
@@ -154,6 +163,29 @@ fn check_rowids(database: &Connection, name: &str) -> Result<()> {
         )));
     }
     Ok(())
+}
+
+/// Refuses a table with a row that is too large for a write to store again.
+fn check_sizes(database: &Connection, name: &str) -> Result<()> {
+    let table = Table::describe(database, name)?;
+    // A virtual column has the kind 2, and takes no room. `octet_length` reads no content.
+    let mut query = database.prepare("SELECT name FROM pragma_table_xinfo(?) WHERE hidden != 2")?;
+    let mut lengths = Vec::new();
+    for column in query.query_map([name], |row| row.get::<_, String>(0))? {
+        lengths.push(format!("ifnull(octet_length({}), 0)", quote(&column?)));
+    }
+    let groups = lengths.chunks(TERMS_IN_GROUP).map(|it| format!("({})", it.join(" + ")));
+    let size = Vec::from_iter(groups).join(" + ");
+    let most = MAX_VALUE_BYTES as usize - COLUMN_OVERHEAD * lengths.len();
+    let row = if table.has_rowid { "'the row ' || _rowid_" } else { "'a row'" };
+    let query = format!("SELECT {row} FROM {} WHERE {size} > {most}", quote(name));
+    match database.query_row(&query, [], |row| row.get::<_, String>(0)).optional()? {
+        Some(row) => Err(invalid(format!(
+            "{row} of {name:.60} takes 4 MiB or more, so no write could update it: divide it, or \
+             keep its large values in files"
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Tells an error in the adopted file from a failure of this machine.

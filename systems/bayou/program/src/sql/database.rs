@@ -45,6 +45,8 @@ pub struct Database {
     pub(super) tracker: Tracker,
     /// The outcomes of the writes whose failure has rolled back the open transaction.
     aborted: BTreeMap<WriteId, Outcome>,
+    /// The allowances of the writes whose interruption has rolled it back without an outcome.
+    allowances: BTreeMap<WriteId, i64>,
     pub(super) index: TentativeIndex,
 }
 
@@ -70,6 +72,7 @@ impl Database {
             sandbox,
             tracker,
             aborted: BTreeMap::new(),
+            allowances: BTreeMap::new(),
             index: TentativeIndex::default(),
         })
     }
@@ -96,7 +99,10 @@ impl Database {
         self.begin()?;
         self.tracker.forget_write();
         let (result, journal) = match &write.action {
-            Action::Update(operation) => self.apply(&write.id, operation)?,
+            Action::Update(operation) => match self.apply(&write.id, operation)? {
+                Some(applied) => applied,
+                None => return Ok(Execution::Aborted),
+            },
             Action::Create | Action::Retire => (Outcome::of(Some(0)), None),
             Action::TakeOver => {
                 // The first write of a lower term only creates its replica.
@@ -183,6 +189,7 @@ impl Database {
                 .execute([forgotten as i64])?;
             own(&self.connection, "COMMIT")?.execute([])?;
             self.aborted.clear();
+            self.allowances.clear();
         }
         Ok(())
     }
@@ -244,8 +251,16 @@ impl Database {
     }
 
     /// Executes an update, and adds it to the history. Returns its outcome, and unless it has
-    /// format 1, its journal.
-    fn apply(&mut self, id: &WriteId, operation: &Operation) -> Result<(Outcome, Option<Journal>)> {
+    /// format 1, its journal. Returns nothing if it has rolled back, and must run again.
+    fn apply(
+        &mut self,
+        id: &WriteId,
+        operation: &Operation,
+    ) -> Result<Option<(Outcome, Option<Journal>)>> {
+        // Only a salvaged write has an outcome before it runs.
+        if let Some(outcome) = history::deviation(&self.connection, id)? {
+            return Ok(Some((outcome, Some(Journal::default()))));
+        }
         let intent = Intent::of(operation)?;
         let mut is_first = intent.is_some() && self.create_history()?;
         for note in intent.iter().flat_map(Intent::notes) {
@@ -260,10 +275,13 @@ impl Database {
         let outcome = match (self.aborted.get(id), &obstacle) {
             (Some(outcome), _) => outcome.clone(),
             (None, Some(obstacle)) => Outcome::failed(&obstacle.why),
-            (None, None) => self.run(id, operation, intent.as_ref())?,
+            (None, None) => match self.run(id, operation, intent.as_ref())? {
+                Some(outcome) => outcome,
+                None => return Ok(None),
+            },
         };
         if self.connection.is_autocommit() {
-            return Ok((outcome, None));
+            return Ok(Some((outcome, None)));
         }
         if let Some(original) = original {
             retries::settle(&self.connection, &self.tracker, id, original, obstacle)?;
@@ -272,27 +290,39 @@ impl Database {
             self.tracker.touch_everything();
         }
         let journal = self.add_to_history(id, operation, intent.as_ref(), &outcome)?;
-        Ok((outcome, intent.is_some().then_some(journal)))
+        Ok(Some((outcome, intent.is_some().then_some(journal))))
     }
 
-    /// Executes an update by the rules of its format.
+    /// Executes an update by the rules of its format. Returns nothing if it must run again.
     fn run(
         &mut self,
         id: &WriteId,
         operation: &Operation,
         intent: Option<&Intent>,
-    ) -> Result<Outcome> {
+    ) -> Result<Option<Outcome>> {
         let environment = intent.and_then(Intent::environment);
         // Before format 7, the founder has committed its writes at once, and without premises.
         if environment.is_none() && id.replica.is_primary() && terms::current(&self.connection)? > 0
         {
-            return Ok(Outcome::failed(terms::REVOKED));
+            return Ok(Some(Outcome::failed(terms::REVOKED)));
         }
         self.enter(environment.cloned(), false)?;
+        self.sandbox.allowance = self.allowances.get(id).copied().unwrap_or(1);
         let outcome =
             self.attempt(operation, intent.map_or(Mode::Format1, |it| Mode::Checked(id, it)));
         self.sandbox.leave();
-        outcome
+        self.sandbox.allowance = 1;
+        let outcome = outcome?;
+        if !intent.is_some_and(|it| it.has_note(Note::Format8)) {
+            return Ok(Some(outcome));
+        }
+        let Some(allowance) = self.sandbox.next_allowance else { return Ok(Some(outcome)) };
+        if !self.connection.is_autocommit() {
+            self.connection.execute_batch("ROLLBACK")?;
+            self.tracker.unwatch(&self.connection)?;
+        }
+        self.allowances.insert(id.clone(), allowance);
+        Ok(None)
     }
 
     /// Records what an update has done, and returns its journal.
@@ -347,7 +377,8 @@ impl Database {
         match note {
             Note::ExtendsHistory | Note::Format4 | Note::Format5 | Note::Format6 => {}
             Note::Rebuilds { .. } | Note::ListsValues(_) | Note::CopiesKeys { .. } => {}
-            Note::Format7(_) | Note::Retries(_) => {}
+            Note::Format7(_) | Note::Format8 | Note::Retries(_) => {}
+            Note::Salvages(salvaged) => self.add_salvaged(salvaged)?,
             Note::GivesKeys { table: name, keys } => {
                 let Some(table) = self.tracker.tables.get(name) else { return Ok(()) };
                 let present = self.inspect(|executed| given_keys::find(executed, table))?;

@@ -24,6 +24,10 @@ pub struct Features {
     pub may_replace: bool,
     /// The last rowid of SQLite's schema that these describe.
     pub last_entry: i64,
+    /// The names of the views, in lower case.
+    views: Vec<String>,
+    /// The definitions of the tables of FTS5, in lower case.
+    full_text_sql: String,
 }
 
 #[derive(Clone, Copy)]
@@ -58,6 +62,9 @@ impl Features {
             if module(tokens).as_deref() == Some("fts5") {
                 let has_fixed_layout = !tokens.iter().any(|it| it.name() == "contentless_delete");
                 self.full_text.insert(name, FullText { has_fixed_layout });
+                self.full_text_sql += &sql.to_ascii_lowercase();
+            } else if lexer::creates(tokens, "VIEW") {
+                self.views.push(name);
             } else if lexer::creates(tokens, "INDEX") || lexer::creates(tokens, "UNIQUE") {
                 self.stored_dates |= dates::called_in(tokens);
             } else if lexer::creates(tokens, "TABLE") {
@@ -67,6 +74,11 @@ impl Features {
                 }
             }
         }
+    }
+
+    /// Returns whether a table of FTS5 may take its content from a view.
+    pub fn may_index_view(&self) -> bool {
+        self.views.iter().any(|view| self.full_text_sql.contains(view))
     }
 
     /// Returns the table of FTS5 that stores its index in this one, if there is one.

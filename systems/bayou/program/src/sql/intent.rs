@@ -132,6 +132,20 @@ pub enum Note {
     Format7(Environment),
     /// The write takes the place of a failed one.
     Retries(WriteId),
+    /// The write fails for its steps only if its own statements have taken them.
+    Format8,
+    /// The write lists another one as failed, which its log could not deliver.
+    Salvages(Salvaged),
+}
+
+/// A write of a replica that can no longer synchronise.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Salvaged {
+    pub id: WriteId,
+    /// Its sealed operation, without an intent.
+    pub content: Vec<u8>,
+    /// The failed write whose place it takes.
+    pub original: Option<WriteId>,
 }
 
 impl Intent {
@@ -334,7 +348,11 @@ impl Note {
         Ok(match self {
             Note::ExtendsHistory if !history::is_extended(connection)? => Some(history::EXTENSION),
             Note::Format5 if !history::has_key_origins(connection)? => Some(history::KEY_ORIGINS),
-            Note::Retries(_) if !retries::exists(connection)? => Some(retries::SCHEMA),
+            Note::Retries(_) | Note::Salvages(Salvaged { original: Some(_), .. })
+                if !retries::exists(connection)? =>
+            {
+                Some(retries::SCHEMA)
+            }
             _ => None,
         })
     }

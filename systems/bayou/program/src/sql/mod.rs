@@ -49,6 +49,7 @@ pub mod retries;
 mod reused_keys;
 mod roaming;
 mod runner;
+pub mod salvage;
 mod sandbox;
 mod sight;
 pub mod stale_keys;

@@ -3,6 +3,10 @@
 //! Work is counted in steps of SQLite's virtual machine. The same SQLite takes the same steps for
 //! the same schema and rows, so a write that exceeds the limit does so on every replica. One step
 //! can store a large value, so the text and blobs of new rows count as further steps.
+//!
+//! FTS5 runs statements of its own, which only the progress handler counts. Their steps depend on
+//! caches and on what the connection has run before. So an interruption fails a write only if the
+//! write's own steps exceed the limit. Otherwise it runs again with a larger *allowance*.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -36,9 +40,16 @@ const TICK: i64 = 1_000;
 /// counts work that depends on caches, so only the statement's own counter decides the outcome.
 const SLACK: i64 = 1_000_000;
 
-/// The factor by which a schema with FTS5 delays that interruption. FTS5 runs statements of its
-/// own, which only the progress handler counts.
+/// The factor by which a schema with FTS5 delays that interruption.
 const FULL_TEXT_FACTOR: i64 = 10;
+
+/// The factor between two allowances of a write. Its interrupted runs then take at most 8 / 7 of
+/// the steps of its last one.
+const ALLOWANCE_GROWTH: i64 = 8;
+
+/// The largest allowance if FTS5 reads a view, which may never end. The trial has had 1, so only a
+/// write whose work has grown 64 times since then gets here.
+const MAX_VIEW_ALLOWANCE: i64 = 64;
 
 /// Whose statement runs.
 const REPLICA: u8 = 0;
@@ -57,6 +68,10 @@ pub struct Sandbox {
     shared: Arc<Shared>,
     max_steps: i64,
     steps_left: i64,
+    /// The factor by which the running write delays its interruption.
+    pub allowance: i64,
+    /// The allowance with which the last write must run again, because it has no outcome.
+    pub next_allowance: Option<i64>,
     environment: SharedEnvironment,
     /// The place of the SQL that runs next.
     pub position: Position,
@@ -74,6 +89,8 @@ struct Shared {
     /// The `MATCH` operators in the compiled statement that have yet to name a table.
     open_matches: AtomicI64,
     ticks_left: AtomicI64,
+    /// Whether the ticks of the running statement have run out.
+    has_interrupted: AtomicBool,
     bytes_left: AtomicI64,
     /// Only a trial has one.
     watchdog: Mutex<Option<Watchdog>>,
@@ -112,6 +129,8 @@ impl Sandbox {
             shared,
             max_steps: max_steps.into(),
             steps_left: 0,
+            allowance: 1,
+            next_allowance: None,
             environment,
             position: Position::default(),
             has_recursion: true,
@@ -167,6 +186,7 @@ impl Sandbox {
     /// Begins to count the steps of a write.
     pub fn begin_write(&mut self, is_trial: bool) {
         self.steps_left = self.max_steps;
+        self.next_allowance = None;
         // A trial gets a microsecond for each step, and room for four copies of its rows.
         let seconds = (self.max_steps / 1_000_000).max(10) as u64;
         let mebibytes = ((4 * BYTES_PER_STEP * self.max_steps) >> 20).max(64) as u64;
@@ -217,8 +237,23 @@ impl Sandbox {
                  one: split it, or add an index",
                 self.max_steps
             ))),
+            Err(stop) if self.shared.has_interrupted.load(Relaxed) => Err(self.interrupted(stop)),
             result => result,
         }
+    }
+
+    /// Notes an interruption that the write's own steps have not caused, and returns its error.
+    fn interrupted(&mut self, stop: Stop) -> Stop {
+        if lock(&self.shared.watchdog).is_some() {
+            return Stop::Fails(format!(
+                "the write makes FTS5 take more than {FULL_TEXT_FACTOR} times the steps of \
+                 --max-steps: split it"
+            ));
+        }
+        if self.allowance < MAX_VIEW_ALLOWANCE || !lock(&self.shared.features).may_index_view() {
+            self.next_allowance = Some(self.allowance.saturating_mul(ALLOWANCE_GROWTH));
+        }
+        stop
     }
 
     /// Returns the rows of a query that a premise needs, unless it does not compile. `values` are
@@ -284,7 +319,9 @@ impl Sandbox {
     fn confine<T>(&self, sql: &str, work: impl FnOnce() -> rusqlite::Result<T>) -> Result<T, Stop> {
         let has_full_text = !lock(&self.shared.features).full_text.is_empty();
         let factor = if has_full_text { FULL_TEXT_FACTOR } else { 1 };
-        self.shared.ticks_left.store(factor * (self.steps_left + SLACK) / TICK, Relaxed);
+        let ticks = factor * (self.steps_left + SLACK) / TICK;
+        self.shared.ticks_left.store(ticks.saturating_mul(self.allowance), Relaxed);
+        self.shared.has_interrupted.store(false, Relaxed);
         self.shared.open_matches.store(0, Relaxed);
         self.shared.mode.store(if changes_schema(sql) { SCHEMA } else { ROWS }, Relaxed);
         let result = work();
@@ -343,7 +380,9 @@ impl Shared {
             *lock(&self.denial) = Some(format!("the write takes more than {limit}: split it"));
             return true;
         }
-        self.ticks_left.fetch_sub(1, Relaxed) <= 0
+        let is_over = self.ticks_left.fetch_sub(1, Relaxed) <= 0;
+        self.has_interrupted.store(is_over, Relaxed);
+        is_over
     }
 
     fn count_bytes(&self, call: &Context<'_>) -> rusqlite::Result<()> {

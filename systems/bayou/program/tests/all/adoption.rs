@@ -98,3 +98,29 @@ fn what_will_fail_later_is_announced() {
     let text = it.ok("p", &["adopt", "old.sql"]);
     assert!(text.contains("from c that have no parent: 1") && text.contains("uuid"), "{text}");
 }
+
+#[test]
+fn a_row_is_adopted_only_if_a_write_can_update_it() {
+    let it = Workspace::empty();
+    let adopt = |table: &str, bytes: u32| {
+        let dump = format!(
+            "CREATE TABLE t {table};
+            INSERT INTO t (id, a) VALUES (1, ''), (7, hex(zeroblob({bytes} / 2)))"
+        );
+        fs::write(it.path("old.sql"), dump).unwrap();
+        it.run(&["adopt", "old.sql", "--data=p"])
+    };
+    for (table, bytes, row) in [
+        ("(id INTEGER PRIMARY KEY, a)", 4 << 20, "the row 7 of t"),
+        ("(id INTEGER PRIMARY KEY, a, b AS (a) STORED)", 2 << 20, "the row 7 of t"),
+        ("(id PRIMARY KEY, a) WITHOUT ROWID", 4 << 20, "a row of t"),
+    ] {
+        let (code, text) = adopt(table, bytes);
+        assert!(code == Some(2) && text.contains(row) && text.contains("4 MiB"), "{text}");
+    }
+    assert_eq!(adopt("(id INTEGER PRIMARY KEY, a, b)", (4 << 20) - 100).0, Some(0));
+    it.open("p").invite(&it.path("a")).unwrap();
+    it.write("a", &["UPDATE t SET b = 1 WHERE id = 7"]);
+    it.settle();
+    assert_eq!(it.rows("p", &["SELECT b FROM t WHERE id = 7"]), "1");
+}

@@ -109,3 +109,24 @@ fn what_could_differ_between_replicas_is_refused() {
     it.refuses("p", &["write", &highest], "cannot be above");
     it.write("p", &["DELETE FROM pages WHERE rowid = 1"]);
 }
+
+#[test]
+fn the_steps_of_the_index_itself_decide_no_outcome() {
+    // Their count depends on what a connection has run before. Here they pass the trial's limit.
+    let it = Workspace::empty();
+    let schema = "CREATE TABLE size (n); INSERT INTO size VALUES (1);
+        CREATE VIEW numbers AS WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL
+            SELECT i + 1 FROM c WHERE i < (SELECT n FROM size))
+            SELECT 1 AS id, max(i) AS text FROM c;
+        CREATE VIRTUAL TABLE search USING fts5 (text, content = numbers, content_rowid = id);";
+    std::fs::write(it.path("old.sql"), schema).unwrap();
+    it.ok("p", &["adopt", "old.sql", "--max-steps=1000"]);
+    it.open("p").invite(&it.path("a")).unwrap();
+    let rebuild = "INSERT INTO search (search) VALUES ('rebuild')";
+    it.write("a", &[rebuild]);
+    it.write("p", &["UPDATE size SET n = 600000"]);
+    it.send("p", "a");
+    assert_eq!(it.ok("a", &["failed"]), "");
+    assert_eq!(it.rows("a", &["SELECT rowid FROM search('600000')"]), "1");
+    it.refuses("a", &["write", rebuild], "--max-steps");
+}

@@ -131,3 +131,70 @@ fn a_replica_of_an_earlier_release_follows_a_restored_primary() {
     it.settle();
     assert_eq!(it.rows("p", &["SELECT * FROM unscheduled"]), "offline");
 }
+
+/// Leaves `a` and `p` with commits that the other lacks, only as data. `b` has a whole log, and
+/// the offline work of `a`.
+fn truncate_both() -> Workspace {
+    let it = lose(&[&add("noon")]);
+    it.open("a").invite(&it.path("b")).unwrap();
+    it.ok("a", &["truncate"]);
+    it.write("a", &[&add("offline"), "UPDATE notes SET text = 'hit' WHERE id = 1"]);
+    it.send("a", "b");
+    it.write("p", &[&add("x")]);
+    it.ok("p", &["truncate"]);
+    it
+}
+
+#[test]
+fn offline_work_is_salvaged_if_both_sides_have_truncated() {
+    let it = truncate_both();
+    let (_server, url) = it.serve("p", &[]);
+    it.refuses("a", &["sync", &url], "salvage");
+    fs::rename(it.path("a"), it.path("old")).unwrap();
+    it.ok("a", &["create", "--from", &url]);
+    assert!(it.ok("a", &["salvage", "old"]).contains("salvaged writes: 2"));
+    assert!(it.ok("a", &["salvage", "old"]).contains("salvaged writes: 0"));
+    // The primary salvages and retries the same writes, and has not heard of it.
+    it.ok("p", &["salvage", "old"]);
+    for replica in ["a", "p"] {
+        it.refuses(replica, &["retry", "--all"], "--force");
+    }
+    it.settle();
+    assert_eq!(it.rows("a", &[NOTES]), "x offline");
+    // The originals arrive after all.
+    it.send("b", "p");
+    it.settle();
+    assert_eq!(it.rows("a", &[NOTES]), "x offline");
+    let failed = it.ok("a", &["failed"]);
+    assert!(failed.contains("'hit'") && !failed.contains("'offline'"), "{failed}");
+}
+
+#[test]
+fn a_write_that_has_arrived_meanwhile_is_not_salvaged() {
+    let it = truncate_both();
+    fs::rename(it.path("a"), it.path("old")).unwrap();
+    it.open("p").invite(&it.path("a")).unwrap();
+    it.ok("a", &["salvage", "old"]);
+    it.refuses("a", &["retry", "--all"], "--force");
+    it.refuses("p", &["salvage", "b"], "synchronise");
+    it.send("b", "p");
+    it.settle();
+    assert_eq!(it.rows("a", &[NOTES]), "x offline");
+    assert!(!it.ok("a", &["failed"]).contains("'offline'"));
+}
+
+#[test]
+fn a_salvaged_correction_keeps_the_place_of_its_original() {
+    let it = lose(&["CREATE UNIQUE INDEX once ON notes (text)"]);
+    it.open("a").invite(&it.path("b")).unwrap();
+    it.write("b", &[&add("twice")]);
+    it.write("a", &["SELECT 1", &add("twice")]);
+    it.send("b", "a");
+    let failed = it.ok("a", &["failed"]);
+    it.ok("a", &["retry", failed.split(' ').next().unwrap(), &add("corrected")]);
+    it.ok("a", &["truncate"]);
+    it.write("p", &[&add("x")]);
+    it.ok("p", &["salvage", "a"]);
+    it.ok("p", &["retry", "--all"]);
+    assert_eq!(it.rows("p", &[NOTES]), "x twice corrected");
+}

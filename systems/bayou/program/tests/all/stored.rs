@@ -1,4 +1,4 @@
-//! Files of formats 1 to 8, which every later release must open.
+//! Files of formats 1 to 9, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -158,6 +158,25 @@ fn writes_of_format_7_keep_their_times_and_random_values() {
     for replica in ["v7", "v8"] {
         assert_eq!(it.rows(replica, &["SELECT t.* FROM t, f('a')"]), expected.trim());
         assert_eq!(it.ok(replica, &["failed"]), "");
+    }
+}
+
+#[test]
+fn a_write_of_format_7_fails_for_the_steps_of_a_full_text_index() {
+    let it = Workspace::empty();
+    it.ok("p", &["restore", &source("program/tests/samples/v7-steps.transfer")]);
+    assert!(it.ok("p", &["failed"]).contains("interrupted"));
+}
+
+#[test]
+fn a_write_of_format_8_keeps_the_write_that_it_has_salvaged() {
+    // It is tentative. The log has format 9.
+    let it = Workspace::empty();
+    it.ok("v8", &["restore", &source("program/tests/samples/v8.transfer")]);
+    it.copy(source("program/tests/samples/v9"), "v9");
+    for replica in ["v8", "v9"] {
+        it.ok(replica, &["retry", "--all"]);
+        assert_eq!(it.rows(replica, &["SELECT * FROM notes"]), "offline");
     }
 }
 

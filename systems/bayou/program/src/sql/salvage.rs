@@ -1,0 +1,96 @@
+//! Lists the writes of a replica that can no longer synchronise as failed ones.
+//!
+//! Such writes follow commits that no log has, so anti-entropy cannot deliver them, and their
+//! premises mean nothing in another history. A new write, the *carrier*, adds each to the failed
+//! writes under its own name. So the work takes effect once, even if several replicas salvage and
+//! retry it, or if a replica with a longer log delivers it after all.
+
+use bayou::{VersionVector, WriteId};
+
+use super::acceptance::Acceptance;
+use super::database::{self, Database, KEPT_OUTCOMES};
+use super::intent::{Intent, Note, Premise, Salvaged};
+use super::operation::{Document, Operation};
+use super::outcome::Outcome;
+use super::{history, retries};
+use crate::encoding::{seal, unseal};
+use crate::error::{Error, Result};
+
+/// The error of a salvaged write.
+const SALVAGED: &str = "it follows commits that were lost with a primary";
+
+/// The statement of a carrier.
+const NOTHING: &str = "SELECT 'salvaged'";
+
+impl Database {
+    /// Returns the carrier of a write, unless the database lists that as failed already. `known`
+    /// has the writes of this replica.
+    pub fn carrier(
+        &mut self,
+        id: &WriteId,
+        operation: &Operation,
+        known: &VersionVector,
+        how: Acceptance<'_>,
+    ) -> Result<Option<Operation>> {
+        let is_known = |id: &WriteId| -> Result<bool> {
+            Ok(known.contains(id) || history::deviation(&self.connection, id)?.is_some())
+        };
+        let mut salvaged = unpack(id, operation)?;
+        if is_known(&salvaged.id)? {
+            return Ok(None);
+        }
+        // The retry of a lost write is all that remains of that work.
+        if let Some(original) = &salvaged.original
+            && !is_known(original)?
+        {
+            salvaged.original = None;
+        }
+        let mut carrier = Document::from_sql(NOTHING).compile()?;
+        self.try_out(&mut carrier, how)?;
+        let mut intent = Intent::of(&carrier)?.expect("A trial adds an intent.");
+        intent.premises.insert(Premise::Note(Note::Salvages(salvaged)));
+        intent.attach(&mut carrier)?;
+        Ok(Some(carrier))
+    }
+
+    /// Adds a salvaged write to the failed ones, unless it is listed or executed already.
+    pub(super) fn add_salvaged(&self, salvaged: &Salvaged) -> Result<()> {
+        let Salvaged { id, content, original } = salvaged;
+        let Database { connection, tracker, .. } = self;
+        if history::deviation(connection, id)?.is_some() || self.has_executed(id)? {
+            return Ok(());
+        }
+        let damaged = || Error::Damaged("the content of a salvaged write cannot be read".into());
+        let operation: Operation = unseal(content).ok_or_else(damaged)?;
+        history::add_deviation(connection, tracker, id, &Outcome::failed(SALVAGED), &operation)?;
+        if let Some(original) = original {
+            let obstacle = retries::obstacle(connection, original)?;
+            retries::settle(connection, tracker, id, original, obstacle)?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether a write is among the last [`KEPT_OUTCOMES`] executed ones. Whether a
+    /// database still lists an earlier one depends on its batches, so that must not count.
+    fn has_executed(&self, id: &WriteId) -> Result<bool> {
+        let Some((number, _)) = self.outcome(id)? else { return Ok(false) };
+        let tentative = self.executed()?;
+        let later_writes = match number {
+            Some(number) => database::position(&self.connection)? - number + tentative.len() as u64,
+            None => tentative.iter().filter(|other| *other > id).count() as u64,
+        };
+        Ok(later_writes < KEPT_OUTCOMES)
+    }
+}
+
+/// Returns the work in a write. That of a carrier is the write that it carries.
+fn unpack(id: &WriteId, operation: &Operation) -> Result<Salvaged> {
+    let intent = Intent::of(operation)?.unwrap_or_default();
+    for note in intent.notes() {
+        if let Note::Salvages(carried) = note {
+            return Ok(carried.clone());
+        }
+    }
+    let content = seal(&operation.without_intent());
+    Ok(Salvaged { id: id.clone(), content, original: intent.original().cloned() })
+}
