@@ -17,10 +17,6 @@ use crate::messages::responses::{Shape, mismatch, only};
 /// The attempts to change an instance that other clients change too.
 const EDIT_ATTEMPTS: usize = 16;
 
-/// The first rows of a restored table, which lose their transient cells. A search of all rows would
-/// make a restore as slow as a copy.
-const SEARCHED_ROWS: u64 = 1_000;
-
 /// Executes a request, and those that its shape demands after it. Returns the response's messages.
 pub async fn execute(
     shared: &Arc<Shared>,
@@ -117,6 +113,7 @@ async fn restore(
     Ok(write_restoration(&table, &schema, &backup))
 }
 
+/// Searches all rows, because a client may keep such a cell in any of them.
 async fn delete_transient_cells(
     shared: &Shared,
     table: &Name,
@@ -127,14 +124,12 @@ async fn delete_transient_cells(
     let columns = Filter::Interleave(schema.families().keys().map(transient).collect());
     let filter = Filter::Chain(vec![columns, Filter::CellsPerColumnLimit(1), Filter::StripValue]);
     let mut read = Read { filter, ..Read::new(table.clone(), RowSet::all()) };
-    let mut seen_rows = 0;
     loop {
         let Response::Page(page) = shared.store.start(Request::ReadRows(read.clone())).await?
         else {
             return Err(mismatch());
         };
         let has_more = read.advance(&page);
-        seen_rows += page.seen_rows;
         if !page.rows.is_empty() {
             let entries = page.rows.into_iter().map(deletion_of).collect();
             let deletion = Request::MutateRows { table: table.clone(), entries };
@@ -143,7 +138,7 @@ async fn delete_transient_cells(
             };
             results.into_iter().collect::<Result<(), Error>>()?;
         }
-        if !has_more || seen_rows >= SEARCHED_ROWS {
+        if !has_more {
             return Ok(());
         }
     }

@@ -4,7 +4,10 @@ use std::future::pending;
 use std::io::Write;
 
 use bigtable_api::{MemoryStore, Options, Store, fuzz};
-use bigtable_rows::{Code, Error, Request, Response};
+use bigtable_rows::{
+    Administration, Backup, ByteRange, Code, Error, Mutation, Name, Page, Read, Request, Response,
+    RowMutation, RowSet, Schema,
+};
 use bytes::Bytes;
 use flate2::write::GzEncoder;
 use h2::client::{ResponseFuture, SendRequest};
@@ -218,4 +221,64 @@ fn no_damaged_message_panics() {
             fuzz(&damaged);
         }
     }
+}
+
+/// Restores a table whose last row has a transient cell. A page has far fewer rows.
+struct Restoring(MemoryStore);
+
+impl Restoring {
+    async fn restore(&self, table: Name) -> Result<Response, Error> {
+        let schema = Schema::with_families(&["f"]).unwrap();
+        let create = Request::CreateTable { table: table.clone(), schema, splits: Vec::new() };
+        let created = self.0.execute(create).await;
+        let row = |key: String, column: &'static str| RowMutation {
+            key: key.into(),
+            mutations: vec![Mutation::set("f", column, 0, "")],
+        };
+        let mut entries = Vec::from_iter((0..2_000).map(|it| row(it.to_string(), "q")));
+        entries.push(row("last".into(), "\0synod/transient/marker"));
+        self.0.execute(Request::MutateRows { table, entries }).await?;
+        created
+    }
+}
+
+impl Store for Restoring {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        match request {
+            Request::Administer { name, operation } => match *operation {
+                Administration::GetBackup => Ok(Response::Backups(vec![Backup::default()])),
+                Administration::RestoreTable { .. } => self.restore(name).await,
+                _ => Ok(Response::Done),
+            },
+            Request::ReadRows(mut read) => {
+                let all = Read { limit: 500, ..Read::new(read.table.clone(), read.rows.clone()) };
+                let Response::Page(seen) = self.0.execute(Request::ReadRows(all)).await? else {
+                    unreachable!()
+                };
+                let resume = seen.rows.get(499).map(|row| read.boundary_beyond(&row.key));
+                let range = ByteRange { start: Bytes::new(), end: resume.clone() };
+                read.rows = read.rows.intersection(&range);
+                let Response::Page(page) = self.0.execute(Request::ReadRows(read)).await? else {
+                    unreachable!()
+                };
+                Ok(Response::Page(Page { resume, ..page }))
+            }
+            other => self.0.execute(other).await,
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_restored_table_has_no_transient_cell_in_any_row() {
+    let store = MemoryStore::default();
+    let raw = Raw::to(Restoring(store.clone()), Options::default()).await;
+    let backup = field(3, "projects/p/instances/i/clusters/c/backups/b");
+    let message = [field(1, "projects/p/instances/i"), field(2, "t"), backup].concat();
+    raw.call("RestoreTable", &message).await.unwrap();
+    // The store has kept the table under its staging name.
+    let listed = store.execute(Request::ListTables { prefix: "".into() }).await;
+    let Ok(Response::Tables(names)) = listed else { panic!("{listed:?}") };
+    let read = store.execute(Request::ReadRows(Read::new(names[0].clone(), RowSet::all()))).await;
+    let Ok(Response::Page(page)) = read else { panic!("{read:?}") };
+    assert_eq!((page.rows.len(), page.resume), (2_000, None));
 }

@@ -68,9 +68,11 @@ impl Master {
         cx: &mut Context<'_>,
     ) -> Result<(), Error> {
         let version = self.catalog.version + 1;
-        let (mut rows, mut replaced) = (Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut replaced = Vec::new();
         for (old, name) in renames {
-            let (id, schema) = (self.table(&old)?, self.schema(&old)?);
+            let id = self.table(&old)?;
+            let schema = self.schema(&old)?;
             if let Ok(existing) = self.table(&name) {
                 if !may_replace {
                     return Err(Error::table_exists(&name));
@@ -98,7 +100,10 @@ impl Master {
         rows.push(Row::Version(self.catalog.version + 1));
         self.commit(rows);
         self.delete_replaced(&old, cx);
-        for session in cx.view.servers.keys().filter(|_| !cx.is(Mutant::RepliesEarly)) {
+        if cx.is(Mutant::RepliesEarly) {
+            return;
+        }
+        for session in cx.view.servers.keys() {
             self.send_schemas(*session, self.schemas_at(*session), cx);
         }
     }
