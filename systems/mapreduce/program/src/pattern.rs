@@ -66,7 +66,9 @@ pub fn split_at_commas(text: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the patterns that one with `{a,b}` stands for.
 pub fn expand_braces(pattern: &str) -> Result<Vec<String>, String> {
-    let (mut open, mut done, mut count) = (vec![pattern.to_string()], Vec::new(), 0);
+    let mut open = vec![pattern.to_string()];
+    let mut done = Vec::new();
+    let mut count = 0;
     while let Some(text) = open.pop() {
         let innermost = text.find('}').and_then(|end| Some((text[..end].rfind('{')?, end)));
         let Some((start, end)) = innermost else {

@@ -146,14 +146,19 @@ impl Fingerprint {
 }
 
 impl Plan {
-    /// Encodes it in the lowest format in which no worker would ignore one of its settings.
-    pub fn encode(&self) -> Vec<u8> {
+    /// Returns the lowest format in which no worker would ignore one of its settings.
+    pub fn format(&self) -> u8 {
         let is_first = self.extras == Extras::default()
             && self.codec.is_none_or(Codec::is_in_first_format)
             && !matches!(self.partitioner, Partitioner::StringHash | Partitioner::NumberHash);
-        let bytes = match is_first {
-            true => postcard::to_allocvec(&(FIRST_FORMAT, self, &self.snapshots)),
-            false => postcard::to_allocvec(&(FORMAT, self, &self.snapshots, &self.extras)),
+        if is_first { FIRST_FORMAT } else { FORMAT }
+    }
+
+    /// Encodes it in that format.
+    pub fn encode(&self) -> Vec<u8> {
+        let bytes = match self.format() {
+            FIRST_FORMAT => postcard::to_allocvec(&(FIRST_FORMAT, self, &self.snapshots)),
+            _ => postcard::to_allocvec(&(FORMAT, self, &self.snapshots, &self.extras)),
         };
         bytes.expect("Every plan has an encoding.")
     }

@@ -18,7 +18,7 @@ use crate::job::options::{DEFAULT_FS, Options};
 use crate::job::{self, Prepared};
 use crate::net::token::Token;
 use crate::net::wire::Request;
-use crate::plan::Plan;
+use crate::plan::{FIRST_FORMAT, Plan};
 use crate::storage::Storage;
 use crate::task::tracker::TAIL_HEADING;
 
@@ -94,6 +94,13 @@ impl Job {
         let Prepared { plan, submission, notices } =
             job::prepare(&self.options, &storage, &token, is_workers_user).map_err(fail)?;
         notices.iter().for_each(|notice| style.notify(notice));
+        if let Target::Cluster(cluster) = &mut target
+            && plan.format() > FIRST_FORMAT
+            && let Err(why) = cluster.check_nodes(plan.format(), is_interrupted)
+        {
+            _ = plan.clean_up(&storage); // The refusal says more than an error here.
+            return Err(Failure::new(why));
+        }
         let unknown = |it| Failure::new(format!("{it}; the job may still run: `jobs` shows that"));
         let reply = match is_interrupted() {
             true => Reply::Refused("the job was not submitted".into()),

@@ -54,6 +54,7 @@ pub const RENAMED: &[(&str, &str)] = &[
     ("mapreduce.task.io.sort.factor", "io.sort.factor"),
     ("mapreduce.task.io.sort.mb", "io.sort.mb"),
     ("mapreduce.task.timeout", "mapred.task.timeout"),
+    ("mapreduce.totalorderpartitioner.path", "total.order.partitioner.path"),
 ];
 
 /// Properties that would matter, with the one value that says what happens anyway.
@@ -94,7 +95,7 @@ const TUNING: &[&str] = &[
      *.setup.cleanup.needed *.submit.*replication *symlink* mapreduce.job.sharedcache.* \
      mapreduce.job.cache.limit.* mapreduce.job.hdfs-servers *.local.dir *.temp.dir *.tmp.dir \
      mapred.child.tmp mapred.system.dir stream.tmpdir stream.joindelay.milli \
-     stream.jobconf.truncate.limit",
+     stream.jobconf.truncate.limit stream.shipped.hadoopstreaming dfs.data.dir",
     // Logs and reports.
     "*.log.* *log4j* *.userlog.* *.logger *history* *profile* *debug* *.files.preserve.* \
      mapreduce.client.* mapreduce.job.counters.* mapreduce.job.tags mapreduce.workflow.* \

@@ -1,6 +1,13 @@
-//! Hadoop's files of properties, which `-conf` names.
+//! Hadoop's files of properties, which `-conf` names, and the references between properties.
+
+use std::env;
 
 use roxmltree::{Document, Node};
+
+use super::properties::Properties;
+
+/// The number of references that one value may follow. It is Hadoop's limit, and ends a cycle.
+const MAX_SUBSTITUTIONS: usize = 20;
 
 /// Returns the properties in a file, in their order.
 pub fn parse(bytes: &[u8]) -> Result<Vec<(String, String)>, String> {
@@ -22,6 +29,38 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<(String, String)>, String> {
         }
     }
     Ok(properties)
+}
+
+/// Replaces each `${NAME}` in the values by that property. `user.name` has a default, and an
+/// unknown name stays as it is.
+pub fn expand(assignments: &[(String, String)]) -> Result<Vec<(String, String)>, String> {
+    let user = env::var("USER").ok().map(|user| ("user.name".to_string(), user));
+    let properties = Properties::new(&Vec::from_iter(user.into_iter().chain(assignments.to_vec())));
+    let mut expanded = Vec::new();
+    for (name, value) in assignments {
+        let value = expand_value(name, value, &properties).ok_or_else(|| {
+            format!("the property {name} has a cycle of references, or over {MAX_SUBSTITUTIONS}")
+        })?;
+        expanded.push((name.clone(), value));
+    }
+    Ok(expanded)
+}
+
+/// Returns a value without known references, unless they are too many.
+fn expand_value(own_name: &str, value: &str, properties: &Properties) -> Option<String> {
+    let mut text = value.to_string();
+    for _ in 0..=MAX_SUBSTITUTIONS {
+        let found = text.match_indices("${").find_map(|(start, _)| {
+            let (name, rest) = text[start + 2..].split_once('}')?;
+            let value = if name == own_name { None } else { properties.peek(name) }?;
+            Some([&text[..start], value, rest].concat())
+        });
+        match found {
+            Some(replaced) => text = replaced,
+            None => return Some(text),
+        }
+    }
+    None
 }
 
 /// Returns the text of a child, or else of an attribute.

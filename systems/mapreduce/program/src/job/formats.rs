@@ -8,6 +8,7 @@ use crate::formats::input::{Framing, InputFormat, Shown};
 use crate::formats::sequence::Packing;
 
 const TEXT_INPUT: &str = "TextInputFormat";
+const READER_INPUT: &str = "StreamInputFormat";
 const COMBINED_INPUT: &str = "CombineTextInputFormat";
 
 /// Returns whether one of the four streams of programs, such as `stream.map.output`, has only keys.
@@ -30,14 +31,17 @@ pub fn input(
     has_program: bool,
     given: &mut Properties,
 ) -> Result<InputFormat, String> {
-    let (class, framing) = match (&options.inputformat, &options.inputreader) {
-        (None, Some(reader)) => ("StreamInputFormat", elements(reader, given)?),
-        (Some(_), Some(_)) => return Err("give --inputformat or --inputreader, not both".into()),
-        (class, None) => {
-            let class = class.as_deref().map_or(TEXT_INPUT, simple_name);
-            (class, framing(class, given)?)
-        }
-    };
+    let (class, framing) =
+        match (options.inputformat.as_deref().map(simple_name), &options.inputreader) {
+            (None | Some(READER_INPUT), Some(reader)) => (READER_INPUT, elements(reader, given)?),
+            (Some(_), Some(_)) => {
+                return Err("give --inputformat or --inputreader, not both".into());
+            }
+            (class, None) => {
+                let class = class.unwrap_or(TEXT_INPUT);
+                (class, framing(class, has_program, given)?)
+            }
+        };
     let shown = if has_only_keys("stream.map.input", options, given)? && has_program {
         Shown::Key
     } else if !has_program {
@@ -79,7 +83,7 @@ pub fn output(
     Ok((format, if container == Container::Text { codec } else { None }))
 }
 
-fn framing(class: &str, given: &mut Properties) -> Result<Framing, String> {
+fn framing(class: &str, has_program: bool, given: &mut Properties) -> Result<Framing, String> {
     const SEPARATOR: &str = "mapreduce.input.keyvaluelinerecordreader.key.value.separator";
     const LINES: &str = "mapreduce.input.lineinputformat.linespermap";
     Ok(match class {
@@ -94,7 +98,8 @@ fn framing(class: &str, given: &mut Properties) -> Result<Framing, String> {
         "NLineInputFormat" => {
             Framing::CountedLines(given.number(LINES, 1..=u64::MAX)?.unwrap_or(1))
         }
-        "SequenceFileInputFormat" => Framing::Sequence { is_hex: false },
+        // Only a program gets plain bytes. Hadoop's own classes print them.
+        "SequenceFileInputFormat" => Framing::Sequence { is_hex: !has_program },
         "SequenceFileAsTextInputFormat" => Framing::Sequence { is_hex: true },
         "AutoInputFormat" => Framing::Detected,
         _ => {

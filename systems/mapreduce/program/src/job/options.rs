@@ -129,7 +129,8 @@ impl Options {
         clap::FromArgMatches::from_arg_matches(&matches).map_err(|error| error.to_string())
     }
 
-    /// Reads the files of `--conf`, and brings settings that have two spellings into one.
+    /// Reads the files of `--conf`, expands references between properties, and brings settings
+    /// that have two spellings into one.
     pub fn load(&mut self) -> Result<(), String> {
         let mut properties = Vec::new();
         for file in &self.conf {
@@ -139,6 +140,7 @@ impl Options {
         }
         properties.extend(self.fs.take().map(|uri| (DEFAULT_FS.into(), uri)));
         self.properties.splice(..0, properties);
+        self.properties = configuration::expand(&self.properties)?;
         let list = |name| {
             let text = self.property(name).unwrap_or_default();
             Vec::from_iter(text.split(',').filter(|it| !it.is_empty()).map(String::from))

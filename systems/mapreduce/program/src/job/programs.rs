@@ -109,7 +109,9 @@ impl Choice {
             _ if text.eq_ignore_ascii_case("aggregate") => Ok(Choice::Aggregate),
             Some(class) if class.starts_with(HADOOP_PACKAGE) => match simple_name(class) {
                 "IdentityMapper" | "IdentityReducer" => Ok(Choice::Identity),
-                "ValueAggregatorReducer" | "ValueAggregatorCombiner" => Ok(Choice::Aggregate),
+                "ValueAggregatorReducer" => Ok(Choice::Aggregate),
+                // As a reducer, it would keep the function in each key.
+                "ValueAggregatorCombiner" if role == "combiner" => Ok(Choice::Aggregate),
                 name if SELECTORS.contains(&name) => Ok(Choice::Selector),
                 _ => Err(format!("--{role} {class} is a Java class: name a program instead")),
             },

@@ -18,12 +18,14 @@ pub struct Properties {
 impl Properties {
     /// Takes assignments. The last one of a name counts.
     pub fn new(assignments: &[(String, String)]) -> Properties {
-        let rename = |(name, value): &(String, String)| {
-            let renamed = RENAMED.iter().find(|(_, former)| former == name);
-            (renamed.map_or(name.clone(), |it| it.0.into()), value.clone())
-        };
+        let rename = |(name, value): &(String, String)| (present_name(name).into(), value.clone());
         let values = assignments.iter().map(rename).collect();
         Properties { values, used: BTreeSet::new(), notices: BTreeSet::new() }
+    }
+
+    /// Returns a value by any name of its property, which does not count as asked for.
+    pub fn peek(&self, name: &str) -> Option<&str> {
+        self.values.get(present_name(name)).map(String::as_str)
     }
 
     pub fn text(&mut self, name: &'static str) -> Option<String> {
@@ -105,4 +107,8 @@ impl Properties {
         });
         variables.collect()
     }
+}
+
+fn present_name(name: &str) -> &str {
+    RENAMED.iter().find(|(_, former)| *former == name).map_or(name, |(present, _)| present)
 }

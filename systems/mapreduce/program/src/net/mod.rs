@@ -3,4 +3,5 @@
 pub mod connection;
 pub mod remote;
 pub mod token;
+pub mod versions;
 pub mod wire;

@@ -8,6 +8,7 @@ use mapreduce::interface::Reply;
 use net::{Backoff, Failover};
 
 use super::connection::{Connection, Dialer};
+use super::versions;
 use super::wire::{GfsAccount, Request};
 
 /// The time after which a node counts as hung. It fails a request by itself after 7 s.
@@ -71,6 +72,16 @@ impl Remote {
             }
             self.failover.note_failure(self.failover.current());
             thread::park_timeout(backoff.pause());
+        }
+    }
+
+    /// Fails if a running node of the cluster cannot run plans of this format.
+    pub fn check_nodes(&mut self, format: u8, gives_up: impl Fn() -> bool) -> Result<(), String> {
+        // A node of an earlier release would not understand the request below.
+        versions::check(&self.dialer, &[self.node().into()], format)?;
+        match self.call(&Request::CheckNodes(format), gives_up)? {
+            Reply::Refused(why) => Err(why),
+            _ => Ok(()),
         }
     }
 

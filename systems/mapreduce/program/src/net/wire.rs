@@ -19,17 +19,22 @@ pub const SERVICE: Service = Service {
 /// Executes an operation of the master. After an error, an update may still take effect.
 pub type MasterCall = Arc<dyn Fn(Operation<Command, Query>) -> Result<Reply, String> + Send + Sync>;
 
-/// A request. The response to all but the last is a `Result<Reply, String>`.
+/// A request. The response is a `Result<Reply, String>`, unless its variant names another.
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Request {
     Submit(Submission),
     Kill(JobId),
     Read(Query),
-    /// Asks for one partition of the output of some maps.
+    /// Asks for one partition of the output of some maps. The response is that partition.
     Fetch {
         maps: Vec<AttemptId>,
         partition: u32,
     },
+    /// Asks for the latest format of plans that the node runs. The response is a `u8`. A node of an
+    /// earlier release closes the connection.
+    PlanFormat,
+    /// Asks whether all nodes run plans of this format.
+    CheckNodes(u8),
 }
 
 impl Request {
@@ -39,7 +44,7 @@ impl Request {
             Request::Submit(submission) => Some(Operation::Update(Command::Submit(submission))),
             Request::Kill(job) => Some(Operation::Update(Command::Kill(job))),
             Request::Read(query) => Some(Operation::Read(query)),
-            Request::Fetch { .. } => None,
+            Request::Fetch { .. } | Request::PlanFormat | Request::CheckNodes(_) => None,
         }
     }
 }

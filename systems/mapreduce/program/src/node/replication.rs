@@ -8,17 +8,18 @@ use commands::system::{Ordered, OverRaft, Replication, answer_with_workers};
 use mapreduce::Master;
 use mapreduce::interface::{Command, Profile, Query, Reply};
 use mapreduce::names::WorkerId;
+use model::NodeId;
 use node::health::Problem;
 use node::{Address, Config, Handle, Protocol};
 use protocols_order::raft::Raft;
 use replica::joiner::Place;
-use replica::workers::{Role, is_worker};
+use replica::workers::{Role, WorkerReply, is_worker};
 use replica::{
     Machine, Member, Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply, TakeoverReport,
 };
 
 use super::flags::Settings;
-use super::server::Port;
+use super::server::{ListNodes, Port};
 use crate::driver::{Driver, Jobs, Setup};
 use crate::net::token::random;
 use crate::net::wire::MasterCall;
@@ -64,6 +65,11 @@ impl Replication for Masters {
             gfs_beside::watch(gfs, health, Problem::Impaired, |room| room.free == 0);
         }
         let runtime = tokio::runtime::Handle::current();
+        let list_nodes: ListNodes = {
+            let node = node.clone();
+            let runtime = runtime.clone();
+            Box::new(move || runtime.block_on(client_addresses(&node)))
+        };
         let master: MasterCall = Arc::new(move |operation| {
             if matches!(operation, Operation::Update(Command::Submit(_)))
                 && let Err(why) = node.status().health().check_room()
@@ -73,7 +79,7 @@ impl Replication for Masters {
             runtime.block_on(execute(&node, operation))
         });
         let (dialer, gfs) = (settings.dialer(), settings.gfs.clone());
-        let port = Arc::new(Port { dialer, gfs, master, jobs: Jobs::default() });
+        let port = Arc::new(Port { dialer, gfs, master, list_nodes, jobs: Jobs::default() });
         let worker = start_worker(settings, address, &port, config)
             .inspect_err(|why| tracing::warn!(event = "setting", "this node runs no tasks: {why}"));
         NodeState { port, _worker: worker.ok().flatten() }
@@ -99,6 +105,26 @@ async fn execute(
         ReplicatedReply::Machine(reply) => Ok(reply),
         other => Err(format!("the master has answered another question: {other}")),
     }
+}
+
+async fn client_addresses(node: &Handle<Process>) -> Result<Vec<String>, String> {
+    let other_answer = || "the master has answered another question".to_string();
+    let members = node.call(Operation::Read(ReplicatedQuery::Members), 0).await;
+    let ReplicatedReply::Members(directory) = members.map_err(|error| error.to_string())? else {
+        return Err(other_answer());
+    };
+    let mut addresses = Vec::from_iter(directory.members().map(|(_, it)| it.clients.concat()));
+    let mut next = Some(NodeId(0));
+    while let Some(first) = next {
+        let page = execute(node, Operation::LocalRead(Query::Registry(first))).await?;
+        let Reply::Registry(WorkerReply::Page(workers, rest)) = page else {
+            return Err(other_answer());
+        };
+        let running = workers.iter().filter(|(_, it)| !it.is_expired);
+        addresses.extend(running.map(|(_, it)| it.member.clients.concat()));
+        next = rest;
+    }
+    Ok(addresses)
 }
 
 fn start_worker(

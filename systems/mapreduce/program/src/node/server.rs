@@ -10,14 +10,20 @@ use node::request_queue::lock;
 
 use crate::driver::Jobs;
 use crate::net::connection::Dialer;
+use crate::net::versions;
 use crate::net::wire::{GfsAccount, MasterCall, Request};
+use crate::plan;
 use crate::task::shuffle;
+
+/// Returns the client addresses of all nodes, with a seat or without.
+pub type ListNodes = Box<dyn Fn() -> Result<Vec<String>, String> + Send + Sync>;
 
 /// What the connections of a node share.
 pub struct Port {
     pub dialer: Option<Dialer>,
     pub gfs: GfsAccount,
     pub master: MasterCall,
+    pub list_nodes: ListNodes,
     pub jobs: Jobs,
 }
 
@@ -44,8 +50,19 @@ impl Port {
                         shuffle::serve(job.as_deref(), map, partition, &mut connection)?;
                     }
                 }
+                Request::PlanFormat => connection.send(&plan::FORMAT)?,
+                Request::CheckNodes(format) => {
+                    connection.send(&self.check_nodes(dialer, format))?
+                }
                 request => connection.send(&self.answer(request))?,
             }
+        }
+    }
+
+    fn check_nodes(&self, dialer: &Dialer, format: u8) -> Result<Reply, String> {
+        match versions::check(dialer, &(self.list_nodes)()?, format) {
+            Ok(()) => Ok(Reply::Done),
+            Err(why) => Ok(Reply::Refused(why)),
         }
     }
 
@@ -57,5 +74,65 @@ impl Port {
             return Ok(Reply::Refused(why));
         }
         (self.master)(request.into_operation().ok_or("it is no request to the master")?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+    use std::sync::Arc;
+    use std::thread;
+
+    use super::*;
+    use crate::net::remote::Remote;
+    use crate::net::token::Token;
+
+    /// Serves each connection on a thread, and returns the address.
+    fn listen(serve: impl Fn(TcpStream) + Send + Sync + 'static) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let serve = Arc::new(serve);
+        thread::spawn(move || {
+            for socket in listener.incoming().flatten() {
+                let serve = serve.clone();
+                thread::spawn(move || serve(socket));
+            }
+        });
+        address
+    }
+
+    fn start_node(dialer: &Dialer, others: Vec<String>) -> String {
+        let port = Port {
+            dialer: Some(dialer.clone()),
+            gfs: GfsAccount::default(),
+            master: Arc::new(|_| Err("no master".into())),
+            list_nodes: Box::new(move || Ok(others.clone())),
+            jobs: Jobs::default(),
+        };
+        listen(move |socket| _ = port.serve(socket))
+    }
+
+    #[test]
+    fn a_running_node_of_an_earlier_release_is_found() {
+        let dialer = Dialer { token: Token::ephemeral(), tls: None };
+        let own = dialer.clone();
+        let old = listen(move |socket| {
+            if let Ok(mut connection) = own.accept(socket, &GfsAccount::default()) {
+                _ = connection.receive::<Request>();
+            }
+        });
+        let stopped = listen(drop);
+        let upgraded = start_node(&dialer, vec![stopped.clone()]);
+        let mixed = start_node(&dialer, vec![upgraded.clone(), stopped, old.clone()]);
+        let check = |node: &String| {
+            let mut cluster = Remote::connect(vec![node.clone()], dialer.clone()).unwrap();
+            cluster.check_nodes(plan::FORMAT, || true)
+        };
+        assert_eq!(check(&upgraded), Ok(()));
+        for node in [&mixed, &old] {
+            // On a starved machine, the old node may count as stopped.
+            let found = |why: &String| why.contains(&format!("runs at {old}: upgrade"));
+            assert!((0..20).any(|_| check(node).is_err_and(|why| found(&why))));
+        }
     }
 }

@@ -103,3 +103,48 @@ fn a_job_without_reduces_ignores_what_only_reduces_need() {
                -partitioner|fields|-D|mapreduce.partition.keypartitioner.options=-k1,1";
     assert_eq!(folder.output(job), "b\t\na\t\n");
 }
+
+#[test]
+fn a_value_can_refer_to_other_properties() {
+    let folder = Folder::new();
+    folder.write("in", "a\n");
+    let job = "-input|in|-mapper|sh -c 'echo $path'|-D|path=${base}/${mapred.job.name}/${other}|\
+               -D|mapreduce.job.name=n|-D|mapreduce.output.textoutputformat.separator=${mark}";
+    assert_eq!(folder.output(&format!("{job}|-D|base=/${{mark}}|-D|mark=+")), "/+/n/${other}+\n");
+    let error = folder.fail(2, &format!("{job}|-output|out|-D|base=${{mark}}|-D|mark=${{base}}"));
+    assert!(error.contains("cycle"), "{error}");
+}
+
+#[test]
+fn a_setting_that_would_give_another_output_is_refused() {
+    let folder = Folder::new();
+    folder.write("in", "LongValueSum:a\t1\n");
+    for (words, why) in [
+        ("-partitioner|range|-D|total.order.partitioner.path=bounds", "not supported"),
+        ("-reducer|org.apache.hadoop.mapred.lib.aggregate.ValueAggregatorCombiner", "Java class"),
+    ] {
+        let error = folder.fail(2, &format!("-input|in|-output|out|-mapper|cat|{words}"));
+        assert!(error.contains(why), "{error}");
+    }
+}
+
+#[test]
+fn the_settings_in_the_help_of_hadoop_are_accepted() {
+    let folder = Folder::new();
+    folder.write("in", "x<a>1</a>");
+    let job = "-input|in|-mapper|cat|-inputformat|org.apache.hadoop.streaming.StreamInputFormat|\
+               -inputreader|StreamXmlRecord,begin=<a>,end=</a>|-D|dfs.data.dir=/tmp/dfs|\
+               -D|stream.shipped.hadoopstreaming=my.jar";
+    assert_eq!(folder.output(job), "<a>1</a>\t\n");
+}
+
+#[test]
+fn plain_bytes_are_hexadecimal_unless_a_program_reads_them() {
+    let folder = Folder::new();
+    let classes = b"\x19org.apache.hadoop.io.Text\x22org.apache.hadoop.io.BytesWritable";
+    let record = b"\0\0\0\x08\0\0\0\x02\x01k\0\0\0\x02AB";
+    folder.write("in", [&b"SEQ\x06"[..], classes, &[0; 22], record].concat());
+    let job = "-input|in|-inputformat|SequenceFileInputFormat|-numReduceTasks|0";
+    assert_eq!(folder.output(job), "k\t41 42\n");
+    assert_eq!(folder.output(&format!("{job}|-mapper|cat")), "k\tAB\n");
+}

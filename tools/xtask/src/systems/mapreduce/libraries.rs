@@ -20,7 +20,9 @@ pub fn check(program: &Path) -> Result<()> {
         (install::python_with("mrjob", MRJOB)?, "with_mrjob.py"),
         (install::python_with("luigi", LUIGI)?, "with_luigi.py"),
     ];
-    let (folder, port, program) = (tempfile::tempdir()?, ports::reserve(30), absolute(program)?);
+    let folder = tempfile::tempdir()?;
+    let port = ports::reserve(30);
+    let program = absolute(program)?;
     let own = |words: String| {
         let mut command = command(&program, &words);
         command.current_dir(folder.path());
