@@ -12,7 +12,7 @@ use files::{Error, Files, Image, MemoryFiles, Space};
 use groups::Machine;
 use lsm::table::Cache;
 use lsm::tree::{FileId, Missing, Pins, Position, Reader};
-use model::Out;
+use model::{NodeId, Out};
 use served::Work as _;
 use spanner_keys::Timestamp;
 
@@ -20,7 +20,7 @@ use super::interface::{Record, Response, Timer};
 use super::server::Server;
 use crate::range::{Change, Range, Staged, Version};
 use crate::work::{Job, Outcome};
-use crate::{Directory, Disk, Node, Work};
+use crate::{Directory, Disk, Node, RangeId, Work};
 
 const LONGEST_JOB: Duration = Duration::from_millis(30);
 
@@ -192,6 +192,26 @@ pub(super) fn are_equal(
     is_copy || (one.agrees_with(other) && drive.contents(one) == its_drive.contents(other))
 }
 
+/// Returns whether a file belongs to the last current replica of a range. The operator has taken
+/// one member of that range away, and no other is known to have all committed entries. Rot there is
+/// a second fault in the same majority, which no range survives.
+fn has_last_copy(node: &Node, file: FileId) -> bool {
+    let groups = &node.groups;
+    let mut holders =
+        groups.from(RangeId(0)).filter(|(_, it)| it.machine().file_ids().any(|id| id == file));
+    holders.any(|(id, group)| {
+        let mut others = group.members();
+        others.retain(|member| *member != node.local.me);
+        let is_lost = |member: &NodeId| node.is_retired(*member) && !groups.is_live(*member);
+        let uncommitted = group.last().1 - group.applied();
+        let is_current =
+            |member: &NodeId| !is_lost(member) && group.has_caught_up(*member, uncommitted);
+        others.iter().any(is_lost)
+            && !others.iter().any(is_current)
+            && groups.claimant(id).is_none()
+    })
+}
+
 impl Server {
     /// Begins the work that the node has.
     pub(super) fn begin_jobs(&mut self, out: &mut Out<Self>) {
@@ -223,6 +243,11 @@ impl Server {
             View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };
         work.outcome = Some(work.job.run(&mut view));
         let changes = view.changes;
+        if let (Job::Export(..), Some(Outcome::Unreadable(why))) = (&work.job, &work.outcome)
+            && self.node.as_ref().is_some_and(|node| has_last_copy(node, why.file))
+        {
+            self.drive.rot.remove(&why.file.name());
+        }
         if let Job::Flush(flush) = &work.job
             && !matches!(work.outcome, Some(Outcome::Flushed(..)))
         {

@@ -145,7 +145,7 @@ parameters! {
         lock_bytes: usize = 256 => [16, 100_000],
         /// The memory of a node for its data, in bytes. The rest is in files.
         memory_bytes: u64 = 4_000 => [1_000, 1 << 30],
-        /// Whether files of the first server rot. An operator may then lose the last sound copy.
+        /// Whether files of the first server rot. A file recovers if it is the last copy of a range.
         rot: bool = false,
         /// The bytes that may be in flight to one peer.
         window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],

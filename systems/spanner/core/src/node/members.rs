@@ -170,7 +170,7 @@ impl Node {
     }
 
     /// Returns whether a member was removed, or is about to be.
-    pub(super) fn is_retired(&self, node: NodeId) -> bool {
+    pub(crate) fn is_retired(&self, node: NodeId) -> bool {
         self.registry().draining.contains(&node)
             || self.member.directory().is_some_and(|directory| directory.is_removed(node))
     }
