@@ -79,8 +79,12 @@ pub struct Groups<M: Machine> {
     size: u64,
     /// The bytes of all entries that it has applied, and of all states that it has taken.
     intake: u64,
+    /// The part of that in entries.
+    logged: u64,
     /// Whether it takes no more data.
     is_congested: bool,
+    /// Whether it takes no data that can wait in files, its own or those of a sender.
+    is_short_of_memory: bool,
     /// The groups whose replicas are damaged, and wait for the state of another one.
     repairs: BTreeSet<GroupId>,
 }
@@ -106,7 +110,9 @@ impl<M: Machine> Groups<M> {
             effects: EffectBuffer::default(),
             size: 0,
             intake: 0,
+            logged: 0,
             is_congested: false,
+            is_short_of_memory: false,
             repairs: BTreeSet::new(),
         }
     }

@@ -46,6 +46,11 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     /// Returns the approximate size of a command in bytes.
     fn weight(command: &Self::Command) -> usize;
 
+    /// Returns whether a command brings data into memory that this replica has in files.
+    fn is_loaded_by(&self, _command: &Self::Command) -> bool {
+        false
+    }
+
     /// Returns the approximate size of the state in bytes, in constant time.
     fn size(&self) -> u64;
 

@@ -175,7 +175,9 @@ impl<M: Machine> Groups<M> {
                 self.size -= group.machine.size();
                 let logged = group.log_bytes;
                 let outcome = group.apply(command.as_ref(), &self.context);
-                self.intake += (group.log_bytes - logged) as u64;
+                let entry_bytes = (group.log_bytes - logged) as u64;
+                self.intake += entry_bytes;
+                self.logged += entry_bytes;
                 self.size += group.machine.size();
                 if group.log_bytes > self.settings.kept_bytes {
                     self.untrimmed.insert(id);

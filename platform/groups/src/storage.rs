@@ -23,6 +23,11 @@ impl<M: Machine> Groups<M> {
         Some(result)
     }
 
+    /// Changes how the state that is being received for a group keeps its parts so far.
+    pub fn edit_incoming<T>(&mut self, id: GroupId, change: impl FnOnce(&mut M) -> T) -> Option<T> {
+        Some(change(&mut self.transfers.incoming.get_mut(&id)?.machine))
+    }
+
     /// Makes recovery reach the present state of a replica before the next record of the process.
     /// Returns false if the replica has applied an entry that the next flush saves.
     pub fn save_applied<P: Parent<M>>(&mut self, id: GroupId, out: &mut Out<P>) -> bool {
@@ -41,6 +46,17 @@ impl<M: Machine> Groups<M> {
         self.intake
     }
 
+    /// Returns the bytes of all entries that this node has applied. It bounds the growth of logs.
+    pub fn logged(&self) -> u64 {
+        self.logged
+    }
+
+    /// Returns the states that are being received, each with its group. One that is given up
+    /// vanishes without a record, and so do all at a start.
+    pub fn incoming_states(&self) -> impl Iterator<Item = (GroupId, &M)> {
+        self.transfers.incoming.iter().map(|(id, transfer)| (*id, &transfer.machine))
+    }
+
     /// Returns the states that are being sent to other nodes. They still need their files.
     pub fn outgoing_states(&self) -> impl Iterator<Item = &M> {
         self.transfers.outgoing()
@@ -50,6 +66,15 @@ impl<M: Machine> Groups<M> {
     /// a group that needs this node slows down, and any other goes on without it.
     pub fn set_congested(&mut self, is_congested: bool) {
         self.is_congested = is_congested;
+    }
+
+    /// Lets this node pause the transfers to it, and drop the entries that would
+    /// [load](Machine::is_loaded_by) its files.
+    pub fn set_short_of_memory<P: Parent<M>>(&mut self, is_short: bool, out: &mut Out<P>) {
+        let was_short = core::mem::replace(&mut self.is_short_of_memory, is_short);
+        if was_short && !is_short {
+            self.resume_transfers(out);
+        }
     }
 
     /// Asks for the state of another replica, to replace this node's damaged one. The caller
@@ -77,14 +102,13 @@ impl<M: Machine> Groups<M> {
         message: &raft::Message<Entry<M::Command>>,
     ) -> bool {
         let is_replaced = self.repairs.contains(&id) && self.transfers.incoming.contains_key(&id);
-        let has_data = |entry: &raft::Entry<Entry<M::Command>>| match entry.content.command() {
-            Some(Entry::Machine(command)) => M::weight(command) > 0,
-            _ => false,
+        let must_wait = |entry: &raft::Entry<Entry<M::Command>>| {
+            let Some(Entry::Machine(command)) = entry.content.command() else { return false };
+            let loads = || self.get(id).is_some_and(|it| it.machine.is_loaded_by(command));
+            (self.is_congested && M::weight(command) > 0) || (self.is_short_of_memory && loads())
         };
         match message {
-            raft::Message::Append { entries, .. } => {
-                is_replaced || (self.is_congested && entries.iter().any(has_data))
-            }
+            raft::Message::Append { entries, .. } => is_replaced || entries.iter().any(must_wait),
             raft::Message::Commit { .. } => is_replaced,
             _ => false,
         }

@@ -20,7 +20,7 @@ use crate::machine::{Machine, Parent};
 /// The number of states that a node sends at a time.
 const MAX_OUTGOING: usize = 4;
 
-/// The number of states that a node receives at a time. Each is in memory until it is whole.
+/// The number of states that a node receives at a time.
 const MAX_INCOMING: usize = 4;
 
 /// The number of election timeouts without progress after which a transfer is given up.
@@ -189,8 +189,21 @@ impl<M: Machine> Groups<M> {
             self.acknowledge(from, &part, out);
             None
         };
+        if parts.is_some() && self.is_short_of_memory {
+            // The sender waits for the answer before it sends the next part.
+            return;
+        }
         // Harmless to forget: after a crash, the next part ends the transfer.
         out.send(from, Message::Stored { group, slot, parts }.into());
+    }
+
+    /// Answers the last part of each incoming state.
+    pub(crate) fn resume_transfers<P: Parent<M>>(&self, out: &mut Out<P>) {
+        for (&group, transfer) in &self.transfers.incoming {
+            let (from, slot) = transfer.source;
+            // Harmless to forget: after a crash, the next part ends the transfer.
+            out.send(from, Message::Stored { group, slot, parts: Some(transfer.parts) }.into());
+        }
     }
 
     fn needs(&self, part: &StatePart<M::Part>) -> bool {
@@ -222,17 +235,18 @@ impl<M: Machine> Groups<M> {
             Some(it) if it.source.0 != from && now - it.heard < self.settings.election => {
                 return None;
             }
-            None if self.is_congested || self.transfers.incoming.len() >= MAX_INCOMING => {
-                return None;
-            }
+            None if self.is_congested || self.is_short_of_memory => return None,
+            None if self.transfers.incoming.len() >= MAX_INCOMING => return None,
             _ if part.index == 0 => {}
             _ => return None,
         }
         let record = Record::Part(id, part.index, part.part.clone());
+        let size_before = self.transfers.incoming.get(&id).map_or(0, |it| it.machine.size());
         out.save(record.clone().into());
         self.recover(record);
         if !part.is_last {
             let incoming = self.transfers.incoming.get_mut(&id)?;
+            self.intake += incoming.machine.size().saturating_sub(size_before);
             (incoming.source, incoming.heard) = (source, now);
             return Some(incoming.parts);
         }

@@ -2,7 +2,8 @@
 //!
 //! Versions are ordered by key, and for each key the latest comes first. Revisions are not
 //! negative, and those of one key are written in ascending order. So a newer layer has the later
-//! versions of a key.
+//! versions of a key. The exception is a tree that is filled from a [`Stream`], which brings the
+//! latest version of a key first. Until its last version is added, its flushes must drop none.
 //!
 //! A [`Flush`] merges the sealed memtable with the newest files into one file. Its owner must keep
 //! three rules:

@@ -21,15 +21,18 @@ impl Tree {
         position: Position<'_>,
         reader: &mut Reader<'a>,
     ) -> Result<Option<Version<'a>>, Missing> {
-        if let Some(version) = self.memtables().find_map(|memtable| memtable.get(position)) {
-            return Ok(Some(version));
-        }
-        for file in self.files().iter().rev() {
-            if let Some(version) = file.get(position, reader)? {
-                return Ok(Some(version));
+        let mut latest = None;
+        for memtable in self.memtables() {
+            if is_before(latest, position.revision) {
+                latest = later(latest, memtable.get(position));
             }
         }
-        Ok(None)
+        for file in self.files().iter().rev() {
+            if is_before(latest, position.revision.min(file.newest())) {
+                latest = later(latest, file.get(position, reader)?);
+            }
+        }
+        Ok(latest)
     }
 
     /// Visits each key from `start` on and before `end`, with its latest version up to a revision.
@@ -94,6 +97,21 @@ impl Tree {
         reader: &'r mut Reader<'a>,
     ) -> Result<Merged<'a, 'r>, Missing> {
         Merged::open(self.memtables(), self.files().iter().rev(), from, end, reader)
+    }
+}
+
+/// Returns whether a version with this revision would replace the one that was found, if any.
+#[inline]
+fn is_before(found: Option<Version<'_>>, revision: i64) -> bool {
+    found.is_none_or(|version| version.revision() < revision)
+}
+
+/// Returns the later of two versions, or that of the newer layer if their revisions are equal.
+#[inline]
+fn later<'a>(newer: Option<Version<'a>>, older: Option<Version<'a>>) -> Option<Version<'a>> {
+    match older {
+        Some(version) if is_before(newer, version.revision()) => older,
+        _ => newer,
     }
 }
 

@@ -44,7 +44,7 @@ pub use node::{
     Advice, Call, Counts, FORMAT, Member, MemberOperation, Node, Ordered, Overview, Record, Reply,
     Timer, Wait,
 };
-pub use range::{Range, Rows, Salvage};
+pub use range::{Range, Rows, Salvage, SalvagedRows};
 pub use registry::{Registry, RegistryCommand};
 pub use routes::Route;
 pub use settings::{Batches, MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE, Settings, Ticks};

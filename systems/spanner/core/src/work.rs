@@ -19,7 +19,7 @@ use lsm::tree::{
 use model::NodeId;
 
 use crate::message::{CommitId, RangeId};
-use crate::range::{Loader, Range, RangePart, Slice, Staged};
+use crate::range::{Loader, Portion, Range, RangePart, Slice, Staged, write_file};
 
 /// Opens the files at a place.
 pub trait Disk {
@@ -128,15 +128,17 @@ pub(crate) enum Outcome {
 impl Directory {
     /// Creates the directory at a place of a disk.
     pub fn new<D: Disk>(place: Bytes) -> Directory {
-        let load = |place: &[u8], tree: &Tree| {
+        let read = |place: &[u8], tree: &Tree, from: Position<'_>, limit: usize| {
             let files = D::open(place, false).map_err(|error| describe(&error))?;
-            tree.load(&files).map_err(|why| why.to_string())
+            Portion::of_tree(tree, from, limit, &files).map_err(|why| why.to_string())
         };
+        let write =
+            |place: &[u8], flush: &Flush| write_file(flush, &mut D::open(place, true).ok()?);
         let run = |job: &Job, place: &[u8]| match D::open(place, job.changes_files()) {
             Ok(mut files) => job.run(&mut files),
             Err(error) => Outcome::Failed(error),
         };
-        Directory { loader: Loader { place, load }, run }
+        Directory { loader: Loader { place, read, write }, run }
     }
 }
 

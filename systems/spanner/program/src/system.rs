@@ -15,7 +15,7 @@ use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use spanner::{Node, Registry, StoredNode};
-use spanner_sql::{Error, RowFilters, review_recent_rows};
+use spanner_sql::{Error, RowFilters, review_streamed_rows};
 use tokio::net::TcpStream;
 
 use crate::flags::{ClockSource, Spanner, ticks};
@@ -139,6 +139,7 @@ impl System for Spanner {
 impl Replication for Sharding {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = StoredNode;
     type State = Running;
@@ -158,8 +159,8 @@ impl Replication for Sharding {
     }
 
     fn take_over(process: &mut StoredNode, is_repeated: bool) -> Result<TakeoverReport, String> {
-        process.node_mut().take_over_reviewed(is_repeated, |data| {
-            review_recent_rows(data.recent_rows(), |span| data.rows(span))
+        process.node_mut().take_over_streamed(is_repeated, |rows| {
+            review_streamed_rows(rows.recent(), |span| rows.within(span))
         })
     }
 
@@ -169,6 +170,13 @@ impl Replication for Sharding {
         tokio::spawn(disk::pass_room(node.clone()));
         if let Some(region) = flags.preferred_region.clone() {
             tokio::spawn(crate::quorums::watch_preference(node.clone(), region));
+        }
+        if config.max_voters.is_some() && flags.has_region() {
+            tracing::warn!(
+                event = "region",
+                "--voters ignores regions, so the loss of one may stop splits, restarts and \
+                 changes of the members. Omit the flag to survive that loss"
+            );
         }
         if flags.clock_source == ClockSource::Machine {
             tokio::spawn(map::pass_machine_time(node.clone()));

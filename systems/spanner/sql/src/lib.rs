@@ -34,7 +34,7 @@ pub use interface::{Client, Column, Limits, Map, Message, Status, Task};
 pub use session::{Canceller, Session};
 pub use spanner_values::{Error, Report, Result, code};
 pub use store::{MemoryMap, RowFilters};
-pub use survivor::review_recent_rows;
+pub use survivor::{review_recent_rows, review_streamed_rows};
 
 /// The stack that a thread needs to run sessions. The deepest statement takes a few kilobytes for
 /// each of its levels.

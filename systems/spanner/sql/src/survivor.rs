@@ -31,6 +31,14 @@ pub fn review_recent_rows<'a>(
     recent: impl Iterator<Item = (&'a Bytes, &'a Bytes)>,
     read: impl Fn(&Span) -> Vec<(Bytes, Bytes)>,
 ) -> Option<Vec<(Bytes, Bytes)>> {
+    review_streamed_rows(recent.map(|(key, value)| (key.clone(), value.clone())), read)
+}
+
+/// Does the same as [`review_recent_rows`] for rows that need not be in memory together.
+pub fn review_streamed_rows(
+    recent: impl Iterator<Item = (Bytes, Bytes)>,
+    read: impl Fn(&Span) -> Vec<(Bytes, Bytes)>,
+) -> Option<Vec<(Bytes, Bytes)>> {
     let catalog = Catalog::decode(&read(&prefix_span(HEADER_KEY))).ok()?;
     let mut integers = Integers::new();
     for (key, value) in recent {
@@ -43,7 +51,7 @@ pub fn review_recent_rows<'a>(
             && key.starts_with(&index_prefix(oid, 0))
         {
             let mut row = vec![Value::Null; table.columns.len()];
-            decode_row(value, |_| true, &mut row).ok()?;
+            decode_row(&value, |_| true, &mut row).ok()?;
             for (column, value) in row.iter().enumerate() {
                 if let Value::Int(integer) = value {
                     integers.entry((oid, column)).or_default().insert(*integer);

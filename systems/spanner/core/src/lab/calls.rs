@@ -209,7 +209,7 @@ impl Server {
         let has_replicas = |replicas: &[NodeId]| {
             replicas.len() >= wanted && replicas.iter().all(|replica| all.contains(replica))
         };
-        node.member.settled_voters() == Some(seats)
+        node.member.settled_voters().is_some_and(|it| self.deployment.has_right_voters(it, seats))
             && node.time.voters().nodes == all
             && node.time.is_settled()
             && node.short_ranges() == 0

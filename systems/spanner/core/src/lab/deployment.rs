@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use model::{Moment, NodeId, NodeSet};
 use protocols_order::raft::{self, Leases, Raft};
-use replica::{Machine, Membership, Replica, Replicated, Setup, seat};
+use replica::{Machine, Membership, Replica, Replicated, Setup, VoterLimit, seat};
 use served::Peer;
 use truetime::MachineTime;
 
-use super::disk::Drive;
+use super::disk::directory;
 use super::interface::Members;
 use super::script::OddKeys;
 use crate::{Mutant, Node, Ordered, Registry, Settings};
@@ -19,6 +19,7 @@ pub(super) struct Deployment {
     pub(super) address: NodeId,
     pub(super) servers: u16,
     pub(super) founders: u16,
+    pub(super) voter_limit: Option<VoterLimit>,
     pub(super) settings: Settings,
     pub(super) mutant: Option<Mutant>,
     /// The error that its time service claims, and the size of the error that it may have.
@@ -30,6 +31,12 @@ impl Deployment {
     /// Returns the server of a member.
     pub(super) fn address_of(&self, member: NodeId) -> NodeId {
         NodeId(member.0 % self.servers)
+    }
+
+    /// Returns whether these voters of the cluster's log are as many of the members as should vote.
+    pub(super) fn has_right_voters(&self, voters: NodeSet, members: NodeSet) -> bool {
+        let limit = self.voter_limit.map_or(usize::MAX, |limit| limit.voters);
+        voters.len() == members.len().min(limit) && voters.intersection(members) == voters
     }
 
     /// Returns what the time service shows at a true time. Those of the servers are slow, right and
@@ -65,10 +72,10 @@ impl Deployment {
             ..raft::Setup::new(me, founders.len())
         });
         let member = Membership::new(setup, Replica::new(me, founders, order));
+        let member = member.with_voter_limit(self.voter_limit);
         let is_founder = !founders.is_empty();
         let node = Node::new::<OddKeys>(member, self.settings.clone(), is_founder, self.mutant);
-        // The server runs the jobs itself, on its own drive.
-        node.with_directory(Drive::default().snapshot())
+        node.with_directory(directory())
     }
 }
 

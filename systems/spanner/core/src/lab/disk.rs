@@ -3,6 +3,7 @@
 //! A job takes up to 30 ms. Its changes become records of the server's own log, so a crash keeps
 //! them in the order in which they were made. The crate `lsm` has the tests of torn files.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -18,7 +19,7 @@ use spanner_keys::Timestamp;
 
 use super::interface::{Record, Response, Timer};
 use super::server::Server;
-use crate::range::{Change, Range, Staged, Version};
+use crate::range::{Change, Portion, Range, Staged, Version, write_file};
 use crate::work::{Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
 
@@ -52,23 +53,39 @@ struct View<'a> {
     changes: BTreeMap<String, Option<Vec<u8>>>,
 }
 
-/// A disk whose place is an image of all its files.
-struct Snapshot;
+thread_local! {
+    /// The files of the survivor that this thread examines within one step.
+    static COPY: RefCell<MemoryFiles> = RefCell::new(MemoryFiles::new(1, &Image::new()));
+}
 
-impl Disk for Snapshot {
+/// The disk of a node whose server runs the jobs itself, on its own drive.
+struct NoDisk;
+
+impl Disk for NoDisk {
     type Files = MemoryFiles;
 
-    fn open(place: &[u8], _: bool) -> Result<MemoryFiles, Error> {
-        let image: Image = postcard::from_bytes(place).map_err(|_| Error::Missing)?;
-        Ok(MemoryFiles::new(1, &image))
+    fn open(_: &[u8], _: bool) -> Result<MemoryFiles, Error> {
+        Err(Error::Missing)
     }
 }
 
+/// Returns the directory of a server's node.
+pub(super) fn directory() -> Directory {
+    Directory::new::<NoDisk>(Bytes::new())
+}
+
 impl Drive {
-    /// Returns a directory with a copy of the files.
+    /// Returns a directory with a copy of the files, for a survivor. The next call replaces them.
     pub(super) fn snapshot(&self) -> Directory {
-        let place = postcard::to_allocvec(&self.files).expect("Files can be encoded.");
-        Directory::new::<Snapshot>(place.into())
+        let image = self.files.iter().map(|(name, content)| (name.clone(), content.to_vec()));
+        COPY.set(MemoryFiles::new(1, &image.collect()));
+        let mut directory = directory();
+        directory.loader.read = |_, tree, from, limit| {
+            let portion = COPY.with_borrow(|files| Portion::of_tree(tree, from, limit, files));
+            portion.map_err(|why| why.to_string())
+        };
+        directory.loader.write = |_, flush| COPY.with_borrow_mut(|files| write_file(flush, files));
+        directory
     }
 
     pub(super) fn recover(&mut self, name: String, content: Option<Bytes>) {
@@ -110,7 +127,8 @@ impl Drive {
     /// Notes the files that a node does not need, when it begins to wait for its log.
     pub(super) fn note_unlinked(&mut self, node: &Node) {
         let replicas = node.replicas().map(|(_, _, range)| range);
-        let states = replicas.chain(node.groups.outgoing_states());
+        let incoming = node.groups.incoming_states().map(|(_, range)| range);
+        let states = replicas.chain(incoming).chain(node.groups.outgoing_states());
         let needed = BTreeSet::from_iter(states.flat_map(Range::file_ids));
         for file in Vec::from_iter(self.ids().filter(|file| !needed.contains(file))) {
             self.unlinked.entry(file).or_default();

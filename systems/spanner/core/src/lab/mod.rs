@@ -45,6 +45,7 @@ use std::time::Duration;
 use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Moment, NodeId, Random};
+use replica::VoterLimit;
 use simulator::timed::SECONDS;
 use simulator::{Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
 use spanner_keys::Lock;
@@ -118,6 +119,8 @@ parameters! {
     pub struct Tuning {
         /// How many servers found the cluster, or all if there are fewer. The others start empty.
         founders: u16 = 3 => [1, 9],
+        /// The most voters of the cluster's log; with 0, all vote. A silent one is soon replaced.
+        voters: usize = 0 => [3],
         /// Whether an operator adds members, removes them and loses their disks.
         operator: bool = true,
         /// Whether nodes have the settings of a served one, instead of tiny ones and those below.
@@ -145,7 +148,7 @@ parameters! {
         lock_bytes: usize = 256 => [16, 100_000],
         /// The memory of a node for its data, in bytes. The rest is in files.
         memory_bytes: u64 = 4_000 => [1_000, 1 << 30],
-        /// Whether files of the first server rot. A file recovers if it is the last copy of a range.
+        /// Whether files of the first server rot. The last copy of a range recovers.
         rot: bool = false,
         /// The bytes that may be in flight to one peer.
         window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],
@@ -209,7 +212,17 @@ impl Exhibit for Server {
         let settings = Settings { locality: locality(&lab.own, address), ..settings(&lab.own) };
         let mutant = lab.mutant;
         let Tuning { bound, skew, .. } = lab.own;
-        Server::new(Deployment { address, servers, founders, settings, mutant, bound, skew })
+        let voter_limit = voter_limit(&lab.own);
+        Server::new(Deployment {
+            address,
+            servers,
+            founders,
+            voter_limit,
+            settings,
+            mutant,
+            bound,
+            skew,
+        })
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
@@ -227,6 +240,9 @@ impl Exhibit for Server {
         let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
         if let Some((name, _)) = counts.find(|(_, count)| *count == 0) {
             return Err(format!("{name} takes a number above 0"));
+        }
+        if matches!(lab.own.voters, 1 | 2) {
+            return Err("voters takes 0, or at least 3".into());
         }
         if lab.own.disturbances > 50 {
             return Err("disturbances takes at most 50".into());
@@ -276,6 +292,12 @@ impl Exhibit for Server {
 
 fn founders(lab: &Lab<Server>) -> u16 {
     lab.own.founders.min(lab.nodes as u16)
+}
+
+fn voter_limit(tuning: &Tuning) -> Option<VoterLimit> {
+    let mut limit = VoterLimit::new(tuning.voters);
+    limit.patience = 0;
+    (tuning.voters > 0).then_some(limit)
 }
 
 fn locality(tuning: &Tuning, server: NodeId) -> Option<Locality> {

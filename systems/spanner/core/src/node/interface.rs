@@ -17,14 +17,14 @@ use super::Member;
 use crate::gateway::Operation;
 use crate::locality::Locality;
 use crate::message::{CommitId, RangeId, TransactionId};
-use crate::range::{RangeCommand, RangePart, Trace};
+use crate::range::{RangeCommand, RangePart, Trace, TreeId};
 use crate::registry::RegistryCommand;
 use crate::routes::Route;
 use crate::spans::Key;
 
 /// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, format 2
-/// names no files, and format 3 stages no writes.
-pub const FORMAT: u32 = 4;
+/// names no files, format 3 stages no writes, and format 4 flushes no incoming state.
+pub const FORMAT: u32 = 5;
 
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =
@@ -151,6 +151,8 @@ pub enum Record {
     StagedSealed(RangeId, CommitId, FileId),
     /// All members know the staging of large commits.
     Upgraded,
+    /// A memtable of the state that is being received is sealed for the flush to this file.
+    IncomingSealed(RangeId, TreeId, FileId),
 }
 
 impl From<Request> for Call {
@@ -252,6 +254,7 @@ impl Display for Record {
                 write!(f, "{range} Sealed {commit} for {file}")
             }
             Record::Upgraded => f.write_str("Upgraded"),
+            Record::IncomingSealed(range, _, file) => write!(f, "{range} Sealed parts for {file}"),
         }
     }
 }

@@ -48,6 +48,7 @@ impl Node {
             return;
         }
         let limit = MAX_SLICES.min(self.local.settings.batches.pieces);
+        let is_short_of_memory = self.is_short_of_memory();
         loop {
             let LargeCommits { waiting, running, turns, .. } = &mut self.large_commits;
             running.retain(|id| self.leaders.get(id).is_some_and(Leader::is_unstaging));
@@ -55,6 +56,12 @@ impl Node {
                 return;
             }
             let Some((_, id)) = waiting.pop_first() else { return };
+            let next = self.leaders.get(&id).and_then(|it| it.next_to_unstage(self.local.now));
+            let Some(((_, commit), group)) = next.zip(self.groups.get(id)) else { continue };
+            if is_short_of_memory && group.machine().has_staged_files(commit) {
+                // The disk is full. The leader asks again at its next tick.
+                continue;
+            }
             running.insert(id);
             *turns += 1;
             let number = *turns;

@@ -41,6 +41,9 @@ impl Process for Node {
             Record::StagedSealed(range, commit, file) => {
                 self.groups.edit(range, |range| range.seal(TreeId::Staged(commit), file));
             }
+            Record::IncomingSealed(range, tree, file) => {
+                self.groups.edit_incoming(range, |range| range.seal(tree, file));
+            }
             Record::Upgraded => self.large_commits.was_upgraded = true,
             Record::Flushed(flushed, purged) => self.apply_flushed(&flushed, &purged),
         }

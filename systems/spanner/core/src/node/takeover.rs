@@ -12,7 +12,7 @@ use spanner_keys::Timestamp;
 use truetime::Voters;
 
 use super::{Node, Stage};
-use crate::range::{Loader, Rows, Salvage};
+use crate::range::{Loader, Rewriter, Rows, Salvage, SalvagedRows};
 
 const MICROS_PER_MILLI: u64 = 1_000;
 const NANOS_PER_MICRO: u64 = 1_000;
@@ -23,7 +23,7 @@ impl Node {
     /// # Errors
     /// Returns why its replicas do not form a consistent database.
     pub fn take_over(&mut self, is_repeated: bool) -> Result<TakeoverReport, String> {
-        self.take_over_reviewed(is_repeated, |_| Some(Rows::new()))
+        self.take_over_streamed(is_repeated, |_| Some(Rows::new()))
     }
 
     /// Does the same as [`Node::take_over`] for the data of a layer above.
@@ -37,6 +37,29 @@ impl Node {
         &mut self,
         is_repeated: bool,
         review: fn(&Salvage) -> Option<Rows>,
+    ) -> Result<TakeoverReport, String> {
+        self.take_over_with(is_repeated, |salvage| {
+            salvage.hold_recent_rows();
+            review(salvage)
+        })
+    }
+
+    /// Does the same as [`Node::take_over_reviewed`], but holds no recent rows in memory.
+    ///
+    /// # Errors
+    /// Returns why its replicas do not form a consistent database.
+    pub fn take_over_streamed(
+        &mut self,
+        is_repeated: bool,
+        review: fn(&SalvagedRows<'_>) -> Option<Rows>,
+    ) -> Result<TakeoverReport, String> {
+        self.take_over_with(is_repeated, |salvage| review(&SalvagedRows(salvage)))
+    }
+
+    fn take_over_with(
+        &mut self,
+        is_repeated: bool,
+        review: impl Fn(&mut Salvage) -> Option<Rows>,
     ) -> Result<TakeoverReport, String> {
         if let Stage::Unreadable(format) = self.stage {
             return Err(format!(
@@ -59,12 +82,15 @@ impl Node {
     /// Returns one consistent state of the recovered replicas, and a sentence about what it lacks.
     pub(crate) fn salvage(
         &mut self,
-        review: fn(&Salvage) -> Option<Rows>,
+        review: impl Fn(&mut Salvage) -> Option<Rows>,
     ) -> Result<(Salvage, Option<String>), String> {
         let named_pieces = self.local.settings.batches.named_pieces;
         let loader = self.store.directory.as_ref().map_or(Loader::none(), |it| it.loader.clone());
+        // The takeover counts as a start, so that its files have numbers of their own.
+        self.local.boot += 1;
+        let rewriter = Rewriter::new(loader, &self.local.settings, self.local.boot);
         let mut salvage =
-            Salvage::of(&mut self.groups, &self.closing.traces, named_pieces, loader)?;
+            Salvage::of(&mut self.groups, &self.closing.traces, named_pieces, rewriter)?;
         let proven = salvage.proven;
         let latest = salvage.latest();
         if proven >= latest {
@@ -84,12 +110,13 @@ impl Node {
                 salvage.undo_after(Timestamp(torn.0 - 1))?;
                 loss += &format!(". All are undone from {}", describe(torn));
             }
-            salvage.write(review(&salvage).unwrap_or_default());
+            let rows = review(&mut salvage).unwrap_or_default();
+            salvage.write(rows);
             return Ok((salvage, Some(loss)));
         }
         if salvage.lag() <= self.longest_idle_lag()
             && salvage.is_tail_whole()
-            && let Some(rows) = review(&salvage)
+            && let Some(rows) = review(&mut salvage)
         {
             salvage.write(rows);
             let loss = format!(

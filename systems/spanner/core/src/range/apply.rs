@@ -92,6 +92,10 @@ impl Machine for Range {
         command.weight()
     }
 
+    fn is_loaded_by(&self, command: &RangeCommand) -> bool {
+        matches!(command, RangeCommand::Unstage { commit, .. } if self.has_staged_files(*commit))
+    }
+
     fn size(&self) -> u64 {
         self.bytes()
     }

@@ -37,11 +37,6 @@ impl Range {
         }
     }
 
-    /// Returns the size of its memtables.
-    pub(crate) fn memory(&self) -> u64 {
-        self.trees().map(|(_, tree)| tree.memory()).sum()
-    }
-
     /// Returns the versions that reads may still need.
     pub(crate) fn retention(&self) -> Retention {
         let clears = self.head.clears.iter().map(|it| (bounds_of(&it.span), revision_of(it.at)));

@@ -26,14 +26,15 @@ use spanner_keys::{Lock, Span, Timestamp};
 pub use command::{Change, Preparation, RangeCommand, Writes};
 pub use evidence::Trace;
 pub use layers::TreeId;
-pub use loader::Loader;
+pub use loader::{Loader, Rewriter, file_of, write_file};
 pub use outcomes::{Outcomes, Settled};
 pub use parts::RangePart;
 pub use reads::{Budget, Scanner, Seen};
-pub use salvage::{Rows, Salvage};
+pub use salvage::{Rows, Salvage, SalvagedRows};
 pub use staging::{Slice, Staged};
 #[cfg(feature = "lab")]
 pub use versions::Version;
+pub use versions::{Portion, keep_all};
 
 use crate::message::{CommitId, Contender, RangeId, Token};
 use crate::spans::{ITEM_BYTES, Keys};

@@ -7,15 +7,14 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
-use core::ops::ControlFlow;
 
 use bytes::Bytes;
 use files::Files;
-use lsm::tree::{Bounds, File, FileId, Memtable, Stream, Tree, Unreadable};
+use lsm::tree::{Bounds, File, FileId, Tree, Unreadable};
 use serde::{Deserialize, Serialize};
 use spanner_keys::Timestamp;
 
-use super::versions::{self, Entry, Version, position};
+use super::versions::{self, LATEST, Portion, Version, position};
 use super::{Head, Prepared, Range, TreeId, weight_of_locks};
 use crate::message::CommitId;
 use crate::spans::{ITEM_BYTES, Shown};
@@ -68,16 +67,6 @@ enum Receiver {
     Checkpoint,
     Peer,
 }
-
-/// Gathers the versions of one part.
-struct Gatherer {
-    room: usize,
-    versions: Vec<Version>,
-    /// The first version that has no room.
-    next: Option<(Bytes, Timestamp)>,
-}
-
-const LATEST: Timestamp = Timestamp(u64::MAX);
 
 impl RangePart {
     pub fn weight(&self) -> usize {
@@ -136,10 +125,9 @@ impl Range {
         let Ok(Place::Tree(id, TreePlace::Versions(key, at))) = postcard::from_bytes(from) else {
             unreachable!("Only versions are in files.");
         };
-        let mut gatherer = Gatherer::new(limit);
-        Stream::new(self.tree(id), position(&key, at)).run(files, |it| gatherer.add(it))?;
-        let next = gatherer.next.map(|(key, at)| TreePlace::Versions(key, at));
-        let (part, next) = self.tree_part(id, Layer::Versions(gatherer.versions), next);
+        let portion = Portion::of_tree(self.tree(id), position(&key, at), limit, files)?;
+        let next = portion.next.map(|(key, at)| TreePlace::Versions(key, at));
+        let (part, next) = self.tree_part(id, Layer::Versions(portion.versions), next);
         Ok((part, next.map(encode)))
     }
 
@@ -258,35 +246,6 @@ impl Range {
     }
 }
 
-impl Gatherer {
-    fn new(limit: usize) -> Gatherer {
-        Gatherer { room: limit.max(1), versions: Vec::new(), next: None }
-    }
-
-    /// Returns the versions of about `limit` bytes from a place on, and the place after them.
-    fn of_memtable(
-        memtable: &Memtable,
-        key: &[u8],
-        at: Timestamp,
-        limit: usize,
-    ) -> (Layer, Option<(Bytes, Timestamp)>) {
-        let mut gatherer = Gatherer::new(limit);
-        _ = memtable.versions(position(key, at)).try_for_each(|entry| gatherer.add(entry));
-        (Layer::Versions(gatherer.versions), gatherer.next)
-    }
-
-    fn add(&mut self, entry: Entry<'_>) -> ControlFlow<()> {
-        let version = Version::of(entry);
-        if self.room == 0 {
-            self.next = Some((version.key, version.at));
-            return ControlFlow::Break(());
-        }
-        self.room = self.room.saturating_sub(version.weight());
-        self.versions.push(version);
-        ControlFlow::Continue(())
-    }
-}
-
 /// Returns a layer of a tree that needs no file, and the next place in that tree.
 fn layer_at(tree: &Tree, place: TreePlace, limit: usize) -> (Layer, Option<TreePlace>) {
     let memtable = first_version(tree.memtable().size());
@@ -297,16 +256,18 @@ fn layer_at(tree: &Tree, place: TreePlace, limit: usize) -> (Layer, Option<TreeP
             (Layer::Files(tree.files().to_vec()), next.or(memtable))
         }
         TreePlace::Sealed(key, at) => {
-            let (layer, next) = Gatherer::of_memtable(sealed().0, &key, at, limit);
-            (layer, Some(next.map_or(TreePlace::Seal, |(key, at)| TreePlace::Sealed(key, at))))
+            let portion = Portion::of_memtable(sealed().0, position(&key, at), limit);
+            let next = portion.next.map_or(TreePlace::Seal, |(key, at)| TreePlace::Sealed(key, at));
+            (Layer::Versions(portion.versions), Some(next))
         }
         TreePlace::Seal => {
             let (_, id, keys) = sealed();
             (Layer::Seal(id, keys.clone()), memtable)
         }
         TreePlace::Versions(key, at) => {
-            let (layer, next) = Gatherer::of_memtable(tree.memtable(), &key, at, limit);
-            (layer, next.map(|(key, at)| TreePlace::Versions(key, at)))
+            let portion = Portion::of_memtable(tree.memtable(), position(&key, at), limit);
+            let next = portion.next.map(|(key, at)| TreePlace::Versions(key, at));
+            (Layer::Versions(portion.versions), next)
         }
     }
 }

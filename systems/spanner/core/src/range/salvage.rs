@@ -17,12 +17,11 @@ use core::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use groups::{Groups, Machine};
-use lsm::tree::Position;
 use spanner_keys::{Span, Timestamp};
 
 use super::evidence::{Decision, Evidence, Trace};
-use super::versions::{self, Version, bounds_of, position, revision_of};
-use super::{Loader, Range, RangeCommand, Staged, Writes};
+use super::versions::{self, Version, bounds_of};
+use super::{Mark, Range, RangeCommand, Rewriter};
 use crate::message::RangeId;
 use crate::spans::{Key, Keys};
 
@@ -39,14 +38,30 @@ pub struct Salvage {
     pub(crate) proven: Timestamp,
     /// For each range, the `closed` time of the entries that are known to be committed.
     committed: BTreeMap<RangeId, Timestamp>,
-    /// The writes after the proven time. The first key of a clear or a fence stands for it.
-    tail: Vec<Version>,
+    /// The times of the writes after the proven time, each with the worst standing among them.
+    tail: BTreeMap<Timestamp, Standing>,
+    /// The rows of the tail, once [`hold_recent_rows`](Salvage::hold_recent_rows) has read them.
+    recent: Rows,
     evidence: Evidence,
     /// The number of participants from which a commit's spans may cover several pieces.
     named_pieces: usize,
-    loader: Loader,
-    /// Whether [`rows`](Salvage::rows) has failed to read a file.
+    rewriter: Rewriter,
+    /// Whether a review has failed to read a file.
     lacks_rows: AtomicBool,
+}
+
+/// The rows of a survivor, which are read from its files when they are needed.
+pub struct SalvagedRows<'a>(pub(crate) &'a Salvage);
+
+/// The evidence for the commit of a write. The best comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Standing {
+    /// The logs show every piece.
+    Whole,
+    /// They show nothing of the commit.
+    Unknown,
+    /// They show only a part.
+    Torn,
 }
 
 impl Salvage {
@@ -60,19 +75,20 @@ impl Salvage {
         let mut rows = Vec::new();
         for (_, range) in self.overlapping(span) {
             let within = range.versions.restricted(&bounds_of(span));
-            let Ok(tree) = self.loader.load(within) else {
-                self.lacks_rows.store(true, Ordering::Relaxed);
-                continue;
-            };
-            let mut latest = Vec::from_iter(tree.memtable().versions(Position::FIRST));
-            latest.dedup_by_key(|entry| entry.key());
-            latest.retain(|entry| range.visible_value(entry, END_OF_TIME).is_some());
-            rows.extend(latest.into_iter().map(Version::of));
+            let versions = self.rewriter.versions(within, span.start.clone());
+            let mut last_key = None;
+            for version in versions.filter_map(|it| self.note_failure(it)) {
+                let is_latest = last_key.replace(version.key.clone()) != Some(version.key.clone());
+                let clears = |it: &Mark| version.at < it.at && it.span.contains(&version.key);
+                if is_latest && version.value.is_some() && !range.head.clears.iter().any(clears) {
+                    rows.push(version);
+                }
+            }
         }
         rows
     }
 
-    /// Fails if [`rows`](Salvage::rows) has omitted some.
+    /// Fails if a review has missed some rows.
     pub(crate) fn check_rows(&self) -> Result<(), String> {
         if self.lacks_rows.load(Ordering::Relaxed) {
             return Err(unreadable("a file of this node cannot be read"));
@@ -82,7 +98,12 @@ impl Salvage {
 
     /// Returns the rows that are so recent that an earlier commit in another range may be missing.
     pub fn recent_rows(&self) -> impl Iterator<Item = (&Bytes, &Bytes)> {
-        self.tail.iter().filter_map(|it| Some((&it.key, it.value.as_ref()?)))
+        self.recent.iter().map(|(key, value)| (key, value))
+    }
+
+    /// Reads the rows that [`recent_rows`](Salvage::recent_rows) returns.
+    pub(crate) fn hold_recent_rows(&mut self) {
+        self.recent = SalvagedRows(self).recent().collect();
     }
 
     /// Applies the whole logs of recovered replicas and combines them, or says why it cannot.
@@ -90,7 +111,7 @@ impl Salvage {
         groups: &mut Groups<Range>,
         traces: &[(RangeId, Trace)],
         named_pieces: usize,
-        loader: Loader,
+        rewriter: Rewriter,
     ) -> Result<Salvage, String> {
         let before = groups.clone();
         groups.apply_whole_logs();
@@ -111,23 +132,15 @@ impl Salvage {
             ranges,
             proven,
             committed,
-            tail: Vec::new(),
+            tail: BTreeMap::new(),
+            recent: Rows::new(),
             evidence,
             named_pieces,
-            loader,
+            rewriter,
             lacks_rows: AtomicBool::new(false),
         };
         salvage.finish_commits().map_err(|why| unreadable(&why))?;
-        for (_, range) in &mut salvage.ranges {
-            // The tail must be in the memtable, where it can be undone.
-            let tree = &mut range.versions;
-            let is_recent = tree.files().iter().any(|it| it.newest() > revision_of(salvage.proven));
-            if is_recent || tree.sealed().is_some() {
-                *tree = salvage.loader.load(tree.clone()).map_err(|why| unreadable(&why))?;
-                range.begin_sweep();
-            }
-            salvage.tail.extend(range.writes_after(salvage.proven));
-        }
+        salvage.tail = salvage.survey_tail().map_err(|why| unreadable(&why))?;
         Ok(salvage)
     }
 
@@ -150,12 +163,12 @@ impl Salvage {
     /// Returns whether the logs show every piece of every commit in the tail.
     pub(crate) fn is_tail_whole(&self) -> bool {
         self.collected().all(|at| at <= self.proven)
-            && self.tail.iter().all(|write| self.has_decision(write) && !self.is_torn(write))
+            && self.tail.values().all(|standing| *standing == Standing::Whole)
     }
 
     /// Returns the time of the first commit of which the logs show only a part.
     pub(crate) fn first_torn(&self) -> Option<Timestamp> {
-        self.tail.iter().filter(|write| self.is_torn(write)).map(|write| write.at).min()
+        self.tail.iter().find(|(_, standing)| **standing == Standing::Torn).map(|(at, _)| *at)
     }
 
     /// Returns all ranges to their state at a time.
@@ -172,12 +185,9 @@ impl Salvage {
             }
             range.head.clears.retain(|clear| clear.at <= time);
             range.head.fences.retain(|fence| fence.at <= time);
-            let memtable = range.versions.memtable_mut();
-            for version in versions::after(memtable, time) {
-                memtable.remove(position(&version.key, version.at));
-            }
+            self.rewriter.undo_after(range, time).map_err(|why| unreadable(&why))?;
         }
-        self.tail.retain(|write| write.at <= time);
+        self.tail.retain(|at, _| *at <= time);
         Ok(())
     }
 
@@ -211,12 +221,8 @@ impl Salvage {
                 let (_, range) = &mut self.ranges[index];
                 let closed = range.head.closed;
                 let outcomes = range.head.outcomes.clone();
-                if let Some((at, staged)) = at.zip(range.staged.get(&commit)) {
-                    let tree = self.loader.load(staged.tree.clone())?;
-                    let loaded = Staged { tree, start: staged.start.clone() };
-                    let all = loaded.read_from_memory(usize::MAX).expect("It has no files.");
-                    let writes = Writes { changes: all.changes, ..Writes::default() };
-                    range.unstage((commit, at), &writes, None);
+                if let Some(at) = at {
+                    self.rewriter.unstage(range, commit, at)?;
                 }
                 range.apply(&RangeCommand::Resolve { commit, at, weight: 0 }, &None);
                 // The log has not come this far, so this step is evidence for nothing.
@@ -240,7 +246,7 @@ impl Salvage {
     }
 
     fn first_commit_after(&self, time: Timestamp) -> Option<Timestamp> {
-        let times = self.tail.iter().map(|write| write.at).chain(self.collected());
+        let times = self.tail.keys().copied().chain(self.collected());
         times.filter(|at| *at > time).chain(self.evidence.first_after(time)).min()
     }
 
@@ -250,15 +256,44 @@ impl Salvage {
         self.ranges.iter().map(|(_, range)| range.head.changed.min(range.head.horizon))
     }
 
-    fn has_decision(&self, write: &Version) -> bool {
-        self.evidence.writers(&write.key, write.at).next().is_some()
+    /// Judges the writes after the proven time. The first key of a clear or a fence stands for it.
+    fn survey_tail(&self) -> Result<BTreeMap<Timestamp, Standing>, String> {
+        let mut tail = BTreeMap::new();
+        // A large commit has many writes and many pieces, so each decision is checked once.
+        let mut is_whole = BTreeMap::new();
+        let mut judge = |key: &[u8], at: Timestamp| {
+            let standings = self.evidence.writers(key, at).map(|decision| {
+                let name = (decision.commit, decision.at, &decision.participants);
+                match is_whole.entry(name).or_insert_with(|| self.has_all_pieces(decision)) {
+                    true => Standing::Whole,
+                    false => Standing::Torn,
+                }
+            });
+            let standing = match standings.max() {
+                Some(standing) => standing,
+                None if self.evidence.resolved.contains(&at) => Standing::Torn,
+                None => Standing::Unknown,
+            };
+            let worst = tail.entry(at).or_insert(standing);
+            *worst = standing.max(*worst);
+        };
+        for (_, range) in &self.ranges {
+            for version in self.rewriter.versions_after(range, self.proven) {
+                let version = version?;
+                judge(&version.key, version.at);
+            }
+            let marks = range.head.clears.iter().chain(&range.head.fences);
+            marks.filter(|it| it.at > self.proven).for_each(|it| judge(&it.span.start, it.at));
+        }
+        Ok(tail)
     }
 
-    fn is_torn(&self, write: &Version) -> bool {
-        if !self.has_decision(write) {
-            return self.evidence.resolved.contains(&write.at);
+    /// Returns a version that was read, or notes that a review has missed some.
+    fn note_failure(&self, read: Result<Version, String>) -> Option<Version> {
+        if read.is_err() {
+            self.lacks_rows.store(true, Ordering::Relaxed);
         }
-        self.evidence.writers(&write.key, write.at).any(|it| !self.has_all_pieces(it))
+        read.ok()
     }
 
     fn has_all_pieces(&self, Decision { commit, at, participants, .. }: &Decision) -> bool {
@@ -284,11 +319,21 @@ impl Salvage {
     }
 }
 
-impl Range {
-    fn writes_after(&self, time: Timestamp) -> impl Iterator<Item = Version> {
-        let marks = self.head.clears.iter().chain(&self.head.fences).filter(move |it| it.at > time);
-        let marks = marks.map(|it| Version { key: it.span.start.clone(), at: it.at, value: None });
-        versions::after(self.versions.memtable(), time).into_iter().chain(marks)
+impl SalvagedRows<'_> {
+    /// Returns the latest rows within a span.
+    pub fn within(&self, span: &Span) -> Rows {
+        self.0.rows(span)
+    }
+
+    /// Returns the rows that are so recent that an earlier commit in another range may be missing.
+    pub fn recent(&self) -> impl Iterator<Item = (Bytes, Bytes)> {
+        let salvage = self.0;
+        let ranges = salvage.ranges.iter();
+        let versions =
+            ranges.flat_map(|(_, it)| salvage.rewriter.versions_after(it, salvage.proven));
+        versions
+            .filter_map(|it| salvage.note_failure(it))
+            .filter_map(|it| Some((it.key, it.value?)))
     }
 }
 

@@ -101,6 +101,11 @@ impl Slice {
 }
 
 impl Range {
+    /// Returns whether some staged writes of a commit are in files.
+    pub(crate) fn has_staged_files(&self, commit: CommitId) -> bool {
+        self.staged.get(&commit).is_some_and(|staged| !staged.tree.files().is_empty())
+    }
+
     /// Adds changes to a prepared transaction. They may arrive twice.
     pub(super) fn stage(&mut self, commit: CommitId, changes: &[Change]) {
         let staged = self.staged.entry(commit).or_default();

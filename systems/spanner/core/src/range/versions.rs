@@ -1,10 +1,13 @@
 //! The versions of a range's keys, as its log and its tree have them.
 
 use alloc::vec::Vec;
+use core::iter;
+use core::ops::ControlFlow;
 
 use bytes::Bytes;
+use files::Files;
 pub use lsm::tree::Version as Entry;
-use lsm::tree::{Bounds, Memtable, Position};
+use lsm::tree::{Bounds, Memtable, Position, Retention, Stream, Tree, Unreadable};
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Span, Timestamp};
 
@@ -19,6 +22,17 @@ pub struct Version {
     pub value: Option<Bytes>,
 }
 
+/// Consecutive versions of a limited size.
+pub struct Portion {
+    room: usize,
+    pub versions: Vec<Version>,
+    /// The first version that has no room.
+    pub next: Option<(Bytes, Timestamp)>,
+}
+
+/// The time with which a position is before all versions of its key.
+pub const LATEST: Timestamp = Timestamp(u64::MAX);
+
 impl Version {
     pub fn of(entry: Entry<'_>) -> Version {
         let value = entry.value().map(|value| entry.share(value));
@@ -30,6 +44,47 @@ impl Version {
     }
 }
 
+impl Portion {
+    /// Returns a memtable's versions of about `limit` bytes from a position on.
+    pub fn of_memtable(memtable: &Memtable, from: Position<'_>, limit: usize) -> Portion {
+        let mut portion = Portion::new(limit);
+        _ = memtable.versions(from).try_for_each(|entry| portion.add(entry));
+        portion
+    }
+
+    /// Returns the versions of all layers of about `limit` bytes from a position on.
+    pub fn of_tree(
+        tree: &Tree,
+        from: Position<'_>,
+        limit: usize,
+        files: &impl Files,
+    ) -> Result<Portion, Unreadable> {
+        let mut portion = Portion::new(limit);
+        Stream::new(tree, from).run(files, |entry| portion.add(entry))?;
+        Ok(portion)
+    }
+
+    fn new(limit: usize) -> Portion {
+        Portion { room: limit.max(1), versions: Vec::new(), next: None }
+    }
+
+    fn add(&mut self, entry: Entry<'_>) -> ControlFlow<()> {
+        let version = Version::of(entry);
+        if self.room == 0 {
+            self.next = Some((version.key, version.at));
+            return ControlFlow::Break(());
+        }
+        self.room = self.room.saturating_sub(version.weight());
+        self.versions.push(version);
+        ControlFlow::Continue(())
+    }
+}
+
+/// Returns the rule of a flush that drops no version.
+pub fn keep_all() -> Retention {
+    Retention::new(0, iter::empty())
+}
+
 /// Adds the changes of a commit. A version of the same key and time is replaced.
 pub fn write(memtable: &mut Memtable, changes: &[Change], at: Timestamp) {
     memtable.add(changes.iter().map(|it| (position(&it.key, at), it.value.as_deref())));
@@ -37,12 +92,6 @@ pub fn write(memtable: &mut Memtable, changes: &[Change], at: Timestamp) {
 
 pub fn import(memtable: &mut Memtable, versions: &[Version]) {
     memtable.add(versions.iter().map(|it| (position(&it.key, it.at), it.value.as_deref())));
-}
-
-/// Returns all versions after a time.
-pub fn after(memtable: &Memtable, time: Timestamp) -> Vec<Version> {
-    let all = memtable.versions(Position::FIRST);
-    all.filter(|entry| time_of(entry) > time).map(Version::of).collect()
 }
 
 #[inline]

@@ -66,7 +66,10 @@ fn check_rows(cluster: &mut Cluster, node: u16) {
 
 /// Returns the size of all that a node has in memory of its replicas.
 fn checkpoint_bytes(cluster: &Cluster, node: u16) -> usize {
-    let records = Vec::from_iter(cluster.node(node).checkpoint().unwrap());
+    state_bytes(&Vec::from_iter(cluster.node(node).checkpoint().into_iter().flatten()))
+}
+
+fn state_bytes(records: &[Record]) -> usize {
     let is_state = |record: &&Record| matches!(record, Record::Ranges(groups::Record::Part(..)));
     records.iter().filter(is_state).map(|it| postcard::to_allocvec(it).unwrap().len()).sum()
 }
@@ -135,12 +138,102 @@ fn another_replica_applies_the_writes_that_the_leader_cannot_read() {
 }
 
 #[test]
-fn a_survivor_applies_the_staged_writes_of_a_commit() {
+fn a_survivor_applies_the_staged_writes_of_a_commit_without_holding_them() {
+    for has_room in [true, false] {
+        let (mut cluster, transaction) = with_staged_parts(3);
+        finish(&mut cluster, 2, transaction);
+        cluster.run_for(20);
+        with_drive(0, |drive| drive.capacity = (!has_room).then_some(0));
+        cluster.take_over(0).unwrap();
+        assert_eq!(state_bytes(&cluster.disks[&0]) < MEMORY, has_room);
+        check_rows(&mut cluster, 0);
+        (0..3).for_each(|node| with_drive(node, |drive| *drive = Drive::default()));
+    }
+}
+
+#[test]
+fn a_survivor_undoes_a_commit_in_its_files_without_holding_them() {
+    let mut cluster = with_rows();
+    cluster.split("z", 0);
+    cluster.run_for(2_000);
+    let lagging = cluster.routes(0)[1].range;
+    cluster.hold(&format!(">n2 {lagging} "));
+    let rows = (0..PARTS * PART_ROWS).map(|row| put(&key(row), &value(row + 1)));
+    cluster.write(0, rows.chain([put("z", "1")]).collect());
+    cluster.run_for(2_000);
+    assert!(cluster.take_over(2).unwrap().contains("undone"));
+    assert!(state_bytes(&cluster.disks[&2]) < MEMORY);
+    check_rows(&mut cluster, 2);
+}
+
+#[test]
+fn staged_writes_wait_in_their_files_while_a_disk_is_full() {
+    for full in [&[0][..], &[1], &[0, 1, 2]] {
+        let (mut cluster, transaction) = with_staged_parts(3);
+        full.iter().for_each(|node| with_drive(*node, |drive| drive.capacity = Some(0)));
+        finish(&mut cluster, 2, transaction);
+        cluster.run_for(5_000);
+        // The last part has arrived when the disk was full already.
+        assert!((0..3).all(|node| checkpoint_bytes(&cluster, node) < 2 * MEMORY), "{full:?}");
+        full.iter().for_each(|node| with_drive(*node, |drive| drive.capacity = None));
+        cluster.run_for(5_000);
+        cluster.lead("", 1);
+        check_rows(&mut cluster, 1);
+        (0..3).for_each(|node| with_drive(node, |drive| *drive = Drive::default()));
+    }
+}
+
+/// Returns a cluster that has applied all parts.
+fn with_rows() -> Cluster {
     let (mut cluster, transaction) = with_staged_parts(3);
     finish(&mut cluster, 2, transaction);
-    cluster.run_for(20);
-    cluster.take_over(0).unwrap();
-    check_rows(&mut cluster, 0);
+    cluster.until("the commit is applied", |it| it.node(0).is_idle());
+    cluster
+}
+
+/// Adds a member, and begins to move the only range there.
+fn begin_move(cluster: &mut Cluster) -> u16 {
+    let newcomer = cluster.join();
+    cluster.run_for(1_000);
+    cluster.submit(0, Call::Advise(bytes(""), Advice::MoveTo(NodeId(newcomer))));
+    newcomer
+}
+
+#[test]
+fn a_node_receives_a_range_without_holding_it() {
+    let mut cluster = with_rows();
+    // These versions fill several files, of which the first gets the latest.
+    let times = Vec::from_iter((0..100).map(|it| cluster.write(0, vec![put("z", &value(it))])));
+    let newcomer = begin_move(&mut cluster);
+    cluster.until("the newcomer has a replica", |it| {
+        assert!(checkpoint_bytes(it, newcomer) < MEMORY);
+        it.node(newcomer).replicas().count() > 0
+    });
+    cluster.lead("", newcomer);
+    for (number, time) in times.into_iter().enumerate() {
+        assert_eq!(cluster.get(newcomer, View::At(time), "z"), Some(value(number)));
+    }
+    check_rows(&mut cluster, newcomer);
+}
+
+#[test]
+fn a_transfer_to_files_survives_a_restart_and_a_checkpoint() {
+    let mut cluster = with_rows();
+    let newcomer = begin_move(&mut cluster);
+    let names = || with_drive(newcomer, |drive| Vec::from_iter(drive.files.keys().cloned()));
+    cluster.until("a part is in a file", |_| !names().is_empty());
+    let first = names().remove(0);
+    cluster.crash(newcomer);
+    cluster.start(newcomer);
+    cluster.until("the next transfer has files", |_| names().len() > 2);
+    assert!(!names().contains(&first));
+    assert_eq!(cluster.node(newcomer).replicas().count(), 0);
+    cluster.checkpoint(newcomer);
+    cluster.until("the newcomer has a replica", |it| it.node(newcomer).replicas().count() > 0);
+    cluster.crash(newcomer);
+    cluster.start(newcomer);
+    cluster.lead("", newcomer);
+    check_rows(&mut cluster, newcomer);
 }
 
 #[test]
@@ -199,4 +292,15 @@ fn the_records_of_format_4_are_served() {
     with_drive(0, |drive| drive.files = files);
     cluster.start(0);
     check_rows(&mut cluster, 0);
+}
+
+/// The sample has a checkpoint of n3 with an incoming state in files, and a log with the rest.
+#[test]
+fn the_records_of_format_5_are_served() {
+    let (records, files) = postcard::from_bytes(include_bytes!("../samples/format-5")).unwrap();
+    let mut cluster = Cluster::stopped(3, settings(), None, 1);
+    cluster.disks.insert(3, records);
+    with_drive(3, |drive| drive.files = files);
+    cluster.take_over(3).unwrap();
+    check_rows(&mut cluster, 3);
 }

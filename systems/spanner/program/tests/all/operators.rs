@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use testkit::{Running, free_ports, wait_for};
+use testkit::{Running, free_ports, request_json, wait_for};
 
 use crate::client::{Client, gauge, get, wait_until_ready};
-use crate::{PROGRAM, cluster, expect_output};
+use crate::{PROGRAM, cluster, expect_output, run};
 
 #[test]
 fn the_console_shows_ranges_and_waits_with_names_as_text() {
@@ -52,6 +52,40 @@ fn a_new_node_replaces_a_founder_while_a_client_writes() {
     cluster.kill(0);
     let mut client = Client::new(&format!("127.0.0.1:{port}"));
     assert_eq!(client.rows("SELECT count(*) FROM t"), count.to_string());
+}
+
+#[test]
+fn three_of_four_members_vote_and_the_spare_replaces_a_removed_voter() {
+    let mut cluster = cluster(4, &["--voters=3"]);
+    let base_port = cluster.base_port();
+    let roles = |node: u16| {
+        let admin = format!("127.0.0.1:{}", base_port + 10 * node + 2);
+        let status = request_json(&admin, "GET /status", &[], "")?;
+        Some(Vec::from_iter(status["members"].as_array()?.iter().map(|it| it["role"] == "learner")))
+    };
+    let spare = wait_for("a spare", || {
+        let is_spare = roles(0).filter(|it| it.iter().filter(|it| **it).count() == 1)?;
+        is_spare.iter().position(|it| *it)
+    }) as u16;
+    wait_until_ready(base_port + 10 * spare);
+    let mut client = Client::new(&cluster.endpoint(spare));
+    client.rows("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+
+    let voter = (spare + 1) % 4;
+    cluster.kill(voter);
+    let (contact, removal) = (cluster.peer_endpoint(spare), format!("--remove=n{voter}"));
+    wait_for("three voters again", || {
+        // The removal fails during an election, and once it has taken effect.
+        run(&["members", &contact, &removal], "");
+        (roles(spare)? == [false; 3]).then_some(())
+    });
+    assert_eq!(client.rows("TABLE t"), "1");
+}
+
+#[test]
+fn simulated_members_keep_three_voters() {
+    let words = "sim spanner --set=voters=3 --set=founders=5 --nodes=5 --runs=1 --threads=1";
+    expect_output(&Vec::from_iter(words.split(' ')), true, "no violation");
 }
 
 #[test]

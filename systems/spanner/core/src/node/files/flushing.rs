@@ -1,14 +1,14 @@
-//! Keeps the memtables of all replicas within their share of the memory.
+//! Keeps the memtables of all replicas and incoming states within their share of the memory.
 //!
 //! One flush runs at a time. If flushes fall behind, the node is *congested*: its leaders let
-//! writes wait, and its followers drop entries.
+//! writes wait, its followers drop entries, and transfers to it pause.
 
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 use core::ops::Bound::{Excluded, Unbounded};
 
-use lsm::tree::{Bounds, FileId, Flush, Flushed, Retention};
+use lsm::tree::{Bounds, FileId, Flush, Flushed};
 use model::Out;
 use served::Output;
 use spanner_keys::Timestamp;
@@ -16,7 +16,7 @@ use spanner_keys::Timestamp;
 use crate::message::RangeId;
 use crate::mutant::Mutant;
 use crate::node::{Node, Record};
-use crate::range::{Range, TreeId};
+use crate::range::{Range, TreeId, file_of, keep_all};
 use crate::settings::Ticks;
 use crate::work::{Job, Outcome, describe};
 
@@ -39,8 +39,9 @@ pub(super) struct Flushing {
     memory: u64,
     stored: u64,
     pub file_bytes: u64,
-    /// The intake of the groups at the last count, and at the last early trim of their logs.
+    /// The intake of the groups at the last count.
     counted_at: u64,
+    /// The bytes that they had logged at the last early trim of their logs.
     trimmed_at: u64,
     /// The number of seals since the start.
     seals: u32,
@@ -51,6 +52,8 @@ pub(super) struct Flushing {
     /// Why the last flush has failed to write, and the tick before which none begins.
     failure: Option<files::Error>,
     pause_until: Ticks,
+    /// Whether the memtables exceed their limit. That is congestion, unless the disk is full.
+    is_short_of_memory: bool,
     is_congested: bool,
 }
 
@@ -61,6 +64,8 @@ enum Input {
     Memtable(TreeId),
     /// All layers of the versions.
     AllLayers,
+    /// A memtable of the state that is being received. No file joins it: they have other keys.
+    Incoming(TreeId),
 }
 
 impl Node {
@@ -70,9 +75,10 @@ impl Node {
             return;
         }
         let intake = self.groups.intake();
+        let logged = self.groups.logged();
         let settings = &self.local.settings;
-        if intake - self.store.flushing.trimmed_at > settings.log_bytes() {
-            self.store.flushing.trimmed_at = intake;
+        if logged - self.store.flushing.trimmed_at > settings.log_bytes() {
+            self.store.flushing.trimmed_at = logged;
             self.groups.trim();
         }
         if intake - self.store.flushing.counted_at > settings.memory_bytes / COUNT_DIVISOR {
@@ -83,10 +89,17 @@ impl Node {
         if !flushing.is_running
             && self.local.now >= flushing.pause_until
             && let Some((id, input)) = self.next_to_flush()
-            && self.groups.save_applied(id, out)
         {
-            self.begin_flush(id, input, out);
+            if let Input::Incoming(tree) = input {
+                self.begin_incoming_flush(id, tree, out);
+            } else if self.groups.save_applied(id, out) {
+                self.begin_flush(id, input, out);
+            }
         }
+    }
+
+    pub(in crate::node) fn is_short_of_memory(&self) -> bool {
+        self.store.flushing.is_short_of_memory
     }
 
     pub(crate) fn is_congested(&self) -> bool {
@@ -117,6 +130,9 @@ impl Node {
         for id in self.replicas_with_seal(flushed.id()) {
             self.groups.edit(id, |range| range.finish_flush(flushed, purged));
         }
+        for id in Vec::from_iter(self.groups.incoming_states().map(|(id, _)| id)) {
+            self.groups.edit_incoming(id, |range| range.finish_flush(flushed, purged));
+        }
     }
 
     fn replicas_with_seal(&self, file: FileId) -> Vec<RangeId> {
@@ -127,7 +143,7 @@ impl Node {
     }
 
     pub(super) fn count_memory(&mut self) {
-        let memory = self.replicas().map(|(_, _, range)| range.memory()).sum();
+        let memory = self.memtables().map(|(_, size, _)| size).sum();
         let stored = self.replicas().map(|(_, _, range)| stored_size(range)).sum();
         let flushing = &mut self.store.flushing;
         flushing.memory = memory;
@@ -181,9 +197,11 @@ impl Node {
 
     fn review_congestion(&mut self, out: &mut Out<Node>) {
         let flushing = &mut self.store.flushing;
+        flushing.is_short_of_memory = flushing.memory > self.local.settings.congestion_bytes();
+        self.groups.set_short_of_memory(flushing.is_short_of_memory, out);
         // A full disk refuses new rows anyway, and the removals that free it must get through.
-        let is_congested = flushing.memory > self.local.settings.congestion_bytes()
-            && flushing.failure != Some(files::Error::Full);
+        let is_congested =
+            flushing.is_short_of_memory && flushing.failure != Some(files::Error::Full);
         if core::mem::replace(&mut flushing.is_congested, is_congested) == is_congested {
             return;
         }
@@ -211,7 +229,7 @@ impl Node {
             return Some((id, Input::AllLayers));
         }
         match self.next_to_shrink() {
-            Some((id, tree)) => Some((id, Input::Memtable(tree))),
+            Some(memtable) => Some(memtable),
             None => Some((self.next_to_merge()?, Input::AllLayers)),
         }
     }
@@ -230,7 +248,7 @@ impl Node {
     }
 
     /// Returns a tree with a large memtable, if all memtables together are too large.
-    fn next_to_shrink(&mut self) -> Option<(RangeId, TreeId)> {
+    fn next_to_shrink(&mut self) -> Option<(RangeId, Input)> {
         if self.store.flushing.memory <= self.local.settings.memtable_bytes() {
             return None;
         }
@@ -244,32 +262,50 @@ impl Node {
     }
 
     /// Returns all trees, each with the size of its memtables and about the time of its last write.
-    fn memtables(&self) -> impl Iterator<Item = ((RangeId, TreeId), u64, Timestamp)> {
-        self.replicas().flat_map(|(id, _, range)| {
+    fn memtables(&self) -> impl Iterator<Item = ((RangeId, Input), u64, Timestamp)> {
+        let replicas = self.replicas().map(|(id, _, range)| (id, range, false));
+        let incoming = self.groups.incoming_states().map(|(id, range)| (id, range, true));
+        replicas.chain(incoming).flat_map(|(id, range, is_incoming)| {
             range.trees().map(move |(name, tree)| {
                 let head = &range.head;
                 let changed = if name == TreeId::Versions { head.changed } else { head.closed };
-                ((id, name), tree.memory(), changed)
+                let input = if is_incoming { Input::Incoming(name) } else { Input::Memtable(name) };
+                ((id, input), tree.memory(), changed)
             })
         })
     }
 
-    fn begin_flush(&mut self, id: RangeId, input: Input, out: &mut Out<Node>) {
-        let is_merge = input == Input::AllLayers;
-        let tree = if let Input::Memtable(tree) = input { tree } else { TreeId::Versions };
+    /// Notes that a flush begins, and returns the number of its file.
+    fn next_file(&mut self, is_merge: bool) -> FileId {
         let flushing = &mut self.store.flushing;
         flushing.is_running = true;
         flushing.is_merge = is_merge;
         flushing.seals += 1;
         // The number of this start is durable, so no other start has such a file.
-        let file = FileId(u64::from(self.local.boot) << u32::BITS | u64::from(flushing.seals));
+        file_of(self.local.boot, flushing.seals)
+    }
+
+    fn begin_incoming_flush(&mut self, id: RangeId, tree: TreeId, out: &mut Out<Node>) {
+        let file = self.next_file(false);
+        let block_bytes = self.local.settings.block_bytes;
+        let flush = self.groups.edit_incoming(id, |range| {
+            range.seal(tree, file);
+            range.tree(tree).flush(0, keep_all(), block_bytes)
+        });
+        out.save(Record::IncomingSealed(id, tree, file));
+        let flush = flush.expect("Only a state that is being received is flushed.");
+        self.store.changes.push_back(Job::Flush(Box::new(flush)));
+    }
+
+    fn begin_flush(&mut self, id: RangeId, input: Input, out: &mut Out<Node>) {
+        let is_merge = input == Input::AllLayers;
+        let tree = if let Input::Memtable(tree) = input { tree } else { TreeId::Versions };
+        let file = self.next_file(is_merge);
         self.groups.edit(id, |range| range.seal(tree, file));
         let range = self.groups.get(id).expect("Only a replica is flushed.").machine();
         let (record, retention) = match tree {
             TreeId::Versions => (Record::Sealed(id, file), range.retention()),
-            TreeId::Staged(commit) => {
-                (Record::StagedSealed(id, commit, file), Retention::new(0, core::iter::empty()))
-            }
+            TreeId::Staged(commit) => (Record::StagedSealed(id, commit, file), keep_all()),
         };
         out.save(record);
         let tree = range.tree(tree);

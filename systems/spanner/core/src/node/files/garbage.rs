@@ -81,6 +81,7 @@ impl Node {
         self.count_memory();
         let mut used = self.release_dropped_files(out);
         used.extend(self.replicas().flat_map(|(_, _, range)| range.file_ids()));
+        used.extend(self.groups.incoming_states().flat_map(|(_, range)| range.file_ids()));
         if self.local.mutant != Some(Mutant::RemovesSentFiles) {
             used.extend(self.groups.outgoing_states().flat_map(Range::file_ids));
         }
