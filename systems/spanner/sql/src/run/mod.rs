@@ -103,6 +103,8 @@ pub struct Context {
     pub names: Arc<Namespace>,
     pub statement_start: i64,
     pub is_read_only: bool,
+    /// Whether the transaction would be read-only even if it did not read the past.
+    pub chose_read_only: bool,
     /// The modes of a block that has failed.
     pub failed_modes: Option<Modes>,
     /// Whether the statement is a whole transaction.
@@ -209,6 +211,7 @@ impl Context {
             lasting: settings.clone(),
             statement_start: 0,
             is_read_only: false,
+            chose_read_only: false,
             failed_modes: None,
             is_single: false,
             may_restart: false,
@@ -319,7 +322,10 @@ impl Context {
     /// Returns the settings that are the modes of the transaction.
     pub fn modes(&self) -> Modes {
         let names = ["transaction_isolation", "transaction_read_only", "transaction_deferrable"];
-        names.map(|name| (name, self.show(name).unwrap_or_default()))
+        names.map(|name| match name {
+            "transaction_read_only" if !self.chose_read_only => (name, "off".into()),
+            _ => (name, self.show(name).unwrap_or_default()),
+        })
     }
 
     fn is_superuser(&self, user: &str) -> bool {

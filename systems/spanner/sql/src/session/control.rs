@@ -32,6 +32,7 @@ pub struct Savepoint {
     name: String,
     checkpoint: Checkpoint,
     pub is_read_only: bool,
+    chose_read_only: bool,
     /// The open portals.
     portals: BTreeSet<String>,
 }
@@ -63,6 +64,7 @@ impl Session {
                 self.inherited_age.take().unwrap_or_else(|| self.database.new_age());
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
+            context.chose_read_only = context.is_read_only;
             context.failed_modes = None;
             self.block = Block::Fresh;
             if let Some(time) = self.time_of_settings() {
@@ -280,8 +282,13 @@ impl Session {
             self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
         self.open(portal.prepared())?;
         self.block = Block::Explicit;
+        let reads_past = matches!(self.context.transaction.mode, Mode::At(_));
         for (name, value) in modes {
-            self.set(name, Some(&value), true)?;
+            if reads_past && name == "transaction_read_only" {
+                self.context.chose_read_only = value == "on";
+            } else {
+                self.set(name, Some(&value), true)?;
+            }
         }
         Ok(tag)
     }
@@ -324,6 +331,7 @@ impl Session {
                 name: name.clone(),
                 checkpoint: context.checkpoint(),
                 is_read_only: context.is_read_only,
+                chose_read_only: context.chose_read_only,
                 portals: self.portals.keys().cloned().collect(),
             });
             return Ok("SAVEPOINT");
@@ -332,6 +340,7 @@ impl Session {
         let index = index
             .ok_or_else(|| error!(UNDEFINED_SAVEPOINT, "savepoint \"{name}\" does not exist"))?;
         context.is_read_only = self.savepoints[index].is_read_only;
+        context.chose_read_only = self.savepoints[index].chose_read_only;
         if let Control::Release(_) = control {
             self.savepoints.truncate(index);
             if self.savepoints.is_empty() {
@@ -428,9 +437,16 @@ impl Session {
             self.context.lasting.set_read_timestamp(time);
         }
         if let Some(time) = time {
-            self.read_at(time);
-        } else {
-            self.context.transaction.read_at(None);
+            return self.read_at(time);
+        }
+        let transaction = &mut self.context.transaction;
+        let read_past = matches!(transaction.mode, Mode::At(_));
+        transaction.read_at(None);
+        let has_returned = read_past && !matches!(transaction.mode, Mode::At(_));
+        // The isolation cannot change after a savepoint.
+        if has_returned && self.savepoints.is_empty() {
+            transaction.set_isolation(transaction.isolation);
+            self.context.is_read_only = self.context.chose_read_only;
         }
     }
 
@@ -454,6 +470,7 @@ impl Session {
                     transaction.set_isolation(transaction.isolation);
                 }
                 self.context.is_read_only = is_on;
+                self.context.chose_read_only = is_on;
             }
             ("transaction_isolation", value) => {
                 let default = self.context.settings.isolation();

@@ -146,6 +146,33 @@ fn a_staleness_makes_new_transactions_read_the_past() {
 }
 
 #[test]
+fn a_transaction_that_returns_to_the_present_may_write_unless_it_chose_not_to() {
+    let (_, mut a, mut b) = two_nodes();
+    let time = run(&mut a, "show spanner.commit_timestamp");
+    let present = "set local spanner.read_staleness = 0";
+    let update = "update t set v = v + 1 where k = 1";
+    let past = format!("set local spanner.read_timestamp = '{time}'");
+    let steps = format!("begin; {past}; reset spanner.read_timestamp; {update}; commit");
+    assert!(run(&mut a, &steps).ends_with("COMMIT"));
+    run(&mut a, "set spanner.read_staleness = '2s'");
+    for _ in 0..2 {
+        run(&mut a, "begin");
+        run(&mut a, present);
+        assert_eq!(run(&mut a, update), "UPDATE 1");
+        assert_eq!(run(&mut a, "commit and chain"), "COMMIT");
+        assert_eq!(run(&mut a, "show transaction_read_only"), "on");
+        run(&mut a, present);
+        assert_eq!(run(&mut a, update), "UPDATE 1");
+        run(&mut a, "commit");
+    }
+    assert_eq!(run(&mut b, "select v from t where k = 1"), "6");
+    for begin in ["begin read only", "set default_transaction_read_only = on; commit; begin"] {
+        assert!(run(&mut a, &format!("{begin}; {present}; {update}")).ends_with("25006"));
+        run(&mut a, "rollback");
+    }
+}
+
+#[test]
 fn a_statement_with_few_slow_rows_times_out() {
     let (map, mut a, _) = two_nodes();
     run(&mut a, "set statement_timeout = '10s'");
