@@ -3,6 +3,7 @@
 //! A job takes up to 30 ms. Its changes become records of the server's own log, so a crash keeps
 //! them in the order in which they were made. The crate `lsm` has the tests of torn files.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -12,15 +13,15 @@ use files::{Error, Files, Image, MemoryFiles, Space};
 use groups::Machine;
 use lsm::table::Cache;
 use lsm::tree::{FileId, Missing, Pins, Position, Reader};
-use model::Out;
+use model::{NodeId, Out};
 use served::Work as _;
 use spanner_keys::Timestamp;
 
 use super::interface::{Record, Response, Timer};
 use super::server::Server;
-use crate::range::{Change, Range, Staged, Version};
+use crate::range::{Change, Portion, Range, Staged, Version, write_file};
 use crate::work::{Job, Outcome};
-use crate::{Directory, Disk, Node, Work};
+use crate::{Directory, Disk, Node, RangeId, Work};
 
 const LONGEST_JOB: Duration = Duration::from_millis(30);
 
@@ -52,23 +53,39 @@ struct View<'a> {
     changes: BTreeMap<String, Option<Vec<u8>>>,
 }
 
-/// A disk whose place is an image of all its files.
-struct Snapshot;
+thread_local! {
+    /// The files of the survivor that this thread examines within one step.
+    static COPY: RefCell<MemoryFiles> = RefCell::new(MemoryFiles::new(1, &Image::new()));
+}
 
-impl Disk for Snapshot {
+/// The disk of a node whose server runs the jobs itself, on its own drive.
+struct NoDisk;
+
+impl Disk for NoDisk {
     type Files = MemoryFiles;
 
-    fn open(place: &[u8], _: bool) -> Result<MemoryFiles, Error> {
-        let image: Image = postcard::from_bytes(place).map_err(|_| Error::Missing)?;
-        Ok(MemoryFiles::new(1, &image))
+    fn open(_: &[u8], _: bool) -> Result<MemoryFiles, Error> {
+        Err(Error::Missing)
     }
 }
 
+/// Returns the directory of a server's node.
+pub(super) fn directory() -> Directory {
+    Directory::new::<NoDisk>(Bytes::new())
+}
+
 impl Drive {
-    /// Returns a directory with a copy of the files.
+    /// Returns a directory with a copy of the files, for a survivor. The next call replaces them.
     pub(super) fn snapshot(&self) -> Directory {
-        let place = postcard::to_allocvec(&self.files).expect("Files can be encoded.");
-        Directory::new::<Snapshot>(place.into())
+        let image = self.files.iter().map(|(name, content)| (name.clone(), content.to_vec()));
+        COPY.set(MemoryFiles::new(1, &image.collect()));
+        let mut directory = directory();
+        directory.loader.read = |_, tree, from, limit| {
+            let portion = COPY.with_borrow(|files| Portion::of_tree(tree, from, limit, files));
+            portion.map_err(|why| why.to_string())
+        };
+        directory.loader.write = |_, flush| COPY.with_borrow_mut(|files| write_file(flush, files));
+        directory
     }
 
     pub(super) fn recover(&mut self, name: String, content: Option<Bytes>) {
@@ -110,7 +127,8 @@ impl Drive {
     /// Notes the files that a node does not need, when it begins to wait for its log.
     pub(super) fn note_unlinked(&mut self, node: &Node) {
         let replicas = node.replicas().map(|(_, _, range)| range);
-        let states = replicas.chain(node.groups.outgoing_states());
+        let incoming = node.groups.incoming_states().map(|(_, range)| range);
+        let states = replicas.chain(incoming).chain(node.groups.outgoing_states());
         let needed = BTreeSet::from_iter(states.flat_map(Range::file_ids));
         for file in Vec::from_iter(self.ids().filter(|file| !needed.contains(file))) {
             self.unlinked.entry(file).or_default();
@@ -192,6 +210,26 @@ pub(super) fn are_equal(
     is_copy || (one.agrees_with(other) && drive.contents(one) == its_drive.contents(other))
 }
 
+/// Returns whether a file belongs to the last current replica of a range. The operator has taken
+/// one member of that range away, and no other is known to have all committed entries. Rot there is
+/// a second fault in the same majority, which no range survives.
+fn has_last_copy(node: &Node, file: FileId) -> bool {
+    let groups = &node.groups;
+    let mut holders =
+        groups.from(RangeId(0)).filter(|(_, it)| it.machine().file_ids().any(|id| id == file));
+    holders.any(|(id, group)| {
+        let mut others = group.members();
+        others.retain(|member| *member != node.local.me);
+        let is_lost = |member: &NodeId| node.is_retired(*member) && !groups.is_live(*member);
+        let uncommitted = group.last().1 - group.applied();
+        let is_current =
+            |member: &NodeId| !is_lost(member) && group.has_caught_up(*member, uncommitted);
+        others.iter().any(is_lost)
+            && !others.iter().any(is_current)
+            && groups.claimant(id).is_none()
+    })
+}
+
 impl Server {
     /// Begins the work that the node has.
     pub(super) fn begin_jobs(&mut self, out: &mut Out<Self>) {
@@ -223,6 +261,11 @@ impl Server {
             View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };
         work.outcome = Some(work.job.run(&mut view));
         let changes = view.changes;
+        if let (Job::Export(..), Some(Outcome::Unreadable(why))) = (&work.job, &work.outcome)
+            && self.node.as_ref().is_some_and(|node| has_last_copy(node, why.file))
+        {
+            self.drive.rot.remove(&why.file.name());
+        }
         if let Job::Flush(flush) = &work.job
             && !matches!(work.outcome, Some(Outcome::Flushed(..)))
         {
