@@ -65,6 +65,11 @@ impl FileSystem {
         reply
     }
 
+    /// Executes such a command at a time of the log, for a caller that replays it by itself.
+    pub fn change_inode_at(&mut self, command: &inodes::Command, time: u64) -> inodes::Reply {
+        self.names.change_inode(command, time, &mut self.files)
+    }
+
     /// Executes a query by number.
     pub fn read_inode(&self, query: &inodes::Query) -> inodes::Reply {
         self.names.read_inode(query, &self.files)

@@ -145,7 +145,7 @@ impl Acl {
     }
 
     /// Returns all entries in order, also those in the mode.
-    fn all(&self) -> Vec<Entry> {
+    pub fn all(&self) -> Vec<Entry> {
         let middle = if self.scope(false).next().is_some() { Class::Mask } else { Class::Group };
         let mut entries = self.entries.clone();
         for class in [Class::User, middle, Class::Other] {

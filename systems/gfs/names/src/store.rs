@@ -84,6 +84,8 @@ pub(crate) enum Table {
     ResultTimes = 14,
     /// From 0 to the number of results.
     ResultCount = 15,
+    /// The clients of NFS with their opens and locks. `inodes/sharing/rows.rs` has its keys.
+    Sharing = 32,
 }
 
 /// An inode that a walk has reached.

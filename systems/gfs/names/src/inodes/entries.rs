@@ -64,6 +64,11 @@ impl Namespace {
             Change::Prepare(offset) => {
                 self.prepare_write(caller, &inode, *offset, clock.now, contents)
             }
+            Change::SetAcl { access, defaults } => {
+                let given = [access.as_deref(), defaults.as_deref()];
+                self.replace_acls(caller, inode, given, clock.now)
+            }
+            Change::Share(_) => unreachable!("`change_inode` passes it to `share`."),
             Change::Wrote => {
                 if inode.unix.set_id != 0 && !caller.is_superuser {
                     inode.clear_set_id();

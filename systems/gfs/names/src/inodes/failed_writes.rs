@@ -11,10 +11,10 @@ pub(super) const FAILED: Error = Error::Changed;
 
 impl Reply {
     /// Returns the change to log before this reply to a write is given, if it is a failure. The
-    /// client of a busy file tries again, and a stale one never takes a write.
+    /// client of a busy file tries again, and a stale file or a revoked client never writes.
     pub fn record_of_failure(&self) -> Option<Change> {
         match self.result {
-            Ok(_) | Err(Error::Busy | Error::Stale) => None,
+            Ok(_) | Err(Error::Busy | Error::Stale | Error::Revoked) => None,
             Err(_) => Some(Change::Set(Settings::default(), Some(u64::MAX))),
         }
     }

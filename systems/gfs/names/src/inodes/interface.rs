@@ -1,11 +1,14 @@
 //! The requests of a gateway, and the commands and queries that a node makes of them.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
+use super::sharing;
 use super::turns::Access;
+use crate::acl;
 use crate::command::Caller;
 use crate::contents::{FileId, Layout};
 use crate::special::Special;
@@ -27,7 +30,7 @@ pub struct Scope {
 /// The id of a request. It stays the same when a client repeats its call at any gateway.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct RequestId {
-    /// The address of the client.
+    /// The address of the client, or that of its [session](sharing::SessionId::address).
     pub client: u128,
     /// The number that the client has given its call.
     pub number: u32,
@@ -93,6 +96,8 @@ pub enum Read {
     MayRead,
     /// Checks that the caller may write at this offset, and that the request is new.
     MayWrite(RequestId, u64),
+    /// Returns all entries of the access ACL and of the default ACL.
+    Acl,
 }
 
 /// A change of a file.
@@ -130,6 +135,10 @@ pub enum Change {
     Prepare(u64),
     /// Records that the bytes of a write are durable.
     Wrote,
+    /// Changes the state of a client, its opens or its locks.
+    Share(sharing::Request),
+    /// Replaces the ACLs that are given.
+    SetAcl { access: Option<Vec<acl::Entry>>, defaults: Option<Vec<acl::Entry>> },
 }
 
 /// The kinds of new entries.
@@ -178,6 +187,25 @@ impl Operation {
             _ => Access::Whole,
         }
     }
+
+    /// Returns whether a node can decode it only from format 9 on.
+    pub fn needs_format_9(&self) -> bool {
+        matches!(
+            self,
+            Operation::Query(Read::Acl)
+                | Operation::Change(_, Change::Share(_) | Change::SetAcl { .. })
+        )
+    }
+}
+
+impl Change {
+    /// Returns whether it may add an entry to a directory.
+    pub fn adds_name(&self) -> bool {
+        match self {
+            Change::Share(sharing::Request::Open(open)) => open.creation.is_some(),
+            _ => matches!(self, Change::Create(..) | Change::Link { .. }),
+        }
+    }
 }
 
 impl Command {
@@ -185,6 +213,10 @@ impl Command {
     pub fn weight(&self) -> usize {
         let target = match &self.change {
             Change::Create(_, Creation::Special(Special::Symlink(target)), _) => target.len(),
+            Change::SetAcl { access, defaults } => {
+                let entries = access.iter().chain(defaults).flatten();
+                entries.map(|entry| size_of_val(entry) + entry.name.len()).sum()
+            }
             _ => 0,
         };
         COMMAND_WEIGHT + self.scope.top.len() + target
@@ -214,6 +246,7 @@ impl Display for Read {
             Read::Space => f.write_str("space of"),
             Read::MayRead => f.write_str("may read"),
             Read::MayWrite(..) => f.write_str("may write"),
+            Read::Acl => f.write_str("ACL of"),
         }
     }
 }
@@ -229,6 +262,8 @@ impl Display for Change {
             Change::Link { name, .. } => write!(f, "link {name} to"),
             Change::Prepare(_) => f.write_str("prepare"),
             Change::Wrote => f.write_str("wrote"),
+            Change::Share(request) => request.fmt(f),
+            Change::SetAcl { .. } => f.write_str("set the ACL of"),
         }
     }
 }

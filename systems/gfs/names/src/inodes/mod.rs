@@ -4,6 +4,7 @@
 //! command of the log. Its result is recorded under the id of its request, so a request that
 //! arrives again, through any gateway and any node, gets the first result and changes nothing.
 
+mod acls;
 mod entries;
 mod failed_writes;
 mod interface;
@@ -11,6 +12,7 @@ mod reads;
 mod reply;
 mod results;
 mod settings;
+pub mod sharing;
 mod turns;
 
 use crate::command::Caller;
@@ -48,6 +50,9 @@ impl Namespace {
         contents: &mut impl Contents,
     ) -> Reply {
         let Command { scope, file, id, now, layout, change } = command;
+        if let Change::Share(request) = change {
+            return self.share(command, request, time, contents);
+        }
         let view = match self.view(scope, contents) {
             Ok(view) => view,
             Err(error) => return error.into(),
@@ -96,7 +101,7 @@ impl Namespace {
         Reply { result, own: Versions::after(own), other: Versions::after(other) }
     }
 
-    /// Returns whether the result of a request is recorded.
+    /// Returns whether the result of a request is recorded, or its client is revoked.
     pub fn has_result(&self, id: &RequestId) -> bool {
         self.recorded(id).is_some()
     }

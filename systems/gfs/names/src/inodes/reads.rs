@@ -50,6 +50,7 @@ impl Namespace {
                 }
                 Ok(self.list_in(view, inode, (*after, *count), contents))
             }
+            Read::Acl => Ok(Outcome::Acl(inode.acl.all())),
             Read::Space => {
                 let free_files = MAX_SIZE.saturating_sub(self.size()) / FILE_SIZE;
                 let files = self.totals.files + self.totals.directories + free_files;
@@ -134,6 +135,7 @@ impl Namespace {
             mode: inode.acl.mode | inode.unix.set_id,
             links,
             length,
+            stored: inode.layout().map(|_| contents.stored(inode.id)),
             accessed: nanos(inode.accessed, inode.unix.accessed),
             modified: nanos(inode.modified, inode.unix.modified),
             changed: inode.unix.changed,
@@ -143,7 +145,12 @@ impl Namespace {
         }
     }
 
-    fn look_up_in(&self, view: View<'_>, directory: &Inode, name: &str) -> Result<FileId> {
+    pub(super) fn look_up_in(
+        &self,
+        view: View<'_>,
+        directory: &Inode,
+        name: &str,
+    ) -> Result<FileId> {
         check_directory(view.caller, EXECUTE, directory)?;
         let id = directory.id;
         let found = match name {

@@ -7,6 +7,8 @@ use core::fmt::{self, Display};
 use model::named;
 use serde::{Deserialize, Serialize};
 
+use super::sharing;
+use crate::acl;
 use crate::contents::FileId;
 use crate::refusal::{Exception, Refusal};
 use crate::special::Special;
@@ -52,6 +54,10 @@ pub enum Outcome {
     NeedsPreparation,
     /// The mount must be repeated after [`Change::Upgrade`](crate::Change::Upgrade).
     NeedsUpgrade,
+    /// The result of [`Change::Share`](super::Change::Share).
+    Shared(sharing::Answer),
+    /// The entries of the ACLs, with those in the mode.
+    Acl(Vec<acl::Entry>),
 }
 
 named! {
@@ -91,6 +97,36 @@ named! {
         Busy,
         /// No replica has the bytes.
         Missing,
+        /// Not all nodes understand the request yet.
+        Unsupported,
+        /// The client of the request has lost all its state.
+        Revoked,
+        /// No client has the number.
+        UnknownClient,
+        /// The session has ended.
+        UnknownSession,
+        /// The session is not the next one of its client.
+        Misordered,
+        /// The host has a client of another start.
+        NotSame,
+        /// The client has sessions.
+        ClientBusy,
+        /// The client has completed its reclaim before.
+        AlreadyComplete,
+        /// No such open or lock exists on the file.
+        BadState,
+        /// The state has changed since the client got its id.
+        OldState,
+        /// The reservation of another open conflicts.
+        ShareDenied,
+        /// The state is in use.
+        LocksHeld,
+        /// The open lacks the access that the lock needs.
+        OpenMode,
+        /// The operation does not take a symbolic link or a special file.
+        IsSpecial,
+        /// The client has stopped waiting for the lock.
+        Withdrawn,
     }
 }
 
@@ -112,6 +148,9 @@ pub struct Attributes {
     pub changed: u64,
     /// What the caller may do: the sum of `READ`, `WRITE` and `EXECUTE`.
     pub permissions: u8,
+    /// The bytes of a regular file that lie in no hole, if the node has sent them.
+    #[serde(skip)]
+    pub stored: Option<u64>,
 }
 
 /// The kinds of files.
@@ -145,6 +184,35 @@ pub struct Space {
     pub files: u64,
     /// Those that are free.
     pub free_files: u64,
+}
+
+impl Reply {
+    /// Returns its bytes for a gateway. The stored sizes come last, where an earlier gateway
+    /// ignores them.
+    pub fn encode(mut self) -> Vec<u8> {
+        let stored = Vec::from_iter(self.all_attributes().map(|it| it.stored));
+        postcard::to_allocvec(&(self, stored)).expect("every reply can be encoded")
+    }
+
+    /// Reads those bytes, or the bytes of an earlier node, which lack the stored sizes.
+    pub fn decode(bytes: &[u8]) -> Option<Reply> {
+        let (mut reply, rest): (Reply, _) = postcard::take_from_bytes(bytes).ok()?;
+        if !rest.is_empty() {
+            let stored: Vec<Option<u64>> = postcard::from_bytes(rest).ok()?;
+            reply.all_attributes().zip(stored).for_each(|(it, stored)| it.stored = stored);
+        }
+        Some(reply)
+    }
+
+    fn all_attributes(&mut self) -> impl Iterator<Item = &mut Attributes> {
+        let entries = match &mut self.result {
+            Ok(Outcome::Listing(entries, _)) => &mut entries[..],
+            _ => &mut [],
+        };
+        let (own, other) = (&mut self.own, &mut self.other);
+        let versions = [&mut own.before, &mut own.after, &mut other.before, &mut other.after];
+        versions.into_iter().flatten().chain(entries.iter_mut().map(|it| &mut it.attributes))
+    }
 }
 
 impl Versions {
@@ -181,6 +249,8 @@ impl Display for Reply {
             Ok(Outcome::Created(file)) => write!(f, "created f{file}"),
             Ok(Outcome::Found(file)) => write!(f, "found f{file}"),
             Ok(Outcome::Listing(entries, _)) => write!(f, "{} entries", entries.len()),
+            Ok(Outcome::Shared(answer)) => answer.fmt(f),
+            Ok(Outcome::Acl(entries)) => write!(f, "{} entries", entries.len()),
             Ok(Outcome::Accepted) => f.write_str("accepted"),
             Ok(Outcome::NeedsPreparation | Outcome::NeedsUpgrade) => f.write_str("not ready"),
         }

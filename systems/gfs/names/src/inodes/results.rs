@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Outcome, RequestId, Result};
+use super::{Error, Outcome, RequestId, Result};
 use crate::limits::{MAX_RESULTS, RESULT_RETENTION};
 use crate::store::{Namespace, Table};
 
@@ -10,8 +10,17 @@ use crate::store::{Namespace, Table};
 const MAX_DROPPED: usize = 4;
 
 impl Namespace {
+    /// Returns the result of a request. Every new request of a revoked client has failed.
     pub(super) fn recorded(&self, id: &RequestId) -> Option<Result<Outcome>> {
-        self.get(&key(Table::Results, 0, id))
+        let result = self.get(&key(Table::Results, 0, id));
+        if result.is_none() && self.is_fenced(id) { Some(Err(Error::Revoked)) } else { result }
+    }
+
+    /// Returns the results of the requests whose ids differ only in the digest.
+    pub(super) fn recorded_alike(&self, id: &RequestId) -> impl Iterator<Item = Result<Outcome>> {
+        let prefix = postcard::to_extend(&(id.client, id.number), Table::Results.key(0, ""));
+        let rows = self.scan(prefix.expect("an id can be encoded"), &[]);
+        rows.map(|row| crate::store::decode(row.value))
     }
 
     /// Records a result. Errors count too: a late copy must not succeed after its client has heard

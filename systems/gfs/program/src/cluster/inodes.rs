@@ -1,6 +1,8 @@
 //! Files by number: their commands, their queries, and the order of their requests at this node.
 
 use std::collections::HashMap;
+use std::ops::Range;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use gfs::metadata::{Applied, Command, Query};
@@ -8,15 +10,34 @@ use gfs::task::{Outcome, Read, Task};
 use gfs_names::FileId;
 use gfs_names::inodes::{self, Access, Reply, Turns};
 use tokio::sync::oneshot;
+use tokio::time::sleep;
 
 use super::{Failure, FileSystem, lock, unexpected};
 
-/// The requests that have a turn, and the means to wake those that wait.
+/// The time for which requests wait for format 9, which a new cluster has after a second.
+const UPGRADE_TIME: Duration = Duration::from_secs(5);
+
+/// The time for which writes wait for room. A purge of deleted files frees it within seconds, and
+/// a gateway waits for 15.
+const PURGE_TIME: Duration = Duration::from_secs(8);
+
+/// The time without a write that lacks room, after which a shortage has ended.
+const SHORTAGE_END: Duration = Duration::from_secs(2);
+
+/// The pause of a request that waits for either.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The requests that have a turn, the means to wake those that wait, and what else they wait for.
 #[derive(Default)]
 pub struct Queues {
     turns: Turns,
     last: u64,
     waiting: HashMap<u64, oneshot::Sender<()>>,
+    has_format_9: bool,
+    /// The moment at which a request has first missed that format.
+    awaited_since: Option<Instant>,
+    /// The first and the last moment at which a write has lacked room.
+    shortage: Option<Range<Instant>>,
 }
 
 /// The place of a request among those for its file. Dropping it lets later ones begin.
@@ -31,7 +52,7 @@ impl FileSystem {
     /// that has sent them may be gone, so it cannot keep this order.
     pub async fn take_turn(&self, file: FileId, access: Access) -> Turn {
         let (number, start) = {
-            let Queues { turns, last, waiting } = &mut *lock(&self.0.queues);
+            let Queues { turns, last, waiting, .. } = &mut *lock(&self.0.queues);
             *last += 1;
             let start = (!turns.enter(file, *last, access)).then(|| {
                 let (sender, start) = oneshot::channel();
@@ -47,6 +68,22 @@ impl FileSystem {
         turn
     }
 
+    /// Returns whether all members can decode the requests about clients, locks and ACLs.
+    pub async fn has_format_9(&self) -> Result<bool, Failure> {
+        while !lock(&self.0.queues).has_format_9 {
+            if self.format().await? >= 9 {
+                lock(&self.0.queues).has_format_9 = true;
+                break;
+            }
+            let since = *lock(&self.0.queues).awaited_since.get_or_insert_with(Instant::now);
+            if since.elapsed() > UPGRADE_TIME {
+                return Ok(false);
+            }
+            sleep(PAUSE).await;
+        }
+        Ok(true)
+    }
+
     /// Changes a file.
     pub async fn change_inode(&self, command: inodes::Command) -> Result<Reply, Failure> {
         reply(self.command(Command::Inodes(Box::new(command))).await?)
@@ -57,9 +94,39 @@ impl FileSystem {
         reply(self.ask(Query::Inodes(Box::new(query))).await?)
     }
 
+    /// Writes as [`FileSystem::write_once`] does, and tries again early in a shortage of room. A
+    /// client of NFS cannot see the deleted files that fill the disks, or wait for their purge.
+    pub(crate) async fn write_patiently(
+        &self,
+        record: inodes::Command,
+        offset: u64,
+        data: Bytes,
+    ) -> Result<Reply, Failure> {
+        let began = Instant::now();
+        loop {
+            match self.write_once(record.clone(), offset, data.clone()).await {
+                Err(Failure::NoSpace) if self.note_shortage().max(began.elapsed()) < PURGE_TIME => {
+                    sleep(PAUSE).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    /// Notes that a write lacks room, and returns for how long writes have lacked it.
+    fn note_shortage(&self) -> Duration {
+        let (now, shortage) = (Instant::now(), &mut lock(&self.0.queues).shortage);
+        let start = match shortage {
+            Some(lasting) if now - lasting.end < SHORTAGE_END => lasting.start,
+            _ => now,
+        };
+        *shortage = Some(start..now);
+        now - start
+    }
+
     /// Writes at most one piece, unless a retry of the request at another node has finished first.
     /// Returns the reply to the command that records the result.
-    pub(crate) async fn write_once(
+    async fn write_once(
         &self,
         record: inodes::Command,
         offset: u64,

@@ -6,7 +6,7 @@ use gfs::ServerStatus;
 use gfs::metadata::Command;
 use gfs_client::Room;
 use gfs_names::limits::{BATCH, MAX_SEARCHED};
-use gfs_names::{Caller, Change, Query, Read, Reply, inodes};
+use gfs_names::{Caller, Change, Query, Read, Reply};
 use node::health::Problem;
 use tokio::time::sleep;
 
@@ -143,9 +143,7 @@ fn adds_names(command: &Command) -> bool {
                 | Change::MakeSpecial(_)
                 | Change::LinkTo(_)
         ),
-        Command::Inodes(command) => {
-            matches!(command.change, inodes::Change::Create(..) | inodes::Change::Link { .. })
-        }
+        Command::Inodes(command) => command.change.adds_name(),
         _ => false,
     }
 }

@@ -38,6 +38,9 @@ pub async fn execute(
 ) -> Result<Response> {
     // The request names its user, and passes through no directory.
     call.caller.check_superuser("inodes")?;
+    if operation.needs_format_9() && !call.files.has_format_9().await? {
+        return Ok(response::whole(BYTES, encode(Refusal::Unsupported.into())));
+    }
     let count = if let Operation::Write(.., count) = operation { count as usize } else { 0 };
     let data = receive(&mut body, count).await?;
     let turn = call.files.take_turn(file, operation.access()).await;
@@ -58,15 +61,15 @@ pub async fn execute(
                 let last = async {
                     let reply =
                         writing.await.map_err(|why| Error::unknown_outcome(why.to_string()));
-                    Ok(encode(&reply??))
+                    Ok(encode(reply??))
                 };
-                let replies = stream::iter([Ok(encode(&accepted))]).chain(stream::once(last));
+                let replies = stream::iter([Ok(encode(accepted))]).chain(stream::once(last));
                 return Ok(response::streamed(BYTES, replies));
             }
             other => target.conclude(id, other).await?,
         },
     };
-    Ok(response::whole(BYTES, encode(&reply)))
+    Ok(response::whole(BYTES, encode(reply)))
 }
 
 impl Target {
@@ -128,7 +131,7 @@ impl Target {
                 Err(failure) => reply.result = Err(refusal(failure)?),
             }
         }
-        let head = encode(&reply);
+        let head = encode(reply);
         let length = head.len() + data.len();
         let pieces = [head, data].into_iter().filter(|piece| !piece.is_empty()).map(Ok);
         let mut response = response::streamed(BYTES, stream::iter(pieces));
@@ -146,11 +149,11 @@ impl Target {
     }
 
     async fn write(&self, id: RequestId, offset: u64, data: Bytes) -> Result<Reply> {
-        let reply = match self.files.write_once(self.command(id, Change::Wrote), offset, data).await
-        {
-            Ok(reply) => reply,
-            Err(failure) => refusal(failure)?.into(),
-        };
+        let reply =
+            match self.files.write_patiently(self.command(id, Change::Wrote), offset, data).await {
+                Ok(reply) => reply,
+                Err(failure) => refusal(failure)?.into(),
+            };
         self.conclude(id, reply).await
     }
 
@@ -189,9 +192,7 @@ fn refusal(failure: Failure) -> Result<Refusal> {
     })
 }
 
-fn encode(reply: &Reply) -> Bytes {
-    let mut bytes = postcard::to_extend(reply, vec![0; 4]).expect("every reply can be encoded");
-    let length = (bytes.len() - 4) as u32;
-    bytes[..4].copy_from_slice(&length.to_be_bytes());
-    bytes.into()
+fn encode(reply: Reply) -> Bytes {
+    let bytes = reply.encode();
+    [&(bytes.len() as u32).to_be_bytes()[..], &bytes].concat().into()
 }

@@ -1,0 +1,306 @@
+//! The requests about clients, opens and locks, and their answers. Logs store them.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::{self, Display};
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::contents::FileId;
+use crate::inodes::{Creation, Error, RequestId, Settings};
+
+/// The number of a client. No other client ever gets it.
+pub type ClientId = u64;
+
+/// The bit of a [`Share`] for reading.
+pub const MAY_READ: u8 = 1;
+/// The bit of a [`Share`] for writing.
+pub const MAY_WRITE: u8 = 2;
+
+/// The first 32 bits of the address of a session. It is a multicast address, so no host has it.
+const SESSION_PREFIX: u128 = 0xffff_ffff << 96;
+
+/// The requests of gateways and operators.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub enum Request {
+    /// Finds or adds the client for one start of a host. `lease` is in milliseconds.
+    Identify { host: Host, boot: u64, lease: u32, is_update: bool },
+    /// Adds the next session of a client. The first one revokes the earlier start of its host.
+    CreateSession(SessionId, Limits),
+    /// Renews the lease of a session's client.
+    Renew(SessionId),
+    /// Removes a session. Its client keeps its state.
+    DestroySession(SessionId),
+    /// Removes a client that has no session.
+    DestroyClient(ClientId),
+    /// Notes that a client reclaims nothing more.
+    CompleteReclaim(ClientId),
+    /// Opens a file, and may create it.
+    Open(Box<Open>),
+    /// Gives up a part of an open.
+    Downgrade(StateId, Share),
+    /// Ends an open, and releases its locks.
+    Close(StateId),
+    /// Takes a lock. With `waits`, a conflict is not the last result of the request.
+    Lock { owner: Owner, lock: Lock, waits: bool },
+    /// Returns the conflict that a lock would meet.
+    Test(Owner, Lock),
+    /// Releases some bytes.
+    Unlock(Owner, Span),
+    /// Ends the waiting request that has the same id, unless that has a result.
+    Withdraw,
+    /// Removes the state of an owner that holds no lock.
+    Free(StateId),
+    /// Checks some ids of states.
+    Check(Vec<StateId>),
+    /// Releases the locks that a monitored host has taken before this start.
+    Restarted(Host, u64),
+    /// Removes a client with all its state.
+    Revoke(ClientId),
+    /// Lists a batch of the clients after this one.
+    List(ClientId),
+}
+
+/// The result of a request that has succeeded.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub enum Answer {
+    /// There is no more to say.
+    Done,
+    /// The next session of a client, and the number of the file system.
+    Client { next: SessionId, is_confirmed: bool, volume: u64 },
+    /// The limits of a session, and the lease of its client in milliseconds.
+    Session(Limits, u32),
+    /// The file that is open.
+    Opened { file: FileId, is_new: bool, state: StateId },
+    /// The new id of a state that has changed.
+    State(StateId),
+    /// Another owner has a lock in the way.
+    Conflict(Conflict),
+    /// The error of each id, if it has one.
+    Checked(Vec<Option<Error>>),
+    /// Some clients, in the order of their numbers. The last batch is empty.
+    Clients(Vec<Summary>),
+    /// A monitored host has had this start.
+    Started(u64),
+}
+
+/// A machine. Two with one name, such as `localhost`, differ in their addresses.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Host {
+    /// Its address, as one of IPv6.
+    pub address: u128,
+    /// The name that it gives itself.
+    pub name: Bytes,
+}
+
+/// A session of a client.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct SessionId {
+    /// The client.
+    pub client: ClientId,
+    /// The number of the session among those of its client, from 1.
+    pub number: u32,
+}
+
+/// The limits that a client and a gateway have agreed on for a session.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub struct Limits {
+    pub slots: u32,
+    pub operations: u32,
+    pub request_bytes: u32,
+    pub response_bytes: u32,
+}
+
+/// The id of an open, or of the locks that one owner has on a file.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct StateId {
+    /// The client.
+    pub client: ClientId,
+    /// The number of the state among those of its client.
+    pub number: u32,
+    /// The number of its changes. In a request, 0 stands for the current one.
+    pub version: u32,
+}
+
+/// A share reservation. Each field is a sum of [`MAY_READ`] and [`MAY_WRITE`].
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Share {
+    /// The access of this open.
+    pub access: u8,
+    /// The access that it denies to other opens.
+    pub deny: u8,
+}
+
+/// The arguments of an open.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Open {
+    /// The client.
+    pub client: ClientId,
+    /// The owner within the client. Its opens of a file share one state.
+    pub owner: Bytes,
+    /// The reservation.
+    pub share: Share,
+    /// The name of the file in the directory of the request. Without one, that is the file itself.
+    pub name: Option<String>,
+    /// The way to create a missing file.
+    pub creation: Option<(Creation, Settings)>,
+}
+
+/// The owner of a lock.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Owner {
+    /// An owner with this name, which uses this open.
+    OfOpen(StateId, Bytes),
+    /// The owner that has this state.
+    Known(StateId),
+    /// An owner with this name, which only tests.
+    Named(ClientId, Bytes),
+    /// An owner with this name, in this start of a monitored host. Only a lock needs the start.
+    Monitored(Host, u64, Bytes),
+}
+
+/// The bytes from the first to the last.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub struct Span {
+    pub first: u64,
+    pub last: u64,
+}
+
+/// A byte-range lock.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub struct Lock {
+    pub span: Span,
+    pub is_exclusive: bool,
+}
+
+/// A lock of another owner.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs)]
+pub struct Conflict {
+    pub client: ClientId,
+    pub owner: Bytes,
+    pub lock: Lock,
+}
+
+/// A client as an operator sees it.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Summary {
+    /// Its number.
+    pub client: ClientId,
+    /// Its machine.
+    pub host: Host,
+    /// The number of its opens and of its owners of locks.
+    pub states: u32,
+    /// The milliseconds since its lease was renewed, unless it is monitored.
+    pub silence: Option<u64>,
+}
+
+/// Returns the time for which a gateway may rely on one renewal of a lease, in the lease's unit.
+pub fn renewal_interval(lease: u32) -> u32 {
+    lease / 10
+}
+
+impl Request {
+    /// Returns whether it takes a lock, and comes again after a conflict.
+    pub fn waits(&self) -> bool {
+        matches!(self, Request::Lock { waits: true, .. })
+    }
+
+    /// Returns whether a late copy does no harm, so that the result needs no record.
+    pub(super) fn is_repeatable(&self) -> bool {
+        use Request::{Check, List, Renew, Restarted, Test};
+        matches!(self, Renew(_) | Test(..) | Check(_) | Restarted(..) | List(_))
+    }
+}
+
+impl SessionId {
+    /// Returns the address in the ids of its requests.
+    pub fn address(self) -> u128 {
+        SESSION_PREFIX | u128::from(self.number) << 64 | u128::from(self.client)
+    }
+
+    /// Returns the session in which a request was made.
+    pub fn of(id: &RequestId) -> Option<SessionId> {
+        let session = SessionId { client: id.client as u64, number: (id.client >> 64) as u32 };
+        (session.address() == id.client).then_some(session)
+    }
+}
+
+impl Span {
+    /// Returns whether it shares a byte with another one.
+    pub fn overlaps(self, other: Span) -> bool {
+        self.first <= other.last && other.first <= self.last
+    }
+}
+
+impl Lock {
+    /// Returns whether two different owners cannot hold both.
+    pub fn excludes(self, other: Lock) -> bool {
+        self.span.overlaps(other.span) && (self.is_exclusive || other.is_exclusive)
+    }
+}
+
+/// Writes the words before the number of the file.
+impl Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Request::Identify { .. } => f.write_str("identify a client of"),
+            Request::CreateSession(it, _) => write!(f, "create session {it} of"),
+            Request::Renew(it) => write!(f, "renew session {it} of"),
+            Request::DestroySession(it) => write!(f, "destroy session {it} of"),
+            Request::DestroyClient(it) => write!(f, "destroy client {it} of"),
+            Request::CompleteReclaim(_) => f.write_str("complete the reclaim of"),
+            Request::Open(_) => f.write_str("open"),
+            Request::Downgrade(..) => f.write_str("downgrade"),
+            Request::Close(_) => f.write_str("close"),
+            Request::Lock { lock, .. } => write!(f, "lock {lock} of"),
+            Request::Test(_, lock) => write!(f, "test {lock} of"),
+            Request::Unlock(_, span) => write!(f, "unlock {span} of"),
+            Request::Withdraw => f.write_str("withdraw from"),
+            Request::Free(_) => f.write_str("free a state of"),
+            Request::Check(_) => f.write_str("check states of"),
+            Request::Restarted(_, boot) => write!(f, "note start {boot} of a client of"),
+            Request::Revoke(it) => write!(f, "revoke client {it} of"),
+            Request::List(_) => f.write_str("list the clients of"),
+        }
+    }
+}
+
+impl Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Answer::Client { next, .. } => write!(f, "client {}", next.client),
+            Answer::Opened { file, .. } => write!(f, "opened f{file}"),
+            Answer::Conflict(it) => write!(f, "client {} holds {}", it.client, it.lock),
+            _ => f.write_str("done"),
+        }
+    }
+}
+
+impl Display for SessionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.client, self.number)
+    }
+}
+
+impl Display for Span {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.last {
+            u64::MAX => write!(f, "{}..", self.first),
+            last => write!(f, "{}..={last}", self.first),
+        }
+    }
+}
+
+impl Display for Lock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", if self.is_exclusive { "exclusive" } else { "shared" }, self.span)
+    }
+}

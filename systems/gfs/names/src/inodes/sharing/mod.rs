@@ -1,0 +1,119 @@
+//! The clients of NFS, with their sessions, open files and byte-range locks.
+//!
+//! This state is in the log, so it outlives every gateway, and no client ever reclaims it.
+//!
+//! - A client of version 4.1 has a *lease*. Once that has expired, the first request that conflicts
+//!   with one of its locks or opens *revokes* the client: all its state goes at once.
+//! - The id of each of its requests names it. Every request of a revoked client counts as one that
+//!   has failed, so a late write cannot follow the writes of the lock's next holder.
+//! - A client of version 3 has no lease. It is *monitored*: its locks go when it reports a restart.
+
+mod clients;
+mod interface;
+mod locks;
+mod opens;
+mod rows;
+
+use super::{Command, Error, Outcome, Reply, Result, Versions};
+use crate::contents::Contents;
+use crate::deleted::Clock;
+use crate::store::Namespace;
+
+pub use interface::{
+    Answer, ClientId, Conflict, Host, Limits, Lock, MAY_READ, MAY_WRITE, Open, Owner, Request,
+    SessionId, Share, Span, StateId, Summary, renewal_interval,
+};
+
+impl Namespace {
+    /// Executes a request at a time of the log, unless it has a recorded result.
+    pub(super) fn share(
+        &mut self,
+        command: &Command,
+        request: &Request,
+        time: u64,
+        contents: &mut impl Contents,
+    ) -> Reply {
+        let view = match request {
+            Request::Open(_) => self.view(&command.scope, contents).ok(),
+            _ => None,
+        };
+        let mut own = Versions::default();
+        let recorded = if request.is_repeatable() { None } else { self.recorded(&command.id) };
+        let result = recorded.unwrap_or_else(|| {
+            own.before = view.and_then(|view| self.observe(view, command.file, contents));
+            let answer = self.answer_sharing(command, request, time, contents);
+            // A request that waits comes again under the same id.
+            let goes_on = request.waits() && matches!(answer, Ok(Answer::Conflict(_)));
+            let result = answer.map(Outcome::Shared);
+            if !request.is_repeatable() && !goes_on {
+                self.record(command.id, &result, time);
+            }
+            result
+        });
+        own.after = view.and_then(|view| self.observe(view, command.file, contents));
+        let opened = match (&result, view) {
+            (Ok(Outcome::Shared(Answer::Opened { file, .. })), Some(view)) => {
+                self.observe(view, *file, contents)
+            }
+            _ => None,
+        };
+        Reply { result, own, other: Versions::after(opened) }
+    }
+
+    fn answer_sharing(
+        &mut self,
+        command: &Command,
+        request: &Request,
+        time: u64,
+        contents: &mut impl Contents,
+    ) -> Result<Answer> {
+        let file = command.file;
+        match request {
+            Request::Identify { .. } if contents.volume() == 0 => Err(Error::Busy),
+            Request::Identify { host, boot, lease, is_update } => {
+                let volume = contents.volume();
+                let client = match is_update {
+                    true => self.confirmed_client(host, *boot)?,
+                    false => self.identify(host, (*boot, *lease), volume, time)?,
+                };
+                self.describe_client(client, volume)
+            }
+            Request::CreateSession(session, limits) => self.create_session(*session, *limits, time),
+            Request::Renew(session) => self.renew(*session, time),
+            Request::DestroySession(session) => self.destroy_session(*session),
+            Request::DestroyClient(client) => self.destroy_client(*client),
+            Request::CompleteReclaim(client) => self.complete_reclaim(*client),
+            Request::Open(open) => {
+                let view = self.view(&command.scope, contents)?;
+                let clock = Clock { now: command.now, log: time };
+                self.open_shared(view, file, open, (command.layout, clock), contents)
+            }
+            Request::Downgrade(state, share) => self.downgrade(file, *state, *share),
+            Request::Close(state) => self.close(file, *state),
+            Request::Lock { owner, lock, .. } => {
+                self.check_lockable(command, owner, contents)?;
+                self.lock(file, owner, *lock, time)
+            }
+            Request::Test(owner, lock) => {
+                self.check_lockable(command, owner, contents)?;
+                self.test_lock(file, owner, *lock, time)
+            }
+            Request::Unlock(owner, span) => self.unlock(file, owner, *span),
+            Request::Withdraw => Err(Error::Withdrawn),
+            Request::Free(state) => self.free_locks(*state),
+            Request::Check(states) => {
+                Ok(Answer::Checked(states.iter().map(|it| self.state(*it).err()).collect()))
+            }
+            Request::Restarted(host, boot) => {
+                self.note_restart(host, *boot, time);
+                Ok(Answer::Done)
+            }
+            Request::Revoke(client) => {
+                self.client(*client)?;
+                self.revoke(*client);
+                Ok(Answer::Done)
+            }
+            Request::List(after) => Ok(Answer::Clients(self.list_clients(*after, time))),
+        }
+    }
+}
