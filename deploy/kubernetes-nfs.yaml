@@ -1,8 +1,7 @@
 # Two gateways of NFS on the GFS of kubernetes-gfs.yaml. The token is that of a superuser there:
 #   kubectl create secret generic nfs-token --from-file=token
 #   kubectl apply -f deploy/kubernetes-nfs.yaml
-# Clients mount the address of the service nfs, with the options
-# vers=3,proto=tcp,port=2049,mountport=2049,mountproto=tcp,nolock.
+# Clients mount the address of the service nfs, by version 4.1.
 # Create /shared in GFS first, and put the network of your nodes into the export.
 apiVersion: v1
 kind: Service

@@ -113,6 +113,12 @@ pub const PROTOCOLS: &[ExternalProtocol] = &[
         "Sandberg et al. 1985; RFC 1813",
     ),
     ExternalProtocol::new(
+        "nfs",
+        "nfs-locks",
+        "the leases and byte-range locks that the served gateways keep in GFS",
+        "RFC 8881; Gray, Cheriton 1989",
+    ),
+    ExternalProtocol::new(
         "percolator",
         "percolator",
         "transactions with snapshot isolation, and observers, by clients of Bigtable",

@@ -20,14 +20,14 @@ mount -t tmpfs none /run
 mkdir -p /run/rpcbind "$1/export" "$1/recovery"
 cat >"$1/ganesha.conf" <<EOF
 NFS_CORE_PARAM {
-    Protocols = 3; NFS_Port = 3049; MNT_Port = 3050;
+    Protocols = 3, 4; NFS_Port = 3049; MNT_Port = 3050;
     Enable_UDP = false; Enable_NLM = false; Enable_RQUOTA = false;
     $plugins
 }
 NFSV4 { Graceless = true; RecoveryRoot = "$1/recovery"; DomainName = "localdomain"; }
 NFS_KRB5 { Active_krb5 = false; }
 EXPORT {
-    Export_Id = 1; Path = "$1/export"; Protocols = 3; Transports = TCP;
+    Export_Id = 1; Path = "$1/export"; Pseudo = /export; Protocols = 3, 4; Transports = TCP;
     Access_Type = RW; Squash = None; SecType = sys; Attr_Expiration_Time = 0;
     FSAL { Name = VFS; }
 }

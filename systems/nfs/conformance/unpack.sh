@@ -1,18 +1,18 @@
 #!/bin/sh
-# Unpacks Debian's nfs-ganesha into the current directory, with the dependencies that this machine
-# lacks. It installs nothing, so no server starts. ganesha.sh runs the result.
+# Unpacks some of Debian's packages into the current directory, with the dependencies that this
+# machine lacks. It installs nothing, so no server starts.
 set -eu
-missing() {
-    apt-get --simulate --no-install-recommends install nfs-ganesha-vfs | awk '/^Inst /{print $2}'
+wanted() {
+    apt-get --simulate --no-install-recommends --reinstall install "$@" | awk '/^Inst /{print $2}'
 }
 # The directory can outlive the machine's packages.
-if [ -s unpacked ] && [ "$(missing)" = "$(cat unpacked)" ]; then
+if [ -s unpacked ] && [ "$(wanted "$@")" = "$(cat unpacked)" ]; then
     exit
 fi
 apt-get -qq update
-missing | xargs apt-get -qq download
+wanted "$@" | xargs apt-get -qq download
 for package in ./*.deb; do
     dpkg -x "$package" .
     rm "$package"
 done
-missing >unpacked
+wanted "$@" >unpacked

@@ -1,5 +1,7 @@
-//! Generates the types of NFS and MOUNT.
+//! Generates the types of both versions of NFS, and of the protocols that accompany version 3.
 
 fn main() {
-    rpc_stubs::build("nfs3.x");
+    for interface in ["nfs3.x", "nfs4.x", "nlm4.x"] {
+        rpc_stubs::build(interface);
+    }
 }

@@ -1,6 +1,6 @@
 /*
- * NFS version 3 and its MOUNT protocol. The bytes are those of RFC 1813. The names are this
- * project's, and procedures whose arguments or results have the same bytes share a type.
+ * NFS version 3 with its protocols for mounts and ACLs. The bytes are those of RFC 1813. The names
+ * are this project's, and procedures whose arguments or results have the same bytes share a type.
  */
 
 typedef opaque FileHandle<64>;
@@ -261,8 +261,32 @@ program MOUNT_PROGRAM {
     } = 3;
 } = 100005;
 
-/* The part of the port mapper (RFC 1833) by which clients find the two programs above. */
+/* The protocol for POSIX ACLs that Solaris and Linux share. A list has its count even if the client
+   has not asked for its entries. */
+const ACL_ACCESS = 1;
+const ACL_DEFAULT = 4;
+struct AclEntry { unsigned tag; unsigned id; unsigned permissions; };
+struct AclList { unsigned count; AclEntry entries<1024>; };
+struct Acls { unsigned parts; AclList access; AclList defaults; };
+
+struct GetaclArguments { FileHandle file; unsigned parts; };
+struct FoundAcls { Attributes *attributes; Acls acls; };
+union GetaclResult switch (Status status) { case OK: FoundAcls found; default: Attributes *file; };
+
+struct SetaclArguments { FileHandle file; Acls acls; };
+struct SetaclResult { Status status; Attributes *attributes; };
+
+program ACL_PROGRAM {
+    version ACL_V3 {
+        void ACLPROC3_NULL(void) = 0;
+        GetaclResult ACLPROC3_GETACL(GetaclArguments) = 1;
+        SetaclResult ACLPROC3_SETACL(SetaclArguments) = 2;
+    } = 3;
+} = 100227;
+
+/* The part of the port mapper (RFC 1833) by which a gateway registers its programs. */
 const TCP = 6;
+const UDP = 17;
 struct Mapping { unsigned number; unsigned release; unsigned protocol; unsigned port; };
 
 program PORTMAP_PROGRAM {

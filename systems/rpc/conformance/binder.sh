@@ -28,6 +28,7 @@ await "$synod" registrations --binder 127.0.0.1:111
 await rpcinfo -u 127.0.0.1 536870913 1
 
 expect '536870913 +1 +tcp +4000' rpcinfo -p 127.0.0.1
+expect '536870913 +1 +tcp +4000' rpcinfo -p
 expect '536870913 +1 +udp +127.0.0.1.15.160' rpcinfo 127.0.0.1
 expect '100000 +[234],[234],[234] ' rpcinfo -s 127.0.0.1
 expect 'inet/tcp/cots_ord +127.0.0.1.15.160' rpcinfo -l 127.0.0.1 536870913 1

@@ -43,6 +43,7 @@ pub const SECOND_JUDGES: &[(&str, &str)] = &[
     ("fifo-broadcast", "fifo-total-broadcast"),
     ("raft", "store"),
     ("kerberos", "kerberos-lockout"),
+    ("nfs", "nfs-locks"),
     ("rpc", "rpc-binder"),
     ("store", "store-watches"),
     ("multi-paxos", "store-multi-paxos"),

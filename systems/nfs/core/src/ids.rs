@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 
 use gfs_names::limits::MAX_NAME;
 
@@ -14,6 +15,10 @@ pub const NOBODY: u32 = 65534;
 pub struct Ids {
     names: BTreeMap<u32, String>,
     numbers: BTreeMap<String, u32>,
+    /// In a file of groups: the groups that list each user.
+    memberships: BTreeMap<String, Vec<u32>>,
+    /// In a file of users: the own group of each user.
+    own_groups: BTreeMap<u32, u32>,
 }
 
 impl Ids {
@@ -42,6 +47,19 @@ impl Ids {
             if *ids.numbers.entry(name.into()).or_insert(number) == number {
                 ids.names.entry(number).or_insert(name.into());
             }
+            match (fields.next(), fields.next()) {
+                (Some(members), None) => {
+                    for member in members.split(',').map(str::trim).filter(|it| !it.is_empty()) {
+                        ids.memberships.entry(member.into()).or_default().push(number);
+                    }
+                }
+                (Some(group), Some(_)) => {
+                    if let Ok(group) = group.parse() {
+                        ids.own_groups.entry(number).or_insert(group);
+                    }
+                }
+                (None, _) => {}
+            }
         }
         Ok(ids)
     }
@@ -53,7 +71,22 @@ impl Ids {
 
     /// Returns the number of a name. The empty name stands for the superuser.
     pub fn number(&self, name: &str) -> u32 {
-        let unknown = || name.parse().unwrap_or(if name.is_empty() { 0 } else { NOBODY });
-        self.numbers.get(name).copied().unwrap_or_else(unknown)
+        self.find(name).unwrap_or(if name.is_empty() { 0 } else { NOBODY })
+    }
+
+    /// Returns the number of a name that has one.
+    pub(crate) fn find(&self, name: &str) -> Option<u32> {
+        self.numbers.get(name).copied().or_else(|| name.parse().ok())
+    }
+
+    /// Returns the groups of one of these users, by a file of groups.
+    pub(crate) fn groups_of(&self, user: u32, groups: &Ids) -> Vec<u32> {
+        let listing = self.names.get(&user).and_then(|name| groups.memberships.get(name));
+        self.own_groups
+            .get(&user)
+            .into_iter()
+            .chain(listing.into_iter().flatten())
+            .copied()
+            .collect()
     }
 }

@@ -13,7 +13,7 @@ use crate::names;
 use crate::wire::{ExportEntry, ExportList, Group, MountResult, Mounted, Status};
 
 /// The flavor of credentials that name a user of Unix.
-const AUTH_SYS: u32 = 1;
+pub const AUTH_SYS: u32 = 1;
 
 /// Returns the key of the deepest export that gives a client a path, and the request that finds
 /// the path. Otherwise it returns a line for the operator, because MOUNT has no texts.

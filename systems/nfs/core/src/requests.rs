@@ -3,16 +3,20 @@
 use alloc::string::String;
 use core::net::SocketAddr;
 
-use gfs_names::inodes::{self, Change, Creation, Operation, Read, Request, RequestId, Scope};
-use gfs_names::{FileId, Special};
+use bytes::Bytes;
+use gfs_names::inodes::{
+    self, Change, Creation, Operation, Read, Request, RequestId, Scope, sharing,
+};
+use gfs_names::{Caller, FileId, Special};
 
+use crate::exports::Options;
 use crate::handle::Handle;
 use crate::listing;
 use crate::names::{encode, encode_target};
 use crate::settings::{MAX_TRANSFER, Settings, User};
 use crate::wire::{
-    Device, FileHandle, How, NewAttributes, NewTime, NfsV3Call, Node, Place, Span, Status, Time,
-    WriteArguments,
+    Device, FileHandle, How, NewAttributes, NewTime, NfsV3Call, Node, Place, Stability, Status,
+    Time, WriteArguments,
 };
 
 /// The greatest length of a file in GFS.
@@ -21,7 +25,7 @@ pub const MAX_FILE_SIZE: u64 = 1 << 62;
 /// The length above which a name or a target is too long, however it is escaped.
 const MAX_TEXT: usize = 4096;
 
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
+pub const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// A call that is allowed in its export.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -30,6 +34,15 @@ pub struct Plan {
     pub handle: Handle,
     pub is_writable: bool,
     pub request: Request,
+    pub role: Role,
+}
+
+/// The part that a request has in unstable writes.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub enum Role {
+    None,
+    Write { data: Bytes, is_stable: bool },
+    Commit,
 }
 
 /// The origin of a call.
@@ -39,28 +52,115 @@ pub struct Origin<'a> {
     pub id: RequestId,
 }
 
-struct Translator<'a> {
-    settings: &'a Settings,
-    handle: Handle,
+/// The rights of a call on the file of a handle.
+pub struct Admission {
+    pub handle: Handle,
+    pub options: Options,
+    pub scope: Scope,
     id: RequestId,
-    keeps: bool,
 }
 
-/// Checks a call against the exports, and translates it.
+struct Translator<'a> {
+    settings: &'a Settings,
+    admission: &'a Admission,
+}
+
+impl Plan {
+    /// Returns the plan of a request that changes no file.
+    pub fn new(handle: Handle, request: Request) -> Plan {
+        Plan { handle, is_writable: false, request, role: Role::None }
+    }
+
+    /// Returns the plan of a request about a client.
+    pub fn without_file(id: RequestId, request: sharing::Request) -> Plan {
+        let scope = Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 };
+        let operation = Operation::Change(id, Change::Share(request));
+        Plan::new(Handle::default(), Request { scope, file: 0, operation })
+    }
+}
+
+impl Admission {
+    /// Checks a handle against the exports.
+    pub fn new(settings: &Settings, origin: &Origin<'_>, handle: Handle) -> Result<Self, Status> {
+        let export = settings.exports.all().iter().find(|export| export.key == handle.export);
+        let export = export.ok_or(Status::Stale)?;
+        let options = *export.options(origin.client).map_err(|_| Status::Denied)?;
+        let caller = settings.caller(origin.user, &options);
+        let scope = Scope { caller, top: export.path.clone(), volume: handle.volume };
+        Ok(Admission { handle, options, scope, id: origin.id })
+    }
+
+    /// Returns the rights on the second file of a call, which must be in the same export.
+    pub fn beside(self, other: Handle) -> Result<Admission, Status> {
+        self.check_neighbour(other)?;
+        Ok(Admission { handle: other, ..self })
+    }
+
+    pub fn plan(self, operation: Operation) -> Result<Plan, Status> {
+        let is_writable = self.options.is_writable;
+        if matches!(operation, Operation::Change(..) | Operation::Write(..)) && !is_writable {
+            return Err(Status::ReadOnly);
+        }
+        Ok(self.allow(operation))
+    }
+
+    pub fn change(self, change: Change) -> Result<Plan, Status> {
+        let id = self.id;
+        self.plan(Operation::Change(id, change))
+    }
+
+    /// Plans a write. One that is too large becomes a short write, which the client continues.
+    pub fn write(self, offset: u64, data: &Bytes, is_stable: bool) -> Result<Plan, Status> {
+        let (id, count) = (self.id, data.len() as u32);
+        if offset.saturating_add(count.into()) > MAX_FILE_SIZE {
+            return Err(Status::TooLarge);
+        }
+        let data = data.slice(..count.min(MAX_TRANSFER) as usize);
+        // An empty write must not extend the file to its offset.
+        let write = Operation::Write(id, if count == 0 { 0 } else { offset }, data.len() as u32);
+        Ok(Plan { role: Role::Write { data, is_stable }, ..self.plan(write)? })
+    }
+
+    pub fn commit(self) -> Result<Plan, Status> {
+        Ok(Plan { role: Role::Commit, ..self.plan(Operation::Query(Read::Attributes))? })
+    }
+
+    /// Plans a request about opens or locks, which a read-only export has too.
+    pub fn share(self, request: sharing::Request) -> Plan {
+        let id = self.id;
+        self.allow(Operation::Change(id, Change::Share(request)))
+    }
+
+    fn allow(self, operation: Operation) -> Plan {
+        let request = Request { scope: self.scope, file: self.handle.file, operation };
+        Plan { is_writable: self.options.is_writable, ..Plan::new(self.handle, request) }
+    }
+
+    fn check_neighbour(&self, other: Handle) -> Result<(), Status> {
+        match (other.volume == self.handle.volume, other.export == self.handle.export) {
+            (false, _) => Err(Status::Stale),
+            (true, false) => Err(Status::CrossDevice),
+            (true, true) => Ok(()),
+        }
+    }
+}
+
+/// Checks a call of version 3 against the exports, and translates it.
 pub fn plan(settings: &Settings, origin: &Origin<'_>, call: &NfsV3Call) -> Result<Plan, Status> {
     let handle = Handle::parse(handle_of(call).ok_or(Status::BadHandle)?)?;
-    let export = settings.exports.all().iter().find(|export| export.key == handle.export);
-    let export = export.ok_or(Status::Stale)?;
-    let options = export.options(origin.client).map_err(|_| Status::Denied)?;
-    let translator = Translator { settings, handle, id: origin.id, keeps: options.keeps_removed };
-    let operation = translator.operation(call)?;
-    if matches!(operation, Operation::Change(..) | Operation::Write(..)) && !options.is_writable {
-        return Err(Status::ReadOnly);
+    let admission = Admission::new(settings, origin, handle)?;
+    match call {
+        NfsV3Call::Write(it) if it.data.len() < it.span.count as usize => Err(Status::Invalid),
+        NfsV3Call::Write(it) => {
+            let data = it.data.slice(..it.span.count as usize);
+            admission.write(it.span.offset, &data, it.stability != Stability::Unstable)
+        }
+        NfsV3Call::Commit(_) => admission.commit(),
+        _ => {
+            let operation = Translator { settings, admission: &admission }.operation(call)?;
+            admission.plan(operation)
+        }
     }
-    let caller = settings.caller(origin.user, options);
-    let scope = Scope { caller, top: export.path.clone(), volume: handle.volume };
-    let request = Request { scope, file: handle.file, operation };
-    Ok(Plan { handle, is_writable: options.is_writable, request })
 }
 
 fn handle_of(call: &NfsV3Call) -> Option<&FileHandle> {
@@ -87,15 +187,15 @@ impl Translator<'_> {
     fn operation(&self, call: &NfsV3Call) -> Result<Operation, Status> {
         use NfsV3Call as Call;
         let list = |after, count| Ok(Operation::Query(Read::List { after, count }));
-        let keeps = self.keeps;
+        let keeps = self.admission.options.keeps_removed;
         let change = match call {
             Call::Null
             | Call::Getattr(_)
             | Call::Access(_)
             | Call::Readlink(_)
             | Call::Fsinfo(_)
-            | Call::Pathconf(_)
-            | Call::Commit(_) => return Ok(Operation::Query(Read::Attributes)),
+            | Call::Pathconf(_) => return Ok(Operation::Query(Read::Attributes)),
+            Call::Write(_) | Call::Commit(_) => unreachable!("`plan` translates these itself."),
             Call::Fsstat(_) => return Ok(Operation::Query(Read::Space)),
             Call::Lookup(place) => return Ok(Operation::Query(Read::Lookup(name(place)?))),
             Call::Readdir(it) => {
@@ -105,7 +205,6 @@ impl Translator<'_> {
                 return list(it.position.cookie, listing::count(it.max_bytes, true));
             }
             Call::Read(it) => return Ok(Operation::Read(it.offset, it.count.min(MAX_TRANSFER))),
-            Call::Write(it) => return self.write(it),
             Call::Setattr(it) => {
                 let guard = it.guard.as_deref().map(|time| nanos(*time).unwrap_or(u64::MAX));
                 Change::Set(self.attributes(&it.attributes)?, guard)
@@ -138,23 +237,7 @@ impl Translator<'_> {
                 Change::Link { directory: self.directory(&it.place)?, name: name(&it.place)? }
             }
         };
-        Ok(Operation::Change(self.id, change))
-    }
-
-    /// Translates a write. One that is too large becomes a short write, which the client continues.
-    fn write(
-        &self,
-        WriteArguments { span, data, .. }: &WriteArguments,
-    ) -> Result<Operation, Status> {
-        let Span { offset, count, .. } = *span;
-        if data.len() < count as usize {
-            return Err(Status::Invalid);
-        }
-        if offset.saturating_add(count.into()) > MAX_FILE_SIZE {
-            return Err(Status::TooLarge);
-        }
-        // An empty write must not extend the file to its offset.
-        Ok(Operation::Write(self.id, if count == 0 { 0 } else { offset }, count.min(MAX_TRANSFER)))
+        Ok(Operation::Change(self.admission.id, change))
     }
 
     fn create(
@@ -169,11 +252,7 @@ impl Translator<'_> {
     /// Returns the second directory of a call, which must be in the same export.
     fn directory(&self, place: &Place) -> Result<FileId, Status> {
         let other = Handle::parse(&place.directory)?;
-        match (other.volume == self.handle.volume, other.export == self.handle.export) {
-            (false, _) => Err(Status::Stale),
-            (true, false) => Err(Status::CrossDevice),
-            (true, true) => Ok(other.file),
-        }
+        self.admission.check_neighbour(other).map(|()| other.file)
     }
 
     fn attributes(&self, new: &NewAttributes) -> Result<inodes::Settings, Status> {

@@ -27,6 +27,8 @@ pub struct Results<'a> {
     pub handle: Handle,
     pub is_writable: bool,
     pub result: Result<Outcome, Status>,
+    /// The error of GFS, which version 3 may have no status for.
+    pub error: Option<Error>,
     pub own: Versions,
     pub other: Versions,
     /// The bytes of a read.
@@ -60,8 +62,8 @@ impl Results<'_> {
             Lookup(_) => either!(LookupResult, self.found(), self.own()),
             Access(it) => either!(AccessResult, self.granted(it.wanted), self.own()),
             Readlink(_) => either!(ReadlinkResult, self.target(), self.own()),
-            Read(span) => either!(ReadResult, self.content(span), self.own()),
-            Write(it) => either!(WriteResult, self.written(&it.span), own()),
+            Read(span) => either!(ReadResult, self.content(span.offset, span.count), self.own()),
+            Write(it) => either!(WriteResult, self.written(it.span.offset, it.span.count), own()),
             Create(_) | Mkdir(_) | Symlink(_) | Mknod(_) => {
                 either!(CreateResult, self.created(), own())
             }
@@ -112,6 +114,7 @@ impl Results<'_> {
                 Special::Character(major, minor) => (FileType::Character, 0, [major, minor]),
             },
         };
+        let holes = it.stored.map_or(0, |stored| it.length.saturating_sub(stored));
         Attributes {
             kind,
             mode: it.mode.into(),
@@ -119,7 +122,7 @@ impl Results<'_> {
             uid: self.settings.users.number(&it.owner),
             gid: self.settings.groups.number(&it.group),
             size,
-            used: size.div_ceil(PAGE.into()).saturating_mul(PAGE.into()),
+            used: (size - holes).div_ceil(PAGE.into()).saturating_mul(PAGE.into()),
             device: DeviceNumbers { major, minor },
             volume: self.handle.volume,
             file: it.file,
@@ -155,7 +158,11 @@ impl Results<'_> {
     }
 
     fn granted(&self, wanted: u32) -> Result<Granted, Status> {
-        let subject = self.subject()?;
+        Ok(Granted { attributes: self.own(), granted: self.rights(self.subject()?) & wanted })
+    }
+
+    /// Returns the rights of ACCESS that the caller has. Both versions have the same bits.
+    pub fn rights(&self, subject: &inodes::Attributes) -> u32 {
         let permissions = subject.permissions & !if self.is_writable { 0 } else { WRITE };
         let changes = ACCESS_MODIFY | ACCESS_EXTEND;
         let rights = match subject.kind {
@@ -165,30 +172,29 @@ impl Results<'_> {
             _ => [(EXECUTE, ACCESS_EXECUTE), (WRITE, changes)],
         };
         let all = rights.into_iter().chain([(READ, ACCESS_READ)]);
-        let granted: u32 = all.filter(|it| permissions & it.0 == it.0).map(|it| it.1).sum();
-        Ok(Granted { attributes: self.own(), granted: granted & wanted })
+        all.filter(|it| permissions & it.0 == it.0).map(|it| it.1).sum()
     }
 
-    fn target(&self) -> Result<Target, Status> {
+    pub fn target(&self) -> Result<Target, Status> {
         let Type::Special(Special::Symlink(target)) = &self.subject()?.kind else {
             return Err(Status::Invalid);
         };
         Ok(Target { attributes: self.own(), target: Bytes::from(names::decode(target)).into() })
     }
 
-    fn content(&self, span: &Span) -> Result<Content, Status> {
+    pub fn content(&self, offset: u64, wanted: u32) -> Result<Content, Status> {
         let (length, count) = (self.subject()?.length, self.data.len() as u32);
         // The file may have been cut after its length was read.
-        let is_short = count < span.count.min(MAX_TRANSFER);
-        let is_end = is_short || span.offset.saturating_add(count.into()) >= length;
+        let is_short = count < wanted.min(MAX_TRANSFER);
+        let is_end = is_short || offset.saturating_add(count.into()) >= length;
         Ok(Content { attributes: self.own(), count, is_end, data: self.data.clone() })
     }
 
-    fn written(&self, span: &Span) -> Result<Written, Status> {
+    pub fn written(&self, offset: u64, given: u32) -> Result<Written, Status> {
         let is_durable = *self.outcome()? == Outcome::Done;
-        let (count, mut after) = (span.count.min(MAX_TRANSFER), self.own());
+        let (count, mut after) = (given.min(MAX_TRANSFER), self.own());
         if let Some(after) = after.as_mut().filter(|_| !is_durable && count > 0) {
-            after.size = after.size.max(span.offset + u64::from(count));
+            after.size = after.size.max(offset + u64::from(count));
         }
         Ok(Written {
             // A write takes several commands, so other changes may lie between its two states.
@@ -199,7 +205,7 @@ impl Results<'_> {
         })
     }
 
-    fn committed(&self) -> Result<Committed, Status> {
+    pub fn committed(&self) -> Result<Committed, Status> {
         let (transition, verifier) = (self.transition(&self.own), self.verifier);
         match self.subject()?.kind {
             Type::File => Ok(Committed { transition, verifier }),
@@ -268,6 +274,9 @@ pub fn status(error: Error) -> Status {
         Error::TooLarge => Status::TooLarge,
         Error::Changed => Status::NotInSync,
         Error::Busy => Status::TryLater,
-        Error::Missing => Status::Io,
+        Error::Missing | Error::Revoked => Status::Io,
+        Error::Unsupported => Status::NotSupported,
+        // The others are about clients, opens and locks.
+        _ => Status::ServerFault,
     }
 }

@@ -2,6 +2,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use gfs_names::Caller;
 
@@ -10,6 +11,15 @@ use crate::ids::Ids;
 
 /// The most bytes of one READ or WRITE: a piece of GFS, and the most that Linux sends.
 pub const MAX_TRANSFER: u32 = 1 << 20;
+
+/// The most further groups that a call can name.
+const MAX_NAMED_GROUPS: usize = 16;
+
+/// The most groups that the gateway's files give a user. Each request carries their names.
+const MAX_GROUPS: usize = 512;
+
+/// The lease of Linux's server. Its client renews after two thirds of that.
+const LEASE: Duration = Duration::from_secs(90);
 
 /// The settings of a gateway. All gateways of a cluster need the same exports, users and groups.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -26,6 +36,10 @@ pub struct Settings {
     pub max_unstable: usize,
     /// The size of a block that is read ahead, in bytes.
     pub block: u32,
+    /// The time for which a silent client of version 4.1 keeps its locks.
+    pub lease: Duration,
+    /// Whether a user has the further groups that `groups` lists, in place of those of the call.
+    pub manages_groups: bool,
 }
 
 /// The user that a call names. No gateway can check this.
@@ -42,19 +56,27 @@ pub struct User {
 }
 
 impl User {
-    /// Returns a hash of all fields by FNV-1a, so every gateway computes the same one.
+    /// Returns a hash of all fields.
     pub(crate) fn digest(&self) -> u64 {
         let head = [self.uid, self.gid, self.gids.len() as u32];
         let numbers = head.iter().chain(&self.gids).flat_map(|number| number.to_be_bytes());
-        let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-        numbers.chain(self.machine.iter().copied()).fold(0xcbf2_9ce4_8422_2325, mix)
+        digest(numbers.chain(self.machine.iter().copied()))
     }
 }
 
 impl Default for Settings {
     fn default() -> Settings {
         let (exports, users, groups, superuser) = Default::default();
-        Settings { exports, users, groups, superuser, max_unstable: 32, block: MAX_TRANSFER }
+        Settings {
+            exports,
+            users,
+            groups,
+            superuser,
+            max_unstable: 32,
+            block: MAX_TRANSFER,
+            lease: LEASE,
+            manages_groups: false,
+        }
     }
 }
 
@@ -63,13 +85,33 @@ impl Settings {
     pub(crate) fn caller(&self, user: Option<&User>, options: &Options) -> Caller {
         let anonymous =
             User { uid: options.anonymous_uid, gid: options.anonymous_gid, ..User::default() };
-        let User { uid, gid, gids, .. } =
-            user.filter(|_| !options.squashes_all).unwrap_or(&anonymous);
+        let (User { uid, gid, .. }, gids) = match user {
+            Some(user) if !options.squashes_all => (user, self.further_groups(user, options)),
+            _ => (&anonymous, Vec::new()),
+        };
         let squash = |id, other| if id == 0 && options.squashes_root { other } else { id };
-        let (uid, all) = (squash(*uid, anonymous.uid), [gid].into_iter().chain(gids));
+        let (uid, all) = (squash(*uid, anonymous.uid), [gid].into_iter().chain(&gids));
         let groups = all.map(|gid| self.groups.name(squash(*gid, anonymous.gid))).collect();
         let user = self.users.name(uid);
         let is_admin = !options.squashes_root && self.superuser.as_ref() == Some(&user);
         Caller { user, groups, is_superuser: uid == 0 || is_admin }
     }
+
+    /// Returns the groups of a user besides the first. A full list in a call may have been cut.
+    fn further_groups(&self, user: &User, options: &Options) -> Vec<u32> {
+        let mut groups = if self.manages_groups { Vec::new() } else { user.gids.clone() };
+        let is_squashed = user.uid == 0 && options.squashes_root;
+        if (self.manages_groups || groups.len() == MAX_NAMED_GROUPS) && !is_squashed {
+            let listed = self.users.groups_of(user.uid, &self.groups).into_iter().take(MAX_GROUPS);
+            let added = Vec::from_iter(listed.filter(|group| !groups.contains(group)));
+            groups.extend(added);
+        }
+        groups
+    }
+}
+
+/// Returns the hash of some bytes by FNV-1a, so every gateway computes the same one.
+pub fn digest(bytes: impl Iterator<Item = u8>) -> u64 {
+    let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    bytes.fold(0xcbf2_9ce4_8422_2325, mix)
 }

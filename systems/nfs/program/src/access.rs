@@ -1,23 +1,41 @@
 //! The files that say who may use a gateway. Their changes take effect while it runs.
 
-use std::path::Path;
-use std::sync::{Arc, Weak};
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use net::Reloading;
 use nfs::exports::Exports;
 use nfs::ids::Ids;
+use node::request_queue::lock;
 
 use crate::driver::Driver;
+use crate::resolver::Resolver;
 
 /// The time between two looks at the files.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The exports, and the names of users and groups.
 pub struct Access {
-    pub exports: Source<Exports>,
+    exports: ExportFiles,
     pub users: Source<Ids>,
     pub groups: Source<Ids>,
+    /// The last valid exports, whose names are not resolved.
+    parsed: Mutex<Arc<Exports>>,
+    resolver: Resolver,
+    /// Keeps an update from overtaking an earlier one.
+    applied: Mutex<Option<Applied>>,
+}
+
+/// The exports, users and groups that a gateway has been given.
+type Applied = (Exports, Arc<Ids>, Arc<Ids>);
+
+/// The places that have exports.
+pub struct ExportFiles {
+    /// The lines of the flags, followed by those of the file.
+    text: Source<String>,
+    directory: Option<PathBuf>,
 }
 
 /// A setting that may come from a file.
@@ -27,21 +45,121 @@ pub enum Source<T> {
 }
 
 impl Access {
+    /// Reads the exports, and resolves their names.
+    pub fn new(
+        exports: ExportFiles,
+        users: Source<Ids>,
+        groups: Source<Ids>,
+    ) -> Result<Self, String> {
+        let (parsed, resolver) = (Exports::parse(&exports.read()?)?, Resolver::default());
+        resolver.resolve(&parsed)?;
+        let (parsed, applied) = (Mutex::new(parsed.into()), Mutex::default());
+        Ok(Access { exports, users, groups, parsed, resolver, applied })
+    }
+
+    /// Returns the exports, with the present meanings of their names.
+    pub fn exports(&self) -> Exports {
+        let parsed = lock(&self.parsed).clone();
+        Exports::clone(&parsed).resolve(self.resolver.hosts())
+    }
+
+    /// Returns whether the call of a client must wait for [`Access::learn`].
+    pub fn lacks_names(&self, client: IpAddr) -> bool {
+        self.resolver.lacks_names(client)
+    }
+
+    /// Looks the names of a client up, and passes them to a gateway. It blocks.
+    pub fn learn(&self, client: IpAddr, driver: &Driver) {
+        self.resolver.learn(client, || self.apply(driver));
+    }
+
     /// Passes each change to a gateway, until that ends. It blocks.
     pub fn follow(&self, driver: &Weak<Driver>) {
-        let mut applied = None;
+        let (mut tried, mut ids, mut warnings) = (None, None, Vec::new());
         while let Some(driver) = driver.upgrade() {
-            let current = (self.exports.get(), self.users.get(), self.groups.get());
-            if applied.as_ref() != Some(&current) {
-                let (exports, users, groups) = applied.insert(current);
-                for warning in exports.warnings() {
+            let (text, current) = (self.exports.read(), (self.users.get(), self.groups.get()));
+            let is_new = tried.as_ref() != Some(&text);
+            if is_new || self.resolver.is_due() || ids.as_ref() != Some(&current) {
+                if let (Err(why), true) = (self.reload(&text), is_new) {
+                    tracing::warn!(event = "reload", "keeps the previous exports: {why}");
+                }
+                self.apply(&driver);
+                let earlier = std::mem::replace(&mut warnings, self.exports().warnings());
+                for warning in warnings.iter().filter(|warning| !earlier.contains(warning)) {
                     tracing::warn!(event = "exports", "{warning}");
                 }
-                driver.set_access(exports, users, groups);
+                tried = Some(text);
+                ids = Some(current);
             }
             drop(driver);
             std::thread::park_timeout(INTERVAL);
         }
+    }
+
+    /// Takes new exports if they are valid. The names of the earlier ones are refreshed otherwise.
+    fn reload(&self, text: &Result<String, String>) -> Result<(), String> {
+        let new = text.clone().and_then(|text| Exports::parse(&text));
+        match new.and_then(|exports| self.resolver.resolve(&exports).map(|()| exports)) {
+            Ok(exports) => *lock(&self.parsed) = exports.into(),
+            Err(why) => {
+                let earlier = lock(&self.parsed).clone();
+                return self.resolver.resolve(&earlier).and(Err(why));
+            }
+        }
+        Ok(())
+    }
+
+    fn apply(&self, driver: &Driver) {
+        let mut applied = lock(&self.applied);
+        let current = (self.exports(), self.users.get(), self.groups.get());
+        if applied.as_ref() != Some(&current) {
+            let (exports, users, groups) = applied.insert(current);
+            driver.set_access(exports, users, groups);
+        }
+    }
+}
+
+impl ExportFiles {
+    /// Opens some lines, a file, and the files of a directory whose names end in `.exports`.
+    pub fn open(
+        lines: &[String],
+        file: Option<&Path>,
+        directory: Option<&Path>,
+    ) -> Result<ExportFiles, String> {
+        let given = String::from_iter(lines.iter().flat_map(|line| [line, "\n"]));
+        let may_be_empty = directory.is_some();
+        let text = match file {
+            Some(path) => Source::File(Reloading::open(path, move |text| {
+                // The empty line ends a last one that has a backslash.
+                let all = format!("{given}{text}\n\n");
+                if !may_be_empty {
+                    Exports::parse(&all)?;
+                }
+                Ok(all)
+            })?),
+            None if lines.is_empty() && !may_be_empty => {
+                Source::Fixed(Arc::new(nfs::exports::USUAL.into()))
+            }
+            None => Source::Fixed(given.into()),
+        };
+        Ok(ExportFiles { text, directory: directory.map(Path::to_owned) })
+    }
+
+    fn read(&self) -> Result<String, String> {
+        let mut text = String::clone(&self.text.get());
+        let Some(directory) = &self.directory else { return Ok(text) };
+        let entries = std::fs::read_dir(directory)
+            .and_then(|all| all.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>, _>>());
+        let mut paths = entries.map_err(|why| format!("{}: {why}", directory.display()))?;
+        paths.retain(|path| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            name.ends_with(".exports") && !name.starts_with('.')
+        });
+        paths.sort();
+        for path in paths {
+            text += &Reloading::open(&path, |text| Ok(format!("{text}\n\n")))?.get();
+        }
+        Ok(text)
     }
 }
 
@@ -53,18 +171,6 @@ impl<T> Source<T> {
             Source::File(file) => file.get(),
         }
     }
-}
-
-/// Reads the exports of some lines, followed by those of a file.
-pub fn exports(lines: &[String], file: Option<&Path>) -> Result<Source<Exports>, String> {
-    let given = String::from_iter(lines.iter().flat_map(|line| [line, "\n"]));
-    Ok(match file {
-        Some(path) => Source::File(Reloading::open(path, move |text| {
-            Exports::parse(&(given.clone() + text))
-        })?),
-        None if lines.is_empty() => Source::Fixed(Arc::default()),
-        None => Source::Fixed(Exports::parse(&given)?.into()),
-    })
 }
 
 /// Reads a file of names. A container may lack the usual one.

@@ -10,7 +10,9 @@ use bytes::Bytes;
 use gfs_names::inodes::Request;
 use nfs::exports::Exports;
 use nfs::ids::Ids;
-use nfs::wire::{MOUNT_PROGRAM, MOUNT_V3, NFS_PROGRAM, NFS_V3};
+use nfs::wire::nlm::{NLM_PROGRAM, NLM_V4, NSM_PROGRAM, NSM_V1};
+use nfs::wire::v4::NFS_V4;
+use nfs::wire::{ACL_PROGRAM, ACL_V3, MOUNT_PROGRAM, MOUNT_V3, NFS_PROGRAM, NFS_V3};
 use nfs::{Call, Counts, Effect, Gateway, MAX_TRANSFER, Rejection, Settings, User};
 use node::request_queue::lock;
 use rpc_runtime::{Caller, Credential, Refusal};
@@ -19,11 +21,19 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, Semaphore, oneshot};
 use xdr::Encoded;
 
+use crate::access::Access;
 use crate::link::Link;
 use crate::presence::{Activity, Health};
 
 /// The programs of a gateway, with their versions.
-pub const PROGRAMS: [(u32, u32); 2] = [(NFS_PROGRAM, NFS_V3), (MOUNT_PROGRAM, MOUNT_V3)];
+pub const PROGRAMS: [(u32, u32); 6] = [
+    (NFS_PROGRAM, NFS_V3),
+    (NFS_PROGRAM, NFS_V4),
+    (MOUNT_PROGRAM, MOUNT_V3),
+    (ACL_PROGRAM, ACL_V3),
+    (NLM_PROGRAM, NLM_V4),
+    (NSM_PROGRAM, NSM_V1),
+];
 
 /// The bytes of a call: twice the largest write, so that a larger one becomes a short write.
 const MAX_CALL: usize = 2 * MAX_TRANSFER as usize + 4096;
@@ -38,6 +48,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub struct Driver {
     state: Mutex<State>,
     link: Link,
+    access: Arc<Access>,
+    /// The zero of the gateway's clock.
+    started: Instant,
     threads: Arc<Semaphore>,
     runtime: tokio::runtime::Handle,
     activity: &'static Activity,
@@ -48,20 +61,31 @@ struct State {
     /// The calls that wait for their answers, by number.
     waiting: HashMap<u64, (Instant, oneshot::Sender<Result<Encoded, Rejection>>)>,
     last_warning: Option<Instant>,
+    /// The deadline of the gateway for which a task sleeps.
+    timer: Option<Duration>,
 }
 
 impl Driver {
-    /// Starts a gateway on the current runtime, and a thread that watches GFS.
-    pub fn start(settings: Arc<Settings>, link: Link, activity: &'static Activity) -> Arc<Driver> {
+    /// Starts a gateway on the current runtime, and the threads that watch GFS and the exports.
+    pub fn start(
+        settings: Arc<Settings>,
+        access: Arc<Access>,
+        link: Link,
+        activity: &'static Activity,
+    ) -> Arc<Driver> {
         let boot = getrandom::u64().expect("The operating system has random numbers.");
         let gateway = Gateway::new(settings, boot, None);
-        let state = Mutex::new(State { gateway, waiting: HashMap::new(), last_warning: None });
+        let state =
+            Mutex::new(State { gateway, waiting: HashMap::new(), last_warning: None, timer: None });
         let (threads, runtime) =
             (Semaphore::new(MAX_REQUESTS).into(), tokio::runtime::Handle::current());
-        let driver = Arc::new(Driver { state, link, threads, runtime, activity });
+        let (followed, started) = (access.clone(), Instant::now());
+        let driver = Arc::new(Driver { state, link, access, started, threads, runtime, activity });
         let watched = Arc::downgrade(&driver);
         _ = activity.driver.set(watched.clone());
         std::thread::spawn(move || watch(&watched));
+        let follower = Arc::downgrade(&driver);
+        std::thread::spawn(move || followed.follow(&follower));
         driver
     }
 
@@ -78,13 +102,11 @@ impl Driver {
     pub async fn serve(self: &Arc<Self>, stream: TcpStream) -> io::Result<()> {
         let hang_up = Notify::new();
         let dispatch = async |caller: &Caller, arguments| match self.run(caller, arguments).await {
-            Ok(result) => Ok(result),
-            Err(Rejection::NoProcedure) => Err(Refusal::ProcedureUnavailable),
-            Err(Rejection::Garbage) => Err(Refusal::GarbageArguments),
             Err(Rejection::Unknown) => {
                 hang_up.notify_one();
                 std::future::pending().await
             }
+            result => result.map_err(refusal),
         };
         let serving = rpc_runtime::tasks::serve_within(MAX_CALL, stream, &PROGRAMS, dispatch);
         tokio::select! {
@@ -93,15 +115,34 @@ impl Driver {
         }
     }
 
+    /// Runs a call that has come in a datagram, on a thread outside the runtime.
+    pub fn block_on(
+        self: &Arc<Self>,
+        caller: &Caller,
+        arguments: Bytes,
+    ) -> Result<Encoded, Refusal> {
+        self.runtime.block_on(self.run(caller, arguments)).map_err(refusal)
+    }
+
     /// Runs a call in a span. RPC carries no context, so each call begins a trace.
     async fn run(
         self: &Arc<Self>,
         caller: &Caller,
         arguments: Bytes,
     ) -> Result<Encoded, Rejection> {
+        let client = caller.address.ip();
+        if self.access.lacks_names(client) {
+            let driver = self.clone();
+            _ = self.runtime.spawn_blocking(move || driver.access.learn(client, &driver)).await;
+        }
         let mut span = Span::server("MOUNT", None);
-        if span.is_recorded() && caller.program == NFS_PROGRAM {
-            span.rename(nfs::lab::procedure_name(caller.procedure));
+        if span.is_recorded() && caller.program != MOUNT_PROGRAM {
+            span.rename(match (caller.program, caller.version) {
+                (NFS_PROGRAM, NFS_V3) => nfs::lab::procedure_name(caller.procedure),
+                (NFS_PROGRAM, _) => "COMPOUND",
+                (ACL_PROGRAM, _) => "ACL",
+                _ => "LOCK",
+            });
         }
         let answer = span.run(|| self.call(caller, arguments)).await;
         answer.unwrap_or(Err(Rejection::Unknown)).inspect_err(|why| {
@@ -118,7 +159,7 @@ impl Driver {
         caller: &Caller,
         arguments: Bytes,
     ) -> oneshot::Receiver<Result<Encoded, Rejection>> {
-        let Caller { address: client, xid, program, procedure, .. } = *caller;
+        let Caller { address: client, xid, program, version, procedure, .. } = *caller;
         let user = match &caller.credential {
             Credential::Sys(it) => {
                 let (gids, machine) = (it.gids.clone(), it.machine.to_vec());
@@ -127,7 +168,7 @@ impl Driver {
             Credential::None => None,
         };
         let (checksum, (sender, answer)) = (crc32c::crc32c(&arguments), oneshot::channel());
-        let call = Call { client, xid, program, procedure, user, arguments, checksum };
+        let call = Call { client, xid, program, version, procedure, user, arguments, checksum };
         self.activity.calls.fetch_add(1, Relaxed);
         let began = Instant::now();
         self.step(|state| _ = state.waiting.insert(state.gateway.call(&call), (began, sender)));
@@ -137,7 +178,9 @@ impl Driver {
     /// Passes an input to the gateway, and carries out the effects.
     fn step(self: &Arc<Self>, input: impl FnOnce(&mut State)) {
         let state = &mut *lock(&self.state);
+        state.gateway.set_time(self.started.elapsed());
         input(state);
+        self.set_timer(state);
         for effect in state.gateway.take_effects() {
             match effect {
                 Effect::Send(ticket, request, data) => self.send(ticket, request, data),
@@ -156,6 +199,20 @@ impl Driver {
                 }
             }
         }
+    }
+
+    /// Makes sure that a step follows at the gateway's deadline.
+    fn set_timer(self: &Arc<Self>, state: &mut State) {
+        let Some(deadline) = state.gateway.deadline() else { return };
+        if state.timer.is_some_and(|earlier| earlier <= deadline) {
+            return;
+        }
+        state.timer = Some(deadline);
+        let driver = self.clone();
+        self.runtime.spawn(async move {
+            tokio::time::sleep_until((driver.started + deadline).into()).await;
+            driver.step(|state| _ = state.timer.take_if(|timer| *timer == deadline));
+        });
     }
 
     fn send(self: &Arc<Self>, ticket: u64, request: Request, data: Bytes) {
@@ -181,6 +238,14 @@ impl Driver {
                 });
             }
         }
+    }
+}
+
+fn refusal(rejection: Rejection) -> Refusal {
+    match rejection {
+        Rejection::NoProcedure => Refusal::ProcedureUnavailable,
+        Rejection::Garbage => Refusal::GarbageArguments,
+        Rejection::Unknown => Refusal::SystemError,
     }
 }
 

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use commands::failure::Failure;
 use gfs_beside::{GfsAccount, GfsFlags};
 use nfs::Settings;
-use nfs::exports::Exports;
 use nfs::ids::Ids;
 
-use crate::access::{self, Access};
+use crate::access::{self, Access, ExportFiles};
 
 /// The flags of a gateway.
 #[derive(clap::Args)]
@@ -21,14 +21,25 @@ pub struct Nfs {
     /// A file with such lines. A change takes effect within two seconds
     #[arg(long, value_name = "FILE")]
     pub exports_file: Option<PathBuf>,
+    /// A directory whose files *.exports have further lines, such as /etc/exports.d
+    #[arg(long, value_name = "DIR")]
+    exports_dir: Option<PathBuf>,
     /// The names that the numbers of users have in GFS [default: /etc/passwd]
     #[arg(long, value_name = "FILE")]
     passwd_file: Option<PathBuf>,
     /// The same for groups [default: /etc/group]
     #[arg(long, value_name = "FILE")]
     group_file: Option<PathBuf>,
-    /// Also answer at port 111, or register with the port mapper there. Clients that cannot be
-    /// given a port need this, such as QEMU
+    /// Take the further groups of a user from that file, and not from the client. Without this, the
+    /// file only completes a list that the client has cut at 16 groups
+    #[arg(long)]
+    manage_gids: bool,
+    /// The time for which a client of version 4.1 keeps its locks after its last call
+    #[arg(long, value_name = "SECONDS", default_value_t = Settings::default().lease.as_secs())]
+    #[arg(value_parser = clap::value_parser!(u64).range(10..=3600))]
+    lease_time: u64,
+    /// Also answer at port 111, or register with the port mapper there. The locks of version 3 need
+    /// this, as do showmount, and clients that cannot be given a port, such as QEMU
     #[arg(long)]
     portmap: bool,
     #[command(flatten)]
@@ -53,10 +64,12 @@ impl Nfs {
         let gfs = self.gfs.client(GfsAccount::default()).map_err(Failure::new)?;
         let access = Arc::new(self.access().map_err(Failure::new)?);
         let settings = Settings {
-            exports: Exports::clone(&access.exports.get()),
+            exports: access.exports(),
             users: Ids::clone(&access.users.get()),
             groups: Ids::clone(&access.groups.get()),
             superuser: gfs.as_ref().and_then(|gfs| gfs.config().user.clone()),
+            lease: Duration::from_secs(self.lease_time),
+            manages_groups: self.manage_gids,
             ..Settings::default()
         };
         let gfs = gfs.as_ref().map(crate::link::client).transpose().map_err(Failure::new)?;
@@ -74,14 +87,15 @@ impl Nfs {
     }
 
     pub fn has_exports(&self) -> bool {
-        !self.export.is_empty() || self.exports_file.is_some()
+        !self.export.is_empty() || self.exports_file.is_some() || self.exports_dir.is_some()
     }
 
     fn access(&self) -> Result<Access, String> {
-        Ok(Access {
-            exports: access::exports(&self.export, self.exports_file.as_deref())?,
-            users: access::ids(self.passwd_file.as_deref(), "/etc/passwd")?,
-            groups: access::ids(self.group_file.as_deref(), "/etc/group")?,
-        })
+        let (file, directory) = (self.exports_file.as_deref(), self.exports_dir.as_deref());
+        Access::new(
+            ExportFiles::open(&self.export, file, directory)?,
+            access::ids(self.passwd_file.as_deref(), "/etc/passwd")?,
+            access::ids(self.group_file.as_deref(), "/etc/group")?,
+        )
     }
 }

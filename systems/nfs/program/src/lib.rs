@@ -4,9 +4,11 @@ mod access;
 mod client;
 mod driver;
 mod flags;
+mod holders;
 mod link;
 mod portmap;
 mod presence;
+mod resolver;
 mod surroundings;
 mod system;
 
@@ -27,5 +29,5 @@ pub fn main() -> std::process::ExitCode {
         ("nfs/new-verifier", include_str!("../../stories/new-verifier.story")),
         ("nfs/constant-verifier", include_str!("../../stories/constant-verifier.story")),
     ]);
-    commands::system::main::<flags::Nfs>()
+    commands::system::main_with::<flags::Nfs, holders::Command>()
 }

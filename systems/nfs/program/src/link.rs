@@ -16,6 +16,9 @@ use node::request_queue::lock;
 /// The bytes of a reply: 1,000 entries, each with three names and the target of a link.
 const MAX_REPLY: usize = 1000 * (5 << 10);
 
+/// The exception of a node that cannot decode a request.
+const MALFORMED: &str = "IllegalArgumentException";
+
 pub struct Link {
     client: Client,
     router: Mutex<Router>,
@@ -51,11 +54,21 @@ impl Link {
         }
     }
 
+    /// Executes a request that has no bytes. It asks each node at most once.
+    pub fn ask_once(&self, request: &Request) -> Result<Box<Reply>, Error> {
+        let mut last = None;
+        self.follow_route(request, &[], Rounds::One, &mut |response| last = Some(response))?;
+        match last {
+            Some(Response::Reply(reply, _)) => Ok(reply),
+            _ => Err(Error::Unavailable("no node has replied".into())),
+        }
+    }
+
     /// Checks that some node takes requests of this gateway. It changes nothing.
     pub fn probe(&self) -> Result<(), Error> {
         let scope = Scope { caller: gfs_names::Caller::superuser(), top: "/".into(), volume: 0 };
         let operation = Operation::Query(inodes::Read::Attributes);
-        self.follow_route(&Request { scope, file: 0, operation }, &[], Rounds::One, &mut drop)
+        self.ask_once(&Request { scope, file: 0, operation }).map(drop)
     }
 
     /// Takes the router's steps until a node answers. Otherwise it returns the last error.
@@ -68,6 +81,8 @@ impl Link {
     ) -> Result<(), Error> {
         let mut route = lock(&self.router).begin(request.file, self.started.elapsed());
         let mut result = Ok(());
+        // Whether every node so far has refused the request as a node of an earlier release does.
+        let mut is_too_new = request.operation.needs_format_9();
         loop {
             let step = lock(&self.router).next(&mut route, self.started.elapsed());
             match step {
@@ -78,7 +93,16 @@ impl Link {
                         lock(&self.router).note_success(node);
                         return result;
                     }
+                    if result.as_ref().is_err_and(|it| it.exception() == Some(MALFORMED)) {
+                        continue;
+                    }
+                    is_too_new = false;
                     lock(&self.router).note_failure(node, self.started.elapsed());
+                }
+                Step::Pause(_) if is_too_new => {
+                    let reply = Reply::from(inodes::Error::Unsupported);
+                    respond(Response::Reply(reply.into(), Bytes::new()));
+                    return Ok(());
                 }
                 Step::Pause(range) if rounds == Rounds::Many => {
                     let mut random = Random::new(getrandom::u64().unwrap_or_default());
@@ -128,5 +152,5 @@ fn read_reply(body: &mut impl Read) -> io::Result<Box<Reply>> {
     }
     let mut bytes = vec![0; length];
     body.read_exact(&mut bytes)?;
-    postcard::from_bytes(&bytes).map_err(io::Error::other)
+    Reply::decode(&bytes).map(Box::new).ok_or_else(|| io::Error::other("its reply is malformed"))
 }

@@ -58,13 +58,13 @@ pub fn hints(flags: &Nfs, node: SocketAddr) -> Vec<String> {
         |path: &str| format!("'nfs://{host}{path}?nfsport={port}&mountport={port}&version=3'");
     let own_gfs = || format!("{host}:{}", gfs_port(port));
     let gfs = flags.gfs.gfs.first().cloned().unwrap_or_else(own_gfs);
-    let options = format!("vers=3,proto=tcp,port={port},mountport={port},mountproto=tcp,nolock");
+    let options = if port == Nfs::PORT { String::new() } else { format!("-o port={port} ") };
     vec![
         // libnfs mounts what precedes the last slash, so a file of the root needs two.
         format!("nfs-cp README.md {}", url(&format!("{export}/README.md"))),
         format!("nfs-ls {}", url(&export)),
         format!("synod gfs ls --endpoints {gfs} /"),
-        format!("sudo mount -t nfs -o {options} '{host}:{export}' /mnt"),
+        format!("sudo mount -t nfs {options}'{host}:{export}' /mnt"),
     ]
 }
 

@@ -1,7 +1,7 @@
 //! NFS as a system of the platform.
 
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use exhibit::Entry;
 use gfs_beside::faults;
 use model::Random;
 use node::health::Problem;
-use node::{Config, Handle, Protocol};
+use node::{Address, Config, Handle, Protocol};
 use replica::Member;
 use replica::joiner::{Inquiry, Listing, MemberCall, Place, Response};
 use tokio::net::TcpStream;
@@ -32,7 +32,7 @@ pub struct OverGfs(Loaded);
 
 impl System for Nfs {
     const NAME: &str = "nfs";
-    const ABOUT: &str = "Gateways that export GFS to clients of NFS version 3";
+    const ABOUT: &str = "Gateways that export GFS to clients of NFS versions 3 and 4.1";
     const COUNTERS: &'static [&'static str] = &["calls", "lost_writes"];
     const NUMBER: u8 = 10;
     const PORT: u16 = 2049;
@@ -88,7 +88,11 @@ impl System for Nfs {
     }
 
     fn exhibit() -> Entry {
-        nfs::lab::entries()[0]
+        nfs::lab::entries()[0].with_companions(&["nfs-locks"])
+    }
+
+    fn further_exhibits() -> &'static [Entry] {
+        &nfs::lab::entries()[1..]
     }
 }
 
@@ -107,24 +111,21 @@ impl Replication for OverGfs {
         Presence { me: place.node, members: members.into_iter().collect() }
     }
 
-    fn state(&self, node: Handle<Presence>, own: &Member, _: &Config) -> Arc<Driver> {
-        if self.0.uses_portmap {
-            let address =
-                own.clients.concat().to_socket_addrs().ok().and_then(|mut all| all.next());
-            match address {
-                Some(address) => _ = std::thread::spawn(move || portmap::announce(address)),
-                None => tracing::warn!("--portmap has no effect: this gateway's name is unknown"),
-            }
-        }
+    fn state(&self, node: Handle<Presence>, own: &Member, config: &Config) -> Arc<Driver> {
         let gfs = self.0.gfs.clone().expect("`serve` has refused to start without it.");
         let health = node.status().health();
         health.ignore_disk();
         // The driver's own probe decides about readiness, because it also needs a superuser.
         gfs_beside::watch(&gfs, health, Problem::Impaired, |room| room.free == 0);
         ACTIVITY.durations.get_or_init(|| node.queue().durations().clone());
-        let driver = Driver::start(self.0.settings.clone(), Link::new(gfs), &ACTIVITY);
-        let (access, followed) = (self.0.access.clone(), Arc::downgrade(&driver));
-        std::thread::spawn(move || access.follow(&followed));
+        let Loaded { settings, access, uses_portmap, .. } = self.0.clone();
+        let driver = Driver::start(settings, access, Link::new(gfs), &ACTIVITY);
+        if uses_portmap {
+            let address: Address =
+                own.clients.concat().parse().expect("A member has one address for clients.");
+            let (listen, driver) = (config.listen_for_clients(&address), driver.clone());
+            std::thread::spawn(move || portmap::announce(listen, driver));
+        }
         driver
     }
 

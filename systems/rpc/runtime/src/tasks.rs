@@ -46,7 +46,23 @@ pub async fn serve_within(
     dispatch: impl AsyncFn(&Caller, Bytes) -> Result<Encoded, Refusal>,
 ) -> io::Result<()> {
     let address = stream.peer_addr()?;
-    let mut connection = Connection::new(stream, limit)?;
+    stream.set_nodelay(true)?;
+    serve_stream(limit, stream, address, served, dispatch).await
+}
+
+/// Serves any stream, such as a Unix socket, as [`serve_within`] serves a connection of TCP. Its
+/// callers have the given address.
+///
+/// # Errors
+/// Fails if the stream does, or if a record is above the limit.
+pub async fn serve_stream(
+    limit: usize,
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    address: SocketAddr,
+    served: &[(u32, u32)],
+    dispatch: impl AsyncFn(&Caller, Bytes) -> Result<Encoded, Refusal>,
+) -> io::Result<()> {
+    let mut connection = Connection::new(stream, limit);
     let (mut running, mut is_open, mut failure) = (Vec::new(), true, None);
     poll_fn(|context| {
         running.retain_mut(|call| poll_call(call, &mut connection.output, context));
@@ -109,7 +125,7 @@ async fn answer(
 pub struct Client {
     /// The credential of the following calls.
     pub credential: Credential,
-    connection: Connection,
+    connection: Connection<TcpStream>,
     xid: u32,
 }
 
@@ -119,7 +135,9 @@ impl Client {
     /// # Errors
     /// Fails if the server cannot be reached.
     pub async fn connect(server: SocketAddr) -> io::Result<Client> {
-        let connection = Connection::new(TcpStream::connect(server).await?, MAX_RECORD)?;
+        let stream = TcpStream::connect(server).await?;
+        stream.set_nodelay(true)?;
+        let connection = Connection::new(stream, MAX_RECORD);
         Ok(Client { credential: Credential::None, connection, xid: crate::random() as u32 })
     }
 
@@ -164,8 +182,8 @@ impl Client {
 }
 
 /// Either end of a connection.
-struct Connection {
-    stream: TcpStream,
+struct Connection<S> {
+    stream: S,
     reader: Reader,
     /// The records to send, with their marks.
     output: Vec<([u8; 4], Encoded)>,
@@ -173,10 +191,9 @@ struct Connection {
     written: usize,
 }
 
-impl Connection {
-    fn new(stream: TcpStream, limit: usize) -> io::Result<Connection> {
-        stream.set_nodelay(true)?;
-        Ok(Connection { stream, reader: Reader::new(limit), output: Vec::new(), written: 0 })
+impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
+    fn new(stream: S, limit: usize) -> Connection<S> {
+        Connection { stream, reader: Reader::new(limit), output: Vec::new(), written: 0 }
     }
 
     /// Returns the next record, or nothing at the end of the stream.

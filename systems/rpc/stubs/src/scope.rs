@@ -41,7 +41,7 @@ impl Scope {
         if let Some(extra) = definitions.get(MAX_DEFINITIONS) {
             return extra.name.place.fail(format!("there are over {MAX_DEFINITIONS} definitions"));
         }
-        add_netbuf(&mut definitions);
+        add_library_structs(&mut definitions);
         let (mut types, mut numbers) = (BTreeMap::new(), BTreeMap::new());
         let (mut namespace, mut type_names) = (Namespace::without(PRELUDE), Vec::new());
         for (index, Definition { name, body }) in definitions.iter().enumerate() {
@@ -181,7 +181,13 @@ impl Scope {
             }
             "FALSE" => Ok(0),
             "TRUE" => Ok(1),
-            "MAXNETNAMELEN" => Ok(255),
+            "MAXNETNAMELEN" | "MAX_MACHINE_NAME" => Ok(255),
+            "MAX_AUTH_BYTES" => Ok(400),
+            "AUTH_NONE" | "AUTH_NULL" => Ok(0),
+            "AUTH_SYS" | "AUTH_UNIX" => Ok(1),
+            "AUTH_SHORT" => Ok(2),
+            "AUTH_DH" | "AUTH_DES" => Ok(3),
+            "RPCSEC_GSS" => Ok(6),
             _ => place.fail(format!("the constant `{text}` is not defined as a number")),
         }
     }
@@ -274,9 +280,26 @@ fn types_in(body: &Body) -> Vec<&Type> {
     }
 }
 
-/// Defines the C library's one struct, if the interface uses it and does not define it.
-fn add_netbuf(definitions: &mut Vec<Definition>) {
-    if definitions.iter().any(|it| it.name.text == "netbuf") {
+/// Defines the structs of the C library that the interface uses and does not define.
+fn add_library_structs(definitions: &mut Vec<Definition>) {
+    let (number, limit) = (|| Type::Scalar("u32"), |limit| Some(Value::Number(limit)));
+    add_struct(definitions, "netbuf", vec![("maxlen", number()), ("buf", Type::Opaque(None))]);
+    let body = Type::Opaque(limit(400));
+    add_struct(definitions, "opaque_auth", vec![("flavor", number()), ("body", body)]);
+    for name in ["authsys_parms", "authunix_parms"] {
+        let fields = vec![
+            ("stamp", number()),
+            ("machinename", Type::String(limit(255))),
+            ("uid", number()),
+            ("gid", number()),
+            ("gids", Type::Array(number().into(), limit(16))),
+        ];
+        add_struct(definitions, name, fields);
+    }
+}
+
+fn add_struct(definitions: &mut Vec<Definition>, wanted: &str, fields: Vec<(&str, Type)>) {
+    if definitions.iter().any(|it| it.name.text == wanted) {
         return;
     }
     let used = definitions.iter().flat_map(|it| types_in(&it.body)).find_map(|of| {
@@ -285,10 +308,11 @@ fn add_netbuf(definitions: &mut Vec<Definition>) {
             plain => plain,
         };
         let Type::Named(name) = item else { return None };
-        (name.text == "netbuf").then(|| name.clone())
+        (name.text == wanted).then(|| name.clone())
     });
     let Some(name) = used else { return };
-    let field = |text: &str, of| Field { name: Name { text: text.into(), ..name.clone() }, of };
-    let fields = vec![field("maxlen", Type::Scalar("u32")), field("buf", Type::Opaque(None))];
+    let field =
+        |(text, of): (&str, Type)| Field { name: Name { text: text.into(), ..name.clone() }, of };
+    let fields = fields.into_iter().map(field).collect();
     definitions.push(Definition { name, body: Body::Struct(fields) });
 }

@@ -1,15 +1,21 @@
-//! The exports, in the syntax of `/etc/exports`: `/data 10.0.0.0/8(rw) 192.168.1.7(ro)`.
+//! The exports, in the syntax of `/etc/exports`: `/data 10.0.0.0/8(rw) *.example.org(ro)`.
 
+mod clients;
+mod options;
+mod syntax;
+
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
-use core::net::{IpAddr, Ipv6Addr, SocketAddr};
+use core::net::{IpAddr, SocketAddr};
 
-use gfs_names::path::{self, SNAPSHOTS};
-
-use crate::ids::NOBODY;
-use crate::names;
+pub use clients::Hosts;
+pub(crate) use clients::bits;
+use clients::{Clients, Form, Network};
+pub use options::Options;
 
 /// The export of a gateway that is given none.
 pub const USUAL: &str = "/ 127.0.0.0/8(rw,no_root_squash,insecure) ::1(rw,no_root_squash,insecure)";
@@ -17,15 +23,10 @@ pub const USUAL: &str = "/ 127.0.0.0/8(rw,no_root_squash,insecure) ::1(rw,no_roo
 /// The number of exports, and of the clients of one. Each call looks at all of them.
 const MAX_ENTRIES: usize = 1024;
 
-/// The length of a path in MOUNT, in bytes.
-const MAX_PATH: usize = 1024;
-
 /// The first port that any user of a client may send from.
 const FIRST_USER_PORT: u16 = 1024;
 
-const OPTIONS: &str = "ro, rw, root_squash, no_root_squash, all_squash, no_all_squash, anonuid=N, \
-    anongid=N, secure, insecure, trash, no_trash, sync, subtree_check, no_subtree_check \
-    and sec=sys";
+const UNLISTED: &str = "the export does not list its address";
 
 /// The directories that clients may mount.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -40,8 +41,10 @@ pub struct Export {
     pub(crate) key: u32,
     /// Its clients.
     pub rules: Vec<Rule>,
-    /// The options that follow from all rules. The smallest network that has a client counts.
+    /// The options that follow from all rules with addresses. The smallest network that has a
+    /// client counts.
     grants: Vec<Grant>,
+    hosts: Arc<Hosts>,
 }
 
 /// The options of the clients of a network, unless a smaller one has them.
@@ -49,6 +52,8 @@ pub struct Export {
 struct Grant {
     network: Network,
     options: Options,
+    /// Whether only `*` has these clients.
+    is_for_everybody: bool,
     /// The clients of the two rules that apply, if their options differ.
     conflict: Option<[String; 2]>,
 }
@@ -58,46 +63,12 @@ struct Grant {
 pub struct Rule {
     /// The clients as they were written.
     pub clients: String,
-    network: Network,
+    members: Clients,
     /// The options.
     pub options: Options,
-}
-
-/// The addresses of the clients of a rule.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Network {
-    form: Form,
-    /// An address of IPv6, or one of IPv4 that is mapped to it.
-    address: u128,
-    /// The number of its bits that a client must share.
-    prefix: u32,
-}
-
-/// The ways to name clients, in their order of precedence in exports(5).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-enum Form {
-    Host,
-    Subnet,
-    Everybody,
-}
-
-/// The options of a rule. The defaults are those of Linux.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Options {
-    /// Whether clients may change files.
-    pub is_writable: bool,
-    /// Whether root becomes the anonymous user.
-    pub squashes_root: bool,
-    /// Whether every user does.
-    pub squashes_all: bool,
-    /// The number of the anonymous user.
-    pub anonymous_uid: u32,
-    /// The number of that user's group.
-    pub anonymous_gid: u32,
-    /// Whether calls must come from a port that only root can bind.
-    pub needs_root_port: bool,
-    /// Whether GFS keeps removed files for three days.
-    pub keeps_removed: bool,
+    is_root: bool,
+    /// The options that have no effect.
+    ignored: Vec<String>,
 }
 
 impl Default for Exports {
@@ -107,28 +78,21 @@ impl Default for Exports {
 }
 
 impl Exports {
-    /// Parses an export on each line. `#` begins a comment, and quotes protect a path with spaces.
+    /// Parses the syntax of exports(5). A rule with a name has no client before
+    /// [`resolve`](Exports::resolve).
     ///
     /// # Errors
     /// Quotes the first line that is wrong, and says why.
     pub fn parse(text: &str) -> Result<Exports, String> {
-        let mut all: Vec<Export> = Vec::new();
-        for line in text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with('#'))
-        {
-            let export =
-                Export::parse(line).map_err(|why| format!("the export `{line}`: {why}"))?;
-            if let Some(Export { path, .. }) = all.iter().find(|it| it.key == export.key) {
-                return Err(match *path == export.path {
-                    true => format!("{path} is exported twice: list all its clients on one line"),
-                    false => format!("{path} and {} have the same hash: rename one", export.path),
-                });
-            }
-            if all.len() == MAX_ENTRIES {
-                return Err(format!("a gateway has at most {MAX_ENTRIES} exports"));
-            }
-            all.push(export);
+        let mut exports = Exports(Vec::new());
+        for line in syntax::lines(text) {
+            let added = syntax::parse(&line).and_then(|(path, rules)| exports.add(path, rules));
+            added.map_err(|why| format!("the export `{line}`: {why}"))?;
         }
-        if all.is_empty() { Err("there is no export".into()) } else { Ok(Exports(all)) }
+        if exports.0.is_empty() {
+            return Err("there is no export".into());
+        }
+        Ok(exports.resolve(Hosts::default()))
     }
 
     /// Returns the exports in the order of their lines.
@@ -136,7 +100,47 @@ impl Exports {
         &self.0
     }
 
-    /// Returns a sentence for each pair of rules that give the same clients different options.
+    /// Returns the host names in the rules.
+    pub fn host_names(&self) -> BTreeSet<&str> {
+        let names = self.members().filter_map(|members| match members {
+            Clients::Host(name) => Some(name.as_str()),
+            _ => None,
+        });
+        names.collect()
+    }
+
+    /// Returns the netgroups in the rules, each with its `@`.
+    pub fn netgroups(&self) -> BTreeSet<&str> {
+        let names = self.members().filter_map(|members| match members {
+            Clients::Netgroup(name) => Some(name.as_str()),
+            _ => None,
+        });
+        names.collect()
+    }
+
+    /// Returns whether the rights of a client depend on its names.
+    pub fn needs_client_names(&self) -> bool {
+        self.members().any(|it| matches!(it, Clients::Wildcard(_) | Clients::Netgroup(_)))
+    }
+
+    /// Returns the exports in which names have these meanings.
+    #[must_use]
+    pub fn resolve(mut self, hosts: Hosts) -> Exports {
+        let hosts = Arc::new(hosts);
+        for export in &mut self.0 {
+            let mut rules = Vec::new();
+            for rule in &export.rules {
+                rules.extend(rule.members.networks(&hosts).into_iter().map(|it| (it, rule)));
+            }
+            let networks = rules.iter().map(|(network, _)| *network).chain([Network::IPV4]);
+            export.grants = networks.filter_map(|network| Grant::of(network, &rules)).collect();
+            export.hosts = hosts.clone();
+        }
+        self
+    }
+
+    /// Returns a sentence for each pair of rules that give the same clients different options, and
+    /// one for the options that have no effect.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         for Export { path, grants, .. } in &self.0 {
@@ -148,171 +152,109 @@ impl Exports {
             }
         }
         warnings.dedup();
+        let ignored = self.0.iter().flat_map(|export| &export.rules).flat_map(|rule| &rule.ignored);
+        let ignored = Vec::from_iter(BTreeSet::from_iter(ignored.map(String::as_str)));
+        if !ignored.is_empty() {
+            warnings.push(format!("these options have no effect: {}", ignored.join(", ")));
+        }
         warnings
+    }
+
+    /// Checks that some export admits a client. Otherwise it says why none does.
+    pub(crate) fn check_client(&self, client: SocketAddr) -> Result<(), &'static str> {
+        let mut why = "no export lists its address";
+        for export in &self.0 {
+            match export.options(client) {
+                Ok(_) => return Ok(()),
+                Err(UNLISTED) => {}
+                Err(reason) => why = reason,
+            }
+        }
+        Err(why)
+    }
+
+    fn members(&self) -> impl Iterator<Item = &Clients> {
+        self.0.iter().flat_map(|export| &export.rules).map(|rule| &rule.members)
+    }
+
+    /// Adds the rules of a line. Several lines may have the same path.
+    fn add(&mut self, path: String, rules: Vec<Rule>) -> Result<(), String> {
+        let key = key_of(&path);
+        let index = self.0.iter().position(|export| export.key == key).unwrap_or(self.0.len());
+        if index == MAX_ENTRIES {
+            return Err(format!("a gateway has at most {MAX_ENTRIES} exports"));
+        }
+        if index == self.0.len() {
+            let (rules, grants, hosts) = Default::default();
+            self.0.push(Export { path: path.clone(), key, rules, grants, hosts });
+        }
+        let export = &mut self.0[index];
+        if export.path != path {
+            return Err(format!("{path} and {} have the same hash: rename one", export.path));
+        }
+        if rules.is_empty() || export.rules.len() + rules.len() > MAX_ENTRIES {
+            return Err(format!("list 1 to {MAX_ENTRIES} clients, such as 10.0.0.0/8(rw)"));
+        }
+        let is_repeated = |new: &&Rule| export.rules.iter().any(|old| old.members == new.members);
+        if let Some(Rule { clients, .. }) = rules.iter().find(is_repeated) {
+            return Err(format!("{path} is exported twice to {clients}: leave one rule out"));
+        }
+        export.rules.extend(rules);
+        Ok(())
     }
 }
 
 impl Export {
     /// Returns the options of a client. It gets what both the rule that Linux would choose and the
-    /// rule of its smallest network allow.
+    /// rule of its smallest network allow. Patterns and netgroups count only before `*`.
     ///
     /// # Errors
     /// Says why the client may not use the export.
     pub fn options(&self, client: SocketAddr) -> Result<&Options, &'static str> {
-        let host = Network { form: Form::Host, address: bits(client.ip()), prefix: u128::BITS };
+        let host = Network::of(client.ip());
         let matching = self.grants.iter().filter(|grant| grant.network.contains(host));
-        match matching.max_by_key(|grant| grant.network.prefix) {
-            None => Err("the export does not list its address"),
-            Some(grant) if grant.options.needs_root_port && client.port() >= FIRST_USER_PORT => {
-                Err("its port is above 1023, and the export lacks the option insecure")
-            }
-            Some(grant) => Ok(&grant.options),
+        let options = match matching.max_by_key(|grant| grant.network.prefix) {
+            Some(grant) if !grant.is_for_everybody => &grant.options,
+            grant => self.by_name(client.ip()).or(grant.map(|it| &it.options)).ok_or(UNLISTED)?,
+        };
+        if options.needs_root_port && client.port() >= FIRST_USER_PORT {
+            return Err("its port is above 1023, and the export lacks the option insecure");
         }
+        Ok(options)
     }
 
-    fn parse(line: &str) -> Result<Export, String> {
-        let split = match line.strip_prefix('"') {
-            Some(quoted) => quoted.split_once('"'),
-            None => line.split_once(char::is_whitespace),
-        };
-        let (path, clients) = split.unwrap_or((line, ""));
-        let encoded = names::encode(path.as_bytes());
-        let names = path::split(&encoded).map_err(|refusal| refusal.message)?;
-        if path.len() > MAX_PATH || names.last() == Some(&SNAPSHOTS) {
-            return Err(format!("name a directory or one snapshot, in at most {MAX_PATH} bytes"));
-        }
-        let words = clients.split_whitespace().take_while(|word| !word.starts_with('#'));
-        let rules = words.map(Rule::parse).collect::<Result<Vec<_>, _>>()?;
-        if !(1..=MAX_ENTRIES).contains(&rules.len()) {
-            return Err(format!("list 1 to {MAX_ENTRIES} clients, such as 10.0.0.0/8(rw)"));
-        }
-        let networks = rules.iter().map(|rule| rule.network).chain([Network::IPV4]);
-        let grants = networks.filter_map(|network| Grant::of(network, &rules)).collect();
-        let path = path::join(&names);
-        // This is FNV-1a. Clients keep handles, so it never changes.
-        let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-        Ok(Export { key: path.bytes().fold(0x811c_9dc5, mix), path, rules, grants })
+    /// Returns whether it is the root of the tree that clients of version 4 see.
+    pub(crate) fn is_root(&self) -> bool {
+        self.rules.iter().any(|rule| rule.is_root)
     }
-}
 
-impl Rule {
-    fn parse(word: &str) -> Result<Rule, String> {
-        let (clients, list) = match word.split_once('(') {
-            Some((clients, rest)) => (clients, rest.strip_suffix(')').ok_or("a ) is missing")?),
-            None => (word, ""),
-        };
-        let network = Network::parse(clients).ok_or_else(|| {
-            format!("{clients:?} is no client: write an address, ADDRESS/BITS or *, before the (")
-        })?;
-        let mut options = Options {
-            is_writable: false,
-            squashes_root: true,
-            squashes_all: false,
-            anonymous_uid: NOBODY,
-            anonymous_gid: NOBODY,
-            needs_root_port: true,
-            keeps_removed: true,
-        };
-        list.split_terminator(',').try_for_each(|option| options.set(option))?;
-        Ok(Rule { clients: clients.into(), network, options })
+    /// Returns the options of the first pattern that has a client, or else of the first netgroup.
+    fn by_name(&self, client: IpAddr) -> Option<&Options> {
+        let matching = self.rules.iter().filter(|it| it.members.has_by_name(client, &self.hosts));
+        let first = matching.min_by_key(|rule| matches!(rule.members, Clients::Netgroup(_)));
+        first.map(|rule| &rule.options)
     }
 }
 
 impl Grant {
-    fn of(network: Network, rules: &[Rule]) -> Option<Grant> {
+    fn of(network: Network, rules: &[(Network, &Rule)]) -> Option<Grant> {
         // Linux takes an address before the first network, and that before `*`.
-        let matching = rules.iter().filter(|rule| rule.network.contains(network));
-        let first = matching.min_by_key(|rule| rule.network.form)?;
-        let covering = rules.iter().filter(|rule| rule.network.is_prefix_of(network));
-        let smallest = covering.min_by_key(|rule| Reverse(rule.network.prefix))?;
-        let conflict = (first.options != smallest.options)
-            .then(|| [first.clients.clone(), smallest.clients.clone()]);
-        Some(Grant { network, options: first.options.intersect(smallest.options), conflict })
+        let matching = rules.iter().filter(|(other, _)| other.contains(network));
+        let (chosen, first) = matching.min_by_key(|(other, _)| other.form)?;
+        let covering = rules.iter().filter(|(other, _)| other.is_prefix_of(network));
+        let (_, smallest) = covering.min_by_key(|(other, _)| Reverse(other.prefix))?;
+        Some(Grant {
+            network,
+            options: first.options.intersect(smallest.options),
+            is_for_everybody: chosen.form == Form::Everybody,
+            conflict: (first.options != smallest.options)
+                .then(|| [first.clients.clone(), smallest.clients.clone()]),
+        })
     }
 }
 
-impl Network {
-    /// All addresses of IPv4. They have a grant of their own, because `::/0` does not admit them.
-    const IPV4: Network = Network {
-        form: Form::Subnet,
-        address: 0xffff << u32::BITS,
-        prefix: u128::BITS - u32::BITS,
-    };
-
-    fn parse(text: &str) -> Option<Network> {
-        if text == "*" {
-            return Some(Network { form: Form::Everybody, address: 0, prefix: 0 });
-        }
-        let Some((address, prefix)) = text.split_once('/') else {
-            let address = bits(text.parse().ok()?);
-            return Some(Network { form: Form::Host, address, prefix: u128::BITS });
-        };
-        let address: IpAddr = address.parse().ok()?;
-        let width = if address.is_ipv4() { u32::BITS } else { u128::BITS };
-        let prefix = u128::BITS - width.checked_sub(prefix.parse().ok()?)?;
-        Some(Network { form: Form::Subnet, address: bits(address), prefix })
-    }
-
-    /// Returns whether it has all addresses of another one. No network of IPv6 has one of IPv4.
-    fn contains(self, other: Network) -> bool {
-        self.form == Form::Everybody
-            || (self.is_ipv4() == other.is_ipv4() && self.is_prefix_of(other))
-    }
-
-    fn is_prefix_of(self, other: Network) -> bool {
-        (self.address ^ other.address).leading_zeros().min(other.prefix) >= self.prefix
-    }
-
-    fn is_ipv4(self) -> bool {
-        let is_mapped = Ipv6Addr::from(self.address).to_ipv4_mapped().is_some();
-        is_mapped && self.prefix >= u128::BITS - u32::BITS
-    }
-}
-
-impl Options {
-    /// Returns the options that allow only what both allow.
-    fn intersect(self, other: Options) -> Options {
-        // An anonymous user whom only one of them gives to a caller could be a privileged one.
-        let mapping =
-            |it: Options| (it.squashes_root, it.squashes_all, it.anonymous_uid, it.anonymous_gid);
-        let maps_alike = mapping(self) == mapping(other);
-        Options {
-            is_writable: self.is_writable && other.is_writable,
-            squashes_root: self.squashes_root || other.squashes_root,
-            squashes_all: self.squashes_all || other.squashes_all,
-            anonymous_uid: if maps_alike { self.anonymous_uid } else { NOBODY },
-            anonymous_gid: if maps_alike { self.anonymous_gid } else { NOBODY },
-            needs_root_port: self.needs_root_port || other.needs_root_port,
-            keeps_removed: self.keeps_removed || other.keeps_removed,
-        }
-    }
-
-    fn set(&mut self, option: &str) -> Result<(), String> {
-        let number = |text: &str| text.parse().map_err(|_| format!("{option} needs a number"));
-        match option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value))) {
-            ("ro" | "rw", None) => self.is_writable = option == "rw",
-            ("root_squash" | "no_root_squash", None) => {
-                self.squashes_root = option == "root_squash"
-            }
-            ("all_squash" | "no_all_squash", None) => self.squashes_all = option == "all_squash",
-            ("secure" | "insecure", None) => self.needs_root_port = option == "secure",
-            ("trash" | "no_trash", None) => self.keeps_removed = option == "trash",
-            ("anonuid", Some(value)) => self.anonymous_uid = number(value)?,
-            ("anongid", Some(value)) => self.anonymous_gid = number(value)?,
-            // It only allows a server to skip a check, and most files of exports have it.
-            ("no_subtree_check", None) => {}
-            // These always hold.
-            ("sync" | "subtree_check", None) | ("sec", Some("sys")) => {}
-            _ => return Err(format!("leave {option} out. The options are {OPTIONS}")),
-        }
-        Ok(())
-    }
-}
-
-/// Returns an address as one of IPv6.
-pub(crate) fn bits(address: IpAddr) -> u128 {
-    match address {
-        IpAddr::V4(address) => address.to_ipv6_mapped().into(),
-        IpAddr::V6(address) => address.into(),
-    }
+/// Returns the number that stands for a path in handles. This is FNV-1a. Clients keep handles, so
+/// it never changes.
+pub(crate) fn key_of(path: &str) -> u32 {
+    path.bytes().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
 }

@@ -10,7 +10,7 @@ use xdr::Encoded;
 
 use crate::settings::User;
 
-/// A call of NFS or of MOUNT.
+/// A call of NFS, or of a protocol that accompanies it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Call {
     /// The address and the port of the client.
@@ -19,6 +19,8 @@ pub struct Call {
     pub xid: u32,
     /// The number of the program.
     pub program: u32,
+    /// The version of the program.
+    pub version: u32,
     /// The number of the procedure.
     pub procedure: u32,
     /// The user, if the call names one.

@@ -1,22 +1,24 @@
 //! The gateway: the calls in progress, and their requests to GFS.
 
+mod calls;
 mod interface;
 mod invariants;
 mod reads;
+mod waits;
 mod writes;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::hash::{Hash, Hasher};
+use core::time::Duration;
 
 use bytes::Bytes;
 use gfs_names::FileId;
 use gfs_names::inodes::{
     self, Change, Creation, Operation, Outcome, Reply, Request, RequestId, Turns, Versions,
 };
-use xdr::{Decoder, Encoded};
+use xdr::Encoded;
 
 use crate::exports::Exports;
 use crate::exports::bits;
@@ -25,11 +27,14 @@ use crate::ids::Ids;
 use crate::mount;
 use crate::mutant::Mutant;
 use crate::read_ahead::{Block, ReadAhead};
-use crate::requests::{self, Origin, Plan};
+use crate::requests::{Plan, Role};
 use crate::results::{Results, encode, status};
 use crate::settings::{Settings, User};
-use crate::wire::{MOUNT_PROGRAM, MountV3Call, Mounts, NfsV3Call, Status};
+use crate::v4::Sessions;
+use crate::wire::Status;
+use calls::Purpose;
 pub use interface::{Call, Counts, Effect, Rejection, Response};
+use waits::Wait;
 use writes::WriteError;
 
 /// The bit of a digest that marks the second request of a call.
@@ -55,6 +60,10 @@ pub struct Gateway {
     /// The errors of such writes, by file and by the address of the writer.
     errors: BTreeMap<(FileId, u128), WriteError>,
     read_ahead: ReadAhead,
+    now: Duration,
+    sessions: Sessions,
+    /// The locks that pause between two attempts, by the numbers of their calls.
+    held: BTreeMap<u64, Task>,
     effects: Vec<Effect>,
 }
 
@@ -67,12 +76,12 @@ enum Pending {
     Block,
 }
 
-/// A call of NFS in progress.
+/// A call in progress, or one operation of it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Task {
     number: u64,
     id: RequestId,
-    call: Arguments,
+    purpose: Purpose,
     plan: Plan,
     /// The writes that were unstable when it began. Its result shows the lengths that they give.
     unstable: Vec<(FileId, u64)>,
@@ -80,22 +89,8 @@ struct Task {
     first: Option<Reply>,
     /// The block that may have the bytes of a read.
     block: Option<Block>,
-}
-
-/// A procedure with its arguments.
-#[derive(Clone, PartialEq, Debug)]
-struct Arguments(NfsV3Call);
-
-impl Eq for Arguments {}
-
-/// Hashes what the plan of the same call lacks.
-impl Hash for Arguments {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        core::mem::discriminant(&self.0).hash(state);
-        if let NfsV3Call::Write(arguments) = &self.0 {
-            arguments.hash(state);
-        }
-    }
+    /// The times of a lock that has met a conflict.
+    wait: Option<Wait>,
 }
 
 impl Gateway {
@@ -115,6 +110,9 @@ impl Gateway {
             losses,
             errors,
             read_ahead,
+            now: Duration::ZERO,
+            sessions: Sessions::default(),
+            held: BTreeMap::new(),
             effects,
         }
     }
@@ -128,17 +126,9 @@ impl Gateway {
 
     /// Begins a call, and returns the number under which it is answered.
     pub fn call(&mut self, call: &Call) -> u64 {
-        let (number, input) = (self.next_number(), &mut Decoder::new(call.arguments.clone()));
-        let begun = match call.program {
-            MOUNT_PROGRAM => MountV3Call::decode(call.procedure, input)
-                .map(|it| it.map(|arguments| self.begin_mount(number, call, arguments))),
-            _ => NfsV3Call::decode(call.procedure, input)
-                .map(|it| it.map(|arguments| self.begin(number, call, arguments))),
-        };
-        match begun {
-            None => self.effects.push(Effect::Answer(number, Err(Rejection::NoProcedure))),
-            Some(Err(_)) => self.effects.push(Effect::Answer(number, Err(Rejection::Garbage))),
-            Some(Ok(())) => {}
+        let number = self.next_number();
+        if let Err(rejection) = self.begin(number, call) {
+            self.effects.push(Effect::Answer(number, Err(rejection)));
         }
         number
     }
@@ -186,51 +176,18 @@ impl Gateway {
     /// Returns what the gateway holds.
     pub fn counts(&self) -> Counts {
         Counts {
-            requests: self.pending.len(),
+            requests: self.pending.len() + self.held.len(),
             unstable_writes: self.unstable.len(),
             lost_writes: self.losses,
             read_ahead_bytes: self.read_ahead.bytes(),
         }
     }
 
-    fn begin_mount(&mut self, number: u64, call: &Call, arguments: MountV3Call) {
-        let result = match arguments {
-            MountV3Call::Null | MountV3Call::Umnt(_) | MountV3Call::Umntall => Encoded::default(),
-            // No gateway knows who has mounted what.
-            MountV3Call::Dump => encode(&Mounts { all: Vec::new() }),
-            MountV3Call::Export => encode(&mount::list(&self.settings.exports)),
-            MountV3Call::Mnt(path) => {
-                match mount::request(&self.settings.exports, call.client, &path) {
-                    Ok((export, request)) => {
-                        self.pending.insert(number, Pending::Mount(number, export));
-                        return self.effects.push(Effect::Send(number, request, Bytes::new()));
-                    }
-                    Err(why) => {
-                        self.effects.push(Effect::Warn(why));
-                        encode(&mount::result(0, Err(Status::Denied), 0))
-                    }
-                }
-            }
-        };
-        self.answer(number, result);
-    }
-
-    fn begin(&mut self, number: u64, call: &Call, arguments: NfsV3Call) {
-        let id = self.request_id(number, call);
-        let origin = Origin { client: call.client, user: call.user.as_ref(), id };
-        match requests::plan(&self.settings, &origin, &arguments) {
-            Ok(mut plan) => {
-                plan.request.scope.volume ^= self.salt();
-                let block = self.find_block(&plan.request);
-                let (call, unstable) =
-                    (Arguments(arguments), self.unstable.values().copied().collect());
-                self.submit(Task { number, id, call, plan, unstable, first: None, block });
-            }
-            Err(status) => {
-                let result = Results { result: Err(status), ..self.results() }.encode(&arguments);
-                self.answer(number, result);
-            }
-        }
+    /// Begins the request of a call.
+    fn start(&mut self, number: u64, id: RequestId, purpose: Purpose, plan: Plan) {
+        let block = self.find_block(&plan.request);
+        let unstable = self.unstable.values().copied().collect();
+        self.submit(Task { number, id, purpose, plan, unstable, first: None, block, wait: None });
     }
 
     /// Returns the id under which GFS records the result. It lacks the client's port, which changes
@@ -263,9 +220,9 @@ impl Gateway {
         let Some(Pending::Task(task)) = self.pending.get(&ticket) else { return };
         let mut request = task.plan.request.clone();
         self.assert_in_order(ticket, &request);
-        let data = match (&task.call.0, &request.operation) {
-            (NfsV3Call::Write(it), Operation::Write(.., count)) => it.data.slice(..*count as usize),
-            _ => Bytes::new(),
+        let data = match &task.plan.role {
+            Role::Write { data, .. } => data.clone(),
+            Role::None | Role::Commit => Bytes::new(),
         };
         if task.block.is_some() {
             request.operation = Operation::Query(inodes::Read::MayRead);
@@ -280,16 +237,21 @@ impl Gateway {
         let (reply, data) = match response {
             Response::Reply(reply, data) => (*reply, data),
             // An error makes a client use a new number, but another gateway may have run this one.
-            Response::Failed if is_change => {
+            // In a COMPOUND, an earlier operation may be such a change.
+            Response::Failed if is_change || matches!(task.purpose, Purpose::V4(_)) => {
                 return self.effects.push(Effect::Answer(task.number, Err(Rejection::Unknown)));
             }
             Response::Failed => {
-                return self.finish(&task, inodes::Error::Busy.into(), Bytes::new());
+                return self.finish(task, inodes::Error::Busy.into(), Bytes::new());
             }
         };
         if let Operation::Read(..) = operation {
             return self.advance_read(task, reply, data);
         }
+        if waits::must_wait(&task.plan, &reply) {
+            return self.hold(task);
+        }
+        self.wake_after(&task.plan);
         if let Some(resize) = resizing(&task.plan.request, &reply) {
             (task.plan.request, task.first) = (resize, Some(reply));
             return self.submit(task);
@@ -302,32 +264,35 @@ impl Gateway {
             }
             None => reply,
         };
-        self.finish(&task, reply, data);
+        self.finish(task, reply, data);
     }
 
-    fn finish(&mut self, task: &Task, Reply { result, own, other }: Reply, data: Bytes) {
+    fn finish(&mut self, task: Task, Reply { result, own, other }: Reply, data: Bytes) {
         let Plan { handle, is_writable, .. } = task.plan;
+        let error = result.as_ref().err().copied();
         let mut result = result.map_err(status);
-        if let NfsV3Call::Commit(_) = task.call.0 {
+        if task.plan.role == Role::Commit {
             result = self.report_error(handle.file, task.id).map_or(result, Err);
         }
         // A call has waited for the writes of its own file, unless it is a write itself.
-        let is_write = matches!(task.call.0, NfsV3Call::Write(_));
+        let is_write = matches!(task.plan.role, Role::Write { .. });
         let others = task.unstable.iter().filter(|(file, _)| is_write || *file != handle.file);
         let unstable = &Vec::from_iter(others.copied());
-        let results =
-            Results { handle, is_writable, result, own, other, data, unstable, ..self.results() };
-        self.answer(task.number, results.encode(&task.call.0));
+        let settings = self.settings.clone();
+        let common = Results { handle, is_writable, unstable, ..self.results(&settings) };
+        let results = Results { result, error, own, other, data, ..common };
+        self.conclude(task.number, task.purpose, &results);
     }
 
     /// Returns the parts of a result that do not depend on the call.
-    fn results(&self) -> Results<'_> {
+    fn results<'a>(&self, settings: &'a Settings) -> Results<'a> {
         let boot = if self.mutant == Some(Mutant::ConstantVerifier) { 0 } else { self.boot };
         Results {
-            settings: &self.settings,
+            settings,
             handle: Handle::default(),
             is_writable: false,
             result: Ok(Outcome::Done),
+            error: None,
             own: Versions::default(),
             other: Versions::default(),
             data: Bytes::new(),

@@ -21,7 +21,7 @@ impl Gateway {
             return;
         };
         let Some(now) = reply.own.after.as_ref().filter(|_| reply.result.is_ok()) else {
-            return self.finish(&task, reply, data);
+            return self.finish(task, reply, data);
         };
         let (length, is_careless) = (now.length, self.mutant == Some(Mutant::StaleReadAhead));
         if let Some(block) = &task.block {
@@ -49,7 +49,7 @@ impl Gateway {
             self.pending.insert(ticket, Pending::Block);
             self.effects.push(Effect::Send(ticket, request, Bytes::new()));
         }
-        self.finish(&task, reply, data);
+        self.finish(task, reply, data);
     }
 
     /// Stores a block, and continues the reads that have waited only for it.

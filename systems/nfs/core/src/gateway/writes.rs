@@ -11,8 +11,9 @@ use gfs_names::FileId;
 use gfs_names::inodes::{Error, Operation, Reply, RequestId};
 
 use super::{Effect, Gateway, Pending, Response};
+use crate::requests::Role;
 use crate::results::status;
-use crate::wire::{NfsV3Call, Stability, Status};
+use crate::wire::Status;
 
 /// The number of errors that wait for a COMMIT. Beyond it, only the verifier tells.
 const MAX_ERRORS: usize = 4096;
@@ -29,8 +30,7 @@ impl Gateway {
     /// Notes that GFS has accepted a write. A stable one is answered only when it is durable.
     pub(super) fn accept(&mut self, ticket: u64, reply: &Reply) {
         let Some(Pending::Task(task)) = self.pending.get(&ticket) else { return };
-        let is_unstable =
-            matches!(&task.call.0, NfsV3Call::Write(it) if it.stability == Stability::Unstable);
+        let is_unstable = matches!(task.plan.role, Role::Write { is_stable: false, .. });
         let is_known =
             self.unstable.contains_key(&ticket) || self.accepted.iter().any(|it| it.0 == ticket);
         if is_unstable && !is_known {
@@ -47,7 +47,7 @@ impl Gateway {
             && let Operation::Write(_, offset, count) = task.plan.request.operation
         {
             self.unstable.insert(ticket, (task.plan.request.file, offset + u64::from(count)));
-            self.finish(&task, reply, Bytes::new());
+            self.finish(*task, reply, Bytes::new());
         }
     }
 

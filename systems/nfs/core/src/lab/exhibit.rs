@@ -13,7 +13,7 @@ use super::identity::{exports, names};
 use super::interface::{Action, Fault, Request};
 use super::monitor::CloseToOpen;
 use super::storage::Storage;
-use super::{CELL, FILES, GFS, Node, Role, SERVERS};
+use super::{CELL, FILES, GFS, Node, Role, SERVERS, locks};
 use crate::{MAX_TRANSFER, Settings};
 
 /// A gateway begins a rehearsal with one in this many of the requests that it could get.
@@ -22,7 +22,7 @@ const REHEARSAL_RARITY: u64 = 16;
 /// Returns the exhibits of NFS.
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
-    const { &[exhibit::<Node>()] }
+    const { &[exhibit::<Node>(), exhibit::<locks::Node>()] }
 }
 
 parameters! {
@@ -79,7 +79,7 @@ impl Exhibit for Node {
 
     fn process(lab: &Lab<Self>, me: NodeId) -> Self {
         let (cells, unstable, mutant) = (lab.own.cells, lab.own.unstable, lab.mutant);
-        let role = match client(lab, me) {
+        let role = match client(lab.nodes, me) {
             _ if me == GFS => Role::Storage(Storage::new(cells, mutant).into()),
             None => {
                 let (exports, [users, groups], block) = (exports(), names(), lab.own.block);
@@ -95,7 +95,8 @@ impl Exhibit for Node {
             }
             Some(index) => {
                 let mut client = Client::default();
-                (client.mutant, client.cells, client.gateways) = (mutant, cells, gateways(lab));
+                (client.mutant, client.cells, client.gateways) =
+                    (mutant, cells, gateways(lab.nodes));
                 client.gateway = index % client.gateways;
                 Role::Client(client.into())
             }
@@ -130,7 +131,8 @@ impl Exhibit for Node {
     }
 
     fn requests(lab: &Lab<Self>, node: NodeId) -> Vec<Request> {
-        let (is_first, is_last) = (client(lab, node) == Some(0), node.index() == lab.nodes - 1);
+        let (is_first, is_last) =
+            (client(lab.nodes, node) == Some(0), node.index() == lab.nodes - 1);
         let kinds = [
             (lab.own.saves, Action::Save(0), is_first),
             (lab.own.loads, Action::Load { file: 0, first: 0, count: lab.own.cells }, is_last),
@@ -150,7 +152,7 @@ impl Exhibit for Node {
             let fails = count < Probes::FIRST && random.chance(1, 16);
             return fails.then(|| Request { id: count + 1, action: Action::Fail(fault(random)) });
         }
-        let Some(index) = client(lab, node) else {
+        let Some(index) = client(lab.nodes, node) else {
             // A rehearsal has no mutants, so it would only delay the search for one.
             let rehearses = lab.mutant.is_none() && count.is_multiple_of(REHEARSAL_RARITY);
             return rehearses
@@ -176,11 +178,7 @@ impl Exhibit for Node {
     }
 
     fn node_name(lab: &Lab<Self>, node: NodeId) -> Option<String> {
-        Some(match client(lab, node) {
-            _ if node == GFS => "G".into(),
-            None => format!("N{}", node.0),
-            Some(index) => format!("C{}", index + 1),
-        })
+        Some(node_name(lab.nodes, node))
     }
 
     fn scale() -> Scale {
@@ -199,11 +197,19 @@ fn fault(random: &mut Random) -> Fault {
     }
 }
 
-fn gateways(lab: &Lab<Node>) -> u16 {
-    (lab.nodes as u16 - 1) / 2
+pub fn gateways(nodes: usize) -> u16 {
+    (nodes as u16 - 1) / 2
 }
 
 /// Returns the number of a client, from 0.
-fn client(lab: &Lab<Node>, node: NodeId) -> Option<u16> {
-    node.0.checked_sub(1 + gateways(lab))
+pub fn client(nodes: usize, node: NodeId) -> Option<u16> {
+    node.0.checked_sub(1 + gateways(nodes))
+}
+
+pub fn node_name(nodes: usize, node: NodeId) -> String {
+    match client(nodes, node) {
+        _ if node == GFS => "G".into(),
+        None => format!("N{}", node.0),
+        Some(index) => format!("C{}", index + 1),
+    }
 }

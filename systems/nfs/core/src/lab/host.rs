@@ -11,6 +11,7 @@ use model::{NodeId, Out};
 use super::interface::{Header, Message, Tag, Timer};
 use super::{GFS, Node, SERVERS};
 use crate::router::{Route, Router, Step, Timing};
+use crate::wire::NFS_V3;
 use crate::{Call, Effect, Gateway, Response};
 
 /// Times that are short enough for a run to reach them all.
@@ -71,7 +72,8 @@ impl Host {
         let Header { xid, program, procedure, identity, .. } = header;
         let (client, user) = (identity.address(from), Some(identity.credential()));
         let checksum = crc32c::crc32c(&arguments);
-        let call = Call { client, xid, program, procedure, user, arguments, checksum };
+        let call =
+            Call { client, xid, program, version: NFS_V3, procedure, user, arguments, checksum };
         self.calls.insert(self.gateway.call(&call), (from, header));
         self.carry_out(out);
     }

@@ -5,10 +5,12 @@
 
 mod checks;
 mod client;
+pub mod compound;
 mod exhibit;
 mod host;
 mod identity;
 mod interface;
+mod locks;
 mod loopback;
 mod monitor;
 mod rehearsal;

@@ -14,6 +14,8 @@ use gfs_names::inodes::{
 pub struct Volume {
     /// The names.
     pub names: Namespace,
+    /// The time of the log in milliseconds, by which leases expire.
+    pub time: u64,
     /// The bytes. Each call lends it the names.
     files: FileSystem,
 }
@@ -26,8 +28,13 @@ impl Volume {
 
     /// Executes a request at once, and returns its last reply with the bytes of a read.
     pub fn execute(&mut self, request: &Request, data: &Bytes) -> (Reply, Bytes) {
+        let time = self.time;
         self.with_files(|files| {
             upgrade(files);
+            if let Operation::Change(id, change @ Change::Share(_)) = &request.operation {
+                let command = command(request, *id, change.clone());
+                return (files.change_inode_at(&command, time), Bytes::new());
+            }
             match begin(files, request, Replicas::FEWEST) {
                 (reply, _) if reply.result == Ok(Outcome::Accepted) => {
                     (finish_write(files, request, data), Bytes::new())
@@ -131,6 +138,10 @@ fn query(files: &FileSystem, request: &Request, replicas: Replicas) -> (Reply, B
 }
 
 fn apply(files: &mut FileSystem, request: &Request, id: RequestId, change: Change) -> Reply {
+    files.change_inode(command(request, id, change))
+}
+
+fn command(request: &Request, id: RequestId, change: Change) -> Command {
     let (scope, file) = (request.scope.clone(), request.file);
-    files.change_inode(Command { scope, file, id, now: 0, layout: LAYOUT, change })
+    Command { scope, file, id, now: 0, layout: LAYOUT, change }
 }

@@ -1,7 +1,7 @@
 //! Who may reach what, and as whom.
 
 use gfs_names::{Change, Command, Mode, Special};
-use nfs::exports::Exports;
+use nfs::exports::{Exports, Hosts};
 use nfs::ids::{Ids, NOBODY};
 use nfs::lab::Loopback;
 use nfs::wire::*;
@@ -133,14 +133,17 @@ fn a_line_that_cannot_be_obeyed_is_refused_with_the_reason() {
         ("/data", "list 1 to"),
         ("data *", "begins with a slash"),
         ("/data 10.0.0.1 (rw)", "before the ("),
-        ("/data example.org(rw)", "write an address"),
+        ("/data gss/krb5(rw)", "write an address"),
+        ("/data 10.0.0.*(rw)", "write an address"),
+        ("/data 10.0.0.0/255.0.255.0", "write an address"),
         ("/data 10.0.0.0/33", "write an address"),
         ("/data *(rw", "a ) is missing"),
-        ("/data *(async)", "leave async out"),
-        ("/data *(sec=krb5)", "leave sec=krb5 out"),
+        ("/data *(wr)", "wr is no option"),
+        ("/data *(xprtsec=tls)", "no TLS"),
+        ("/data *(sec=krb5)", "no Kerberos"),
         ("/data *(anonuid=-1)", "needs a number"),
         ("/data/.snapshot *", "one snapshot"),
-        ("/data *\n\"/data/\" ::1", "exported twice"),
+        ("/data *\n\"/data/\" ::1 *(rw)", "exported twice"),
     ];
     for (line, reason) in cases {
         assert!(Exports::parse(line).unwrap_err().contains(reason), "{line}");
@@ -161,4 +164,57 @@ fn rules_that_disagree_keep_all_their_restrictions_and_cause_a_warning() {
     let ordered = parse(&format!("* {narrow} {wide}"));
     assert_eq!(options(&ordered), options(&parse(narrow)));
     assert!(ordered.warnings().is_empty());
+}
+
+#[test]
+fn every_form_of_a_client_has_the_precedence_of_linux() {
+    let text = r#"
+        /my\040files -sec=krb5:sys,rw,async  *(anonuid=1) @trusted(anonuid=2) \
+            *.example.org(anonuid=3) web[0-4]?.example.com(anonuid=4)# a comment \
+        "/my files" 10.1.0.0/255.255.0.0(anonuid=5,fsid=7) Named(sec=krb5,ro,sec=sys,anonuid=-2)
+        /public (ro)"#;
+    let exports = Exports::parse(text).unwrap();
+    assert_eq!(Vec::from_iter(exports.host_names()), ["named"]);
+    assert_eq!(exports.warnings(), ["these options have no effect: async, fsid"]);
+    let cases = [
+        ("10.1.0.1", "a.example.org", (-2i32 as u32, false)),
+        ("10.1.0.2", "a.example.org", (5, false)),
+        ("10.2.0.1", "friend.b.example.org", (3, true)),
+        ("10.2.0.2", "web42.example.com", (4, true)),
+        ("10.2.0.3", "web52.example.com", (1, true)),
+        ("10.2.0.4", "friend", (2, true)),
+        ("10.2.0.5", "example.org", (1, true)),
+    ];
+    let mut hosts = Hosts::default();
+    hosts.addresses.insert("named".into(), vec!["10.1.0.1".parse().unwrap()]);
+    hosts.netgroups.insert("@trusted".into(), vec!["Friend".into(), "friend.b.example.org".into()]);
+    hosts.names.extend(cases.map(|(ip, name, _)| (ip.parse().unwrap(), vec![name.into()])));
+    let exports = exports.resolve(hosts);
+    assert_eq!(exports.all()[0].path, "/my files");
+    for (ip, _, expected) in cases {
+        let options = exports.all()[0].options(format!("{ip}:700").parse().unwrap()).unwrap();
+        assert_eq!((options.anonymous_uid, options.is_writable), expected, "{ip}");
+    }
+    assert_eq!(exports.all()[1].rules[0].clients, "*");
+}
+
+#[test]
+fn the_groups_of_the_gateway_complete_a_full_list_or_replace_any() {
+    let cases = [(false, 15, [true, false]), (false, 16, [true, true]), (true, 1, [false, true])];
+    for (manages_groups, count, expected) in cases {
+        let users = Ids::parse("ann:x:1000:1000:Ann:/home/ann:/bin/sh").unwrap();
+        let groups = Ids::parse("team:x:500:bob, ann").unwrap();
+        let mut it =
+            Loopback::new(Settings { users, groups, manages_groups, ..Settings::default() });
+        let may_create = ["1", "team"].map(|group| {
+            let path = format!("/{group}");
+            it.volume.apply(Command::new(&path, Change::MakeDirectories(Mode::exactly(0o770))));
+            it.volume.apply(Command::new(&path, Change::SetOwner(None, Some(group.into()))));
+            it.user =
+                Some(User { uid: 1000, gid: 99, gids: (1..=count).collect(), machine: vec![] });
+            let directory = mount(&mut it, &path).unwrap();
+            create(&mut it, place(&directory, "f")).is_ok()
+        });
+        assert_eq!(may_create, expected, "{count} groups");
+    }
 }

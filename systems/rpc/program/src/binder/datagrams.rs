@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 use xdr::Encoded;
 
 use super::MAX_CALL;
-use super::procedures::{Node, SERVED};
+use super::procedures::{Arrival, Node, SERVED};
 
 /// The number of calls that run at once. Further ones wait in the kernel, which drops them.
 const MAX_CALLS: usize = 256;
@@ -83,7 +83,8 @@ impl Port {
             Some(Admission::Repeat(result)) => result,
             Some(Admission::Forgotten) => Err(Refusal::SystemError),
             Some(Admission::Execute) | None => {
-                let result = self.node.call(&caller, self.node.listen.ip(), arguments).await;
+                let arrival = Arrival::Network(self.node.listen.ip());
+                let result = self.node.call(&caller, arrival, arguments).await;
                 id.into_iter().for_each(|id| changes().finish(id, result.clone(), 128, now()));
                 result
             }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use rpc_runtime::{Server, Service};
 
-use super::procedures::{Node, SERVED};
+use super::procedures::{Arrival, Node, SERVED};
 
-const PORT: u16 = 111;
+pub const PORT: u16 = 111;
 
 /// Serves that address too, if the node has port 111 on IPv4.
 pub fn serve(node: &Arc<Node>) {
@@ -19,7 +19,11 @@ pub fn serve(node: &Arc<Node>) {
     let service = |&(program, version): &(u32, u32)| {
         let (node, runtime) = (node.clone(), tokio::runtime::Handle::current());
         Service::new(program, version, move |caller, arguments| {
-            runtime.block_on(node.call(caller, Ipv6Addr::LOCALHOST.into(), arguments))
+            runtime.block_on(node.call(
+                caller,
+                Arrival::Network(Ipv6Addr::LOCALHOST.into()),
+                arguments,
+            ))
         })
     };
     let server = Server::new(SERVED.iter().map(service).map(Service::idempotent).collect());

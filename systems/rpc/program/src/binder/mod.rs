@@ -9,6 +9,8 @@ mod reference;
 mod salvage;
 mod simulation;
 mod transport_address;
+#[cfg(unix)]
+mod unix_socket;
 mod upgrade;
 
 use std::io;
@@ -18,7 +20,7 @@ use std::sync::Arc;
 use commands::system::{DrillProfile, OverRaft, Replication, SetRecords, System};
 use exhibit::Entry;
 use node::{Address, Config, Handle, Protocol};
-use procedures::{Node, SERVED};
+use procedures::{Arrival, Node, SERVED};
 use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use rpc::binder::{Binder, to_universal};
@@ -54,9 +56,9 @@ impl System for Flags {
     }
 
     async fn serve(&self, stream: TcpStream, node: &Arc<Node>) -> io::Result<()> {
-        let reached = stream.local_addr()?.ip().to_canonical();
+        let arrival = Arrival::Network(stream.local_addr()?.ip().to_canonical());
         let dispatch =
-            async |caller: &Caller, arguments| node.call(caller, reached, arguments).await;
+            async |caller: &Caller, arguments| node.call(caller, arrival, arguments).await;
         tasks::serve_within(MAX_CALL, stream, SERVED, dispatch).await
     }
 
@@ -117,6 +119,8 @@ impl Replication for WithDatagrams {
         tokio::spawn(datagrams::serve(socket, node.clone()));
         tokio::spawn(upgrade::run(node.clone(), handle, config.clone()));
         ipv6_loopback::serve(&node);
+        #[cfg(unix)]
+        unix_socket::serve(&node);
         node
     }
 

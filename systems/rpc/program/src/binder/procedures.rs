@@ -35,26 +35,40 @@ pub struct Node {
     pub locks: Locks,
 }
 
+/// The place at which a call has arrived.
+#[derive(Clone, Copy)]
+pub enum Arrival {
+    /// This address, which may be unspecified.
+    Network(IpAddr),
+    /// The Unix socket, whose peer the kernel names.
+    Socket { user: u32 },
+}
+
 type Outcome<T = Encoded> = Result<T, Refusal>;
 
 impl Node {
-    /// Executes a call that has arrived at the address `reached`, which may be unspecified.
-    pub async fn call(&self, caller: &Caller, reached: IpAddr, arguments: Bytes) -> Outcome {
+    /// Executes a call.
+    pub async fn call(&self, caller: &Caller, arrival: Arrival, arguments: Bytes) -> Outcome {
         let input = &mut Decoder::new(arguments);
         match (caller.version, caller.procedure) {
             (_, 0) => Ok(Encoded::default()),
             (2, number) => {
-                self.port_mapper(caller, reached, known(PortMapperCall::decode(number, input))?)
+                self.port_mapper(caller, arrival, known(PortMapperCall::decode(number, input))?)
                     .await
             }
             (3, 9..) => Err(Refusal::ProcedureUnavailable),
             (_, number) => {
-                self.rpcbind(caller, reached, known(RpcbindCall::decode(number, input))?).await
+                self.rpcbind(caller, arrival, known(RpcbindCall::decode(number, input))?).await
             }
         }
     }
 
-    async fn port_mapper(&self, caller: &Caller, reached: IpAddr, call: PortMapperCall) -> Outcome {
+    async fn port_mapper(
+        &self,
+        caller: &Caller,
+        arrival: Arrival,
+        call: PortMapperCall,
+    ) -> Outcome {
         let key = |it: Mapping, network: &str| self.key(it.program, it.version, network);
         let named = |it: Mapping| PROTOCOLS.iter().find(|(number, _)| *number == it.protocol);
         match call {
@@ -64,11 +78,11 @@ impl Node {
                 };
                 let address = to_universal((Ipv4Addr::UNSPECIFIED, port).into());
                 let new = Registration { key: key(it, network), address, owner: "unknown".into() };
-                port_mapper::SET.reply(&self.set(caller, reached, new).await?)
+                port_mapper::SET.reply(&self.set(caller, arrival, new).await?)
             }
             PortMapperCall::Unset(it) => {
-                let tcp = self.unset(caller, reached, key(it, "tcp"), None).await?;
-                let udp = self.unset(caller, reached, key(it, "udp"), None).await?;
+                let tcp = self.unset(caller, arrival, key(it, "tcp"), None).await?;
+                let udp = self.unset(caller, arrival, key(it, "udp"), None).await?;
                 port_mapper::UNSET.reply(&(tcp && udp))
             }
             PortMapperCall::GetPort(it) => {
@@ -91,28 +105,33 @@ impl Node {
         }
     }
 
-    async fn rpcbind(&self, caller: &Caller, reached: IpAddr, call: RpcbindCall) -> Outcome {
+    async fn rpcbind(&self, caller: &Caller, arrival: Arrival, call: RpcbindCall) -> Outcome {
         let key = |it: &Binding| Ok(self.key(it.program, it.version, &string(&it.network)?));
         match call {
             RpcbindCall::Set(it) => {
                 let (key, address, owner) = (key(&it)?, string(&it.address)?, string(&it.owner)?);
                 let new = Registration { key, address, owner };
-                rpcbind::SET.reply(&self.set(caller, reached, new).await?)
+                rpcbind::SET.reply(&self.set(caller, arrival, new).await?)
             }
             RpcbindCall::Unset(it) => {
                 let is_conditional = it.owner.as_str() == Some(ONLY_THIS_ADDRESS);
                 let address = if is_conditional { Some(string(&it.address)?) } else { None };
-                rpcbind::UNSET.reply(&self.unset(caller, reached, key(&it)?, address).await?)
+                rpcbind::UNSET.reply(&self.unset(caller, arrival, key(&it)?, address).await?)
             }
             RpcbindCall::GetAddress(ref it) | RpcbindCall::GetVersionAddress(ref it) => {
-                // RFC 1833 §2.2.1: the network is that of the call, whatever the argument says.
-                let key =
-                    self.key(it.program, it.version, network(caller.transport, caller.address));
+                // RFC 1833 §2.2.1: the network is that of the call, whatever the argument says. No
+                // server has a Unix socket, and the C library asks there about the others.
+                let key = match arrival {
+                    Arrival::Network(_) => {
+                        self.key(it.program, it.version, network(caller.transport, caller.address))
+                    }
+                    Arrival::Socket { .. } => key(it)?,
+                };
                 let found = self.find(Query::Program(it.program)).await?;
                 let takes_any_version = matches!(call, RpcbindCall::GetAddress(_));
                 let server = choose(&found, &key)
                     .filter(|server| takes_any_version || server.key.version == it.version);
-                let address = server.map(|server| self.address(server, reached, it));
+                let address = server.map(|server| self.address(server, arrival, it));
                 rpcbind::GET_ADDRESS.reply(&address.unwrap_or_default())
             }
             RpcbindCall::GetAddressList(it) => {
@@ -123,7 +142,7 @@ impl Node {
                         && server.is_reachable_from(self.host)
                         && server.socket().is_some_and(|socket| socket.is_ipv4() == is_ipv4)
                 });
-                let item = |server| address_item(server, self.address(server, reached, &it));
+                let item = |server| address_item(server, self.address(server, arrival, &it));
                 rpcbind::GET_ADDRESS_LIST.reply(&found.iter().map(item).collect())
             }
             RpcbindCall::Dump => {
@@ -145,20 +164,28 @@ impl Node {
         }
     }
 
-    async fn set(&self, caller: &Caller, reached: IpAddr, new: Registration) -> Outcome<bool> {
-        let user = changes::identify(caller, SocketAddr::new(reached, self.listen.port()))?;
+    async fn set(&self, caller: &Caller, arrival: Arrival, new: Registration) -> Outcome<bool> {
+        let user = self.user(caller, arrival)?;
         changes::set(&self.state, &self.locks, user, new).await
     }
 
     async fn unset(
         &self,
         caller: &Caller,
-        reached: IpAddr,
+        arrival: Arrival,
         key: Key,
         address: Option<String>,
     ) -> Outcome<bool> {
-        let user = changes::identify(caller, SocketAddr::new(reached, self.listen.port()))?;
+        let user = self.user(caller, arrival)?;
         changes::remove(&self.state, &self.locks, Removal::new(key, user, address)).await
+    }
+
+    /// Returns the user of a call. Fails if it may change nothing.
+    fn user(&self, caller: &Caller, arrival: Arrival) -> Outcome<Option<u32>> {
+        match arrival {
+            Arrival::Network(ip) => changes::identify(caller, (ip, self.listen.port()).into()),
+            Arrival::Socket { user } => Ok(Some(user)),
+        }
     }
 
     /// Returns registrations of all machines, after those of this node itself.
@@ -188,9 +215,10 @@ impl Node {
     }
 
     /// Returns a server's address for a client. Its argument has the address that it has called.
-    fn address(&self, server: &Registration, reached: IpAddr, argument: &Binding) -> Text {
+    fn address(&self, server: &Registration, arrival: Arrival, argument: &Binding) -> Text {
+        let reached = if let Arrival::Network(ip) = arrival { Some(ip) } else { None };
         let called = argument.address.as_str().and_then(from_universal).map(|it| it.ip());
-        let known = [Some(reached), called].into_iter().flatten().find(|it| !it.is_unspecified());
+        let known = [reached, called].into_iter().flatten().find(|it| !it.is_unspecified());
         server.address_for(self.host, known.unwrap_or(self.host)).into()
     }
 

@@ -40,6 +40,12 @@ fn every_kind_of_type_has_the_encoding_of_rfc_4506() {
 }
 
 #[test]
+fn an_interface_can_use_the_credentials_of_the_c_library() {
+    let user = AuthsysParms { stamp: 9, machinename: "".into(), uid: 2, gid: 3, gids: vec![4] };
+    assert_eq!(xdr::decode(words(&[1, 9, 0, 2, 3, 1, 4])), Ok(Security::AuthSys(user)));
+}
+
+#[test]
 fn the_limits_of_a_type_hold_in_both_directions() {
     let too_long = Error::TooLong { length: 5, limit: 4 };
     assert_eq!(xdr::encode(&Choice::Case1("abcde".into())), Err(too_long));

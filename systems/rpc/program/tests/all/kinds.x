@@ -28,6 +28,9 @@ struct everything {
     tree *root;
 };
 
+/* These names come from the C library. */
+union security switch (unsigned flavour) { case AUTH_NONE: void; case AUTH_SYS: authsys_parms user; };
+
 program KINDS {
     version KINDS_ONE {
         string JOIN(string, double) = 1;

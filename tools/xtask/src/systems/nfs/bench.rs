@@ -24,6 +24,12 @@ pub const ALL: &[Benchmark] = &[
         round: streams,
     },
     Benchmark {
+        name: "kernel",
+        about: "Linux's own client reads a file of --mib, by versions 3 and 4.1",
+        has_peer: true,
+        round: super::kernel::reads,
+    },
+    Benchmark {
         name: "calls",
         about: "small calls of 1 and 64 clients, at one gateway and at three",
         has_peer: false,

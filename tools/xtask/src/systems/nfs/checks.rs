@@ -8,11 +8,11 @@ use std::thread;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use super::servers::{Network, START_TIMEOUT, Server, ganesha, gfs_of, noise, url};
+use super::servers::{Network, START_TIMEOUT, Server, ganesha, gfs_of, noise, unpack, url};
 use crate::install::debian;
 use crate::process::{Background, Run, command};
 use crate::system::{Check, SuiteOptions};
-use crate::workspace::{is_ci, kept_folder, root};
+use crate::workspace::{is_ci, root};
 
 /// The length of the image in MiB, and the MiB after which each gateway is killed.
 const IMAGE_MIB: usize = 24;
@@ -28,6 +28,11 @@ pub const CHECKS: &[Check] = &[
         name: "qemu",
         about: "qemu-img converts an image to nfs:// while its gateway is killed again and again",
         run: qemu,
+    },
+    Check {
+        name: "kernel",
+        about: "files, git, SQLite and locks on Linux's own client, while gateways are killed",
+        run: super::kernel::check,
     },
     Check {
         name: "ganesha",
@@ -122,13 +127,7 @@ fn installed_or_unpacked_ganesha() -> Result<PathBuf> {
     if installed.is_ok() || !is_ci() {
         return installed;
     }
-    // Two steps must not run the package manager at once.
-    let lock = fs::File::create(kept_folder("locks")?.join("debian"))?;
-    lock.lock()?;
-    let folder = kept_folder("ganesha")?;
-    let script = root().join("systems/nfs/conformance/unpack-ganesha.sh");
-    command("sh", "-eu").arg(script).current_dir(&folder).run()?;
-    Ok(folder.join("usr/bin/ganesha.nfsd"))
+    Ok(unpack("ganesha", "nfs-ganesha-vfs")?.join("usr/bin/ganesha.nfsd"))
 }
 
 fn differential(program: &Path, ganesha: &Path, calls: u32) -> Result<()> {

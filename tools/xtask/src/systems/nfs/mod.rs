@@ -2,6 +2,7 @@
 
 mod bench;
 mod checks;
+mod kernel;
 mod servers;
 
 use crate::system::System;

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::install::debian;
 use crate::process::{Background, Run, command};
-use crate::workspace::{find_program, release_program, root};
+use crate::workspace::{find_program, kept_folder, release_program, root};
 
 pub const START_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -43,6 +43,16 @@ pub struct Network {
 pub fn ganesha() -> Result<PathBuf> {
     find_program("ganesha.nfsd")
         .context("install nfs-ganesha, nfs-ganesha-vfs and iproute2, and run this as root")
+}
+
+/// Unpacks Debian's packages into a kept folder, and returns that.
+pub fn unpack(name: &str, packages: &str) -> Result<PathBuf> {
+    // Two steps must not run the package manager at once.
+    let lock = fs::File::create(kept_folder("locks")?.join("debian"))?;
+    lock.lock()?;
+    let (folder, script) = (kept_folder(name)?, root().join("systems/nfs/conformance/unpack.sh"));
+    command("sh", "-eu").arg(script).args(packages.split(' ')).current_dir(&folder).run()?;
+    Ok(folder)
 }
 
 /// Returns the GFS that a program would start. It builds one that is missing.

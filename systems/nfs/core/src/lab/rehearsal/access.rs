@@ -56,7 +56,7 @@ const WORDS: [[&str; 2]; 7] = [
 const MISTAKES: [&str; 7] = [
     "LINE",
     "/z",
-    "/z *(async)",
+    "/z *(refer=/y@other)",
     "/z *(sec=krb5)",
     "/z *(anonuid=x)",
     "/z 10.0.0.0/33",

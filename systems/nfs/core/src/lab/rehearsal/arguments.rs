@@ -81,6 +81,7 @@ pub fn reply(length: u64) -> Reply {
         modified: 2,
         changed: 3,
         permissions: 7,
+        stored: None,
     };
     let own = Versions { before: Some(file.clone()), after: Some(file) };
     Reply { result: Ok(Outcome::Done), own, other: Versions::default() }

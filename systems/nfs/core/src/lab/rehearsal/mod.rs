@@ -14,7 +14,7 @@ use bytes::Bytes;
 use gfs_names::inodes::{Reply, Request};
 use model::Random;
 
-use crate::wire::{NFS_PROGRAM, Status};
+use crate::wire::{NFS_PROGRAM, NFS_V3, Status};
 use crate::{Call, Effect, Gateway, Response, User};
 
 /// The result of a check. The error describes the violation.
@@ -49,7 +49,16 @@ pub fn perform(seed: u64) -> Checked {
 /// Returns a call of NFS.
 fn call(client: SocketAddr, user: Option<User>, (procedure, arguments): (u32, Bytes)) -> Call {
     let checksum = crc32c::crc32c(&arguments);
-    Call { client, xid: 1, program: NFS_PROGRAM, procedure, user, arguments, checksum }
+    Call {
+        client,
+        xid: 1,
+        program: NFS_PROGRAM,
+        version: NFS_V3,
+        procedure,
+        user,
+        arguments,
+        checksum,
+    }
 }
 
 fn begin(gateway: &mut Gateway, call: &Call) -> Result<Reaction, String> {

@@ -1,0 +1,239 @@
+//! Opens and byte-range locks (RFC 8881 §8, §9). GFS keeps them, and decides on their conflicts.
+//!
+//! No state is ever lost in a restart, so there is no grace period, and nothing can be reclaimed.
+
+use alloc::vec::Vec;
+
+use gfs_names::inodes::sharing::{self, Answer, MAY_READ, MAY_WRITE, Request, Share};
+use gfs_names::inodes::{self, Change, Creation, Outcome};
+
+use super::attributes::{NewAttributes, SIZE, bitmap};
+use super::files::transition;
+use super::{Compound, Context, Step, Stepped, ask, component, done, outcome, status};
+use crate::results::{Results, encode};
+use crate::settings::Settings;
+use crate::wire::v4::*;
+
+/// The special stateids (§8.2.3).
+const ANONYMOUS: StateId = StateId { version: 0, client: 0, number: 0 };
+const BYPASS: StateId = StateId { version: u32::MAX, client: u64::MAX, number: u32::MAX };
+const CURRENT: StateId = StateId { version: 1, ..ANONYMOUS };
+const INVALID: StateId = StateId { version: u32::MAX, ..ANONYMOUS };
+
+/// The bits of an open's access that are no wish for a delegation. A gateway gives none.
+const ACCESS_BITS: u32 = 0xff;
+
+/// The length of the name of an owner.
+const MAX_OWNER: usize = 1024;
+
+impl Compound {
+    /// Checks the stateid of a READ, a WRITE or a truncation. Locks are advisory, so it only must
+    /// not be from an earlier lease: its client may believe that it still holds a lock.
+    pub(super) fn check_access_state(&self, state: StateId) -> Result<(), Status> {
+        if state == ANONYMOUS || state == BYPASS { Ok(()) } else { self.own_state(state).map(drop) }
+    }
+
+    pub(super) fn open(&self, it: &OpenArguments, cx: &Context<'_>) -> Stepped {
+        let of_pseudo = if it.creation.is_some() { Status::ReadOnly } else { Status::IsDirectory };
+        let admission = self.admit(of_pseudo, cx)?;
+        let name = match (&it.claim, &it.creation) {
+            (Claim::ByName(name), _) => Some(component(name)?),
+            (Claim::ByHandle, None) => None,
+            (Claim::ByHandle, Some(_)) => return Err(Status::Invalid),
+            (Claim::Previous(_), _) => return Err(Status::NoGrace),
+            (Claim::Default(_), _) => return Err(Status::NotSupported),
+        };
+        let creation = creation(it, cx.settings)?.map(|(creation, new)| (creation, new.settings));
+        let share = share(it.access, it.deny)?;
+        if (share.access & MAY_WRITE != 0 || creation.is_some()) && !admission.options.is_writable {
+            return Err(Status::ReadOnly);
+        }
+        let (client, owner) = (self.client_id(), it.owner.name.clone());
+        let open = sharing::Open { client, owner, share, name, creation };
+        Ok(Step::Ask(admission.share(Request::Open(open.into()))))
+    }
+
+    /// Ends an OPEN. A length needs a second request, which waits for the writes of the file.
+    pub(super) fn conclude_open(
+        &mut self,
+        it: &OpenArguments,
+        results: &Results<'_>,
+        cx: &Context<'_>,
+    ) -> Stepped {
+        let outcome = outcome(results)?;
+        if self.running.replies > 1 {
+            self.describe(results.own.after.as_ref(), results);
+            return Ok(Step::Done(core::mem::take(&mut self.running.result)));
+        }
+        let Outcome::Shared(Answer::Opened { file, is_new, state }) = *outcome else {
+            return Err(Status::ServerFault);
+        };
+        self.move_to(file, results);
+        let new = creation(it, cx.settings)?.map(|(_, new)| new).unwrap_or_default();
+        // §18.16.3: a file that exists takes no attribute but the size 0.
+        let length = new.settings.length;
+        let resizes = length.is_some_and(|length| is_new == (length > 0));
+        let set = match (is_new, resizes) {
+            (true, _) => new.present,
+            (false, true) => SIZE,
+            (false, false) => 0,
+        };
+        let result = encode(&Opened {
+            state: self.note_state(state),
+            directory: transition(&results.own),
+            flags: HAS_POSIX_LOCKS,
+            set: bitmap(set),
+            delegation: 0,
+        });
+        if !resizes {
+            return Ok(Step::Done(result));
+        }
+        self.running.result = result;
+        let resize = Change::Set(inodes::Settings { length, ..Default::default() }, None);
+        ask(self.admit(Status::ServerFault, cx)?.change(resize))
+    }
+
+    pub(super) fn downgrade(&self, it: &DowngradeArguments, cx: &Context<'_>) -> Stepped {
+        let share = share(it.access, it.deny)?;
+        self.share_file(Request::Downgrade(self.own_state(it.state)?, share), cx)
+    }
+
+    pub(super) fn close(&self, it: &CloseArguments, cx: &Context<'_>) -> Stepped {
+        self.share_file(Request::Close(self.own_state(it.state)?), cx)
+    }
+
+    pub(super) fn lock(&self, it: &LockArguments, cx: &Context<'_>) -> Stepped {
+        if it.reclaims {
+            return Err(Status::NoGrace);
+        }
+        let owner = match &it.locker {
+            Locker::True(new) => {
+                sharing::Owner::OfOpen(self.own_state(new.open)?, new.owner.name.clone())
+            }
+            Locker::False(known) => sharing::Owner::Known(self.own_state(known.state)?),
+        };
+        let waits = matches!(it.kind, LockKind::SharedWait | LockKind::ExclusiveWait);
+        self.share_file(Request::Lock { owner, lock: lock(it.kind, it.range)?, waits }, cx)
+    }
+
+    pub(super) fn test_lock(&self, it: &TestArguments, cx: &Context<'_>) -> Stepped {
+        let owner = sharing::Owner::Named(self.client_id(), it.owner.name.clone());
+        self.share_file(Request::Test(owner, lock(it.kind, it.range)?), cx)
+    }
+
+    pub(super) fn unlock(&self, it: &UnlockArguments, cx: &Context<'_>) -> Stepped {
+        let owner = sharing::Owner::Known(self.own_state(it.state)?);
+        self.share_file(Request::Unlock(owner, lock(it.kind, it.range)?.span), cx)
+    }
+
+    pub(super) fn free_state(&self, state: StateId, cx: &mut Context<'_>) -> Stepped {
+        self.share(Request::Free(self.own_state(state)?), cx)
+    }
+
+    pub(super) fn test_states(&self, it: &StateIds, cx: &mut Context<'_>) -> Stepped {
+        let own = it.all.iter().filter(|state| state.client == self.client_id());
+        self.share(Request::Check(own.map(|state| (*state).into()).collect()), cx)
+    }
+
+    pub(super) fn conclude_state(
+        &mut self,
+        operation: &Operation,
+        results: &Results<'_>,
+    ) -> Stepped {
+        let Outcome::Shared(answer) = outcome(results)? else { return Err(Status::ServerFault) };
+        match (operation, answer) {
+            (_, Answer::Conflict(conflict)) => Ok(Step::Conflict(conflict.into())),
+            (_, Answer::State(state)) => done(&self.note_state(*state)),
+            (Operation::Close(_), _) => {
+                self.current.iter_mut().for_each(|cursor| cursor.state = None);
+                done(&INVALID)
+            }
+            (Operation::TestStateid(it), Answer::Checked(errors)) => {
+                let mut own = errors.iter().map(|error| error.map_or(Status::Ok, status));
+                let status = |state: &StateId| match state.client == self.client_id() {
+                    true => own.next().unwrap_or(Status::BadState),
+                    false => Status::BadState,
+                };
+                done(&Statuses { all: Vec::from_iter(it.all.iter().map(status)) })
+            }
+            _ => done(&()),
+        }
+    }
+
+    fn share_file(&self, request: Request, cx: &Context<'_>) -> Stepped {
+        Ok(Step::Ask(self.admit(Status::IsDirectory, cx)?.share(request)))
+    }
+
+    /// Returns a stateid of the session's client.
+    fn own_state(&self, mut state: StateId) -> Result<sharing::StateId, Status> {
+        if state == CURRENT {
+            state = self.cursor()?.state.ok_or(Status::BadState)?;
+        }
+        if state.client == self.client_id() { Ok(state.into()) } else { Err(Status::BadState) }
+    }
+
+    /// Makes a stateid the current one, and returns it.
+    fn note_state(&mut self, state: sharing::StateId) -> StateId {
+        let state = StateId { version: state.version, client: state.client, number: state.number };
+        self.current.iter_mut().for_each(|cursor| cursor.state = Some(state));
+        state
+    }
+}
+
+impl From<StateId> for sharing::StateId {
+    fn from(StateId { version, client, number }: StateId) -> sharing::StateId {
+        sharing::StateId { client, number, version }
+    }
+}
+
+impl From<&sharing::Conflict> for Conflict {
+    fn from(sharing::Conflict { client, owner, lock }: &sharing::Conflict) -> Conflict {
+        let sharing::Span { first, last } = lock.span;
+        let length = if last == u64::MAX { u64::MAX } else { last - first + 1 };
+        Conflict {
+            range: Range { offset: first, length },
+            kind: if lock.is_exclusive { LockKind::Exclusive } else { LockKind::Shared },
+            owner: Owner { client: *client, name: owner.slice(..owner.len().min(MAX_OWNER)) },
+        }
+    }
+}
+
+/// Returns how an OPEN creates its file. An exclusive creation needs no verifier, because its
+/// result is recorded (§18.16.3).
+fn creation(
+    it: &OpenArguments,
+    settings: &Settings,
+) -> Result<Option<(Creation, NewAttributes)>, Status> {
+    let (creation, given) = match it.creation.as_deref() {
+        None => return Ok(None),
+        Some(How::Unchecked(given)) => (Creation::AnyFile, given),
+        Some(How::Guarded(given)) => (Creation::NewFile, given),
+        Some(How::ExclusiveFull(full)) => (Creation::NewFile, &full.attributes),
+        Some(How::ExclusivePlain(_)) => {
+            // The client sets the mode next. Nobody else should open the file before that.
+            let mut private = NewAttributes::default();
+            private.settings.mode = Some(0o600);
+            return Ok(Some((Creation::NewFile, private)));
+        }
+    };
+    Ok(Some((creation, NewAttributes::of_creation(given, settings)?)))
+}
+
+fn share(access: u32, deny: u32) -> Result<Share, Status> {
+    let (access, both) = (access & ACCESS_BITS, u32::from(MAY_READ | MAY_WRITE));
+    if !(1..=both).contains(&access) || deny > both {
+        return Err(Status::Invalid);
+    }
+    Ok(Share { access: access as u8, deny: deny as u8 })
+}
+
+/// Returns a lock. The greatest length reaches to the end of any file (§18.10.3).
+fn lock(kind: LockKind, Range { offset, length }: Range) -> Result<sharing::Lock, Status> {
+    let last = match length {
+        0 => return Err(Status::Invalid),
+        u64::MAX => u64::MAX,
+        _ => offset.checked_add(length).ok_or(Status::Invalid)? - 1,
+    };
+    let is_exclusive = matches!(kind, LockKind::Exclusive | LockKind::ExclusiveWait);
+    Ok(sharing::Lock { span: sharing::Span { first: offset, last }, is_exclusive })
+}

@@ -1,0 +1,208 @@
+//! The locks that both versions share. The exhibit `nfs-locks` has their faults.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use model::Random;
+use nfs::Settings;
+use nfs::lab::Loopback;
+use nfs::wire::nlm::{self, NLM_PROGRAM};
+use nfs::wire::v4::Operation::*;
+use nfs::wire::v4::*;
+
+use crate::support::{create, encode, mount, place, read, span};
+use crate::v4::{open, run};
+
+const WHOLE: (u64, u64) = (0, 8);
+
+/// A process of version 4.1 that has the file open.
+struct Process {
+    session: SessionId,
+    file: Operation,
+    open: StateId,
+    locks: Option<StateId>,
+}
+
+fn with_file() -> (Loopback, Bytes) {
+    let mut it = Loopback::new(Settings::default());
+    let root = mount(&mut it, "/").unwrap();
+    let file = create(&mut it, place(&root, "f")).unwrap();
+    (it, file)
+}
+
+impl Process {
+    fn new(it: &mut Loopback, file: &Bytes, host: &str, boot: u64) -> Process {
+        let session = it.create_session(host, boot).unwrap();
+        let opened: Opened = run(it, session, &[Putrootfh, open("user", [3, 0], None)]).unwrap();
+        let file = Putfh(FileHandle { bytes: file.clone() });
+        Process { session, file, open: opened.state, locks: None }
+    }
+
+    /// Takes a lock, or without a kind releases it.
+    fn set(
+        &mut self,
+        it: &mut Loopback,
+        kind: Option<LockKind>,
+        (offset, length): (u64, u64),
+    ) -> Status {
+        let (range, owner) = (Range { offset, length }, Owner { client: 0, name: "p".into() });
+        let locker = match self.locks {
+            Some(state) => Locker::False(KnownLocker { state, unused: 0 }),
+            None => Locker::True(NewLocker { unused: 0, open: self.open, also_unused: 0, owner }),
+        };
+        let operation = match (kind, self.locks) {
+            (Some(kind), _) => Lock(LockArguments { kind, reclaims: false, range, locker }),
+            (None, Some(state)) => {
+                Locku(UnlockArguments { kind: LockKind::Shared, unused: 0, state, range })
+            }
+            (None, None) => return Status::Ok,
+        };
+        let result = run(it, self.session, &[self.file.clone(), operation]);
+        self.locks = result.ok().or(self.locks);
+        result.err().unwrap_or(Status::Ok)
+    }
+
+    fn write(&self, it: &mut Loopback, state: StateId, text: &'static str) -> Vec<Operation> {
+        let write =
+            WriteArguments { state, offset: 0, stability: Stability::FileSync, data: text.into() };
+        vec![nfs::lab::compound::sequence(self.session, it.xid), self.file.clone(), Write(write)]
+    }
+}
+
+fn nlm_lock(file: &Bytes, process: i32, (offset, length): (u64, u64)) -> nlm::Lock {
+    let range = nlm::Range { offset, length };
+    nlm::Lock { host: "old".into(), file: file.clone(), owner: Bytes::new(), process, range }
+}
+
+fn locking(lock: nlm::Lock, is_exclusive: bool, waits: bool, boot: u32) -> Bytes {
+    let cookie = Bytes::new();
+    encode(&nlm::LockArguments { cookie, waits, is_exclusive, lock, reclaims: false, boot })
+}
+
+fn nlm_call(it: &mut Loopback, procedure: u32, arguments: Bytes) -> nlm::Status {
+    status(it.call(NLM_PROGRAM, procedure, arguments).unwrap())
+}
+
+fn status(result: Bytes) -> nlm::Status {
+    xdr::decode::<nlm::LockResult>(result).unwrap().status
+}
+
+#[test]
+fn random_locks_of_both_versions_follow_a_table_of_bytes() {
+    for seed in 0..10 {
+        let ((mut it, file), mut random) = (with_file(), Random::new(seed));
+        let mut processes = ["a", "b"].map(|host| Process::new(&mut it, &file, host, 1));
+        // For each owner and byte: whether it is locked, and whether exclusively.
+        let mut table = [[None::<bool>; 8]; 4];
+        for _ in 0..150 {
+            let (owner, first) = (random.below(4) as usize, random.below(8));
+            let range = (first, 1 + random.below(8 - first));
+            let bytes = first as usize..(first + range.1) as usize;
+            let wanted = [None, None, Some(false), Some(true)][random.below(4) as usize];
+            let others = table.iter().enumerate().filter(|(other, _)| *other != owner);
+            let mut held = others.flat_map(|(_, row)| &row[bytes.clone()]).flatten();
+            let is_free = wanted.is_none_or(|wanted| !held.any(|held| *held || wanted));
+            let lock = nlm_lock(&file, owner as i32, range);
+            let is_granted = match (processes.get_mut(owner), wanted) {
+                (Some(process), _) => {
+                    let kind = |it| if it { LockKind::Exclusive } else { LockKind::Shared };
+                    process.set(&mut it, wanted.map(kind), range) == Status::Ok
+                }
+                (None, Some(wanted)) => {
+                    let arguments = locking(lock, wanted, false, 1);
+                    nlm_call(&mut it, nlm::NLMPROC4_LOCK, arguments) == nlm::Status::Granted
+                }
+                (None, None) => {
+                    let arguments = encode(&nlm::UnlockArguments { cookie: Bytes::new(), lock });
+                    nlm_call(&mut it, nlm::NLMPROC4_UNLOCK, arguments) == nlm::Status::Granted
+                }
+            };
+            assert_eq!(is_granted, is_free, "seed {seed}: {owner} {wanted:?} {range:?} {table:?}");
+            if is_granted {
+                table[owner][bytes].fill(wanted);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_silent_client_loses_its_lock_to_the_first_rival_after_its_lease_and_cannot_write() {
+    let (mut it, file) = with_file();
+    let [mut silent, mut rival] = ["a", "b"].map(|host| Process::new(&mut it, &file, host, 1));
+    assert_eq!(silent.set(&mut it, Some(LockKind::Exclusive), WHOLE), Status::Ok);
+    it.set_time(Duration::from_secs(1000));
+    assert_eq!(silent.set(&mut it, Some(LockKind::Exclusive), WHOLE), Status::Ok);
+
+    // The gateway answers this call without a renewal. Its write is then delayed.
+    it.set_time(Duration::from_secs(1008));
+    let write = silent.write(&mut it, silent.locks.unwrap(), "late");
+    it.begin_compound(nfs::lab::compound::compound(&write));
+    let delayed = it.requests.pop_front().unwrap();
+    let first = std::mem::replace(&mut it.gateway, Loopback::new(Settings::default()).gateway);
+    it.set_time(Duration::from_secs(1008 + 90));
+    assert_eq!(rival.set(&mut it, Some(LockKind::Shared), WHOLE), Status::LockDenied);
+    it.set_time(Duration::from_secs(1109));
+    assert_eq!(rival.set(&mut it, Some(LockKind::Exclusive), WHOLE), Status::Ok);
+    let write = rival.write(&mut it, rival.locks.unwrap(), "next");
+    assert_eq!(it.compound(&write).status, Status::Ok);
+
+    it.gateway = first;
+    it.requests.push_back(delayed);
+    assert_eq!(xdr::decode(it.wait().unwrap()), Ok(Status::Expired));
+    assert_eq!(silent.set(&mut it, None, WHOLE), Status::BadSession);
+    let write = Process::new(&mut it, &file, "a", 1).write(&mut it, silent.locks.unwrap(), "late");
+    assert_eq!(it.compound(&write).status, Status::BadState);
+    assert_eq!(read(&mut it, span(&file, 0, 4)).unwrap(), "next");
+}
+
+#[test]
+fn a_restart_releases_only_the_locks_of_that_host_from_before_it() {
+    let (mut it, file) = with_file();
+    let mut rival = Process::new(&mut it, &file, "rival", 1);
+    let mut is_free = |it: &mut Loopback| {
+        let status = rival.set(it, Some(LockKind::Exclusive), WHOLE);
+        status == Status::Ok && rival.set(it, None, WHOLE) == Status::Ok
+    };
+    let mut process = Process::new(&mut it, &file, "new", 1);
+    process.set(&mut it, Some(LockKind::Shared), WHOLE);
+    let own = std::mem::replace(&mut it.client, "127.0.0.2:700".parse().unwrap());
+    it.create_session("new", 2).unwrap();
+    assert!(!is_free(&mut it), "Another machine has the same name.");
+    it.client = own;
+    it.create_session("new", 2).unwrap();
+    assert!(is_free(&mut it));
+
+    let lock = |boot| locking(nlm_lock(&file, 1, (3, 0)), true, false, boot);
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, lock(3)), nlm::Status::Granted);
+    for (host, boot, frees) in [("old", 3, false), ("older", 5, false), ("old.example", 5, true)] {
+        let restart = encode(&nlm::Restart { host: host.into(), boot });
+        it.call(nlm::NSM_PROGRAM, nlm::NSMPROC_NOTIFY, restart).unwrap();
+        assert_eq!(is_free(&mut it), frees, "{host} {boot}");
+    }
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, lock(3)), nlm::Status::GracePeriod);
+    assert!(is_free(&mut it), "A late call of the earlier start takes no lock.");
+}
+
+#[test]
+fn a_lock_that_waits_is_granted_at_the_release_unless_it_is_cancelled() {
+    let (mut it, file) = with_file();
+    let (lock, cookie) = (|process| nlm_lock(&file, process, WHOLE), Bytes::new);
+    let waiting = |process| locking(lock(process), true, true, 1);
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, waiting(1)), nlm::Status::Granted);
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, waiting(2)), nlm::Status::GracePeriod);
+    assert_eq!(it.volume.time, 8000);
+    for process in [2, 3] {
+        it.begin(NLM_PROGRAM, nlm::NLMPROC4_LOCK, waiting(process));
+    }
+    it.settle();
+    assert!(it.answers.is_empty());
+    let cancel =
+        nlm::CancelArguments { cookie: cookie(), waits: true, is_exclusive: true, lock: lock(2) };
+    it.begin(NLM_PROGRAM, nlm::NLMPROC4_CANCEL, encode(&cancel));
+    let unlock = nlm::UnlockArguments { cookie: cookie(), lock: lock(1) };
+    it.begin(NLM_PROGRAM, nlm::NLMPROC4_UNLOCK, encode(&unlock));
+    let statuses = [(); 4].map(|()| status(it.wait().unwrap()));
+    let (granted, denied) = (nlm::Status::Granted, nlm::Status::Denied);
+    assert_eq!(statuses, [granted, granted, denied, granted]);
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, waiting(3)), granted);
+}

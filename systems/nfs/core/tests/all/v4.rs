@@ -1,0 +1,211 @@
+//! Sessions, the tree of exports and the attributes of version 4.1. `cargo xtask conformance nfs`
+//! runs Linux's client, so these tests are about what that client never sends.
+
+use bytes::Bytes;
+use gfs_names::{Change, Command, Mode};
+use nfs::exports::Exports;
+use nfs::lab::Loopback;
+use nfs::lab::compound::{Replies, compound, exchange_id, sequence};
+use nfs::wire::v4::Operation::*;
+use nfs::wire::v4::*;
+use nfs::{Gateway, Settings, User};
+use xdr::Xdr;
+
+use crate::support::encode;
+
+pub const SIZE: u32 = 4;
+pub const ACL: u32 = 12;
+const FILEID: u32 = 20;
+const MODE: u32 = 33;
+
+/// Runs operations in a session. Returns the result of the last; the others must have none.
+pub fn run<T: Xdr>(it: &mut Loopback, session: SessionId, all: &[Operation]) -> Result<T, Status> {
+    let mut replies = it.compound(&[&[sequence(session, it.xid)], all].concat());
+    replies.take::<Sequenced>()?;
+    (1..all.len()).try_for_each(|_| replies.take::<()>())?;
+    replies.take()
+}
+
+pub fn bitmap(attribute: u32) -> Bitmap {
+    let mut words = vec![0; attribute as usize / 32 + 1];
+    words[attribute as usize / 32] = 1 << (attribute % 32);
+    Bitmap { words }
+}
+
+pub fn attribute(number: u32, value: &impl Xdr) -> Attributes {
+    Attributes { present: bitmap(number), values: encode(value) }
+}
+
+pub fn open(owner: &'static str, [access, deny]: [u32; 2], how: Option<How>) -> Operation {
+    let (owner, claim) = (Owner { client: 0, name: owner.into() }, Claim::ByName("f".into()));
+    Open(OpenArguments { unused: 0, access, deny, owner, creation: how.map(Box::new), claim })
+}
+
+pub fn unchecked(mode: u32) -> Option<How> {
+    Some(How::Unchecked(attribute(MODE, &mode)))
+}
+
+fn walk(path: &'static str) -> Vec<Operation> {
+    let step = |name| if name == ".." { Lookupp } else { Lookup(Bytes::from(name)) };
+    [Putrootfh].into_iter().chain(path.split_terminator('/').map(step)).collect()
+}
+
+fn mkdir(name: &'static str) -> Operation {
+    let attributes = attribute(MODE, &0o777u32);
+    Create(CreateArguments { node: Node::Directory, name: name.into(), attributes })
+}
+
+fn exporting(lines: &str) -> (Loopback, SessionId) {
+    let exports = Exports::parse(lines).unwrap();
+    let mut it = Loopback::new(Settings { exports, ..Settings::default() });
+    for path in ["/srv/data/inner", "/srv/data/other/inner", "/srv/secret", "/home"] {
+        it.volume.apply(Command::new(path, Change::MakeDirectories(Mode::exactly(0o777))));
+    }
+    let session = it.create_session("host", 1).unwrap();
+    (it, session)
+}
+
+fn list(it: &mut Loopback, session: SessionId, path: &'static str) -> Result<String, Status> {
+    let (mut names, mut cookie) = (Vec::new(), 0);
+    loop {
+        let (verifier, wanted) = ([0; 8], bitmap(FILEID));
+        let page = ReaddirArguments { cookie, verifier, max_name_bytes: 0, max_bytes: 64, wanted };
+        let listing: Listing = run(it, session, &[walk(path), vec![Readdir(page)]].concat())?;
+        names.extend(listing.entries.iter().map(|it| it.name.escape_ascii().to_string()));
+        if listing.is_end {
+            names.sort();
+            return Ok(names.join(" "));
+        }
+        cookie = listing.entries.last().unwrap().cookie;
+    }
+}
+
+#[test]
+fn a_client_sees_only_the_way_to_its_exports_and_each_has_its_own_options() {
+    let lines = "/srv/data *(ro)\n/srv/data/inner *(rw)\n/srv/secret 10.0.0.1(rw)\n/home *(rw)";
+    let (mut it, session) = exporting(lines);
+    let listings = [
+        ("", Ok("home srv")),
+        ("srv", Ok("data")),
+        ("srv/secret", Err(Status::NotFound)),
+        ("srv/data", Ok("inner other")),
+        ("srv/data/inner/..", Ok("inner other")),
+        ("srv/data/other/../../..", Ok("home srv")),
+        ("..", Err(Status::NotFound)),
+    ];
+    for (path, expected) in listings {
+        assert_eq!(list(&mut it, session, path), expected.map(String::from), "{path}");
+    }
+    for path in ["", "srv/data", "srv/data/other/inner", "srv/data/inner/..", "srv/data/inner"] {
+        let made = run::<Created>(&mut it, session, &[walk(path), vec![mkdir("new")]].concat());
+        assert_eq!(made.err(), (path != "srv/data/inner").then_some(Status::ReadOnly), "{path}");
+    }
+    it.client = "10.0.0.1:7000".parse().unwrap();
+    assert_eq!(it.create_session("other", 1), Err(Status::Denied));
+}
+
+#[test]
+fn the_export_with_fsid_0_is_the_root() {
+    let (mut it, session) = exporting("/srv *(ro,fsid=0,crossmnt)\n/home *(rw)");
+    assert_eq!(list(&mut it, session, "").unwrap(), "data secret");
+    assert_eq!(list(&mut it, session, "data/../.."), Err(Status::NotFound));
+}
+
+#[test]
+fn a_compound_that_is_repeated_at_another_gateway_changes_nothing_twice() {
+    let (mut it, session) = exporting("/ *(rw,no_root_squash)");
+    let call = |it: &mut Loopback, number, highest_slot| {
+        let Sequence(first) = sequence(session, number) else { unreachable!() };
+        let first = Sequence(SequenceArguments { highest_slot, ..first });
+        it.compound(&[first, Putrootfh, mkdir("d"), Putrootfh, Remove("home".into())]).status
+    };
+    assert_eq!(call(&mut it, 7, 0), Status::Ok);
+    it.gateway = Gateway::new(Settings::default().into(), 1, None);
+    assert_eq!(call(&mut it, 7, 3), Status::Ok);
+    assert_eq!(call(&mut it, 8, 0), Status::Exists);
+    assert_eq!(call(&mut it, 7, 0), Status::Misordered);
+}
+
+#[test]
+fn operations_out_of_place_get_their_errors() {
+    let (mut it, session) = exporting("/ *(rw)");
+    let first = || sequence(session, 1);
+    let Sequence(arguments) = first() else { unreachable!() };
+    let cases = [
+        (vec![Putrootfh], Status::NotInSession),
+        (vec![exchange_id("host", 1), Putrootfh], Status::NotOnlyOperation),
+        (vec![first(), first()], Status::SequencePosition),
+        (vec![Sequence(SequenceArguments { slot: 32, ..arguments })], Status::BadSlot),
+        (vec![sequence(SessionId { number: 2, ..session }, 1)], Status::BadSession),
+        ([vec![first()], vec![Putrootfh; 8]].concat(), Status::TooManyOperations),
+        (vec![first(), Getfh], Status::NoHandle),
+        (vec![first(), Putrootfh, Lookup("..".into())], Status::BadName),
+        (vec![first(), Putrootfh, Operation::Default(Opcode::Layoutget)], Status::NotSupported),
+        (vec![first(), Operation::Default(Opcode::Illegal)], Status::IllegalOperation),
+        (vec![first(), ReclaimComplete(false), ReclaimComplete(false)], Status::CompleteAlready),
+        (vec![DestroyClientid(session.client)], Status::ClientBusy),
+        (vec![DestroySession(session)], Status::Ok),
+        (vec![first()], Status::BadSession),
+        (vec![DestroyClientid(session.client)], Status::Ok),
+        (vec![DestroyClientid(session.client)], Status::StaleClient),
+    ];
+    for (operations, expected) in cases {
+        assert_eq!(it.compound(&operations).status, expected, "{operations:?}");
+    }
+    for minor_version in [0, 2] {
+        let mut arguments = compound(&[Putrootfh]).to_vec();
+        arguments[7] = minor_version;
+        it.begin_compound(arguments.into());
+        assert_eq!(Replies::new(it.wait().unwrap()).status, Status::MinorVersionMismatch);
+    }
+}
+
+#[test]
+fn an_open_obeys_the_mode_and_the_reservations_of_others() {
+    let (mut it, session) = exporting("/ *(rw)");
+    it.user = Some(User { uid: 1000, ..User::default() });
+    let mut try_open = |open| {
+        run::<Opened>(&mut it, session, &[walk("home"), vec![open]].concat()).map(|it| it.state)
+    };
+    assert_eq!(try_open(open("a", [1, 0], None)), Err(Status::NotFound));
+    let first = try_open(open("a", [3, 0], unchecked(0o400))).unwrap();
+    assert_eq!(try_open(open("b", [2, 0], None)), Err(Status::Denied));
+    let guarded = Some(How::Guarded(attribute(MODE, &0u32)));
+    assert_eq!(try_open(open("b", [1, 0], guarded)), Err(Status::Exists));
+    assert_eq!(try_open(open("b", [1, 2], None)), Err(Status::ShareDenied));
+    assert_eq!(try_open(open("a", [1, 1], None)), Ok(StateId { version: 2, ..first }));
+    assert_eq!(try_open(open("b", [1, 0], None)), Err(Status::ShareDenied));
+    let mut close = |state| {
+        let close = Close(CloseArguments { unused: 0, state });
+        run::<StateId>(&mut it, session, &[walk("home/f"), vec![close]].concat()).map(drop)
+    };
+    assert_eq!(close(first), Err(Status::OldState));
+    assert_eq!(close(StateId { version: 0, ..first }), Ok(()));
+    assert_eq!(close(StateId { version: 0, ..first }), Err(Status::BadState));
+    let last = [walk("home"), vec![open("b", [1, 2], None)]].concat();
+    assert!(run::<Opened>(&mut it, session, &last).is_ok());
+}
+
+#[test]
+fn the_opens_of_removed_files_do_not_pile_up() {
+    let (mut it, session) = exporting("/ *(rw,no_root_squash,no_trash)");
+    for _ in 0..50 {
+        run::<Opened>(&mut it, session, &[Putrootfh, open("a", [3, 0], unchecked(0o600))]).unwrap();
+        run::<Transition>(&mut it, session, &[Putrootfh, Remove("f".into())]).unwrap();
+    }
+    let state = |number| StateId { version: 0, client: session.client, number };
+    let test = TestStateid(StateIds { all: (1..=50).map(state).collect() });
+    let Statuses { all } = run(&mut it, session, &[test]).unwrap();
+    assert_eq!(all.iter().filter(|status| **status == Status::Ok).count(), 1);
+}
+
+#[test]
+fn an_open_that_creates_sets_the_size_of_a_new_file_and_only_empties_an_old_one() {
+    let (mut it, session) = exporting("/ *(rw,no_root_squash)");
+    for (given, expected) in [(5u64, 5u64), (9, 5), (0, 0)] {
+        let how = Some(How::Unchecked(attribute(SIZE, &given)));
+        run::<Opened>(&mut it, session, &[Putrootfh, open("a", [3, 0], how)]).unwrap();
+        let verify = [walk("f"), vec![Verify(attribute(SIZE, &expected))]].concat();
+        assert_eq!(run(&mut it, session, &verify), Ok(()), "{given}");
+    }
+}

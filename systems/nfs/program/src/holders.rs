@@ -1,0 +1,76 @@
+//! The command that lists the clients with state in GFS, and revokes one.
+
+use std::net::{IpAddr, Ipv6Addr};
+
+use commands::failure::Failure;
+use commands::system::OwnCommand;
+use gfs_beside::{GfsAccount, GfsFlags};
+use gfs_names::Caller;
+use gfs_names::inodes::sharing::{Answer, Request, Summary};
+use gfs_names::inodes::{self, Change, Error, Operation, Outcome, RequestId, Scope};
+
+use crate::link::{self, Link};
+
+/// The node of the GFS that `up` starts.
+const USUAL_GFS: &str = "127.0.0.1:9870";
+
+#[derive(clap::Subcommand)]
+pub enum Command {
+    /// List the clients that have sessions or locks, or take away those of one
+    Clients {
+        /// Release the locks and opens of the client with this ID. Make sure that it is down: a
+        /// client of version 3 does not notice
+        #[arg(long, value_name = "ID")]
+        revoke: Option<u64>,
+        #[command(flatten)]
+        gfs: GfsFlags,
+    },
+}
+
+impl OwnCommand for Command {
+    fn run(self) -> Result<(), Failure> {
+        let Command::Clients { revoke, gfs } = self;
+        let usual = GfsAccount { nodes: vec![USUAL_GFS.into()], user: None };
+        let client = gfs.client(usual).map_err(Failure::new)?.expect("It has the usual node.");
+        let link = Link::new(link::client(&client).map_err(Failure::new)?);
+        if let Some(client) = revoke {
+            return ask(&link, Request::Revoke(client)).map(drop);
+        }
+        println!(
+            "{:<18} {:<7} {:>6} {:>8}  {:<15} NAME",
+            "ID", "VERSION", "STATES", "SILENT", "ADDRESS"
+        );
+        let mut after = 0;
+        while let Answer::Clients(batch) = ask(&link, Request::List(after))?
+            && let Some(last) = batch.last()
+        {
+            after = last.client;
+            batch.iter().for_each(print);
+        }
+        Ok(())
+    }
+}
+
+fn ask(link: &Link, request: Request) -> Result<Answer, Failure> {
+    let digest = getrandom::u64().expect("The operating system has random numbers.");
+    let operation =
+        Operation::Change(RequestId { digest, ..RequestId::default() }, Change::Share(request));
+    let scope = Scope { caller: Caller::superuser(), top: "/".into(), volume: 0 };
+    let reply = link.ask_once(&inodes::Request { scope, file: 0, operation });
+    match reply.map_err(|why| Failure::new(format!("GFS has not answered: {why}")))?.result {
+        Ok(Outcome::Shared(answer)) => Ok(answer),
+        Err(Error::UnknownClient) => Err(Failure::new("no client has this ID: list them again")),
+        Err(Error::Unsupported) => Err(Failure::new("upgrade all nodes of GFS first")),
+        other => Err(Failure::new(format!("GFS has answered {other:?}"))),
+    }
+}
+
+fn print(Summary { client, host, states, silence }: &Summary) {
+    let address = IpAddr::from(Ipv6Addr::from(host.address)).to_canonical().to_string();
+    let (version, silence) = match silence {
+        Some(millis) => ("4.1", format!("{} s", millis / 1000)),
+        None => ("3", "-".into()),
+    };
+    let name = host.name.escape_ascii();
+    println!("{client:<18} {version:<7} {states:>6} {silence:>8}  {address:<15} {name}");
+}
