@@ -284,7 +284,7 @@ program ACL_PROGRAM {
     } = 3;
 } = 100227;
 
-/* The part of the port mapper (RFC 1833) by which a gateway registers its programs. */
+/* The part of the port mapper (RFC 1833) by which clients find these programs. */
 const TCP = 6;
 const UDP = 17;
 struct Mapping { unsigned number; unsigned release; unsigned protocol; unsigned port; };

@@ -90,7 +90,8 @@ fn a_client_sees_only_the_way_to_its_exports_and_each_has_its_own_options() {
         ("srv/secret", Err(Status::NotFound)),
         ("srv/data", Ok("inner other")),
         ("srv/data/inner/..", Ok("inner other")),
-        ("srv/data/other/../../..", Ok("home srv")),
+        ("srv/data/other/../..", Ok("data")),
+        ("srv/..", Ok("home srv")),
         ("..", Err(Status::NotFound)),
     ];
     for (path, expected) in listings {

@@ -120,9 +120,7 @@ impl Namespace {
             sessions: Vec::new(),
             has_reclaimed: false,
         };
-        // The volume keeps a client of a file system that was founded again from finding another.
-        let id = volume.wrapping_add(self.next_number());
-        self.add_client(id, (host, boot), Some(lease), time)
+        self.add_client((host, boot), Some(lease), volume, time)
     }
 
     pub(super) fn confirmed_client(&self, host: &Host, boot: u64) -> Result<ClientId> {
@@ -194,11 +192,6 @@ impl Namespace {
 
     pub(super) fn monitored_client(&self, host: &Host) -> Option<Client> {
         self.client_of(Standing::Monitored, host)
-    }
-
-    pub(super) fn add_monitored(&mut self, host: &Host, boot: u64, time: u64) -> Result<ClientId> {
-        let id = self.next_number();
-        self.add_client(id, (host, boot), None, time)
     }
 
     /// Revokes the earlier starts of a monitored host. Its status monitor may report a longer form
@@ -302,18 +295,21 @@ impl Namespace {
         self.get(&Row::ClientCount.key(&[], &[])).unwrap_or(0)
     }
 
-    fn add_client(
+    /// Adds a client, which is monitored unless it has a lease.
+    pub(super) fn add_client(
         &mut self,
-        id: ClientId,
         (host, boot): (&Host, u64),
         lease: Option<Lease>,
+        volume: u64,
         time: u64,
     ) -> Result<ClientId> {
         self.forget_silent_clients(time);
         let count = self.client_count();
-        if count >= MAX_CLIENTS || self.client(id).is_ok() {
+        if count >= MAX_CLIENTS {
             return Err(Error::Busy);
         }
+        // The volume keeps a client of a file system that was founded again from finding another.
+        let id = volume.wrapping_add(self.next_number());
         self.put(&Row::ClientCount.key(&[], &[]), &(count + 1));
         let host = host.clone();
         self.list_client(&Client { id, host, boot, lease, states: 0, last_state: 0, inspected: 0 });

@@ -42,6 +42,7 @@ impl Namespace {
         file: FileId,
         owner: &Owner,
         lock: Lock,
+        volume: u64,
         time: u64,
     ) -> Result<Answer> {
         // The notification of the restart may be lost or late.
@@ -63,7 +64,7 @@ impl Namespace {
             (Owner::OfOpen(open, name), None) => (open.client, name),
             (Owner::Monitored(host, boot, name), None) => match holder.client {
                 Some(client) => (client, name),
-                None => (self.add_monitored(host, *boot, time)?, name),
+                None => (self.add_client((host, *boot), None, volume, time)?, name),
             },
             (Owner::Known(_) | Owner::Named(..), None) => return Err(Error::BadState),
         };

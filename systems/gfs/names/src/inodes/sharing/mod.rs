@@ -92,7 +92,7 @@ impl Namespace {
             Request::Close(state) => self.close(file, *state),
             Request::Lock { owner, lock, .. } => {
                 self.check_lockable(command, owner, contents)?;
-                self.lock(file, owner, *lock, time)
+                self.lock(file, owner, *lock, contents.volume(), time)
             }
             Request::Test(owner, lock) => {
                 self.check_lockable(command, owner, contents)?;

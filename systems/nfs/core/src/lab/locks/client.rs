@@ -183,6 +183,11 @@ impl Client {
                     cells(&replies.take::<Content>()?.data).first().copied().unwrap_or(0);
                 out.indicate(Indication::Read(self.counter));
                 match self.request {
+                    Some(Request { lock, style: Style::Dying, .. }) if lock.is_exclusive => {
+                        self.go(Step::Write, out);
+                        self.call = None;
+                        out.set(Timer::Pause, SECTION);
+                    }
                     Some(request) if request.lock.is_exclusive => self.go(Step::Write, out),
                     _ => out.set(Timer::Pause, SECTION),
                 }

@@ -22,7 +22,8 @@ named! {
         Monitored,
         /// By version 4.1.
         Leased,
-        /// By version 4.1, on a machine that dies for good inside the section.
+        /// By version 4.1, on a machine that dies for good inside the section, with its write in
+        /// flight.
         Dying,
     }
 }

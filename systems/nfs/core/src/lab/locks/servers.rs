@@ -20,11 +20,14 @@ use crate::{Call, Effect, Gateway, Response, Settings};
 /// The time after which a gateway repeats its requests.
 const TIMEOUT: Duration = Duration::from_millis(200);
 
+/// The time for which some writes are stalled. The next holder of the lock can write meanwhile.
+const STALL: Duration = LEASE.saturating_mul(3);
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Master {
     volume: Volume,
     mutant: Option<Mutant>,
-    /// The moment of its start, and the time of the log then. The log stands still while it is down.
+    /// The moment of its start, and the time of the log then, which stands still in a crash.
     since: (Duration, u64),
     changes: u64,
 }
@@ -35,8 +38,8 @@ pub struct Host {
     boot: u64,
     /// The client and the xid of each call, by its number.
     calls: BTreeMap<u64, (NodeId, u32)>,
-    /// The requests without a reply, by ticket.
-    requests: BTreeMap<u64, (Request, Bytes)>,
+    /// The requests without a reply, by ticket, each with the time until which it is stalled.
+    requests: BTreeMap<u64, (Request, Bytes, Duration)>,
 }
 
 impl Master {
@@ -82,7 +85,6 @@ impl Master {
             }
             (Operation::Write(id, ..), Some(Mutant::NoFencing)) => {
                 id.client >>= 32;
-                id.digest ^= id.client as u64;
                 true
             }
             _ => true,
@@ -154,8 +156,10 @@ impl Host {
     }
 
     fn send(&self, ticket: u64, out: &mut Out<Node>) {
-        let (request, data) = self.requests[&ticket].clone();
-        out.send_durable(GFS, Message::Request((self.boot, ticket), request.into(), data));
+        let (request, data, stalled) = self.requests[&ticket].clone();
+        if now(out) >= stalled {
+            out.send_durable(GFS, Message::Request((self.boot, ticket), request.into(), data));
+        }
     }
 
     fn carry_out(&mut self, out: &mut Out<Node>) {
@@ -165,7 +169,9 @@ impl Host {
                     if self.requests.is_empty() {
                         out.set(Timer::Retry, TIMEOUT..TIMEOUT);
                     }
-                    self.requests.insert(ticket, (request, data));
+                    let stalls = !data.is_empty() && out.choose(3) == 1;
+                    let stalled = if stalls { now(out) + STALL } else { Duration::ZERO };
+                    self.requests.insert(ticket, (request, data, stalled));
                     self.send(ticket, out);
                 }
                 Effect::Answer(number, result) => {
