@@ -8,8 +8,9 @@ use crate::ids::NOBODY;
 
 /// The options that only tune Linux's server, or that are about a server with several file
 /// systems. An `=` ends those that take a value.
-const WITHOUT_EFFECT: &str = "async wdelay no_wdelay hide nohide crossmnt nocrossmnt mountpoint \
-    mountpoint= mp mp= fsid= nordirplus pnfs no_pnfs security_label acl no_acl replicas= reexport=";
+const WITHOUT_EFFECT: &str = "wdelay no_wdelay hide nohide crossmnt nocrossmnt mountpoint mp \
+    mountpoint= mp= fsid= nordirplus pnfs no_pnfs security_label acl no_acl replicas= reexport= \
+    async";
 
 /// The options of a rule. The defaults are those of Linux.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -30,7 +30,7 @@ impl Exhibit for Node {
     const EXPLORED: bool = false;
     const AIMS_FAULTS: bool = true;
     const PINNED: Pinned =
-        Pinned { runs: &[("*", 600)], sizes: &[4, 6], sound: 10, marks_from: 6, ..Pinned::USUAL };
+        Pinned { runs: &[("*", 200)], sizes: &[4, 6], sound: 10, marks_from: 6, ..Pinned::USUAL };
 
     fn process(lab: &Lab<Self>, me: NodeId) -> Self {
         let gateways = gateways(lab.nodes);

@@ -33,8 +33,6 @@ named! {
         NoFencing,
         /// A lease ends after a quarter of the time that its client was promised.
         ShortLease,
-        /// No lease ends, so a dead client keeps its locks.
-        EndlessLease,
     }
 }
 

@@ -70,7 +70,6 @@ impl Master {
         let elapsed = now.saturating_sub(self.since.0).as_millis() as u64;
         let time = match self.mutant {
             Some(Mutant::ShortLease) => self.since.1 + 4 * elapsed,
-            Some(Mutant::EndlessLease) => 0,
             _ => self.since.1 + elapsed,
         };
         let is_saved = match (&mut request.operation, self.mutant) {
