@@ -47,9 +47,12 @@ impl Question {
 
     /// Returns the result for the reply of GFS.
     pub fn answer(&self, results: &Results<'_>) -> Encoded {
+        let is_withdrawn = results.error == Some(Error::Withdrawn);
         let status = match (&results.result, self) {
-            // Linux releases a lock that was granted meanwhile only after this status.
-            (_, Question::Cancel(_)) => Status::Granted,
+            (Ok(Outcome::Shared(Answer::Conflict(_))), Question::Cancel(_)) => Status::Granted,
+            (_, Question::Cancel(_)) if is_withdrawn => Status::Granted,
+            // The lock may have been granted. Linux releases it after this status.
+            (_, Question::Cancel(_)) => Status::Denied,
             (Ok(Outcome::Shared(Answer::Conflict(it))), Question::Test(cookie)) => {
                 return encode(&TestResult { cookie: cookie.clone(), tested: holder(it) });
             }
@@ -58,8 +61,8 @@ impl Question {
             }
             (Ok(Outcome::Shared(Answer::Conflict(_))), _) => Status::Denied,
             (Ok(_), _) => Status::Granted,
-            _ if results.error == Some(Error::Withdrawn) => Status::Denied,
-            _ if results.error == Some(Error::Misordered) => Status::GracePeriod,
+            // A caller that still waits asks again.
+            _ if is_withdrawn || results.error == Some(Error::Misordered) => Status::GracePeriod,
             (Err(error), _) => status(*error),
         };
         self.plain(status)
@@ -84,7 +87,7 @@ impl Question {
 /// status.
 pub fn plan(settings: &Settings, origin: &Origin<'_>, call: &NlmV4Call) -> Result<Plan, Status> {
     let (it, is_exclusive, boot) = match call {
-        NlmV4Call::Null | NlmV4Call::Cancel(_) => return Err(Status::Granted),
+        NlmV4Call::Null | NlmV4Call::Cancel(_) => return Err(Status::Denied),
         NlmV4Call::Test(it) => (&it.lock, it.is_exclusive, 0),
         NlmV4Call::Lock(it) => (&it.lock, it.is_exclusive, it.boot),
         NlmV4Call::Unlock(it) => (&it.lock, false, 0),
@@ -115,7 +118,7 @@ pub fn plan_restart(settings: &Settings, origin: &Origin<'_>, it: &Restart) -> O
     Some(Plan::without_file(origin.id, Request::Restarted(host, it.boot.into())))
 }
 
-/// Returns whether a CANCEL means a request for a file.
+/// Returns whether a CANCEL or an UNLOCK means a request for a file.
 pub fn cancels(origin: &Origin<'_>, it: &Lock, file: FileId, request: &Request) -> bool {
     let Request::Lock { owner: Owner::Monitored(host, _, name), lock, .. } = request else {
         return false;

@@ -18,6 +18,9 @@ const SHORT_LIFETIME: Duration = Duration::from_secs(60);
 /// The same for the names of a client.
 const LONG_LIFETIME: Duration = Duration::from_secs(600);
 
+/// The time for which a client keeps its names while its lookups find none.
+const MAX_OUTAGE: Duration = Duration::from_secs(3600);
+
 /// The number of clients whose names are kept, as many as GFS has sessions for.
 const MAX_CLIENTS: usize = 1 << 14;
 
@@ -36,6 +39,8 @@ struct Known {
 struct Client {
     /// The end of the time for which its names hold.
     expires: Option<Instant>,
+    /// The last time at which it had a name.
+    confirmed: Option<Instant>,
     /// Makes its calls wait for one lookup.
     lookup: Arc<Mutex<()>>,
 }
@@ -92,13 +97,24 @@ impl Resolver {
         }
         let names = names_of(client);
         let lifetime = if names.is_empty() { SHORT_LIFETIME } else { LONG_LIFETIME };
-        lock(&self.0).hosts.names.insert(client, names);
+        lock(&self.0).note_names(client, names);
         publish();
         lock(&self.0).client(client).expires = Some(Instant::now() + lifetime);
     }
 }
 
 impl Known {
+    /// Takes the result of a lookup. An empty one may be a failure, so the earlier names remain.
+    fn note_names(&mut self, client: IpAddr, names: Vec<String>) {
+        let confirmed = &mut self.client(client).confirmed;
+        if !names.is_empty() {
+            *confirmed = Some(Instant::now());
+        } else if confirmed.is_some_and(|time| time.elapsed() < MAX_OUTAGE) {
+            return;
+        }
+        self.hosts.names.insert(client, names);
+    }
+
     fn client(&mut self, address: IpAddr) -> &mut Client {
         if self.clients.len() >= MAX_CLIENTS && !self.clients.contains_key(&address) {
             let oldest = self.clients.iter().min_by_key(|(_, client)| client.expires);

@@ -66,7 +66,6 @@ pub struct Rule {
     members: Clients,
     /// The options.
     pub options: Options,
-    is_root: bool,
     /// The options that have no effect.
     ignored: Vec<String>,
 }
@@ -221,11 +220,6 @@ impl Export {
             return Err("its port is above 1023, and the export lacks the option insecure");
         }
         Ok(options)
-    }
-
-    /// Returns whether it is the root of the tree that clients of version 4 see.
-    pub(crate) fn is_root(&self) -> bool {
-        self.rules.iter().any(|rule| rule.is_root)
     }
 
     /// Returns the options of the first pattern that has a client, or else of the first netgroup.

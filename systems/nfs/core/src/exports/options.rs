@@ -31,14 +31,14 @@ pub struct Options {
     pub keeps_removed: bool,
     /// Whether a lock of version 3 needs the permission to read or write its file.
     pub checks_lockers: bool,
+    /// Whether the export is the root of the tree that version 4.1 shows.
+    pub is_root: bool,
 }
 
 /// The options so far, and what else their lists have said.
 #[derive(Clone)]
 pub struct Reader {
     pub options: Options,
-    /// Whether the export is the root for version 4.
-    pub is_root: bool,
     /// The options that have no effect.
     pub ignored: Vec<String>,
 }
@@ -54,8 +54,9 @@ impl Default for Reader {
             needs_root_port: true,
             keeps_removed: true,
             checks_lockers: true,
+            is_root: false,
         };
-        Reader { options, is_root: false, ignored: Vec::new() }
+        Reader { options, ignored: Vec::new() }
     }
 }
 
@@ -96,7 +97,7 @@ impl Reader {
             ("insecure_locks" | "no_auth_nlm", _) => it.checks_lockers = false,
             ("anonuid=", _) => it.anonymous_uid = number(value)?,
             ("anongid=", _) => it.anonymous_gid = number(value)?,
-            ("fsid=", "0" | "root") => self.is_root = true,
+            ("fsid=", "0" | "root") => it.is_root = true,
             // The first two always hold. The third only allows a server to skip a check.
             ("sync" | "subtree_check" | "no_subtree_check", _) => {}
             ("xprtsec=", _) if value.split(':').any(|policy| policy == "none") => {}
@@ -127,6 +128,7 @@ impl Options {
             needs_root_port: self.needs_root_port || other.needs_root_port,
             keeps_removed: self.keeps_removed || other.keeps_removed,
             checks_lockers: self.checks_lockers || other.checks_lockers,
+            is_root: self.is_root,
         }
     }
 }

@@ -71,8 +71,8 @@ fn parse_rule(word: &str, mut reader: Reader) -> Result<Rule, String> {
         )
     })?;
     reader.read(list)?;
-    let Reader { options, is_root, ignored } = reader;
-    Ok(Rule { clients: clients.into(), members, options, is_root, ignored })
+    let Reader { options, ignored } = reader;
+    Ok(Rule { clients: clients.into(), members, options, ignored })
 }
 
 /// Cuts a line at a `#` that begins a word or follows a `)`, outside quotes.

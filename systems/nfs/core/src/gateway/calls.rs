@@ -1,17 +1,21 @@
 //! The beginning and the end of a call, for each program.
 
 use alloc::boxed::Box;
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use bytes::Bytes;
+use gfs_names::inodes::RequestId;
 use xdr::{Decoder, Encoded};
 
 use super::{Call, Effect, Gateway, Pending, Rejection};
 use crate::requests::{self, Origin, Plan};
 use crate::results::{Results, encode};
 use crate::v4::{Compound, Context, Next};
-use crate::wire::nlm::{NLM_PROGRAM, NSM_PROGRAM, NlmV4Call, NsmV1Call};
+use crate::wire::nlm::{
+    CancelArguments, NLM_PROGRAM, NSM_PROGRAM, NlmV4Call, NsmV1Call, UnlockArguments,
+};
 use crate::wire::v4::{NFS_V4, NFSPROC4_COMPOUND};
 use crate::wire::{ACL_PROGRAM, AclV3Call, MOUNT_PROGRAM, MountV3Call, Mounts, NfsV3Call, Status};
 use crate::{acl, mount, nlm};
@@ -22,7 +26,8 @@ pub(super) enum Purpose {
     V3(Arguments),
     V4(Box<Compound>),
     Acl(acl::Question),
-    Lock(nlm::Question),
+    /// A call of the lock manager, its id, and the requests that follow this one.
+    Lock(nlm::Question, RequestId, VecDeque<Plan>),
 }
 
 /// A procedure of version 3 with its arguments.
@@ -73,7 +78,10 @@ impl Gateway {
             Purpose::V3(Arguments(call)) => self.answer(number, results.encode(&call)),
             Purpose::V4(compound) => self.run_compound(number, compound, Some(results)),
             Purpose::Acl(question) => self.answer(number, question.answer(results)),
-            Purpose::Lock(question) => self.answer(number, question.answer(results)),
+            Purpose::Lock(question, _, later) if later.is_empty() => {
+                self.answer(number, question.answer(results));
+            }
+            Purpose::Lock(question, id, later) => self.start_lock(number, id, question, later),
         }
     }
 
@@ -97,23 +105,39 @@ impl Gateway {
 
     fn begin_lock(&mut self, number: u64, origin: &Origin<'_>, call: NlmV4Call) {
         let question = nlm::Question::of(&call);
-        let withdrawal = match &call {
-            NlmV4Call::Cancel(it) => {
-                self.withdrawal(|file, request| nlm::cancels(origin, &it.lock, file, request))
+        // Linux sends either call when a signal ends the wait of a process.
+        let mut plans = match &call {
+            NlmV4Call::Cancel(CancelArguments { lock, .. })
+            | NlmV4Call::Unlock(UnlockArguments { lock, .. }) => {
+                self.withdrawals(|file, request| nlm::cancels(origin, lock, file, request))
             }
-            _ => None,
+            _ => VecDeque::new(),
         };
-        match withdrawal.map_or_else(|| nlm::plan(&self.settings, origin, &call), Ok) {
-            Ok(plan) => self.start(number, origin.id, Purpose::Lock(question), plan),
-            Err(status) => self.answer(number, question.plain(status)),
+        match nlm::plan(&self.settings, origin, &call) {
+            Ok(plan) => plans.push_back(plan),
+            Err(_) if matches!(call, NlmV4Call::Cancel(_)) && !plans.is_empty() => {}
+            Err(status) => return self.answer(number, question.plain(status)),
         }
+        self.start_lock(number, origin.id, question, plans);
+    }
+
+    /// Begins the first of the requests of a call. The last one decides on the result.
+    fn start_lock(
+        &mut self,
+        number: u64,
+        id: RequestId,
+        question: nlm::Question,
+        mut plans: VecDeque<Plan>,
+    ) {
+        let first = plans.pop_front().expect("The caller has a request.");
+        self.start(number, id, Purpose::Lock(question, id, plans), first);
     }
 
     fn begin_status(&mut self, number: u64, origin: &Origin<'_>, call: NsmV1Call) {
         if let NsmV1Call::Notify(restart) = &call
             && let Some(plan) = nlm::plan_restart(&self.settings, origin, restart)
         {
-            return self.start(number, origin.id, Purpose::Lock(nlm::Question::Nothing), plan);
+            return self.start_lock(number, origin.id, nlm::Question::Nothing, [plan].into());
         }
         self.answer(number, Encoded::default());
     }

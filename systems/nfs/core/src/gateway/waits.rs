@@ -3,6 +3,7 @@
 //! GFS records only a grant, or the conflict of the last attempt. So a late copy of any attempt
 //! changes nothing once the client has its answer.
 
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -86,8 +87,12 @@ impl Gateway {
         }
     }
 
-    /// Returns the request that withdraws a lock in progress for which a test holds.
-    pub(super) fn withdrawal(&self, is_meant: impl Fn(FileId, &Request) -> bool) -> Option<Plan> {
+    /// Returns the requests that withdraw the locks in progress for which a test holds, from the
+    /// oldest on.
+    pub(super) fn withdrawals(
+        &self,
+        is_meant: impl Fn(FileId, &Request) -> bool,
+    ) -> VecDeque<Plan> {
         let sent = self.pending.values().filter_map(|pending| match pending {
             Pending::Task(task) => Some(&**task),
             Pending::Mount(..) | Pending::Block => None,
@@ -95,11 +100,14 @@ impl Gateway {
         let is_meant = |task: &&Task| {
             shared(&task.plan).is_some_and(|request| is_meant(task.plan.request.file, request))
         };
-        let task =
-            self.held.values().chain(sent).filter(is_meant).max_by_key(|task| task.number)?;
-        let mut plan = task.plan.clone();
-        plan.request.operation = Operation::Change(task.id, Change::Share(Request::Withdraw));
-        Some(plan)
+        let mut tasks = Vec::from_iter(self.held.values().chain(sent).filter(is_meant));
+        tasks.sort_by_key(|task| task.number);
+        let withdraw = |task: &Task| {
+            let mut plan = task.plan.clone();
+            plan.request.operation = Operation::Change(task.id, Change::Share(Request::Withdraw));
+            plan
+        };
+        tasks.into_iter().map(withdraw).collect()
     }
 
     fn attempt(&mut self, number: u64) {

@@ -174,7 +174,8 @@ impl Compound {
     }
 
     fn root<'a>(&self, cx: &Context<'a>) -> &'a str {
-        self.exports(cx).find(|export| export.is_root()).map_or("/", |export| &export.path)
+        let is_root = |it: &&Export| it.options(self.client).is_ok_and(|options| options.is_root);
+        self.exports(cx).find(is_root).map_or("/", |export| &export.path)
     }
 
     fn ask_for(&self, name: String, cx: &Context<'_>) -> Stepped {

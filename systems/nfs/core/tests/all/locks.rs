@@ -167,6 +167,8 @@ fn a_restart_releases_only_the_locks_of_that_host_from_before_it() {
     process.set(&mut it, Some(LockKind::Shared), WHOLE);
     let own = std::mem::replace(&mut it.client, "127.0.0.2:700".parse().unwrap());
     it.create_session("new", 2).unwrap();
+    it.compound(&[DestroySession(process.session)]);
+    assert_eq!(it.compound(&[DestroyClientid(process.session.client)]).status, Status::ClientBusy);
     assert!(!is_free(&mut it), "Another machine has the same name.");
     it.client = own;
     it.create_session("new", 2).unwrap();
@@ -181,6 +183,14 @@ fn a_restart_releases_only_the_locks_of_that_host_from_before_it() {
     }
     assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, lock(3)), nlm::Status::GracePeriod);
     assert!(is_free(&mut it), "A late call of the earlier start takes no lock.");
+
+    // Much later, a lower number is that of a host which has lost its disk.
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, lock(9)), nlm::Status::Granted);
+    it.set_time(Duration::from_secs(600));
+    (0..20).for_each(|_| assert!(!is_free(&mut it)));
+    let restart = encode(&nlm::Restart { host: "old".into(), boot: 1 });
+    it.call(nlm::NSM_PROGRAM, nlm::NSMPROC_NOTIFY, restart).unwrap();
+    assert!(is_free(&mut it));
 }
 
 #[test]
@@ -191,7 +201,7 @@ fn a_lock_that_waits_is_granted_at_the_release_unless_it_is_cancelled() {
     assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, waiting(1)), nlm::Status::Granted);
     assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, waiting(2)), nlm::Status::GracePeriod);
     assert_eq!(it.volume.time, 8000);
-    for process in [2, 3] {
+    for process in [2, 4, 3] {
         it.begin(NLM_PROGRAM, nlm::NLMPROC4_LOCK, waiting(process));
     }
     it.settle();
@@ -199,10 +209,15 @@ fn a_lock_that_waits_is_granted_at_the_release_unless_it_is_cancelled() {
     let cancel =
         nlm::CancelArguments { cookie: cookie(), waits: true, is_exclusive: true, lock: lock(2) };
     it.begin(NLM_PROGRAM, nlm::NLMPROC4_CANCEL, encode(&cancel));
-    let unlock = nlm::UnlockArguments { cookie: cookie(), lock: lock(1) };
-    it.begin(NLM_PROGRAM, nlm::NLMPROC4_UNLOCK, encode(&unlock));
-    let statuses = [(); 4].map(|()| status(it.wait().unwrap()));
-    let (granted, denied) = (nlm::Status::Granted, nlm::Status::Denied);
-    assert_eq!(statuses, [granted, granted, denied, granted]);
+    // A process that is killed in its second call sends only an UNLOCK.
+    for process in [4, 1] {
+        let unlock = nlm::UnlockArguments { cookie: cookie(), lock: lock(process) };
+        it.begin(NLM_PROGRAM, nlm::NLMPROC4_UNLOCK, encode(&unlock));
+    }
+    let statuses = [(); 6].map(|()| status(it.wait().unwrap()));
+    let granted = nlm::Status::Granted;
+    assert_eq!(statuses.iter().filter(|it| **it == granted).count(), 4, "{statuses:?}");
     assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_LOCK, waiting(3)), granted);
+    let late = nlm::CancelArguments { lock: lock(3), ..cancel };
+    assert_eq!(nlm_call(&mut it, nlm::NLMPROC4_CANCEL, encode(&late)), nlm::Status::Denied);
 }

@@ -107,9 +107,11 @@ fn a_client_sees_only_the_way_to_its_exports_and_each_has_its_own_options() {
 
 #[test]
 fn the_export_with_fsid_0_is_the_root() {
-    let (mut it, session) = exporting("/srv *(ro,fsid=0,crossmnt)\n/home *(rw)");
+    let (mut it, session) = exporting("/srv 127.0.0.1(ro,fsid=0,crossmnt) *\n/home *(rw)");
     assert_eq!(list(&mut it, session, "").unwrap(), "data secret");
     assert_eq!(list(&mut it, session, "data/../.."), Err(Status::NotFound));
+    it.client = "10.0.0.1:700".parse().unwrap();
+    assert_eq!(list(&mut it, session, "").unwrap(), "home srv");
 }
 
 #[test]

@@ -27,7 +27,7 @@ const LISTED: usize = 256;
 pub struct Client {
     pub id: ClientId,
     pub host: Host,
-    /// The number by which the host tells its starts apart. That of a monitored host grows.
+    /// The number by which the host tells its starts apart.
     pub boot: u64,
     /// The lease, unless the host is monitored.
     pub lease: Option<Lease>,
@@ -175,8 +175,11 @@ impl Namespace {
         self.change_lease(session.client, |it| it.sessions.retain(|it| it.0 != session.number))
     }
 
-    pub(super) fn destroy_client(&mut self, id: ClientId) -> Result<Answer> {
-        if !self.client(id)?.lease.ok_or(Error::UnknownClient)?.sessions.is_empty() {
+    pub(super) fn destroy_client(&mut self, id: ClientId, time: u64) -> Result<Answer> {
+        let client = self.client(id)?;
+        let has_sessions = !client.lease.as_ref().ok_or(Error::UnknownClient)?.sessions.is_empty();
+        let has_locks = self.values(Row::State, &[id]).any(|it| !self.locks_of(&it).is_empty());
+        if has_sessions || (has_locks && !client.has_expired(time)) {
             return Err(Error::ClientBusy);
         }
         self.revoke(id);
@@ -204,7 +207,7 @@ impl Namespace {
         for id in Vec::from_iter(at_address.map(|entry| decode(entry.value))) {
             let client = self.client(id).expect("The index has only clients.");
             let (own, reported) = (&client.host.name, &host.name);
-            if client.boot < boot && (extends(own, reported) || extends(reported, own)) {
+            if client.boot != boot && (extends(own, reported) || extends(reported, own)) {
                 _ = self.note_start(&client.host, boot, time); // A later start may be known.
             }
         }
@@ -226,7 +229,7 @@ impl Namespace {
             self.record(id, &Ok(Outcome::Shared(Answer::Started(boot))), time);
         }
         if let Some(earlier) = self.monitored_client(host)
-            && earlier.boot < boot
+            && earlier.boot != boot
         {
             self.revoke(earlier.id);
         }

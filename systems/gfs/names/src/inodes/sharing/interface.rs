@@ -34,7 +34,7 @@ pub enum Request {
     Renew(SessionId),
     /// Removes a session. Its client keeps its state.
     DestroySession(SessionId),
-    /// Removes a client that has no session.
+    /// Removes a client that has no session, and no lock within its lease.
     DestroyClient(ClientId),
     /// Notes that a client reclaims nothing more.
     CompleteReclaim(ClientId),

@@ -9,6 +9,7 @@ use crate::acl::{READ, WRITE};
 use crate::contents::{FileId, Lengths};
 use crate::inodes::reads::check_bytes;
 use crate::inodes::{Command, Error, Result};
+use crate::limits::MAX_SIZE;
 use crate::store::Namespace;
 
 /// The number of locks on a file. Each request looks at all of them, in about a millisecond.
@@ -56,9 +57,7 @@ impl Namespace {
         if let Some(alive) = self.displace(&clients, holder.client, time) {
             return Ok(self.conflict(obstacles[alive]));
         }
-        if self.scan(Row::Lock.key(&[file], &[]), &[]).count() >= MAX_LOCKS {
-            return Err(Error::NoSpace);
-        }
+        self.check_room_for_lock(file)?;
         let (client, name) = match (owner, holder.state) {
             (_, Some(state)) => return Ok(self.grant(State { kind: open, ..state }, lock)),
             (Owner::OfOpen(open, name), None) => (open.client, name),
@@ -92,6 +91,10 @@ impl Namespace {
             return Err(Error::Invalid);
         }
         let Some(state) = self.holder(file, owner)?.state else { return Ok(Answer::Done) };
+        let is_split = |own: &Lock| own.span.first < span.first && span.last < own.span.last;
+        if self.locks_of(&state).iter().any(is_split) {
+            self.check_room_for_lock(file)?;
+        }
         self.release(&state, span);
         // A monitored client has no request by which it frees a state, or leaves.
         if matches!(state.kind, Kind::Locks(None)) && self.locks_of(&state).is_empty() {
@@ -111,6 +114,11 @@ impl Namespace {
         }
         self.remove_state(&state);
         Ok(Answer::Done)
+    }
+
+    fn check_room_for_lock(&self, file: FileId) -> Result<()> {
+        let count = self.scan(Row::Lock.key(&[file], &[]), &[]).count();
+        if count < MAX_LOCKS && self.size() < MAX_SIZE { Ok(()) } else { Err(Error::NoSpace) }
     }
 
     fn holder(&self, file: FileId, owner: &Owner) -> Result<Holder> {

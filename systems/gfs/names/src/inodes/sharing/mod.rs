@@ -81,7 +81,7 @@ impl Namespace {
             Request::CreateSession(session, limits) => self.create_session(*session, *limits, time),
             Request::Renew(session) => self.renew(*session, time),
             Request::DestroySession(session) => self.destroy_session(*session),
-            Request::DestroyClient(client) => self.destroy_client(*client),
+            Request::DestroyClient(client) => self.destroy_client(*client, time),
             Request::CompleteReclaim(client) => self.complete_reclaim(*client),
             Request::Open(open) => {
                 let view = self.view(&command.scope, contents)?;
