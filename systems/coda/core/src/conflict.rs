@@ -2,6 +2,7 @@
 
 use alloc::format;
 
+use bytes::Bytes;
 use model::named;
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +37,13 @@ pub enum ConflictKind {
     Cycle(Link),
     /// Both sides have changed the owner or the permissions. These are the earlier side's.
     Access(Access),
+    /// Both sides have changed an extended attribute.
+    Xattr {
+        /// Its name.
+        name: Bytes,
+        /// The earlier side's value, unless that has removed it.
+        value: Option<Bytes>,
+    },
 }
 
 named! {

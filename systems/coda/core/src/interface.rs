@@ -2,12 +2,17 @@
 
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
+use core::ops::Range;
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::object::{Access, Blob, Link, Object, Time};
+use crate::claim::{Claim, Grant, LockMode};
+use crate::layout::{Derivation, Recipe, Summary};
+use crate::object::{Access, Blob, Link, Object, Piece, Time};
 use crate::transaction::{Change, Identity, TransactionId};
-use crate::version::Id;
+use crate::trash::{Removed, Restoration};
+use crate::version::{ClientId, Id};
 
 /// A change of the volume. Each may be repeated.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -68,6 +73,31 @@ pub enum Command {
         /// The pairs of the last [`Reply::Compare`], each with whether its bytes are equal.
         comparisons: Vec<(BlobPair, bool)>,
     },
+    /// Raises the format to 7. A server proposes it once all members know the commands below.
+    Upgrade,
+    /// Adds to the layout of a blob of a staged transaction.
+    Derive(TransactionId, Derivation),
+    /// Replaces the versions that stay for a client because it has only parts of them.
+    Hold {
+        /// The client.
+        identity: Identity,
+        /// One more than that of its last such command. Any other number gets
+        /// [`Reply::Superseded`], so a late duplicate has no effect.
+        serial: u64,
+        /// The versions, each with its file.
+        blobs: Vec<(Id, Blob)>,
+    },
+    /// Replaces the claims of a client, and renews its lease.
+    Claim {
+        /// The client.
+        identity: Identity,
+        /// One more than that of its last such command, as in [`Command::Hold`].
+        serial: u64,
+        /// All files that it has or wants.
+        claims: Vec<Claim>,
+    },
+    /// Brings removed objects back, in this order, at this time of day.
+    Undelete(Identity, Vec<Restoration>, Time),
 }
 
 /// Two blobs with one size and one checksum. A CRC does not prove that their bytes are equal.
@@ -89,14 +119,26 @@ pub struct Founding {
 pub enum Query {
     /// Asks for the version of the volume, which grows with every change.
     Version,
-    /// Asks for the next page of changes.
-    Changes(Identity, Cursor),
+    /// Does what [`Query::Changes`] does, without extended attributes.
+    ChangesFormat6(Identity, Cursor),
     /// Asks how many parts of a transaction are staged.
     Progress(TransactionId),
-    /// Asks for the object with a name.
+    /// Asks for the object with a name, without its extended attributes.
     Lookup(Link),
     /// Asks for blobs that GFS may delete.
     Garbage,
+    /// Asks for the next page of changes.
+    Changes(Identity, Cursor),
+    /// Asks whether [`Command::Upgrade`] has taken effect.
+    IsUpgraded,
+    /// Asks for the pieces of a blob from an index on.
+    Layout(Blob, u32),
+    /// Asks for the places of the bytes of a piece.
+    Recipe(Piece),
+    /// Asks whether another client than this one excludes a claim.
+    Rival(ClientId, Claim),
+    /// Asks for the removed objects at, below and above a path, from an id on.
+    Removed(Bytes, Id),
 }
 
 /// The place of a client in the changes of the volume.
@@ -147,6 +189,39 @@ pub enum Reply {
     Refused(Refusal),
     /// The transaction stays open until the client has compared these blobs.
     Compare(Vec<BlobPair>),
+    /// The volume has format 7, or not yet.
+    Upgraded(bool),
+    /// The client must upload these ranges of the pieces with these indexes.
+    Derived(Vec<(u32, Vec<Range<u32>>)>),
+    /// The volume no longer has the origin of a derivation.
+    Gone,
+    /// These are pieces of a blob, and this is the index of the next one.
+    Layout(Vec<Summary>, Option<u32>),
+    /// The piece has this recipe.
+    Recipe(Recipe),
+    /// Nothing has changed, because the client's last command of this kind had this serial number.
+    Superseded(u64),
+    /// These blobs stay for the client.
+    Held(Vec<Blob>),
+    /// The volume has this version, and gives these answers to the claims.
+    Granted(u64, Vec<Grant>),
+    /// Another client has the file in this mode.
+    Rival(Option<LockMode>),
+    /// These objects are removed. The search goes on at this id.
+    Removed(Vec<Removed>, Option<Id>),
+    /// This many objects are in their places.
+    Undeleted(u64),
+    /// Does what [`Reply::Garbage`] does, and also names single layers.
+    Layers {
+        /// The number of the volume.
+        volume: u64,
+        /// The last sequence number of all this garbage.
+        last: u64,
+        /// The plain blobs.
+        blobs: Vec<Blob>,
+        /// The pieces that name the layers.
+        layers: Vec<Piece>,
+    },
 }
 
 /// The reason why the volume refuses a client.
@@ -160,6 +235,24 @@ pub enum Refusal {
     Full,
     /// No correct client sends this.
     Malformed,
+}
+
+impl Command {
+    /// Returns whether a server of format 6 cannot decode it.
+    pub fn needs_upgrade(&self) -> bool {
+        match self {
+            Command::Stage { changes, .. } => changes
+                .iter()
+                .flat_map(|it| it.before.iter().chain(&it.after))
+                .any(Object::has_xattrs),
+            Command::Upgrade
+            | Command::Derive(..)
+            | Command::Hold { .. }
+            | Command::Claim { .. }
+            | Command::Undelete(..) => true,
+            _ => false,
+        }
+    }
 }
 
 impl Display for Refusal {
@@ -201,6 +294,15 @@ impl Display for Command {
             }
             Command::Expire => f.write_str("Expire"),
             Command::Collected(number) => write!(f, "Collected {number}"),
+            Command::Upgrade => f.write_str("Upgrade"),
+            Command::Derive(_, derivation) => write!(f, "Derive {}", derivation.blob.id),
+            Command::Hold { serial, blobs, .. } => {
+                write!(f, "Hold #{serial} blobs={}", blobs.len())
+            }
+            Command::Claim { serial, claims, .. } => {
+                write!(f, "Claim #{serial} files={}", claims.len())
+            }
+            Command::Undelete(_, places, _) => write!(f, "Undelete objects={}", places.len()),
         }
     }
 }
@@ -209,10 +311,17 @@ impl Display for Query {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Query::Version => f.write_str("Version"),
-            Query::Changes(_, cursor) => write!(f, "Pull after={}", cursor.after),
+            Query::Changes(_, cursor) | Query::ChangesFormat6(_, cursor) => {
+                write!(f, "Pull after={}", cursor.after)
+            }
             Query::Progress(id) => write!(f, "Progress #{}", id.number),
             Query::Lookup(link) => write!(f, "Lookup {}", link.name.escape_ascii()),
             Query::Garbage => f.write_str("Garbage"),
+            Query::IsUpgraded => f.write_str("IsUpgraded"),
+            Query::Layout(blob, _) => write!(f, "Layout {}", blob.id),
+            Query::Recipe(piece) => write!(f, "Recipe {} piece={}", piece.blob.id, piece.index),
+            Query::Rival(_, claim) => write!(f, "Rival {}", claim.object),
+            Query::Removed(path, _) => write!(f, "Removed {}", path.escape_ascii()),
         }
     }
 }
@@ -240,6 +349,20 @@ impl Display for Reply {
             Reply::Compare(pairs) => write!(f, "Compare pairs={}", pairs.len()),
             Reply::Done => f.write_str("Done"),
             Reply::Refused(refusal) => write!(f, "Refused {refusal:?}"),
+            Reply::Upgraded(is_upgraded) => write!(f, "Upgraded {is_upgraded}"),
+            Reply::Derived(pieces) => write!(f, "Derived pieces={}", pieces.len()),
+            Reply::Gone => f.write_str("Gone"),
+            Reply::Layout(pieces, _) => write!(f, "Layout pieces={}", pieces.len()),
+            Reply::Recipe(recipe) => write!(f, "Recipe layers={}", recipe.layers.len()),
+            Reply::Superseded(serial) => write!(f, "Superseded #{serial}"),
+            Reply::Held(blobs) => write!(f, "Held blobs={}", blobs.len()),
+            Reply::Granted(_, grants) => write!(f, "Granted files={}", grants.len()),
+            Reply::Rival(mode) => write!(f, "Rival {mode:?}"),
+            Reply::Removed(all, _) => write!(f, "Removed objects={}", all.len()),
+            Reply::Undeleted(count) => write!(f, "Undeleted {count}"),
+            Reply::Layers { blobs, layers, .. } => {
+                write!(f, "Garbage blobs={} layers={}", blobs.len(), layers.len())
+            }
         }
     }
 }

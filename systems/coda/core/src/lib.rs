@@ -1,27 +1,33 @@
 //! Coda (Kistler and Satyanarayanan, 1992), without any I/O.
 //!
 //! The servers replicate one [`Volume`]: the names and attributes of all files. Contents are
-//! immutable [blobs](object::Blob) in GFS. Each client runs [`Venus`], the cache manager, which
-//! serves every call from the local disk and logs what it changes. Whenever it reaches the servers,
-//! it reintegrates: the volume merges the log in one step, and keeps both sides of each conflict.
-//! A callback tells a client that the volume has changed, and the client then pulls the changes.
-//! A [`server::Server`] decides on callbacks, and on what GFS stores and deletes.
+//! immutable [blobs](object::Blob) in GFS, which [share](layout) the bytes that a write has not
+//! changed. Each client runs [`Venus`], the cache manager, which serves every call from the local
+//! disk and logs what it changes. Whenever it reaches the servers, it reintegrates: the volume
+//! merges the log in one step, and keeps both sides of each conflict. A callback tells a client
+//! that the volume has changed, and the client then pulls the changes. A [`server::Server`] decides
+//! on callbacks, and on what GFS stores and deletes.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 
 extern crate alloc;
 
+mod checksum;
+pub mod claim;
 pub mod conflict;
 pub mod interface;
 #[cfg(feature = "lab")]
 pub mod lab;
+pub mod layout;
 mod merge;
 mod mutant;
 mod namespace;
 pub mod object;
 mod rows;
 pub mod server;
+mod spans;
 pub mod transaction;
+pub mod trash;
 pub mod venus;
 pub mod version;
 pub mod volume;

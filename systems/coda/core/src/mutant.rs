@@ -41,5 +41,13 @@ named! {
         DropsHoarded,
         /// A save counts as based on an unread version once another program has appended to it.
         AppendHidesArrival,
+        /// The volume collects a layer of an old version, although a later version shares it.
+        CollectsSharedLayers,
+        /// The volume collects an old version of which a client has changed a part.
+        IgnoresHolds,
+        /// The volume applies a client's claims in the order of their arrival.
+        ReordersClaims,
+        /// A client gives up its claim before the servers have what it wrote under the lock.
+        UnlocksEarly,
     }
 }

@@ -1,12 +1,14 @@
 //! Files, folders and the other objects of a volume.
 
-use alloc::collections::BTreeSet;
+mod encoding;
+
+use alloc::collections::{BTreeMap, BTreeSet};
 use core::ops::Range;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::conflict::Conflict;
+use crate::conflict::{Conflict, ConflictKind};
 use crate::version::{ClientId, Id, MAX_WRITERS, VersionVector};
 
 /// The maximum length of a name in bytes, as on Linux's own file systems.
@@ -21,11 +23,18 @@ pub const MAX_FILE_BYTES: u64 = 1 << 40;
 /// The size of a piece of a blob. A transfer that fails repeats at most one for each connection.
 pub const PIECE_BYTES: u64 = 4 << 20;
 
+/// The bytes of all names and values of extended attributes that a client gives to one object. That
+/// is four times what ext4 has room for. A change with 16 conflicts of this size fits into a part.
+pub const MAX_XATTR_BYTES: usize = 16 << 10;
+
+/// Extended attributes, by name.
+pub type Xattrs = BTreeMap<Bytes, Bytes>;
+
 /// Nanoseconds since 1970, on the clock of the client that has made a change.
 pub type Time = i64;
 
 /// Everything about an object but the bytes of its contents.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Object {
     /// Its id, which never changes.
     pub id: Id,
@@ -47,6 +56,8 @@ pub struct Object {
     pub writer: ClientId,
     /// The conflicts that nobody has repaired.
     pub conflicts: BTreeSet<Conflict>,
+    /// Its extended attributes.
+    pub xattrs: Xattrs,
 }
 
 /// The type of an object.
@@ -110,7 +121,7 @@ pub struct Blob {
     pub checksum: u32,
 }
 
-/// A part of a blob, which is one file in GFS.
+/// A part of a blob: the unit in which GFS stores it, and a cache evicts it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Piece {
     /// The blob.
@@ -133,6 +144,7 @@ impl Object {
             contents: Contents::default(),
             writer: id.client(),
             conflicts: BTreeSet::new(),
+            xattrs: Xattrs::new(),
         }
     }
 
@@ -160,6 +172,19 @@ impl Object {
             && self.access.mode <= 0o7777
             && version.0.len() <= MAX_WRITERS
             && names.all(Link::is_valid)
+            && self.xattrs.iter().all(|(name, value)| name.len() + value.len() <= MAX_XATTR_BYTES)
+    }
+
+    /// Returns whether a program of volume format 6 cannot decode it.
+    pub fn has_xattrs(&self) -> bool {
+        !self.xattrs.is_empty() || self.conflicts.iter().any(is_of_xattr)
+    }
+
+    /// Returns it as such a program knows it. Changes of that leave the attributes as they are.
+    pub(crate) fn without_xattrs(mut self) -> Object {
+        self.xattrs.clear();
+        self.conflicts.retain(|it| !is_of_xattr(it));
+        self
     }
 }
 
@@ -188,7 +213,12 @@ impl Contents {
 impl Blob {
     /// Returns its pieces in order.
     pub fn pieces(self) -> impl Iterator<Item = Piece> {
-        (0..self.size.div_ceil(PIECE_BYTES) as u32).map(move |index| Piece { blob: self, index })
+        (0..self.piece_count()).map(move |index| Piece { blob: self, index })
+    }
+
+    /// Returns the number of its pieces.
+    pub fn piece_count(self) -> u32 {
+        self.size.div_ceil(PIECE_BYTES) as u32
     }
 }
 
@@ -203,4 +233,8 @@ impl Piece {
     pub fn size(&self) -> usize {
         (self.range().end - self.range().start) as usize
     }
+}
+
+fn is_of_xattr(conflict: &Conflict) -> bool {
+    matches!(conflict.kind, ConflictKind::Xattr { .. })
 }

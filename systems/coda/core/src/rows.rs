@@ -41,6 +41,22 @@ pub enum Table {
     Joined = 14,
     /// The ids of the directories that no longer have their first name.
     Renamed = 15,
+    /// From a blob to its layout.
+    Layouts = 16,
+    /// From a write and an index to the recipe of that piece.
+    Recipes = 17,
+    /// From these to the number of layouts and other recipes that use the recipe.
+    Users = 18,
+    /// From a sequence number of garbage to the indexes of its layers.
+    Scopes = 19,
+    /// From a client to the blobs that it holds.
+    Holds = 20,
+    /// From a client to its claims.
+    Leases = 21,
+    /// From a client and a series of requests to the last serial number.
+    Serials = 22,
+    /// From the id of a removed object to the version of its removal, and the object.
+    Trash = 23,
 }
 
 /// The rows. A key has a table, a number and perhaps a name.

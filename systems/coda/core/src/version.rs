@@ -71,9 +71,12 @@ impl VersionVector {
 
     /// Returns whether this version descends from another one. If not, the two are concurrent.
     pub fn descends_from(&self, other: &VersionVector) -> bool {
-        let covers =
-            |write: Id| self.0.iter().any(|it| it.client() == write.client() && *it >= write);
-        other.latest().is_none_or(covers)
+        other.latest().is_none_or(|write| self.contains(write))
+    }
+
+    /// Returns whether this version descends from a write.
+    pub(crate) fn contains(&self, write: Id) -> bool {
+        self.0.iter().any(|it| it.client() == write.client() && *it >= write)
     }
 }
 

@@ -3,15 +3,20 @@
 //! Each blob belongs to one open transaction, one object or one tombstone, or it is garbage.
 //! Garbage never returns, so GFS may delete it without asking again.
 
+mod garbage;
+mod layouts;
+mod leases;
+mod machine;
+mod removals;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
-use replica::Machine;
 use serde::{Deserialize, Serialize};
 
-use crate::interface::{BlobPair, Command, Cursor, Founding, Page, Query, Refusal, Reply};
+use crate::interface::{BlobPair, Cursor, Founding, Page, Refusal, Reply};
 use crate::merge::{Counters, Rules, Tombstone, comparison_key, merge};
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
@@ -21,7 +26,7 @@ use crate::transaction::{Change, Identity, PART_BYTES, TransactionId};
 use crate::version::{ClientId, Id};
 
 /// The version of the commands and the checkpoints.
-pub const FORMAT: u64 = 6;
+pub const FORMAT: u64 = 7;
 
 /// The number of objects beyond which a client creates none. Every client keeps all names, in
 /// about 200 bytes of memory each.
@@ -33,12 +38,6 @@ const MAX_MERGED_OBJECTS: u64 = 2 * MAX_OBJECTS;
 
 /// The number of caches that can ever register: all that an [`Id`] has room for.
 const MAX_CLIENTS: u32 = (1 << 24) - 1;
-
-/// The numbers of caches that a survivor leaves out: 1/4096 of all.
-const SKIPPED_CLIENTS: u32 = 1 << 12;
-
-/// The versions that it leaves out: more than a hundred changes of every object.
-const SKIPPED_CHANGES: u64 = 1 << 28;
 
 /// The number of parts of a transaction: 4 GiB, or 1 KiB for each object that it adds or removes.
 const MAX_PARTS: u32 = 16_384;
@@ -66,6 +65,9 @@ pub struct Policy {
     pub retention: u64,
     /// The size of a page of changes in bytes.
     pub page_bytes: usize,
+    /// The bytes up to which the next write of a piece sends its last layer again. That saves
+    /// readers a request to GFS for each smaller power of two.
+    pub small_layer: u32,
     /// The deliberate bug, if any.
     pub mutant: Option<Mutant>,
 }
@@ -80,7 +82,7 @@ pub struct Part {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 struct Header {
     volume: u64,
-    clients: u32,
+    clients: Registry,
     /// The number of changes of objects so far.
     version: u64,
     /// The version of the latest removal that is forgotten.
@@ -94,6 +96,24 @@ struct Header {
     counters: Counters,
 }
 
+/// The number of caches that have registered, and the format.
+///
+/// Format 6 has only the number, in 32 bits. The bit above them makes its programs refuse a
+/// checkpoint of format 7, in which they would take shared layers for garbage.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(from = "u64", into = "u64")]
+struct Registry {
+    count: u32,
+    is_upgraded: bool,
+}
+
+/// The commands that a client numbers, because a late one would undo a later one.
+#[derive(Clone, Copy)]
+enum Series {
+    Holds = 0,
+    Claims = 1,
+}
+
 /// The transactions of one client.
 #[derive(Default, Serialize, Deserialize)]
 struct Client {
@@ -105,7 +125,25 @@ struct Client {
 impl Default for Policy {
     /// Returns ten minutes of grace, which outlast any request to GFS, and a week of retention.
     fn default() -> Policy {
-        Policy { grace: 600_000, retention: 7 * 86_400_000, page_bytes: PART_BYTES, mutant: None }
+        Policy {
+            grace: 600_000,
+            retention: 7 * 86_400_000,
+            page_bytes: PART_BYTES,
+            small_layer: 16 << 10,
+            mutant: None,
+        }
+    }
+}
+
+impl From<u64> for Registry {
+    fn from(stored: u64) -> Registry {
+        Registry { count: stored as u32, is_upgraded: stored >> u32::BITS != 0 }
+    }
+}
+
+impl From<Registry> for u64 {
+    fn from(registry: Registry) -> u64 {
+        u64::from(registry.is_upgraded) << u32::BITS | u64::from(registry.count)
     }
 }
 
@@ -136,7 +174,7 @@ impl Volume {
     }
 
     fn register(&mut self, Founding { volume, access, now }: Founding) -> Result<Reply, Refusal> {
-        if self.header.clients == 0 {
+        if self.header.clients.count == 0 {
             let root = Object::new(Id::ROOT, Kind::Folder, None, access, now);
             if !root.is_valid() {
                 return Err(Refusal::Malformed);
@@ -145,19 +183,36 @@ impl Volume {
             self.names.insert(&root);
             self.stamp(Id::ROOT);
         }
-        if self.header.clients == MAX_CLIENTS {
+        if self.header.clients.count == MAX_CLIENTS {
             return Err(Refusal::Full);
         }
-        self.header.clients += 1;
+        self.header.clients.count += 1;
         let Header { volume, clients, .. } = self.header;
-        Ok(Reply::Registered(Identity { volume, client: ClientId(clients) }))
+        Ok(Reply::Registered(Identity { volume, client: ClientId(clients.count) }))
     }
 
     fn client(&self, Identity { volume, client }: Identity) -> Result<Client, Refusal> {
-        if volume != self.header.volume || !(1..=self.header.clients).contains(&client.0) {
+        if volume != self.header.volume || !(1..=self.header.clients.count).contains(&client.0) {
             return Err(Refusal::OtherVolume);
         }
         Ok(self.names.rows.get(&key(Table::Clients, client.0.into())).unwrap_or_default())
+    }
+
+    /// Takes the next number of a series. Returns the reply for a command with another one.
+    fn advance(
+        &mut self,
+        identity: Identity,
+        series: Series,
+        serial: u64,
+    ) -> Result<Option<Reply>, Refusal> {
+        self.client(identity)?;
+        let row = key(Table::Serials, u64::from(identity.client.0) << 1 | series as u64);
+        let last = self.names.rows.get(&row).unwrap_or(0);
+        if serial != last + 1 {
+            return Ok(Some(Reply::Superseded(last)));
+        }
+        self.rows().put(&row, &serial);
+        Ok(None)
     }
 
     /// Returns the number of staged parts of a transaction, or `None` if it has committed. A client
@@ -261,9 +316,11 @@ impl Volume {
         let mutant = self.policy.mutant;
         let mut unused = uploaded;
         let mut used = BTreeSet::new();
-        for (id, former) in touched {
-            let is_copy = former.is_none() && id.client() != client;
-            let former = former.map(|it| Tombstone { contents: it.contents, remover: client });
+        for (id, last) in touched {
+            let is_copy = last.is_none() && id.client() != client;
+            let former = last
+                .as_ref()
+                .map(|it| Tombstone { contents: it.contents.clone(), remover: client });
             let former = self.take_tombstone(id).or(former).unwrap_or_default();
             unused.extend(former.contents.blob());
             let version = self.stamp(id);
@@ -272,8 +329,14 @@ impl Volume {
                 Some(object) => {
                     used.extend(object.contents.blob());
                     self.rows().remove(&key(Table::Joined, id.0));
+                    self.rows().remove(&key(Table::Trash, id.0));
                 }
                 None => {
+                    if let Some(last) = last
+                        && self.header.clients.is_upgraded
+                    {
+                        self.rows().put(&key(Table::Trash, id.0), &(version, last));
+                    }
                     used.extend(former.contents.blob());
                     self.rows().put(&key(Table::Tombstones, id.0), &former);
                     self.rows().put(&key(Table::Removals, version), &(time, id));
@@ -305,11 +368,6 @@ impl Volume {
         self.rows().take(&key(Table::Tombstones, id.0)).inspect(|_| self.header.tombstones -= 1)
     }
 
-    fn discard(&mut self, blob: Blob, time: u64) {
-        self.header.garbage += 1;
-        self.names.rows.put(&key(Table::Garbage, self.header.garbage), &(time, blob));
-    }
-
     /// Returns the oldest tombstone: the time at which it expires, its version and its id.
     fn oldest_removal(&self) -> Option<(u64, u64, Id)> {
         let (version, (time, id)) = self.names.rows.scan::<(u64, Id)>(Table::Removals, 0).next()?;
@@ -318,13 +376,8 @@ impl Volume {
         Some((time + retention, version, id))
     }
 
-    /// Returns the time at which the next grace ends.
-    fn next_release(&self) -> Option<u64> {
-        let next = self.names.rows.get(&key(Table::Garbage, self.header.released + 1));
-        next.map(|(time, _): (u64, Blob)| time + self.policy.grace)
-    }
-
     fn expire(&mut self, time: u64) {
+        self.end_leases(time);
         for _ in 0..CLEANED_AT_ONCE {
             if let Some((_, version, id)) = self.oldest_removal().filter(|it| it.0 <= time) {
                 let blob = self.take_tombstone(id).and_then(|it| it.contents.blob());
@@ -332,20 +385,13 @@ impl Volume {
                 self.unstamp(id);
                 self.rows().remove(&key(Table::Joined, id.0));
                 self.rows().remove(&key(Table::Renamed, id.0));
+                self.rows().remove(&key(Table::Trash, id.0));
                 self.header.horizon = self.header.horizon.max(version);
             } else if self.next_release().is_some_and(|end| end <= time) {
-                self.header.released += 1;
+                self.release(time);
             } else {
                 return;
             }
-        }
-    }
-
-    fn note_collected(&mut self, number: u64) {
-        let Header { collected, released, .. } = self.header;
-        for number in (collected + 1..=number.min(released)).take(CLEANED_AT_ONCE) {
-            self.rows().remove(&key(Table::Garbage, number));
-            self.header.collected = number;
         }
     }
 
@@ -372,154 +418,6 @@ impl Volume {
             page.objects.push(row);
         }
         Ok(Reply::Page(page))
-    }
-
-    fn garbage(&self) -> Reply {
-        let all = self.names.rows.scan(Table::Garbage, 0).take(CLEANED_AT_ONCE);
-        let released = all.take_while(|(number, _)| *number <= self.header.released);
-        let blobs = released.map(|(number, (_, blob)): (u64, (u64, Blob))| (number, blob));
-        Reply::Garbage(self.header.volume, blobs.collect())
-    }
-}
-
-impl Machine for Volume {
-    type Command = Command;
-    type Query = Query;
-    type Reply = Reply;
-    type Part = Part;
-
-    fn apply(&mut self, command: Command, time: u64) -> Reply {
-        let reply = match command {
-            Command::Register(founding) => self.register(founding),
-            Command::Stage { id, index, changes } => self.stage(id, index, &changes),
-            Command::Commit(id) => self.commit(id, Rules::Format1, &[], time),
-            Command::Reintegrate { id, comparisons } => {
-                self.commit(id, Rules::Format2, &comparisons, time)
-            }
-            Command::MergeFormat3 { id, comparisons } => {
-                self.commit(id, Rules::Format3, &comparisons, time)
-            }
-            Command::MergeFormat4 { id, comparisons } => {
-                self.commit(id, Rules::Format4, &comparisons, time)
-            }
-            Command::MergeFormat5 { id, comparisons } => {
-                self.commit(id, Rules::Format5, &comparisons, time)
-            }
-            Command::Merge { id, comparisons } => {
-                self.commit(id, Rules::Current, &comparisons, time)
-            }
-            Command::Expire => {
-                self.expire(time);
-                Ok(Reply::Done)
-            }
-            Command::Collected(number) => {
-                self.note_collected(number);
-                Ok(Reply::Done)
-            }
-        };
-        let Header { version, horizon, garbage, released, collected, .. } = self.header;
-        assert!(horizon <= version, "The volume forgets only removals that have happened.");
-        assert!(
-            collected <= released && released <= garbage,
-            "Garbage is deleted only after its grace."
-        );
-        reply.unwrap_or_else(Reply::Refused)
-    }
-
-    fn skip_lost_history(&mut self, _: u64) -> Option<&'static str> {
-        let header = &mut self.header;
-        // The first client founds the volume.
-        if header.clients > 0 {
-            header.clients = MAX_CLIENTS.min(header.clients + SKIPPED_CLIENTS);
-            header.counters.skip(SKIPPED_CHANGES);
-            header.version += SKIPPED_CHANGES;
-            // A cache may have lost objects, which only a complete pull removes.
-            header.horizon = header.version;
-        }
-        Some(
-            "every cache fetches all names again. One whose own changes are lost is refused: \
-             copy its files into a mount with a new cache",
-        )
-    }
-
-    fn query(&self, query: &Query) -> Reply {
-        let reply = match query {
-            Query::Version => Ok(Reply::Version(self.header.version)),
-            Query::Changes(identity, cursor) => self.changes(*identity, *cursor),
-            Query::Progress(id) => {
-                self.progress(*id).map(|it| it.map_or(Reply::Committed, Reply::Staged))
-            }
-            Query::Lookup(link) => {
-                Ok(Reply::Found(self.names.lookup(link).and_then(|id| self.names.get(id))))
-            }
-            Query::Garbage => Ok(self.garbage()),
-        };
-        reply.unwrap_or_else(Reply::Refused)
-    }
-
-    fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
-        let (mut part, mut size) = (Part { header: self.header.clone(), rows: Vec::new() }, 0);
-        for (key, value) in self.names.rows.from(from) {
-            if size >= PART_BYTES {
-                return (part, Some(Bytes::copy_from_slice(key)));
-            }
-            size += key.len() + value.len();
-            part.rows.push((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value)));
-        }
-        (part, None)
-    }
-
-    fn add_part(&mut self, part: Part) {
-        self.header = part.header;
-        part.rows.iter().for_each(|(key, value)| self.rows().put_bytes(key, value));
-    }
-
-    fn is_long(&self, command: &Command) -> bool {
-        match command {
-            Command::Commit(id)
-            | Command::Reintegrate { id, .. }
-            | Command::MergeFormat3 { id, .. }
-            | Command::MergeFormat4 { id, .. }
-            | Command::MergeFormat5 { id, .. }
-            | Command::Merge { id, .. } => id.parts > 1,
-            _ => false,
-        }
-    }
-
-    /// Waits a tenth of the grace longer than it must, so that one command serves many blobs.
-    fn due(&self) -> Option<(u64, Command)> {
-        let times = self.oldest_removal().map(|it| it.0).into_iter().chain(self.next_release());
-        Some((times.min()? + self.policy.grace / 10, Command::Expire))
-    }
-
-    fn weight(command: &Command) -> usize {
-        match command {
-            Command::Stage { changes, .. } => encode(changes).len(),
-            Command::Reintegrate { comparisons, .. }
-            | Command::MergeFormat3 { comparisons, .. }
-            | Command::MergeFormat4 { comparisons, .. }
-            | Command::MergeFormat5 { comparisons, .. }
-            | Command::Merge { comparisons, .. } => 32 + encode(comparisons).len(),
-            _ => 32,
-        }
-    }
-
-    fn size(&self) -> u64 {
-        self.names.rows.size()
-    }
-
-    fn gauges(&self) -> Vec<(&'static str, &'static str, i64)> {
-        let (totals, header) = (self.names.totals(), &self.header);
-        let gauges = [
-            ("coda_objects", "Files, directories and links in the volume.", totals.objects),
-            ("coda_bytes", "Bytes in the current versions of all files.", totals.bytes),
-            ("coda_conflicts", "Conflicts that nobody has repaired.", totals.conflicts),
-            ("coda_clients", "Caches that have ever registered.", header.clients.into()),
-            ("coda_version", "Changes of objects so far.", header.version),
-            ("coda_tombstones", "Removed objects that are remembered.", header.tombstones),
-            ("coda_garbage", "Old versions that GFS still has.", header.garbage - header.collected),
-        ];
-        gauges.map(|(name, help, value)| (name, help, value as i64)).into()
     }
 }
 

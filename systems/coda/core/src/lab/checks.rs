@@ -9,7 +9,7 @@ use super::VOLUME;
 use super::client::{Client, find_missing_blob};
 use super::interface::Message;
 use super::node::Node;
-use super::server::{FOLDER, Server, Task, path};
+use super::server::{FOLDER, Server, Task, paths};
 use super::storage::list_files;
 use crate::Mutant;
 use crate::conflict::{Conflict, ConflictKind};
@@ -107,7 +107,7 @@ impl Protocol for Node {
             return Ok(());
         }
         let blobs = volume.names().objects().filter_map(|it| it.contents.blob());
-        let used = BTreeSet::from_iter(blobs.map(path));
+        let used = BTreeSet::from_iter(blobs.flat_map(|blob| paths(volume, blob)));
         // The remains of further attempts go with their piece.
         let is_used = |file: &str| used.contains(file.split(".retries/").next().unwrap_or(file));
         match list_files(files, FOLDER).iter().find(|file| !is_used(file)) {

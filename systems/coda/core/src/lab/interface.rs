@@ -123,6 +123,14 @@ pub enum Request {
     Unpack(String, u64),
     /// Removes an object with everything below it.
     RemoveTree(String),
+    /// At the servers: two clients change a sparse file on a volume of its own.
+    SparseFile(u64),
+    /// At the servers: clients raise a counter under locks, on a volume of its own.
+    Counter(u64),
+    /// At the servers: a user restores one of the removed objects.
+    Undelete(u64),
+    /// Sets the extended attribute with this number, or removes it.
+    Tag(String, u8, Option<u8>),
 }
 
 impl Request {
@@ -242,6 +250,11 @@ impl Display for Request {
             Request::Rework(path, number) => write!(f, "rework {path} {number}"),
             Request::Unpack(path, number) => write!(f, "unpack {path} {number}"),
             Request::RemoveTree(path) => write!(f, "remove-tree {path}"),
+            Request::SparseFile(seed) => write!(f, "sparse-file seed={seed}"),
+            Request::Counter(seed) => write!(f, "counter seed={seed}"),
+            Request::Undelete(seed) => write!(f, "undelete seed={seed}"),
+            Request::Tag(path, name, Some(value)) => write!(f, "tag {path} {name} {value}"),
+            Request::Tag(path, name, None) => write!(f, "untag {path} {name}"),
             Request::Unmount => f.write_str("unmount"),
             Request::MkdirAs(path, Access { mode, owner, group }) => {
                 write!(f, "mkdir {path} {mode:o} {owner}:{group}")

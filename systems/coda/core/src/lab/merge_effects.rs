@@ -98,6 +98,9 @@ impl<'a> Merged<'a> {
         }
         if let (Some(before), Some(current)) = (before, &current) {
             self.check_old_flags(before, after, current, &result)?;
+            if !self.is_host(id) && !has_twin(id, &self.states) {
+                check_xattrs(before, after.unwrap_or(before), current, &result)?;
+            }
         }
         let is_known =
             |flag| after.into_iter().chain(&current).any(|it| self.has_same_flag(it, flag));
@@ -237,6 +240,11 @@ impl<'a> Merged<'a> {
                 current.as_ref().is_some_and(|it| it.access == *access)
                     && *access != result.access
                     && before.is_some_and(|it| it.access != *access)
+            }
+            ConflictKind::Xattr { name, value } => {
+                current.as_ref().is_some_and(|it| it.xattrs.get(name) == value.as_ref())
+                    && result.xattrs.get(name) != value.as_ref()
+                    && before.and_then(|it| it.xattrs.get(name)) != value.as_ref()
             }
             ConflictKind::Moved(link) => {
                 let is_new_name = !has(self.found.get(&result.id), link);
@@ -399,6 +407,27 @@ fn check_attributes(
         != (last(|it| it.accessed), modified, last(|it| it.changed))
     {
         return Err("keeps other times than the last ones");
+    }
+    Ok(())
+}
+
+/// Checks that each extended attribute has its last value, and that no earlier one goes unnoticed.
+fn check_xattrs(
+    before: &Object,
+    after: &Object,
+    current: &Object,
+    result: &Object,
+) -> Result<(), &'static str> {
+    let all = [before, after, current, result];
+    for name in all.iter().flat_map(|it| it.xattrs.keys()) {
+        let [old, new, theirs, merged] = all.map(|it| it.xattrs.get(name));
+        if merged != if new == old { theirs } else { new } {
+            return Err("keeps another extended attribute than the last one");
+        }
+        let kind = ConflictKind::Xattr { name: name.clone(), value: theirs.cloned() };
+        if BTreeSet::from([old, new, theirs]).len() == 3 && !has_flag(result, &kind) {
+            return Err("replaces the earlier side's extended attribute without a flag");
+        }
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 
 mod checks;
 mod client;
+mod counters;
 mod interface;
 mod large_files;
 mod merge_effects;
@@ -12,6 +13,8 @@ mod past;
 mod refusals;
 mod requests;
 mod server;
+mod site;
+mod sparse_files;
 #[doc(hidden)] // The tests of the server use it too.
 pub mod storage;
 
@@ -41,6 +44,9 @@ const VOLUME: u64 = 1;
 /// One turn of the servers in this many tries a large file, which costs as much as several runs.
 const LARGE_FILES: u64 = 4_000;
 
+/// One turn in this many runs clients with a sparse file, and another one clients with locks.
+const SIDE_RUNS: u64 = 200;
+
 /// Returns the exhibits of Coda.
 #[inline(never)] // Otherwise every caller compiles them again.
 pub fn entries() -> &'static [Entry] {
@@ -60,6 +66,17 @@ pub fn check_merge(
 ) -> Result<(), String> {
     merges::check(before, id, merged)?;
     Merged::new(before, id.identity.client, merged, read).check()
+}
+
+/// Runs the clients with a sparse file and those with locks, as a simulation sometimes does.
+///
+/// # Errors
+/// Returns the first violation.
+#[doc(hidden)] // Only tests use it.
+pub fn check_side_runs(seed: u64) -> Result<(), String> {
+    sparse_files::check(seed, None)
+        .and_then(|()| counters::check(seed, None))
+        .map_err(|it| it.to_string())
 }
 
 named! {
@@ -97,6 +114,8 @@ parameters! {
         slack: u64 = 0 => [Settings::new(0).journal_slack],
         /// The nanoseconds by which each request moves the clock of its client.
         tick: u32 = 0 => [1],
+        /// The size up to which a file is sent whole, and not as its changes.
+        small: u32 = 1000 => [0, 0, 4],
         /// The kind of requests that random runs make most.
         focus: Focus = Focus::Everything =>
             [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins, Focus::Trees],
@@ -137,10 +156,17 @@ impl Exhibit for Node {
 
     /// Returns a node of a volume with the folders d and e, and the file f in every cache.
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let (Tuning { cache, part, retention, grace, slack, tick, .. }, mutant) =
+        let (Tuning { cache, part, retention, grace, slack, tick, small, .. }, mutant) =
             (lab.own.clone(), lab.mutant);
-        let mut server = Server::new(Policy { grace, retention, page_bytes: part, mutant });
-        let settings = Settings { limit: cache, part_bytes: part, journal_slack: slack, mutant };
+        let mut server =
+            Server::new(Policy { grace, retention, page_bytes: part, small_layer: small, mutant });
+        let settings = Settings {
+            part_bytes: part,
+            journal_slack: slack,
+            small_bytes: small.into(),
+            mutant,
+            ..Settings::new(cache)
+        };
         for index in 1..lab.nodes {
             let mut client = Client::new(settings, tick.into());
             client.start();
@@ -188,8 +214,14 @@ impl Exhibit for Node {
         if random.chance(1, LARGE_FILES) {
             return Some(Request::LargeFile(random.below(1 << 20)));
         }
-        let disturbs = count < Probes::FIRST && random.chance(1, 4);
-        disturbs.then(|| Request::Disturb(random.below(1 << 20)))
+        let seed = random.below(1 << 20);
+        match random.below(SIDE_RUNS) {
+            0 => Some(Request::SparseFile(seed)),
+            1 => Some(Request::Counter(seed)),
+            _ if count >= Probes::FIRST => None,
+            _ if random.chance(1, 4) => Some(Request::Disturb(seed)),
+            _ => random.chance(1, 16).then_some(Request::Undelete(seed)),
+        }
     }
 
     fn bounds(_: &Lab<Self>) -> Bounds {

@@ -10,8 +10,8 @@ use model::{NodeId, Out, Process};
 
 use super::client::Client;
 use super::interface::{Message, Record, Request, Timer};
-use super::large_files;
 use super::server::{Server, TICK};
+use super::{counters, large_files, sparse_files};
 
 pub const SERVER: NodeId = NodeId(0);
 
@@ -70,6 +70,19 @@ impl Process for Node {
                 if let Err(why) = large_files::check(*seed) {
                     server.violation.get_or_insert(format!("A large file fails: {why}."));
                 }
+            }
+            (Node::Server(server), Request::SparseFile(seed)) => {
+                if let Err(why) = sparse_files::check(*seed, server.policy.mutant) {
+                    server.violation.get_or_insert(format!("A sparse file fails: {why}."));
+                }
+            }
+            (Node::Server(server), Request::Counter(seed)) => {
+                if let Err(why) = counters::check(*seed, server.policy.mutant) {
+                    server.violation.get_or_insert(format!("Locks fail: {why}."));
+                }
+            }
+            (Node::Server(server), Request::Undelete(seed)) => {
+                step_server(server, out, |it| it.undelete(*seed));
             }
             (Node::Server(_), _) => {}
             (Node::Client(client), _) => {

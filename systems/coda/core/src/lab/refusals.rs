@@ -5,6 +5,7 @@ use replica::{Machine, Operation};
 
 use crate::Volume;
 use crate::interface::{Command, Cursor, Founding, Query, Reply};
+use crate::layout::Recipe;
 use crate::object::{Access, Blob, Contents, Kind, Link, Object, Piece};
 use crate::server::{Outcome, Request, Server, Step};
 use crate::transaction::{Change, Identity, TransactionId};
@@ -22,10 +23,11 @@ pub fn check(volume: &Volume, server: &Server, id: TransactionId) -> Result<(), 
     }
     check_cursors(volume, id.identity)?;
     let blob = Blob { id: Id::new(id.identity.client, 1), size: 2, checksum: 0 };
-    let short = Request::Upload(id, Piece { blob, index: 0 }, Some("x".into()));
-    let (mut job, _) = server.begin(short, 0);
-    let upload = server.clone().resume(&mut job, Ok(Outcome::Reply(Reply::Staged(id.parts))));
-    let collections = [Command::Expire, Command::Collected(u64::MAX)]
+    let piece = Piece { blob, index: 0 };
+    let (mut job, _) = server.begin(Request::Upload(id, piece, Some("x".into())), 0);
+    let [_, upload] = [Reply::Staged(id.parts), Reply::Recipe(Recipe::plain(piece))]
+        .map(|reply| server.clone().resume(&mut job, Ok(Outcome::Reply(reply))));
+    let collections = [Command::Expire, Command::Collected(u64::MAX), Command::Upgrade]
         .map(|command| server.begin(Request::Call(Operation::Update(command)), 0).1);
     match collections.iter().chain([&upload]).find(|it| !matches!(it, Step::Respond(Err(_)))) {
         Some(step) => Err(format!("A server takes the step {step:?} for a faulty client.")),

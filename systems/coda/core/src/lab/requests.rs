@@ -78,7 +78,8 @@ fn draw_event(number: u64, random: &mut Random) -> Request {
 fn draw_for_file(number: u64, random: &mut Random) -> Request {
     let (file, other) = (path(FILES, random), path(FILES, random));
     let any = if random.chance(1, 3) { path(EXISTING_FOLDERS, random) } else { file.clone() };
-    match random.below(40) {
+    match random.below(43) {
+        40.. => tag(any, random),
         0..7 => Request::Write(file, number),
         32 | 33 => Request::Edit(file, number),
         34 => Request::Install(file, number),
@@ -179,7 +180,8 @@ fn draw_for_hoard(number: u64, random: &mut Random) -> Request {
 fn draw_twin(random: &mut Random) -> Request {
     let names = ["f", "g", "h", "d/f"];
     let (file, other) = (path(&names, random), path(&names, random));
-    match random.below(14) {
+    match random.below(16) {
+        14.. => tag(file, random),
         0..4 => Request::Write(file, COMMON),
         10..13 => Request::Write("f".into(), pick(&COLLIDING, random)),
         13 => Request::Chmod(file, pick(MODES, random)),
@@ -195,6 +197,10 @@ fn draw_for_tree(number: u64, random: &mut Random) -> Request {
         10 => Request::Move("f".into(), "d/e/f".into()),
         _ => Request::Disconnect,
     }
+}
+
+fn tag(path: String, random: &mut Random) -> Request {
+    Request::Tag(path, pick(&[0, 0, 1], random), pick(&[None, Some(0), Some(1), Some(2)], random))
 }
 
 fn path(all: &[&str], random: &mut Random) -> String {

@@ -16,7 +16,9 @@ use crate::interface::{Command, Query, Reply};
 use crate::object::{Blob, Piece};
 use crate::server::{self, Callbacks, Failure, FailureKind, Job, Outcome, Paths};
 use crate::server::{Request, Response, Step};
-use crate::transaction::TransactionId;
+use crate::transaction::{Identity, TransactionId};
+use crate::trash;
+use crate::version::{ClientId, Id};
 use crate::volume::{Policy, Volume};
 
 /// The milliseconds of the log that pass with each collection.
@@ -56,7 +58,7 @@ pub struct Server {
     /// The last messages that have changed something, from the first disturbance on.
     late: Option<VecDeque<(NodeId, Message)>>,
     past: Past,
-    policy: Policy,
+    pub policy: Policy,
     time: u64,
 }
 
@@ -79,8 +81,10 @@ enum Fate {
 
 impl Server {
     pub fn new(policy: Policy) -> Server {
+        let mut volume = Volume::new(policy);
+        volume.apply(Command::Upgrade, 0);
         Server {
-            volume: Volume::new(policy),
+            volume,
             files: FileSystem::default(),
             violation: None,
             outbox: Vec::new(),
@@ -136,7 +140,7 @@ impl Server {
     /// Returns whether a collection has work, now or soon.
     pub fn expects_garbage(&self) -> bool {
         self.volume.due().is_some_and(|(at, _)| at <= self.time + PATIENCE)
-            || matches!(self.volume.query(&Query::Garbage), Reply::Garbage(_, it) if !it.is_empty())
+            || !matches!(self.volume.query(&Query::Garbage), Reply::Garbage(_, it) if it.is_empty())
     }
 
     /// Handles an old message again. Then makes some of the next steps slow, and lets others fail.
@@ -146,6 +150,28 @@ impl Server {
             self.handle(from, message);
         }
         self.disturbance = Some((seed, DISTURBED_STEPS));
+    }
+
+    /// Restores one of the removed objects, and checks that it returns as it was.
+    pub fn undelete(&mut self, seed: u64) {
+        let Reply::Removed(all, _) = self.volume.query(&Query::Removed(Bytes::new(), Id::ROOT))
+        else {
+            unreachable!()
+        };
+        let Some(chosen) = all.get(seed as usize % all.len().max(1)) else { return };
+        let (path, identity) =
+            (&chosen.place.path, Identity { volume: VOLUME, client: ClientId(1) });
+        let places = trash::plan(self.volume.names(), &all, path, path);
+        self.apply(Command::Undelete(identity, places.clone(), 0));
+        for removed in all.iter().filter(|it| places.contains(&it.place)) {
+            let object = self.volume.names().get(removed.place.id);
+            if object.is_some_and(|it| {
+                (it.contents.size, it.is_folder()) != (removed.size, removed.is_folder)
+            }) {
+                self.violation.get_or_insert(format!("{} returns changed.", removed.place.id));
+            }
+        }
+        self.call_back();
     }
 
     /// Continues the job that has waited longest.
@@ -163,7 +189,7 @@ impl Server {
 
     /// Returns the bytes that GFS has of a blob.
     pub fn read(&self, blob: Blob) -> Option<Bytes> {
-        read(&self.files, blob)
+        read(&self.volume, &self.files, blob)
     }
 
     /// Returns the blobs that no file has, and that GFS must still keep.
@@ -311,20 +337,25 @@ impl Server {
 
     fn check_merge(&mut self, before: &Volume, id: TransactionId) -> Result<(), String> {
         merges::check(before, id, self.volume.names())?;
-        let read = |blob| read(&self.files, blob);
+        let read = |blob| read(&self.volume, &self.files, blob);
         let merged = Merged::new(before, id.identity.client, self.volume.names(), &read);
         merged.check()?;
         self.past.add(&merged, self.policy, self.time)
     }
 }
 
-/// Returns the path of a blob in GFS.
-pub fn path(blob: Blob) -> String {
-    Paths::new(FOLDER).piece(VOLUME, only_piece(blob))
+/// Returns the paths of the layers of a blob in GFS.
+pub fn paths(volume: &Volume, blob: Blob) -> Vec<String> {
+    let recipe = volume.recipe(only_piece(blob));
+    recipe.layers().iter().map(|layer| Paths::new(FOLDER).piece(VOLUME, layer.piece)).collect()
 }
 
-fn read(files: &FileSystem, blob: Blob) -> Option<Bytes> {
-    Some(files.open(&path(blob))?.read(0..u64::MAX, Replicas::FEWEST))
+fn read(volume: &Volume, files: &FileSystem, blob: Blob) -> Option<Bytes> {
+    let mut layers = Vec::new();
+    for path in paths(volume, blob) {
+        layers.extend_from_slice(&files.open(&path)?.read(0..u64::MAX, Replicas::FEWEST));
+    }
+    volume.recipe(only_piece(blob)).assemble(only_piece(blob), &layers).map(Bytes::from)
 }
 
 /// Returns the piece of a simulated file, which has only one.

@@ -10,7 +10,7 @@ use super::{Merge, Rules, is_removal};
 use crate::conflict::ConflictKind;
 use crate::interface::BlobPair;
 use crate::namespace::Namespace;
-use crate::object::{Access, Contents, Link, Object};
+use crate::object::{Access, Contents, Link, Object, Xattrs};
 use crate::rows::{Table, encode, key};
 use crate::transaction::Change;
 use crate::version::{ClientId, Id};
@@ -87,6 +87,8 @@ impl Merge<'_> {
         self.merged.remove(&id);
         self.unflag_removal(holder);
         self.inherit_flags(holder, &earlier);
+        let xattrs = self.combine_xattrs(holder, &Xattrs::new(), &later.xattrs, &earlier);
+        self.merged.entry(holder).and_modify(|it| it.xattrs = xattrs);
         if earlier.access != later.access {
             self.flag(holder, self.conflict(ConflictKind::Access(earlier.access), earlier.writer));
         }
@@ -151,6 +153,7 @@ impl Merge<'_> {
             );
         }
         earlier.access = later.access;
+        earlier.xattrs = self.combine_xattrs(earlier.id, &Xattrs::new(), &later.xattrs, &earlier);
         earlier.modified = earlier.modified.max(later.modified);
         earlier.changed = earlier.changed.max(later.changed);
         self.names.rows.put(&key(Table::Joined, id.0), &earlier.id);

@@ -10,6 +10,7 @@ mod equal;
 mod repairs;
 mod replaced;
 mod tree;
+mod xattrs;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -182,9 +183,9 @@ impl Merge<'_> {
             }
             (before, Some(after), Some(current)) => {
                 // Without a past, both sides have brought back the same removed file.
-                let (links, contents, conflicts) = Default::default();
-                let before =
-                    before.unwrap_or(Object { links, contents, conflicts, ..current.clone() });
+                let (links, contents, conflicts, xattrs) = Default::default();
+                let unknown = || Object { links, contents, conflicts, xattrs, ..current.clone() };
+                let before = before.unwrap_or_else(unknown);
                 return self.combine(&before, &after, current);
             }
         }
@@ -232,6 +233,7 @@ impl Merge<'_> {
                 self.flag(id, self.conflict(ConflictKind::Access(current.access), earlier));
             }
         }
+        merged.xattrs = self.combine_xattrs(id, &before.xattrs, &after.xattrs, &current);
         let choose = |before, after, current| if after == before { current } else { after };
         merged.accessed = choose(before.accessed, after.accessed, current.accessed);
         merged.modified = choose(before.modified, after.modified, current.modified);

@@ -28,6 +28,7 @@ pub struct Batch {
     blobs: VecDeque<Blob>,
     /// The next piece of the first blob.
     index: u32,
+    layers: Vec<Piece>,
 }
 
 impl Collection {
@@ -41,13 +42,27 @@ impl Collection {
             (Collection::Listing, Ok(Outcome::Reply(Reply::Garbage(volume, all)))) => {
                 let Some(&(last, _)) = all.last() else { return done() };
                 let blobs = all.into_iter().map(|(_, blob)| blob).collect();
-                *self = Collection::Deleting(Batch { volume, last, blobs, index: 0 });
+                *self = Collection::Deleting(Batch {
+                    volume,
+                    last,
+                    blobs,
+                    index: 0,
+                    layers: Vec::new(),
+                });
+                self.resume(paths, Ok(Outcome::Done))
+            }
+            (
+                Collection::Listing,
+                Ok(Outcome::Reply(Reply::Layers { volume, last, blobs, layers })),
+            ) => {
+                let blobs = blobs.into();
+                *self = Collection::Deleting(Batch { volume, last, blobs, index: 0, layers });
                 self.resume(paths, Ok(Outcome::Done))
             }
             // A replica that is not ready leaves the work to the others.
             (Collection::Listing, _) => done(),
             (_, Err(failure)) => Step::Respond(Err(failure.why)),
-            (Collection::Deleting(batch), Ok(_)) if batch.blobs.is_empty() => {
+            (Collection::Deleting(batch), Ok(_)) if batch.is_empty() => {
                 let command = Command::Collected(batch.last);
                 *self = Collection::Reporting;
                 Step::Volume(Operation::Update(command))
@@ -70,7 +85,14 @@ impl Collection {
 }
 
 impl Batch {
+    fn is_empty(&self) -> bool {
+        self.blobs.is_empty() && self.layers.is_empty()
+    }
+
     fn next_piece(&mut self) -> Option<Piece> {
+        if let Some(layer) = self.layers.pop() {
+            return Some(layer);
+        }
         let piece = Piece { blob: *self.blobs.front()?, index: self.index };
         self.index += 1;
         if piece.range().end == piece.blob.size {

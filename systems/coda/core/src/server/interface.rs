@@ -8,6 +8,7 @@ use replica::Operation;
 use serde::{Deserialize, Serialize};
 
 use crate::interface::{Command, Query, Reply};
+use crate::layout::Layer;
 use crate::object::Piece;
 use crate::transaction::TransactionId;
 
@@ -19,12 +20,15 @@ pub enum Request {
     /// Asks for the version of the volume once it is after this one, or else after two seconds.
     /// The response is the callback.
     Watch(u64),
-    /// Stores a piece of a staged transaction. Without bytes, it asks whether GFS has the piece.
+    /// Stores a piece of a staged transaction, or its layer if the blob has a layout. Without
+    /// bytes, it asks whether GFS has that.
     Upload(TransactionId, Piece, Option<Bytes>),
     /// Asks for a piece of the volume with this number.
     Download(u64, Piece),
     /// Asks whether GFS has two pieces of that volume, with the same bytes.
     Compare(u64, [Piece; 2]),
+    /// Asks for a layer of that volume.
+    DownloadLayer(u64, Layer),
 }
 
 /// The response to a request that has not failed.
@@ -34,7 +38,7 @@ pub enum Response {
     Reply(Reply),
     /// GFS has the whole piece.
     Stored,
-    /// The bytes of the piece.
+    /// The bytes of the piece or the layer.
     Piece(Bytes),
     /// GFS does not have the piece.
     Missing,

@@ -8,22 +8,25 @@ mod callbacks;
 mod collection;
 mod interface;
 mod paths;
+mod reading;
 mod upload;
 
 use alloc::format;
 use alloc::string::String;
+use core::ops::ControlFlow::{Break, Continue};
 
 use bytes::Bytes;
 use replica::{Machine, Operation};
 
 use crate::Volume;
 use crate::interface::{Command, Query};
-use crate::object::Piece;
+use crate::object::PIECE_BYTES;
 use crate::transaction::PART_BYTES;
 pub use callbacks::Callbacks;
 use collection::Collection;
 pub use interface::{Failure, FailureKind, FileCall, Outcome, Request, Response, Step};
 pub use paths::Paths;
+use reading::Reading;
 use upload::Upload;
 
 /// The size of a part beyond which it is refused: the usual one, and a change of 1,000 long names
@@ -49,10 +52,12 @@ enum State {
     Calling,
     Watching,
     Uploading(Upload),
-    Downloading,
-    /// It reads the first of two pieces, and this is the call for the second.
-    ReadingFirst(FileCall),
-    ReadingSecond(Option<Bytes>),
+    Downloading(Reading),
+    /// It reads a layer of this size.
+    DownloadingLayer(u32),
+    /// It reads the first of two pieces, and then the second.
+    ReadingFirst(Reading, Reading),
+    ReadingSecond(Option<Bytes>, Reading),
     Collecting(Collection),
 }
 
@@ -69,6 +74,9 @@ impl Server {
             Request::Call(Operation::Update(Command::Expire | Command::Collected(_))) => {
                 refuse("only servers collect garbage".into())
             }
+            Request::Call(Operation::Update(Command::Upgrade)) => {
+                refuse("only servers raise the format".into())
+            }
             Request::Call(Operation::Update(command))
                 if Volume::weight(&command) > MAX_PART_BYTES =>
             {
@@ -81,10 +89,18 @@ impl Server {
                 Step::Volume(Operation::Read(Query::Progress(id))),
             ),
             Request::Download(volume, piece) => {
-                (State::Downloading, Step::Files(self.read(volume, piece)))
+                let reading = Reading::new(volume, piece);
+                (State::Downloading(reading.clone()), reading.begin(&self.paths))
             }
-            Request::Compare(volume, [one, other]) => {
-                (State::ReadingFirst(self.read(volume, other)), Step::Files(self.read(volume, one)))
+            Request::DownloadLayer(volume, layer) => {
+                let path = self.paths.piece(volume, layer.piece);
+                let size = u64::from(layer.size).min(PIECE_BYTES);
+                (State::DownloadingLayer(layer.size), Step::Files(FileCall::Read(path, size)))
+            }
+            Request::Compare(volume, pieces) => {
+                let [one, other] = pieces.map(|piece| Reading::new(volume, piece));
+                let step = one.begin(&self.paths);
+                (State::ReadingFirst(one, other), step)
             }
         };
         (Job(state), step)
@@ -110,24 +126,37 @@ impl Server {
                 job.0 = State::Calling;
                 return Step::Volume(Operation::Read(Query::Version));
             }
-            (State::ReadingFirst(second), Ok(Outcome::Bytes(first))) => {
-                let step = Step::Files(second.clone());
-                job.0 = State::ReadingSecond(first);
-                return step;
+            (State::ReadingFirst(first, second), Ok(outcome)) => {
+                return match first.resume(&self.paths, outcome) {
+                    Continue(step) => step,
+                    Break(bytes) => {
+                        let step = second.begin(&self.paths);
+                        job.0 = State::ReadingSecond(bytes, second.clone());
+                        step
+                    }
+                };
             }
-            (State::ReadingSecond(first), Ok(Outcome::Bytes(second))) => {
-                Response::Compared { is_equal: first.is_some() && *first == second }
+            (State::ReadingSecond(first, second), Ok(outcome)) => {
+                match second.resume(&self.paths, outcome) {
+                    Continue(step) => return step,
+                    Break(bytes) => {
+                        Response::Compared { is_equal: first.is_some() && *first == bytes }
+                    }
+                }
             }
-            (State::Downloading, Ok(Outcome::Bytes(bytes))) => {
-                bytes.map_or(Response::Missing, Response::Piece)
+            (State::Downloading(reading), Ok(outcome)) => {
+                match reading.resume(&self.paths, outcome) {
+                    Continue(step) => return step,
+                    Break(bytes) => bytes.map_or(Response::Missing, Response::Piece),
+                }
+            }
+            (State::DownloadingLayer(size), Ok(Outcome::Bytes(bytes))) => {
+                let whole = bytes.filter(|it| it.len() == *size as usize);
+                whole.map_or(Response::Missing, Response::Piece)
             }
             (State::Calling, Ok(Outcome::Reply(reply))) => Response::Reply(reply),
             (state, Ok(outcome)) => panic!("{outcome:?} is no result of a step of {state:?}."),
         };
         Step::Respond(Ok(response))
-    }
-
-    fn read(&self, volume: u64, piece: Piece) -> FileCall {
-        FileCall::Read(self.paths.piece(volume, piece), piece.size() as u64)
     }
 }

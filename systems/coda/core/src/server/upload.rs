@@ -1,4 +1,4 @@
-//! The upload of a piece.
+//! The upload of a piece, or of its layer.
 //!
 //! It never empties a file, because a repeated request may arrive after the commit. The remains of
 //! an attempt that has failed are replaced by a rename.
@@ -8,9 +8,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use replica::Operation;
 
 use super::{Failure, FailureKind, FileCall, Outcome, Response, Server, Step};
-use crate::interface::{Refusal, Reply};
+use crate::interface::{Query, Refusal, Reply};
 use crate::object::Piece;
 use crate::transaction::TransactionId;
 
@@ -20,6 +21,8 @@ pub struct Upload {
     piece: Piece,
     /// The bytes, unless the client only asks whether GFS has the piece.
     bytes: Option<Bytes>,
+    /// The size that the file in GFS must have.
+    size: usize,
     nonce: u64,
     phase: Phase,
 }
@@ -28,6 +31,8 @@ pub struct Upload {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
     CheckingTransaction,
+    /// It asks for the size of the layer.
+    Sizing,
     Protecting,
     Creating,
     Measuring,
@@ -39,7 +44,7 @@ enum Phase {
 
 impl Upload {
     pub fn new(id: TransactionId, piece: Piece, bytes: Option<Bytes>, nonce: u64) -> Upload {
-        Upload { id, piece, bytes, nonce, phase: Phase::CheckingTransaction }
+        Upload { id, piece, bytes, size: piece.size(), nonce, phase: Phase::CheckingTransaction }
     }
 
     pub fn resume(&mut self, server: &mut Server, result: Result<Outcome, Failure>) -> Step {
@@ -47,6 +52,9 @@ impl Upload {
         let path = server.paths.piece(volume, self.piece);
         let retries = server.paths.retries(volume, self.piece);
         let copy = format!("{retries}/{:016x}", self.nonce);
+        if let Ok(Outcome::Reply(Reply::Recipe(recipe))) = &result {
+            self.size = recipe.layer_of(self.piece).map_or(0, |layer| layer.size as usize);
+        }
         let (phase, call) = match (&self.phase, result, self.bytes.clone()) {
             // A later upload could bring garbage back.
             (Phase::CheckingTransaction, Ok(Outcome::Reply(reply)), _)
@@ -54,16 +62,31 @@ impl Upload {
             {
                 return Step::Respond(Ok(Response::Reply(reply)));
             }
-            (Phase::CheckingTransaction, Ok(_), None) => (Phase::Measuring, FileCall::Length(path)),
-            (Phase::CheckingTransaction, Ok(_), Some(bytes)) if !self.fits(&bytes) => {
+            // The last read has brought this replica up to date.
+            (Phase::CheckingTransaction, Ok(_), bytes)
+                if bytes.as_ref().is_none_or(|it| it.len() != self.size) =>
+            {
+                self.phase = Phase::Sizing;
+                return Step::Volume(Operation::LocalRead(Query::Recipe(self.piece)));
+            }
+            (Phase::CheckingTransaction | Phase::Sizing, Ok(_), None) => {
+                (Phase::Measuring, FileCall::Length(path))
+            }
+            (Phase::CheckingTransaction | Phase::Sizing, Ok(_), Some(bytes))
+                if !self.fits(&bytes) =>
+            {
                 let why = "the piece has another size or author than it claims";
                 return Step::Respond(Err(why.into()));
             }
             // GFS does not know the permissions of the files.
-            (Phase::CheckingTransaction, Ok(_), _) if !server.is_protected => {
+            (Phase::CheckingTransaction | Phase::Sizing, Ok(_), _) if !server.is_protected => {
                 (Phase::Protecting, FileCall::Protect(server.paths.volume(volume)))
             }
-            (Phase::CheckingTransaction | Phase::Protecting, Ok(_), Some(bytes)) => {
+            (
+                Phase::CheckingTransaction | Phase::Sizing | Phase::Protecting,
+                Ok(_),
+                Some(bytes),
+            ) => {
                 server.is_protected = true;
                 (Phase::Creating, FileCall::Create(path, bytes))
             }
@@ -72,7 +95,7 @@ impl Upload {
                 (Phase::Measuring, FileCall::Length(path))
             }
             (Phase::Measuring, Ok(Outcome::Length(Some(length))), _)
-                if length == self.piece.size() as u64 =>
+                if length == self.size as u64 =>
             {
                 return Step::Respond(Ok(Response::Stored));
             }
@@ -97,7 +120,7 @@ impl Upload {
     }
 
     fn fits(&self, bytes: &Bytes) -> bool {
-        bytes.len() == self.piece.size() && self.piece.blob.id.client() == self.id.identity.client
+        bytes.len() == self.size && self.piece.blob.id.client() == self.id.identity.client
     }
 }
 

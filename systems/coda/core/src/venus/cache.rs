@@ -1,30 +1,26 @@
-//! The blobs on the local disk.
-//!
-//! A blob is the beginning of a file of the cache. An append continues in the same file, so several
-//! blobs can share one. Bytes that belong to a blob are never written again.
+//! The index of the blobs on the local disk, and of the files that their blocks share.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use files::Files;
 
-use super::state::Cached;
+use super::blocks::{self, Block, Stored};
+use crate::object::Contents;
 use crate::version::Id;
 
-/// The folder of the files.
-const FOLDER: &str = "contents/";
-
-/// The size of one read, where a whole blob is read.
-pub const BLOCK_BYTES: u64 = 1 << 20;
-
-/// The index of the cache.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Cache {
     pub entries: BTreeMap<Id, Entry>,
     /// The blobs, from the least recently used one on.
     pub by_use: BTreeMap<u64, Id>,
+    /// The blobs that are too large to be downloaded whole. Programs may open them nevertheless,
+    /// and their pieces come and go.
+    pub streamed: BTreeSet<Id>,
+    /// The number of fetches that are at work on each blob.
+    pub fetching: BTreeMap<Id, u32>,
+    /// The replaced version of some files. A fetch of the next one takes the common bytes from it.
+    pub predecessors: BTreeMap<Id, Contents>,
     files: BTreeMap<u64, CacheFile>,
     /// The bytes of all files that are in use.
     pub bytes: u64,
@@ -38,112 +34,99 @@ pub struct Cache {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Entry {
-    pub cached: Cached,
+    pub stored: Stored,
     /// The number of open files that read it.
     pub pins: u32,
-    /// Whether this process has seen that the bytes fit the checksum.
-    pub is_verified: bool,
+    pub health: Health,
+    /// The number of its absent blocks.
+    pub absent: usize,
+    /// The first and the last piece of the latest call that has needed some. Eviction spares them.
+    pub needed: [u32; 2],
     used: u64,
+}
+
+/// The result of this process's comparison of a blob with its checksums.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Health {
+    Unknown,
+    Sound,
+    Damaged,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 struct CacheFile {
     size: u64,
-    /// The number of blobs and writers that use it.
+    /// The number of blocks and downloads that use it.
     users: u32,
-    has_writer: bool,
     is_download: bool,
 }
 
-/// The first bytes of a file.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Prefix {
-    pub size: u64,
-    pub checksum: u32,
-}
-
-pub fn name(file: u64) -> String {
-    format!("{FOLDER}{file}")
-}
-
-pub fn number(name: &str) -> Option<u64> {
-    name.strip_prefix(FOLDER)?.parse().ok()
-}
-
-impl Prefix {
-    pub fn add(&mut self, bytes: &[u8]) {
-        self.size += bytes.len() as u64;
-        self.checksum = crc32c::crc32c_append(self.checksum, bytes);
-    }
-
-    /// Reads on until it has `size` bytes, or the file ends.
-    pub fn extend(&mut self, files: &impl Files, file: u64, size: u64) -> Result<(), files::Error> {
-        while self.size < size {
-            match files.read(&name(file), self.size, BLOCK_BYTES.min(size - self.size) as usize)? {
-                bytes if bytes.is_empty() => break,
-                bytes => self.add(&bytes),
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads on to the end of a blob, and returns whether its file has it.
-    pub fn verify(&mut self, files: &impl Files, cached: &Cached) -> Result<bool, files::Error> {
-        match self.extend(files, cached.file, cached.blob.size) {
-            Err(files::Error::Missing) => Ok(false),
-            read => read
-                .map(|()| (self.size, self.checksum) == (cached.blob.size, cached.blob.checksum)),
-        }
-    }
-}
-
 impl Cache {
-    /// Creates an empty file with a writer.
+    /// Creates an empty file with one user.
     pub fn create(&mut self, files: &mut impl Files) -> Result<u64, files::Error> {
         self.last_file += 1;
-        files.create(&name(self.last_file))?;
-        self.files.insert(
-            self.last_file,
-            CacheFile { users: 1, has_writer: true, ..CacheFile::default() },
-        );
+        files.create(&blocks::name(self.last_file))?;
+        self.files.insert(self.last_file, CacheFile { users: 1, ..CacheFile::default() });
         Ok(self.last_file)
     }
 
-    /// Gives the file of a blob a writer, if it has none and ends with that blob.
-    pub fn continue_after(&mut self, cached: &Cached) -> bool {
-        let file = self.files.get_mut(&cached.file);
-        let file = file.filter(|it| !it.has_writer && it.size == cached.blob.size);
-        file.map(|it| (it.users, it.has_writer) = (it.users + 1, true)).is_some()
+    pub fn file_size(&self, file: Option<u64>) -> u64 {
+        file.map_or(0, |file| self.files[&file].size)
     }
 
-    /// Notes the size of a file.
-    pub fn resize(&mut self, file: u64, size: u64) {
-        let file = self.files.entry(file).or_default();
-        self.bytes = self.bytes - file.size + size;
-        file.size = size;
+    /// Notes that a file has at least this size.
+    pub fn grow(&mut self, file: u64, size: u64) {
+        let file = self.files.get_mut(&file).expect("Only a file with users grows.");
+        self.bytes += size.saturating_sub(file.size);
+        file.size = file.size.max(size);
     }
 
     /// Notes that a file has a download. The journal records no eviction, so recovery trusts such
     /// a file if it finds it. It is therefore synced even if it is no longer in use.
     pub fn note_download(&mut self, file: u64) {
-        self.files.entry(file).or_default().is_download = true;
+        self.files.entry(file).and_modify(|file| file.is_download = true);
     }
 
-    /// Notes that the writer of a file has finished.
-    pub fn end_writing(&mut self, file: u64) {
-        self.files.entry(file).or_default().has_writer = false;
-        self.release(file);
+    /// Counts a block as a user of its file.
+    pub fn retain(&mut self, block: &Block) {
+        let Some(file) = block.file else { return };
+        self.files.entry(file).or_default().users += 1;
+        self.grow(file, block.spans.iter().map(|span| span.end_offset()).max().unwrap_or(0));
     }
 
-    pub fn insert(&mut self, cached: Cached, is_verified: bool) {
-        let file = self.files.entry(cached.file).or_default();
-        file.users += 1;
-        let size = file.size.max(cached.blob.size);
-        self.resize(cached.file, size);
-        self.remove(cached.blob.id);
-        self.unsynced.insert(cached.file);
-        self.entries.insert(cached.blob.id, Entry { cached, pins: 0, is_verified, used: 0 });
-        self.touch(cached.blob.id);
+    /// Takes a user from a file.
+    pub fn release(&mut self, number: Option<u64>) {
+        let Some(number) = number else { return };
+        let file = self.files.get_mut(&number).expect("A file stays while it has users.");
+        file.users -= 1;
+        if file.users == 0 {
+            self.bytes -= file.size;
+            self.unused.insert(number, file.size);
+            if !file.is_download {
+                self.unsynced.remove(&number);
+            }
+            self.files.remove(&number);
+        }
+    }
+
+    pub fn insert(&mut self, stored: Stored, health: Health) {
+        let blob = stored.blob.id;
+        stored.blocks.values().for_each(|block| self.retain(block));
+        self.remove(blob);
+        let absent = stored.blocks.values().filter(|block| block.is_absent()).count();
+        self.entries
+            .insert(blob, Entry { stored, pins: 0, health, absent, needed: [0; 2], used: 0 });
+        self.touch(blob);
+    }
+
+    /// Replaces a block of a blob by one with the same bytes, or by an absent one.
+    pub fn replace_block(&mut self, blob: Id, index: u32, block: Block) {
+        self.retain(&block);
+        let entry = self.entries.get_mut(&blob).expect("A block belongs to a blob of the cache.");
+        entry.absent += usize::from(block.is_absent());
+        let old = entry.stored.blocks.insert(index, block).expect("A hole stays a hole.");
+        entry.absent -= usize::from(old.is_absent());
+        self.release(old.file);
     }
 
     /// Makes a blob the most recently used one.
@@ -155,47 +138,50 @@ impl Cache {
     }
 
     pub fn remove(&mut self, blob: Id) {
-        if let Some(entry) = self.entries.remove(&blob) {
-            assert!(entry.pins == 0, "A blob stays in the cache while a file is open with it.");
-            self.by_use.remove(&entry.used);
-            self.release(entry.cached.file);
+        let Some(entry) = self.entries.remove(&blob) else { return };
+        assert!(entry.pins == 0, "A blob stays in the cache while a file is open with it.");
+        self.by_use.remove(&entry.used);
+        self.streamed.remove(&blob);
+        if self.is_predecessor(&entry.stored) {
+            self.predecessors.remove(&entry.stored.object);
         }
+        entry.stored.blocks.values().for_each(|block| self.release(block.file));
+    }
+
+    pub fn is_predecessor(&self, stored: &Stored) -> bool {
+        self.predecessors.get(&stored.object).is_some_and(|it| it.blob() == Some(stored.blob))
+    }
+
+    /// Returns whether an open file or a fetch uses a blob.
+    pub fn is_busy(&self, entry: &Entry) -> bool {
+        entry.pins > 0 || self.fetching.contains_key(&entry.stored.blob.id)
     }
 
     /// Returns all blobs, from the least recently used one on.
-    pub fn list(&self) -> Vec<Cached> {
-        self.by_use.values().map(|blob| self.entries[blob].cached).collect()
+    pub fn list(&self) -> Vec<Stored> {
+        self.by_use.values().map(|blob| self.entries[blob].stored.clone()).collect()
     }
 
     pub fn uses(&self, file: u64) -> bool {
         self.files.contains_key(&file)
     }
 
-    /// Returns whether its counts are exact, if only these files have writers.
+    /// Returns whether its counts are exact, if these are the only blocks outside its blobs.
     #[cfg(feature = "lab")]
-    pub fn is_consistent(&self, written: &[u64]) -> bool {
+    pub fn is_consistent(&self, drafted: &[&Block]) -> bool {
+        let stored = self.entries.values().flat_map(|it| it.stored.blocks.values());
+        let all = Vec::from_iter(stored.chain(drafted.iter().copied()));
         let is_counted = |(number, file): (&u64, &CacheFile)| {
-            let blobs = || self.entries.values().filter(|it| it.cached.file == *number);
-            let writers = written.iter().filter(|it| *it == number).count();
-            writers == usize::from(file.has_writer)
-                && file.users as usize == blobs().count() + writers
-                && blobs().all(|it| it.cached.blob.size <= file.size)
+            let users = || all.iter().filter(|it| it.file == Some(*number));
+            file.users as usize == users().count()
+                && users().flat_map(|it| it.spans.iter()).all(|it| it.end_offset() <= file.size)
         };
+        let counts_absent =
+            |it: &Entry| it.absent == it.stored.blocks.values().filter(|it| it.is_absent()).count();
         self.files.iter().all(is_counted)
+            && all.iter().filter_map(|it| it.file).all(|file| self.uses(file))
+            && self.entries.values().all(counts_absent)
             && self.bytes == self.files.values().map(|it| it.size).sum::<u64>()
             && self.by_use.len() == self.entries.len()
-    }
-
-    fn release(&mut self, number: u64) {
-        let file = self.files.get_mut(&number).expect("A file stays while it has users.");
-        file.users -= 1;
-        if file.users == 0 {
-            self.bytes -= file.size;
-            self.unused.insert(number, file.size);
-            if !file.is_download {
-                self.unsynced.remove(&number);
-            }
-            self.files.remove(&number);
-        }
     }
 }

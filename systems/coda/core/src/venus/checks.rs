@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use files::Files;
 
-use super::{Venus, cache};
+use super::{Venus, blocks};
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
 
@@ -12,8 +12,8 @@ impl<F: Files + Clone> Venus<F> {
     /// Checks that the cache counts every use of a file, and forgets none on its disk. No download
     /// and no sync must be running.
     pub(crate) fn check_cache(&self) -> Result<(), String> {
-        let drafts =
-            Vec::from_iter(self.open.values().filter_map(|it| Some(it.draft.as_ref()?.file)));
+        let drafts = self.open.values().flat_map(|it| &it.draft);
+        let drafts = Vec::from_iter(drafts.flat_map(|it| it.blocks.values()));
         if !self.cache.is_consistent(&drafts) {
             return Err("the cache miscounts its bytes, or the users of a file".into());
         }
@@ -24,7 +24,7 @@ impl<F: Files + Clone> Venus<F> {
             }
         }
         let names = self.files.list().unwrap_or_default();
-        let present = BTreeSet::from_iter(names.iter().filter_map(|name| cache::number(name)));
+        let present = BTreeSet::from_iter(names.iter().filter_map(|name| blocks::number(name)));
         match present.iter().find(|it| self.cache.uses(**it) == self.cache.unused.contains_key(it))
         {
             Some(file) => Err(format!("file {file} of the cache is deleted too early, or never")),
@@ -41,11 +41,11 @@ impl<F: Files + Clone> Venus<F> {
     pub(crate) fn has_spare_blob(&self) -> bool {
         let hoarded = self.names().blobs_below(self.hoard());
         self.cache.entries.values().any(|entry| {
-            let blob = entry.cached.blob;
-            entry.pins == 0
+            let blob = entry.stored.blob;
+            !self.cache.is_busy(entry)
                 && !self.state.is_dirty(blob.id)
                 && !self.arrivals.wanted.contains_key(&blob)
-                && !hoarded.iter().any(|(id, _)| *id == entry.cached.object)
+                && !hoarded.iter().any(|(id, _)| *id == entry.stored.object)
                 && !hoarded.iter().any(|(_, it)| *it == blob)
         })
     }
@@ -56,11 +56,12 @@ impl<F: Files + Clone> Venus<F> {
         future.settings.mutant = Some(Mutant::ShowsBeforeDownload);
         _ = future.resume_pull();
         let hoarded = future.names().blobs_below(self.hoard());
-        // A file of the cache may be longer than the blobs that are left in it.
-        let cached = self.cache.entries.values().map(|it| it.cached.blob.size);
+        // A file of the cache may have dead bytes, or those of other versions.
+        let mut blocks = self.cache.entries.values().flat_map(|it| it.stored.blocks.values());
         self.is_clean()
             && self.open.is_empty()
-            && self.cache.bytes <= cached.sum()
+            && self.cache.fetching.is_empty()
+            && blocks.all(|it| self.cache.file_size(it.file) == u64::from(it.spans.size()))
             && hoarded.iter().map(|(_, blob)| blob.size).sum::<u64>() <= self.limit()
     }
 

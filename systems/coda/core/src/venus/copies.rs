@@ -7,7 +7,7 @@
 
 use files::Files;
 
-use super::state::Cached;
+use super::drafts::Draft;
 use super::{Error, Invalidations, Venus};
 use crate::conflict::{Conflict, ConflictKind, beside};
 use crate::object::{Contents, Link, Object, Time};
@@ -21,7 +21,7 @@ impl<F: Files> Venus<F> {
     }
 
     /// Copies the version under a name, as the side of a conflict that `earlier` has written. The
-    /// new blob shares its file of the cache with the old one, so it needs no room.
+    /// new blob shares its blocks with the old one, so it needs no room.
     pub(super) fn add_copy(
         &mut self,
         link: &Link,
@@ -32,26 +32,29 @@ impl<F: Files> Venus<F> {
         let original = original.ok_or(Error::NotFound)?;
         let Some(blob) = original.contents.blob() else { return Ok(()) };
         self.verify(blob)?;
+        self.check_base(&self.cache.entries[&blob.id], blob.piece_count())?;
         if self.names().totals().objects >= MAX_OBJECTS {
             return Err(Error::NoSpace);
         }
         let mut edit = self.begin_edit();
         let id = self.next_id(&mut edit)?;
-        let version = VersionVector::default().followed_by(self.next_id(&mut edit)?);
+        let write = self.next_id(&mut edit)?;
+        let version = VersionVector::default().followed_by(write);
         let mut names = (1..).map(|number| beside(link, number));
         let name = names.find(|it| self.names().lookup(it).is_none());
         let kind = ConflictKind::Displaced(link.clone());
         let copy = Object {
             contents: Contents { version, ..original.contents },
             modified: original.modified,
+            xattrs: original.xattrs,
             conflicts: [Conflict { kind, earlier, later: id.client() }].into(),
             ..Object::new(id, original.kind, name.clone(), original.access, now)
         };
-        let file = self.cache.entries[&blob.id].cached.file;
-        edit.written = copy.contents.blob().map(|blob| Cached { blob, file, object: id });
+        let unchanged = Draft { size: blob.size, kept: blob.piece_count(), ..Draft::default() };
+        let written = Some(self.describe(id, Some(blob.id), &unchanged, write));
         edit.objects.insert(id, Some(copy));
         self.change_folder(&mut edit, link.parent, now)?;
-        self.end_edit(edit)?;
+        self.end_write(edit, written)?;
         let changed = self.copied.get_or_insert_default();
         changed.objects.extend([link.parent, id]);
         changed.links.extend(name);

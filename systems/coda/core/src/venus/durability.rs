@@ -1,19 +1,13 @@
-//! Syncs, compaction and recovery.
+//! Syncs, and the compaction of the journal.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString;
-use alloc::vec::Vec;
 
 use files::Files;
 
-use super::cache::{self, Cache, Prefix};
-use super::hoard::Arrivals;
 use super::journal::{self, Journal};
-use super::readers::Readers;
-use super::reintegration::Progress;
-use super::state::{Record, State};
-use super::{Error, Settings, Venus};
-use crate::mutant::Mutant;
+use super::state::Record;
+use super::{Error, Venus, blocks};
 
 /// The slow part of a sync. It can run on another thread while the cache manager serves calls, but
 /// only one may run at a time.
@@ -31,85 +25,16 @@ impl SyncPlan {
     /// # Errors
     /// Fails if the disk does.
     pub fn run(&self, files: &mut impl Files) -> Result<(), Error> {
-        self.unsynced.iter().try_for_each(|file| files.sync(&cache::name(*file)))?;
-        self.unsynced.first().iter().try_for_each(|file| files.sync_name(&cache::name(**file)))?;
+        self.unsynced.iter().try_for_each(|file| files.sync(&blocks::name(*file)))?;
+        self.unsynced.first().iter().try_for_each(|file| files.sync_name(&blocks::name(**file)))?;
         self.length.iter().try_for_each(|length| journal::sync(files, *length))?;
         // The next recovery deletes a file that remains.
-        self.unused.keys().for_each(|file| _ = files.remove(&cache::name(*file)));
+        self.unused.keys().for_each(|file| _ = files.remove(&blocks::name(*file)));
         Ok(())
     }
 }
 
 impl<F: Files> Venus<F> {
-    /// Recovers from a disk, or begins on an empty one.
-    ///
-    /// # Errors
-    /// Fails if the disk does, or if the durable part of the journal is damaged.
-    pub fn recover(files: F, settings: Settings) -> Result<Venus<F>, Error> {
-        let names = files.list()?;
-        let present = BTreeSet::from_iter(names.iter().filter_map(|name| cache::number(name)));
-        let records = match names.iter().any(|name| name == journal::NAME) {
-            true => journal::read::<Record>(&files)?,
-            false if present.is_empty() => Vec::new(),
-            false => return Err(Error::Disk("the cache has contents, but no journal".into())),
-        };
-        let (mut state, mut blobs) = (State::default(), Vec::new());
-        let mut read = BTreeMap::<u64, Prefix>::new();
-        // A pull gives a blob to another object when it becomes a conflict copy.
-        let mut owners = BTreeMap::new();
-        'records: for (record, is_durable) in records {
-            let is_trusted = is_durable || settings.mutant == Some(Mutant::TrustsJournal);
-            for cached in record.cached().iter().filter(|_| !is_trusted) {
-                let prefix = read.entry(cached.file).or_default();
-                // A conflict copy may be of a blob that another one has continued.
-                if prefix.size > cached.blob.size {
-                    *prefix = Prefix::default();
-                }
-                if !prefix.verify(&files, cached)? {
-                    break 'records;
-                }
-            }
-            blobs.extend_from_slice(record.cached());
-            if let Record::Pulled { objects, .. } = &record {
-                let pulled = objects.values().flatten();
-                owners.extend(pulled.filter_map(|it| Some((it.contents.blob()?.id, it.id))));
-            }
-            state.apply(record);
-        }
-        for cached in &mut blobs {
-            cached.object = owners.get(&cached.blob.id).copied().unwrap_or(cached.object);
-        }
-        let mut cache = Cache::default();
-        cache.last_file = present.last().copied().unwrap_or(0);
-        blobs.retain(|cached| present.contains(&cached.file));
-        blobs.into_iter().filter(|it| state.needs(it)).for_each(|it| cache.insert(it, false));
-        // After a crash of the process alone, the kernel may not have written these yet.
-        cache.unsynced.retain(|file| read.contains_key(file));
-        cache.unused =
-            present.into_iter().filter(|it| !cache.uses(*it)).map(|it| (it, 0)).collect();
-        let (progress, journal) = (Progress::default(), Journal::default());
-        let (open, rewritten, failure) = Default::default();
-        let mut venus = Venus {
-            files,
-            settings,
-            state,
-            journal,
-            cache,
-            open,
-            rewritten,
-            last_seen: BTreeMap::new(),
-            readers: Readers::default(),
-            copied: None,
-            progress,
-            arrivals: Arrivals::default(),
-            failure,
-        };
-        // The limit may be lower than before.
-        _ = venus.make_room(0);
-        venus.compact()?;
-        Ok(venus)
-    }
-
     /// Returns whether a sync would do anything.
     pub fn needs_sync(&self) -> bool {
         self.journal.durable < self.journal.length || !self.cache.unused.is_empty()
@@ -138,7 +63,7 @@ impl<F: Files> Venus<F> {
         let result = result.and_then(|()| {
             self.journal.durable = plan.length.unwrap_or(self.journal.durable);
             assert!(self.journal.durable <= self.journal.length, "Only one sync runs at a time.");
-            self.progress.note_durable(self.journal.durable);
+            self.note_durable(self.journal.durable);
             let is_long =
                 self.journal.length > 2 * self.journal.compacted + self.settings.journal_slack;
             // A compaction that runs out of room could not be told from one that has failed later.
@@ -158,13 +83,20 @@ impl<F: Files> Venus<F> {
         self.end_sync(plan, result)
     }
 
+    fn note_durable(&mut self, length: u64) {
+        self.progress.note_durable(length);
+        self.holds.unsynced.take_if(|needed| *needed <= length);
+    }
+
     /// Replaces the journal by a snapshot.
-    fn compact(&mut self) -> Result<(), Error> {
+    pub(super) fn compact(&mut self) -> Result<(), Error> {
         let SyncPlan { unsynced, unused, .. } = self.begin_sync();
         SyncPlan { unsynced, length: None, unused: BTreeMap::new() }.run(&mut self.files)?;
-        let records = [Record::Snapshot(self.state.clone(), self.cache.list())];
+        let (state, blobs) = (self.state.clone(), self.cache.list());
+        let (lacks_xattrs, has_holds) = (state.lacks_xattrs, state.has_holds);
+        let records = [Record::Checkpoint { state, lacks_xattrs, has_holds, blobs }];
         self.journal = Journal::create(&mut self.files, &records)?;
-        self.progress.note_durable(u64::MAX);
+        self.note_durable(u64::MAX);
         SyncPlan { unsynced: BTreeSet::new(), length: None, unused }.run(&mut self.files)
     }
 }

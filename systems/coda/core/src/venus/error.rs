@@ -4,7 +4,7 @@ use alloc::string::String;
 use core::fmt::{self, Display};
 
 use crate::interface::Refusal;
-use crate::object::Blob;
+use crate::object::{Blob, Piece};
 
 /// The reason why a call has failed. Most stand for an error number of POSIX.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,7 +29,7 @@ pub enum Error {
     Invalid,
     /// A repair cannot tell which name of the object the conflict concerns.
     Ambiguous,
-    /// The file would be larger than the cache.
+    /// The file would be too large, or the hoard larger than the cache.
     TooLarge,
     /// The cache, its disk or the volume is full.
     NoSpace,
@@ -39,13 +39,21 @@ pub enum Error {
     Refused(Refusal),
     /// The disk has failed, or returns other bytes than were written.
     Disk(String),
+    /// This piece of a streamed file must be fetched first.
+    NotFetched(Piece),
+    /// The servers must first hold the version of a streamed file.
+    NotHeld,
+    /// The servers no longer have the contents.
+    Lost,
 }
 
 impl From<files::Error> for Error {
     fn from(error: files::Error) -> Error {
         match error {
             files::Error::Full => Error::NoSpace,
-            files::Error::Missing => Error::Disk("a file of the cache is missing".into()),
+            files::Error::Missing => {
+                Error::Disk("a file of the cache is missing or cut short".into())
+            }
             files::Error::Failed(why) => Error::Disk(why),
         }
     }
@@ -65,7 +73,9 @@ impl Display for Error {
             Error::Ambiguous => "it has other names now: rename or remove by hand, and keep both",
             Error::TooLarge => "it is larger than the cache: mount with a larger --cache-size",
             Error::NoSpace => "the cache or its disk is full: hoard less, or raise --cache-size",
-            Error::NotCached(_) => "it is not in the cache",
+            Error::NotCached(_) | Error::NotFetched(_) => "it is not in the cache",
+            Error::NotHeld => "only a part of it is in the cache, so a write needs the servers",
+            Error::Lost => "GFS lacks its contents",
             Error::Refused(refusal) => return refusal.fmt(f),
             Error::Disk(why) => why,
         })

@@ -43,7 +43,8 @@ impl<F: Files> Venus<F> {
     /// # Errors
     /// Fails if new paths do not fit into the cache.
     pub fn set_hoard(&mut self, paths: BTreeSet<Bytes>) -> Result<(), Error> {
-        let bytes = || self.names().blobs_below(&paths).iter().map(|it| it.1.size).sum::<u64>();
+        let bytes =
+            || self.names().blobs_below(&paths).iter().map(|it| self.weight(&it.1)).sum::<u64>();
         if !paths.is_subset(self.hoard())
             && (paths.len() > MAX_HOARDED_PATHS || bytes() > self.settings.limit)
         {
@@ -132,7 +133,7 @@ impl<F: Files> Venus<F> {
             let stays = new.get(id).and_then(|it| it.contents.blob()) == Some(blob)
                 && new.is_within(id, &new_tops);
             if !stays && !arrivals.wanted.contains_key(&blob) {
-                arrivals.replaced_bytes += blob.size;
+                arrivals.replaced_bytes += self.weight(&blob);
             }
         }
         arrivals

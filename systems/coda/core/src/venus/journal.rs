@@ -19,8 +19,9 @@ use serde::de::DeserializeOwned;
 use super::Error;
 use crate::rows::encode;
 
-/// The version of the cache's files. Format 1 lacks the record of a truncation.
-pub const FORMAT: u8 = 2;
+/// The version of the cache's files. Format 1 lacks the record of a truncation. In formats 1 and 2,
+/// a blob is the beginning of one file.
+pub const FORMAT: u8 = 3;
 
 pub const NAME: &str = "journal";
 

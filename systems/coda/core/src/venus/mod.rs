@@ -1,29 +1,42 @@
 //! Venus, the cache manager of a client.
 //!
-//! It keeps all names of the volume, and whole copies of some files. It serves every call from
+//! It keeps all names of the volume, and the contents of some files. It serves every call from
 //! these, whether or not it reaches the servers, so the paper's three states are one.
 //!
 //! A call that changes something appends one record to the journal, which survives the end of the
 //! process. A [sync](Venus::begin_sync) makes all records so far survive a power cut. Without one,
 //! a power cut leaves the state after some earlier call, and every file in it is whole.
 
+mod appends;
+mod blocks;
 mod cache;
 #[cfg(feature = "lab")]
 mod checks;
 mod copies;
 mod downloads;
+mod drafts;
 mod durability;
 mod error;
+mod eviction;
+mod fetches;
+mod git;
 mod hoard;
+mod holds;
 mod journal;
+mod locks;
 mod names;
 mod open_files;
 mod outdated;
+mod ranges;
 mod readers;
+mod recovery;
 mod reintegration;
 mod repair;
 mod state;
+mod tree_repair;
 mod truncation;
+mod uploads;
+mod xattrs;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -32,26 +45,33 @@ use files::Files;
 
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
-use crate::object::Contents;
+use crate::object::{Contents, PIECE_BYTES};
 use crate::transaction::{Change, Identity, PART_BYTES};
 use crate::version::Id;
-use cache::Cache;
+use blocks::{Addition, Stored};
+use cache::{Cache, Health};
 use hoard::Arrivals;
+use holds::Holds;
 use journal::Journal;
 use open_files::OpenFile;
 use readers::Readers;
 use reintegration::Progress;
-use state::{Cached, Record, State};
+use state::{Record, State};
 
 pub use downloads::Download;
 pub use durability::SyncPlan;
 pub use error::Error;
+pub use fetches::{Fetch, Goal};
+pub use git::RefsConflict;
 pub use journal::FORMAT;
+pub use locks::{Locks, Moment, Verdict};
 pub use names::{AttributeChange, MAX_LINKS, Replacement};
 pub use open_files::OpenMode;
+pub use ranges::Lock;
 pub use readers::{Caller, OpenFlags, Process};
 pub use reintegration::{Invalidations, Step};
 pub use repair::Keep;
+pub use tree_repair::TreeRepair;
 
 /// The cache manager.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -71,6 +91,7 @@ pub struct Venus<F> {
     copied: Option<Invalidations>,
     progress: Progress,
     arrivals: Arrivals,
+    holds: Holds,
     /// The error of a sync. Nobody knows what the disk has after it, so nothing more is written.
     failure: Option<String>,
 }
@@ -84,6 +105,12 @@ pub struct Settings {
     pub part_bytes: usize,
     /// The bytes by which the journal may exceed twice its snapshot.
     pub journal_slack: u64,
+    /// The size up to which a file is sent and downloaded whole. Up to there, the further request
+    /// for a layout takes longer than the bytes.
+    pub small_bytes: u64,
+    /// The bytes by which streamed files may exceed the limit: two pieces for one write, with their
+    /// dead bytes, and the copy of one.
+    pub window: u64,
     /// The deliberate bug, if any.
     pub mutant: Option<Mutant>,
 }
@@ -102,7 +129,14 @@ pub struct Usage {
 impl Settings {
     /// Returns the usual settings of a cache with this limit.
     pub fn new(limit: u64) -> Settings {
-        Settings { limit, part_bytes: PART_BYTES, journal_slack: 16 << 20, mutant: None }
+        Settings {
+            limit,
+            part_bytes: PART_BYTES,
+            journal_slack: 16 << 20,
+            small_bytes: 64 << 10,
+            window: 4 * PIECE_BYTES,
+            mutant: None,
+        }
     }
 }
 
@@ -175,21 +209,36 @@ impl<F: Files> Venus<F> {
     fn record(&mut self, record: Record) -> Result<(), Error> {
         self.failure.clone().map_or(Ok(()), |why| Err(Error::Disk(why)))?;
         self.journal.append(&mut self.files, &record)?;
-        record.cached().iter().for_each(|cached| self.cache.insert(*cached, true));
-        self.state.apply(record);
+        self.cache.unsynced.extend(record.blocks().iter().filter_map(|(_, block)| block.file));
+        match record {
+            Record::Wrote(edit, addition) => {
+                self.add(addition);
+                self.state.apply(Record::Edited(edit));
+            }
+            Record::Added(addition) => self.add(addition),
+            Record::Fetched { blob, index, block } => self.cache.replace_block(blob, index, block),
+            record => self.state.apply(record),
+        }
         Ok(())
+    }
+
+    fn add(&mut self, addition: Addition) {
+        let base = addition.base.map(|(blob, _)| self.cache.entries[&blob].stored.blocks.clone());
+        self.cache.insert(addition.complete(base.unwrap_or_default()), Health::Sound);
     }
 
     /// Drops a blob from the cache, unless something needs it.
     fn release(&mut self, blob: Id) {
         let entry = self.cache.entries.get(&blob);
-        if entry.is_some_and(|it| it.pins == 0 && !self.needs(&it.cached)) {
+        if entry.is_some_and(|it| !self.cache.is_busy(it) && !self.needs(&it.stored)) {
             self.cache.remove(blob);
         }
     }
 
-    fn needs(&self, cached: &Cached) -> bool {
-        self.state.needs(cached) || self.arrivals.wanted.contains_key(&cached.blob)
+    fn needs(&self, stored: &Stored) -> bool {
+        self.state.needs(stored.blob, stored.object)
+            || self.arrivals.wanted.contains_key(&stored.blob)
+            || self.cache.is_predecessor(stored)
     }
 
     fn has(&self, mutant: Mutant) -> bool {

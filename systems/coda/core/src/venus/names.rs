@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use files::Files;
 
+use super::blocks::Addition;
 use super::state::{Edit, Record};
 use super::{Error, Venus};
 use crate::object::{Access, Kind, Link, MAX_NAME_BYTES, MAX_TARGET_BYTES, Object, Time};
@@ -200,12 +201,26 @@ impl<F: Files> Venus<F> {
 
     /// Makes all changes of an edit, or none.
     pub(super) fn end_edit(&mut self, edit: Edit) -> Result<(), Error> {
+        self.end_write(edit, None)
+    }
+
+    /// Ends an edit that may put a new blob into the cache.
+    pub(super) fn end_write(&mut self, edit: Edit, written: Option<Addition>) -> Result<(), Error> {
         let former = |(id, new): (&Id, &Option<Object>)| {
             let is_file = new.as_ref().is_none_or(|it| it.kind == Kind::File);
             is_file.then(|| Some((self.names().get(*id)?, new.is_none())))?
         };
         let former = Vec::from_iter(edit.objects.iter().filter_map(former));
-        self.record(Record::Edited(edit))?;
+        let base = written.as_ref().and_then(|it| Some((it.base?.0, it.stored.blob.id)));
+        self.record(match written {
+            Some(addition) => Record::Wrote(edit, addition),
+            None => Record::Edited(edit),
+        })?;
+        if let Some((base, blob)) = base
+            && self.cache.streamed.contains(&base)
+        {
+            self.cache.streamed.insert(blob);
+        }
         for (object, is_removed) in former {
             object.contents.blob().into_iter().for_each(|blob| self.release(blob.id));
             if is_removed {

@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 
 use files::Files;
 
-use super::cache::{self, BLOCK_BYTES, Prefix};
-use super::state::{Cached, Edit};
+use super::drafts::Draft;
+use super::state::Edit;
 use super::{Error, Process, Venus};
 use crate::conflict::{Conflict, ConflictKind, Side, beside};
 use crate::mutant::Mutant;
-use crate::object::{Contents, Kind, Link, MAX_FILE_BYTES, Object, Time};
+use crate::object::{Contents, Kind, Link, Object, Time};
 use crate::version::{ClientId, Id};
 
 /// The purpose of one handle.
@@ -49,17 +49,6 @@ pub struct OpenFile {
     /// Whether the kernel may still have pages of another version. Only a close proves that an
     /// open has ended, and has dropped them.
     has_old_pages: bool,
-}
-
-/// Contents that are being written.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Draft {
-    pub file: u64,
-    pub size: u64,
-    /// The bytes at its beginning that belong to a blob.
-    shared: Prefix,
-    pub modified: Time,
-    pub changed: Time,
 }
 
 impl OpenFile {
@@ -107,8 +96,6 @@ impl<F: Files> Venus<F> {
         }
         let blob = object.contents.blob().filter(|_| !is_held && mode != OpenMode::Truncate);
         blob.iter().try_for_each(|blob| self.verify(*blob))?;
-        let empty =
-            (mode == OpenMode::Truncate).then(|| self.cache.create(&mut self.files)).transpose()?;
         // A program that empties the file does not see the newest version either.
         if let Some(seen) = self.last_seen.remove(&id)
             && mode == OpenMode::Truncate
@@ -134,64 +121,15 @@ impl<F: Files> Venus<F> {
         open.writers += u32::from(mode != OpenMode::Read);
         open.has_old_pages |= is_rewritten && self.rewritten.remove(&id);
         let has_old_pages = open.has_old_pages;
-        if let Some(file) = empty {
-            self.set_draft(
-                id,
-                Draft { file, size: 0, shared: Prefix::default(), modified: now, changed: now },
-            );
+        if mode == OpenMode::Truncate {
+            let former =
+                open.draft.replace(Draft { modified: now, changed: now, ..Draft::default() });
+            self.drop_draft(former);
+            self.pin(id, None);
         } else if !is_held {
             self.pin(id, blob.map(|it| it.id));
         }
         Ok(has_old_pages)
-    }
-
-    /// Returns `length` bytes of an open file, or fewer at its end.
-    ///
-    /// # Errors
-    /// Fails if the disk does.
-    pub fn read(&self, id: Id, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
-        let Some((file, size)) = self.source(id)? else { return Ok(Vec::new()) };
-        match size.saturating_sub(offset).min(length as u64) as usize {
-            0 => Ok(Vec::new()),
-            length => self.read_exactly(file, offset, length),
-        }
-    }
-
-    /// Writes to an open file: at an offset, or else at its end. Returns the offset.
-    ///
-    /// # Errors
-    /// Fails if the cache has no room, or if the disk fails.
-    pub fn write(
-        &mut self,
-        id: Id,
-        offset: Option<u64>,
-        bytes: &[u8],
-        now: Time,
-    ) -> Result<u64, Error> {
-        let old = self.source(id)?.map_or(0, |(_, size)| size);
-        let offset = offset.unwrap_or(old);
-        let size = old.max(offset.saturating_add(bytes.len() as u64));
-        let file = self.prepare(id, offset, size, now)?;
-        self.files.write(&cache::name(file), offset, bytes).inspect_err(|_| {
-            // Bytes beyond the draft would show through a later gap.
-            _ = self.files.truncate(&cache::name(file), old);
-        })?;
-        self.resize_draft(id, size, now);
-        Ok(offset)
-    }
-
-    /// Shortens an open file, or adds zeros to it.
-    ///
-    /// # Errors
-    /// Fails as [`Venus::write`] does.
-    pub fn truncate(&mut self, id: Id, size: u64, now: Time) -> Result<(), Error> {
-        if size > self.source(id)?.map_or(0, |(_, size)| size) {
-            return self.write(id, Some(size - 1), &[0], now).map(drop);
-        }
-        let file = self.prepare(id, size, size, now)?;
-        self.files.truncate(&cache::name(file), size)?;
-        self.resize_draft(id, size, now);
-        Ok(())
     }
 
     /// Makes the writes so far the next version of an open file, and logs that. Returns whether
@@ -201,7 +139,7 @@ impl<F: Files> Venus<F> {
     /// Fails if the disk does. The draft then stays.
     pub fn store(&mut self, id: Id) -> Result<bool, Error> {
         let open = self.open.get(&id).ok_or(Error::Stale)?;
-        let Some(Draft { file, size, mut shared, modified, changed }) = open.draft else {
+        let Some(draft @ &Draft { size, modified, changed, .. }) = open.draft.as_ref() else {
             return Ok(false);
         };
         let (mut edit, mut base) = (self.begin_edit(), open.object.contents.clone());
@@ -216,23 +154,21 @@ impl<F: Files> Venus<F> {
             Some(it) if self.has(Mutant::RebasesOpenFile) => base = it.contents,
             Some(_) => edit.seen = Some((id, base.clone())),
         }
-        shared.extend(&self.files, file, size)?;
-        if shared.size != size {
-            return Err(Error::Disk("a file of the cache has been shortened".into()));
-        }
-        let version = base.version.followed_by(self.next_id(&mut edit)?);
-        let contents = Contents { version, size, checksum: shared.checksum };
+        let write = self.next_id(&mut edit)?;
+        let written = self.describe(id, open.pinned, draft, write);
+        let checksum = written.stored.blob.checksum;
+        let contents = Contents { version: base.version.followed_by(write), size, checksum };
         let changed = self.names().get(id).map_or(changed, |it| it.changed.max(changed));
         let object = self.change(&mut edit, id, changed)?;
         (object.contents, object.modified) = (contents.clone(), modified);
-        edit.written = contents.blob().map(|blob| Cached { blob, file, object: id });
-        self.end_edit(edit)?;
+        self.end_write(edit, (size > 0).then_some(written))?;
+        self.set_predecessor(id, None);
         // The newest version is now this client's own, so no later save or removal hides one.
         self.last_seen.remove(&id);
-        self.cache.end_writing(file);
+        let stored = self.open.get_mut(&id).and_then(|open| open.draft.take());
+        self.drop_draft(stored);
         self.pin(id, contents.blob().map(|blob| blob.id));
         self.open.entry(id).and_modify(|open| {
-            open.draft = None;
             open.is_emptied = false;
             open.object.contents = contents;
         });
@@ -275,7 +211,7 @@ impl<F: Files> Venus<F> {
         self.note_last_seen(id);
         self.pin(id, None);
         let draft = self.open.remove(&id).and_then(|it| it.draft);
-        draft.iter().for_each(|draft| self.cache.end_writing(draft.file));
+        self.drop_draft(draft);
         stored.map(|_| self.rewritten.contains(&id))
     }
 
@@ -284,30 +220,26 @@ impl<F: Files> Venus<F> {
         self.rewritten.insert(id);
     }
 
+    /// Returns whether another client has removed a file that is open here.
+    pub(super) fn is_replaced(&self, id: Id) -> bool {
+        self.open.get(&id).is_some_and(|it| !it.is_unlinked) && self.names().get(id).is_none()
+    }
+
     /// Keeps the last attributes of a removed file for its handles.
     pub(super) fn note_removal(&mut self, object: Object, is_own: bool) {
         self.rewritten.remove(&object.id);
         self.last_seen.remove(&object.id);
+        self.set_predecessor(object.id, None);
         self.keep_times(&object);
         if let Some(open) = self.open.get_mut(&object.id) {
             open.object.links = object.links;
             open.object.access = object.access;
+            open.object.xattrs = object.xattrs;
             open.is_unlinked = is_own;
             if is_own {
                 open.is_emptied = false;
             }
         }
-    }
-
-    pub(super) fn read_exactly(
-        &self,
-        file: u64,
-        offset: u64,
-        length: usize,
-    ) -> Result<Vec<u8>, Error> {
-        let bytes = Some(self.files.read(&cache::name(file), offset, length)?);
-        let short = || Error::Disk("a file of the cache has been shortened".into());
-        bytes.filter(|it| it.len() == length).ok_or_else(short)
     }
 
     /// Gives a name to a file that another client has removed while it was written here.
@@ -323,78 +255,8 @@ impl<F: Files> Venus<F> {
         self.change_folder(edit, old.parent, now).map(drop)
     }
 
-    /// Returns the file of the cache that the handles read, and the number of its bytes that count.
-    fn source(&self, id: Id) -> Result<Option<(u64, u64)>, Error> {
-        let open = self.open.get(&id).ok_or(Error::Stale)?;
-        let stored = || open.pinned.map(|blob| self.cache.entries[&blob].cached);
-        let draft = open.draft.as_ref().map(|draft| (draft.file, draft.size));
-        Ok(draft.or_else(|| stored().map(|it| (it.file, it.blob.size))))
-    }
-
-    /// Returns the file of a draft that may change from an offset on, and has room for `size`.
-    fn prepare(&mut self, id: Id, from: u64, size: u64, now: Time) -> Result<u64, Error> {
-        if size > self.settings.limit.min(MAX_FILE_BYTES) {
-            return Err(Error::TooLarge);
-        }
-        self.note_write(id, now)?;
-        let open = self.open.get(&id).ok_or(Error::Stale)?;
-        let stored = open.pinned.map(|blob| self.cache.entries[&blob].cached);
-        let stored = stored.filter(|it| open.draft.is_none() && from >= it.blob.size);
-        if let Some(Cached { blob, file, .. }) = stored {
-            self.make_room(size - blob.size)?;
-            if self.cache.continue_after(&Cached { blob, file, object: id }) {
-                // A crash may have left bytes after the blob.
-                let cut = self.files.truncate(&cache::name(file), blob.size);
-                cut.inspect_err(|_| self.cache.end_writing(file))?;
-                let shared = Prefix { size: blob.size, checksum: blob.checksum };
-                self.set_draft(
-                    id,
-                    Draft { file, size: blob.size, shared, modified: now, changed: now },
-                );
-            }
-        }
-        match self.open[&id].draft {
-            Some(Draft { file, size: old, shared, .. }) if from >= shared.size => {
-                self.make_room(size.saturating_sub(old)).map(|()| file)
-            }
-            _ => self.copy(id, size, now),
-        }
-    }
-
-    /// Begins a draft in a new file, with at most `size` bytes of what the handles see.
-    fn copy(&mut self, id: Id, size: u64, now: Time) -> Result<u64, Error> {
-        self.make_room(size)?;
-        let (source, size) = self.source(id)?.map_or((0, 0), |(file, old)| (file, old.min(size)));
-        let file = self.cache.create(&mut self.files)?;
-        let copied = (0..size).step_by(BLOCK_BYTES as usize).try_for_each(|offset| {
-            let bytes =
-                self.read_exactly(source, offset, BLOCK_BYTES.min(size - offset) as usize)?;
-            Ok::<(), Error>(self.files.write(&cache::name(file), offset, &bytes)?)
-        });
-        copied.inspect_err(|_| self.cache.end_writing(file))?;
-        self.set_draft(
-            id,
-            Draft { file, size, shared: Prefix::default(), modified: now, changed: now },
-        );
-        Ok(file)
-    }
-
-    fn set_draft(&mut self, id: Id, draft: Draft) {
-        self.cache.resize(draft.file, draft.size);
-        let old = self.open.get_mut(&id).and_then(|open| open.draft.replace(draft));
-        old.iter().for_each(|old| self.cache.end_writing(old.file));
-        self.pin(id, None);
-    }
-
-    fn resize_draft(&mut self, id: Id, size: u64, now: Time) {
-        if let Some(draft) = self.open.get_mut(&id).and_then(|open| open.draft.as_mut()) {
-            (draft.size, draft.modified, draft.changed) = (size, now, now);
-            self.cache.resize(draft.file, size);
-        }
-    }
-
     /// Keeps a blob in the cache for an open file, in place of the last one.
-    fn pin(&mut self, id: Id, blob: Option<Id>) {
+    pub(super) fn pin(&mut self, id: Id, blob: Option<Id>) {
         let old =
             self.open.get_mut(&id).and_then(|open| core::mem::replace(&mut open.pinned, blob));
         if let Some(blob) = blob {

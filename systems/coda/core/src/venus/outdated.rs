@@ -5,8 +5,8 @@
 
 use files::Files;
 
-use super::Venus;
 use super::state::Edit;
+use super::{Caller, Error, Venus};
 use crate::mutant::Mutant;
 use crate::object::{Contents, Object};
 use crate::version::Id;
@@ -32,6 +32,29 @@ impl<F: Files> Venus<F> {
         let open = self.open.remove(&id).expect("An outdated file is open.");
         assert!(self.open.insert(spare, open).is_none(), "{spare} is in use.");
         true
+    }
+
+    /// Moves the handles of a file to its newest version, when a program takes the first lock on it.
+    /// Returns whether the kernel must drop its pages. Handles with unstored writes keep theirs.
+    ///
+    /// `overwriter` is that program, if it can write in place. If it has read the old version and
+    /// does not read again, its writes are still a conflict.
+    ///
+    /// # Errors
+    /// Fails with [`Error::NotCached`] if the contents must be downloaded first.
+    pub fn refresh(&mut self, id: Id, overwriter: Option<&impl Caller>) -> Result<bool, Error> {
+        if !self.is_outdated(id) || self.open[&id].draft.is_some() {
+            return Ok(false);
+        }
+        let newest = self.names().get(self.open[&id].object.id).ok_or(Error::Stale)?;
+        let (file, blob) = (newest.id, newest.contents.blob());
+        blob.iter().try_for_each(|blob| self.verify(*blob))?;
+        self.open.entry(id).and_modify(|open| open.object = newest);
+        self.pin(id, blob.map(|it| it.id));
+        self.last_seen.remove(&file);
+        self.note_use(file, blob.map(|it| it.id));
+        overwriter.into_iter().for_each(|caller| _ = self.note_writer(id, caller));
+        Ok(true)
     }
 
     /// Gives handles the last times of their version, when a pull replaces it.

@@ -265,7 +265,7 @@ impl<F: Files> Venus<F> {
     }
 
     /// Notes that a program has got hold of a write, whose bytes it may put into later versions.
-    fn note_use(&mut self, id: Id, write: Option<Id>) {
+    pub(super) fn note_use(&mut self, id: Id, write: Option<Id>) {
         let Some(write) = write else { return };
         if self.is_own(write) || self.has(Mutant::AppendHidesArrival) {
             return;
@@ -309,7 +309,7 @@ impl<F: Files> Venus<F> {
     /// keep it if its removal is based on another one.
     fn keep_through_removal(&mut self, id: Id, now: Time) -> Result<(), Error> {
         match self.keep_unread(id, now) {
-            Err(Error::NotCached(_)) => {
+            Err(Error::NotCached(_) | Error::NotFetched(_)) => {
                 self.last_seen.entry(id).or_default();
                 self.settle_readings(id);
                 Ok(())

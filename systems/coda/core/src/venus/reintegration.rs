@@ -3,24 +3,22 @@
 //! A driver asks for the next [`Step`], carries it out, and passes the result back. After a failure
 //! it simply asks again. It has one request in flight, and passes on no reply to an older one.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use files::Files;
 use replica::Operation;
 
 use super::state::{Objects, Record};
+use super::uploads::Uploads;
 use super::{Error, Venus};
 use crate::interface::{BlobPair, Command, Cursor, Page, Query, Refusal, Reply};
 use crate::merge::{Counters, Rules, merge};
 use crate::mutant::Mutant;
 use crate::namespace::Namespace;
-use crate::object::{Blob, Link, Object, Piece};
-use crate::transaction::{Change, Identity, TransactionId};
+use crate::object::{Contents, Link, Object, Piece};
+use crate::transaction::{Identity, TransactionId};
 use crate::version::Id;
-
-/// The number of pieces in one step.
-const UPLOADS_AT_ONCE: usize = 256;
 
 /// The next thing that a driver must do.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -57,8 +55,8 @@ pub struct Progress {
     unsynced_seal: Option<u64>,
     /// The number of its parts that are staged.
     staged: u32,
-    /// Its pieces that GFS may lack, once they are listed.
-    uploads: Option<BTreeSet<Piece>>,
+    /// Its blobs, once they are listed.
+    pub uploads: Option<Uploads>,
     /// The pairs of blobs about which the servers have asked, with the results so far.
     comparisons: BTreeMap<BlobPair, Option<bool>>,
     /// The newest version that the volume is known to have, or `None` if it has to be asked.
@@ -94,6 +92,11 @@ impl Progress {
         self.unsynced_seal.take_if(|needed| *needed <= length);
     }
 
+    /// Returns the contents that the held pull has for an object.
+    pub fn awaited_contents(&self, id: Id) -> Option<Contents> {
+        Some(self.held.as_ref()?.objects.get(&id)?.as_ref()?.contents.clone())
+    }
+
     fn commit_step(&self, id: TransactionId) -> Step {
         let mut open = Vec::new();
         let mut comparisons = Vec::new();
@@ -124,6 +127,9 @@ impl<F: Files> Venus<F> {
     /// Fails if the journal cannot be written.
     pub fn step(&mut self, may_send: bool) -> Result<Step, Error> {
         let Some(identity) = self.identity() else { return Ok(Step::Register) };
+        if let Some(step) = self.hold_step(identity)? {
+            return Ok(step);
+        }
         let (has_log, is_behind) = (!self.state.log.is_empty(), !self.is_current());
         let Progress { has_pulled, is_blocked, .. } = self.progress;
         if self.state.sealed.is_none() && self.progress.pull.is_none() {
@@ -133,7 +139,8 @@ impl<F: Files> Venus<F> {
                 let needed = Some(self.journal.length).filter(|_| !self.has(Mutant::SendsUnsynced));
                 self.progress = Progress { unsynced_seal: needed, ..Progress::default() };
             } else if is_behind && !self.holds_pull() && !(is_blocked && has_log) {
-                self.progress.pull = Some(Pull::after(self.state.version));
+                let known = if self.state.lacks_xattrs { 0 } else { self.state.version };
+                self.progress.pull = Some(Pull::after(known));
             }
         }
         Ok(self.transaction_step().unwrap_or_else(|| match &self.progress.pull {
@@ -160,16 +167,19 @@ impl<F: Files> Venus<F> {
             Reply::Compare(pairs) => {
                 self.progress.comparisons = pairs.into_iter().map(|pair| (pair, None)).collect();
             }
+            Reply::Derived(pieces) => {
+                if let Some(uploads) = &mut self.progress.uploads {
+                    uploads.note_derived(pieces);
+                }
+            }
+            Reply::Gone => self.progress.uploads.iter_mut().for_each(|it| it.is_origin_gone = true),
+            Reply::Held(blobs) => self.holds.confirm(blobs),
+            Reply::Superseded(serial) => self.holds.serial = serial,
             Reply::Committed => self.acknowledge()?,
             Reply::TooOld => self.progress.pull = self.progress.pull.take().map(|_| Pull::after(0)),
             _ => {}
         }
         Ok(Invalidations::default())
-    }
-
-    /// Notes that GFS has a piece.
-    pub fn note_uploaded(&mut self, piece: Piece) {
-        self.progress.uploads.iter_mut().for_each(|uploads| _ = uploads.remove(&piece));
     }
 
     /// Notes whether two blobs have the same bytes. One that GFS lacks equals no other.
@@ -219,11 +229,6 @@ impl<F: Files> Venus<F> {
         (state.transactions, state.transactions + open)
     }
 
-    /// Returns the bytes that the sealed transaction has yet to upload.
-    pub fn bytes_to_upload(&self) -> u64 {
-        self.progress.uploads.iter().flatten().map(|piece| piece.size() as u64).sum()
-    }
-
     /// Stages first: the servers then refuse a copy of this cache before it uploads anything.
     fn transaction_step(&mut self) -> Option<Step> {
         let transaction = self.state.sealed.as_ref()?;
@@ -233,20 +238,13 @@ impl<F: Files> Venus<F> {
         if let Some(stage) = transaction.stage(self.progress.staged) {
             return Some(Step::Call(Operation::Update(stage)));
         }
-        let all =
-            || transaction.changes().filter_map(Change::new_blob).flat_map(Blob::pieces).collect();
-        let uploads = self.progress.uploads.get_or_insert_with(all);
-        Some(match Vec::from_iter(uploads.iter().copied().take(UPLOADS_AT_ONCE)) {
-            pieces if pieces.is_empty() || self.has(Mutant::CommitsEarly) => {
-                self.progress.commit_step(transaction.id)
-            }
-            pieces => Step::Upload(transaction.id, pieces),
-        })
+        let id = transaction.id;
+        let upload = if self.has(Mutant::CommitsEarly) { None } else { self.upload_step(id) };
+        Some(upload.unwrap_or_else(|| self.progress.commit_step(id)))
     }
 
     fn acknowledge(&mut self) -> Result<(), Error> {
         let Some(transaction) = &self.state.sealed else { return Ok(()) };
-        // Recovery keeps all blobs from before the seal, also those that later ones had replaced.
         let client = transaction.id.identity.client;
         let committed = Id::new(client, self.state.committed_counter);
         let sealed = Id::new(client, self.state.sealed_counter);
@@ -288,7 +286,7 @@ impl<F: Files> Venus<F> {
         let rebased = self.rebase(identity, &pull);
         self.progress.is_blocked = rebased.is_none();
         if let Some((objects, log)) = rebased
-            && version != self.state.version
+            && (version != self.state.version || self.state.lacks_xattrs)
         {
             self.expect_arrivals(&objects);
             if self.awaited().next().is_none() || self.has(Mutant::ShowsBeforeDownload) {
@@ -336,6 +334,10 @@ impl<F: Files> Venus<F> {
     ) -> Result<Invalidations, Error> {
         let (former, ids) = (self.names().clone(), Vec::from_iter(objects.keys().copied()));
         self.record(Record::Pulled { version, objects, log })?;
+        if self.state.lacks_xattrs {
+            // If this fails, the next pull brings all objects again.
+            _ = self.record(Record::Completed);
+        }
         let (mut changed, mut blobs) = (Invalidations::default(), Vec::new());
         for id in ids {
             let (old, new) = (former.get(id), self.names().get(id));
@@ -343,9 +345,20 @@ impl<F: Files> Venus<F> {
             let blob = |object: &Option<Object>| object.as_ref().and_then(|it| it.contents.blob());
             // A version that has become a conflict copy stays in the cache.
             if let Some(entry) = blob(&new).and_then(|it| self.cache.entries.get_mut(&it.id)) {
-                entry.cached.object = id;
+                if entry.stored.object != id {
+                    self.cache.predecessors.remove(&entry.stored.object);
+                }
+                entry.stored.object = id;
             }
             blobs.extend(blob(&old));
+            if let (Some(old), Some(was), Some(is)) = (&old, blob(&old), blob(&new))
+                && was != is
+                && self.cache.entries.get(&was.id).is_some_and(|it| it.stored.object == id)
+                && !self.is_small(&is)
+                && !self.is_cached(&is)
+            {
+                self.set_predecessor(id, Some(old.contents.clone()));
+            }
             if self.is_outdated(id) {
                 // The next lookup of the file decides which version it leads to.
                 changed.links.extend(new.iter().flat_map(|it| it.links.iter().cloned()));

@@ -42,6 +42,10 @@ impl<F: Files> Venus<F> {
         let link = conflict.name_in(object).cloned().ok_or(Error::Ambiguous);
         match (&conflict.kind, keep, link) {
             (ConflictKind::Access(access), Keep::Only(Side::Earlier), _) => object.access = *access,
+            (ConflictKind::Xattr { name, value }, Keep::Only(Side::Earlier), _) => {
+                object.xattrs.remove(name);
+                object.xattrs.extend(value.clone().map(|value| (name.clone(), value)));
+            }
             (ConflictKind::Displaced(to), Keep::Merged, link) => {
                 let into = self.lookup(to)?.ok_or(Error::NotFound)?;
                 self.merge_folders(&mut edit, (id, link?), into, conflict, now)?;

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::blocks::{Addition, Block, Stored};
 use crate::namespace::Namespace;
 use crate::object::{Blob, Contents, Object, Time};
 use crate::transaction::{Change, Identity, Transaction};
@@ -38,9 +39,15 @@ pub struct State {
     pub hoard: BTreeSet<Bytes>,
     /// Whether the user has asked to work offline.
     pub is_disconnected: bool,
+    /// Whether a program of format 1 or 2 has pulled the objects, without extended attributes.
+    #[serde(skip)]
+    pub lacks_xattrs: bool,
+    /// Whether the servers may hold versions for this client.
+    #[serde(skip)]
+    pub has_holds: bool,
 }
 
-/// A blob in a file of the cache, and the object that has it.
+/// A blob at the beginning of a file, and the object that has it, as in formats 1 and 2.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Cached {
     pub blob: Blob,
@@ -53,6 +60,7 @@ pub struct Cached {
 pub struct Edit {
     pub objects: Objects,
     pub counter: u64,
+    /// The blob of a write in formats 1 and 2.
     pub written: Option<Cached>,
     /// The contents on which a write or a removal is based, if programs have not seen the newest.
     pub seen: Option<(Id, Contents)>,
@@ -61,7 +69,7 @@ pub struct Edit {
 /// A record of the journal.
 #[derive(Serialize, Deserialize)]
 pub enum Record {
-    /// The state, and the cached blobs from the least recently used one on.
+    /// The checkpoint of formats 1 and 2.
     Snapshot(State, Vec<Cached>),
     Registered(Identity),
     Edited(Edit),
@@ -73,6 +81,7 @@ pub enum Record {
         objects: Objects,
         log: Objects,
     },
+    /// A download in formats 1 and 2.
     Downloaded(Cached),
     Hoard(BTreeSet<Bytes>),
     Disconnected(bool),
@@ -82,15 +91,38 @@ pub enum Record {
         base: Option<Id>,
         time: Time,
     },
+    /// The state, and the cached blobs from the least recently used one on.
+    Checkpoint {
+        state: State,
+        lacks_xattrs: bool,
+        has_holds: bool,
+        blobs: Vec<Stored>,
+    },
+    /// An edit with a new blob.
+    Wrote(Edit, Addition),
+    /// A blob of the servers enters the cache, with some or all of its pieces.
+    Added(Addition),
+    /// A further piece of such a blob arrives.
+    Fetched {
+        blob: Id,
+        index: u32,
+        block: Block,
+    },
+    /// A pull has brought all objects with their extended attributes.
+    Completed,
+    Holding(bool),
 }
 
 impl State {
     /// Applies a record. The cache handles the blobs that it names.
     pub fn apply(&mut self, record: Record) {
         match record {
-            Record::Snapshot(state, _) => *self = state,
+            Record::Snapshot(state, _) => *self = State { lacks_xattrs: true, ..state },
+            Record::Checkpoint { state, lacks_xattrs, has_holds, .. } => {
+                *self = State { lacks_xattrs, has_holds, ..state }
+            }
             Record::Registered(identity) => self.identity = Some(identity),
-            Record::Edited(edit) => self.edit(edit),
+            Record::Edited(edit) | Record::Wrote(edit, _) => self.edit(edit),
             Record::Sealed(part_bytes) => self.seal(part_bytes),
             Record::Acknowledged => {
                 (self.sealed, self.committed_counter) = (None, self.sealed_counter);
@@ -100,7 +132,12 @@ impl State {
                 self.names.update(objects.iter().map(|(id, object)| (*id, object.as_ref())));
                 (self.version, self.log) = (version, log);
             }
-            Record::Downloaded(_) | Record::Truncated { .. } => {}
+            Record::Holding(has_holds) => self.has_holds = has_holds,
+            Record::Completed => self.lacks_xattrs = false,
+            Record::Downloaded(_)
+            | Record::Truncated { .. }
+            | Record::Added(_)
+            | Record::Fetched { .. } => {}
             Record::Hoard(paths) => self.hoard = paths,
             Record::Disconnected(is_disconnected) => self.is_disconnected = is_disconnected,
         }
@@ -126,9 +163,14 @@ impl State {
     }
 
     /// Returns whether an object or the sealed transaction needs a blob.
-    pub fn needs(&self, Cached { blob, object, .. }: &Cached) -> bool {
+    pub fn needs(&self, blob: Blob, object: Id) -> bool {
         (self.is_dirty(blob.id) && blob.id.counter() <= self.sealed_counter)
-            || self.names.get(*object).is_some_and(|it| it.contents.blob() == Some(*blob))
+            || self.is_current(blob, object)
+    }
+
+    /// Returns whether an object has a blob now.
+    pub fn is_current(&self, blob: Blob, object: Id) -> bool {
+        self.names.get(object).is_some_and(|it| it.contents.blob() == Some(blob))
     }
 
     fn edit(&mut self, Edit { objects, counter, seen, .. }: Edit) {
@@ -166,13 +208,23 @@ impl State {
 }
 
 impl Record {
-    /// Returns the blobs that it puts into the cache.
-    pub fn cached(&self) -> &[Cached] {
+    /// Returns the blocks that it puts into the cache, each with its index.
+    pub fn blocks(&self) -> Vec<(u32, &Block)> {
         match self {
-            Record::Snapshot(_, all) => all,
-            Record::Edited(edit) => edit.written.as_slice(),
-            Record::Downloaded(cached) => core::slice::from_ref(cached),
-            _ => &[],
+            Record::Wrote(_, addition) | Record::Added(addition) => {
+                addition.stored.blocks.from(0).collect()
+            }
+            Record::Fetched { index, block, .. } => Vec::from([(*index, block)]),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the blob that it puts there in formats 1 and 2.
+    pub fn prefix(&self) -> Option<Cached> {
+        match self {
+            Record::Edited(edit) => edit.written,
+            Record::Downloaded(cached) => Some(*cached),
+            _ => None,
         }
     }
 }

@@ -34,6 +34,6 @@ impl<F: Files> Venus<F> {
     pub(super) fn emptied_bytes(&self) -> u64 {
         let emptied = self.open.values().filter(|it| it.is_emptied);
         let blobs = emptied.filter_map(|it| self.names().get(it.object.id)?.contents.blob());
-        blobs.filter(|blob| self.is_cached(blob)).map(|blob| blob.size).sum()
+        blobs.filter(|blob| self.is_cached(blob)).map(|blob| self.weight(&blob)).sum()
     }
 }

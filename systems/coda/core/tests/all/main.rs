@@ -1,16 +1,21 @@
 //! Tests of the core. They form one program, which is linked once.
 
+mod blocks;
 mod cache;
 mod conflicts;
 mod equal;
+mod git;
 mod handles;
 mod hoard;
+mod locks;
 mod merge_checks;
 mod readers;
 mod repairs;
 mod server;
 mod support;
+mod trash;
 mod truncation;
 mod volume;
+mod xattrs;
 
 pinned::tests!(coda::lab::entries());

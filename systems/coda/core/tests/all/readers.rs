@@ -155,7 +155,7 @@ fn a_version_that_has_left_the_cache_is_kept_too() {
         run(&mut client, "create large").unwrap();
         let large = id(&client, "large");
         client.open(large, OpenMode::Write, 0).unwrap();
-        client.truncate(large, client.limit() - 1, 0).unwrap();
+        client.write(large, None, &vec![1; client.limit() as usize - 1], 0).unwrap();
         run(&mut client, "rm large").and(client.close(large, OpenMode::Write)).unwrap();
         assert!(matches!(use_file(&mut client, READER, REPLACE, "2"), Err(Error::NotCached(_))));
         if by_rename {

@@ -1,11 +1,13 @@
 //! A volume and its clients in one thread, with a small language for what programs do.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use coda::interface::{BlobPair, Command, Founding};
 use coda::object::{Access, Blob, Kind, Link, Piece};
+use coda::server::{Request, Response};
 use coda::transaction::TransactionId;
-use coda::venus::{AttributeChange, Error, OpenMode, Replacement, Settings, Step};
+use coda::venus::{AttributeChange, Error, Goal, OpenMode, Replacement, Settings, Step};
 use coda::version::Id;
 use coda::{Venus, Volume};
 use files::{Image, MemoryFiles};
@@ -23,6 +25,8 @@ pub struct Servers {
     pub volume: Volume,
     pub gfs: BTreeMap<Piece, Vec<u8>>,
     pub time: u64,
+    /// The bytes of all layers that clients have fetched.
+    pub fetched: Cell<usize>,
 }
 
 impl Servers {
@@ -114,7 +118,38 @@ impl Servers {
         self.fetch(client, id, blob)
     }
 
+    pub fn fetch_part(
+        &self,
+        client: &mut Client,
+        id: Id,
+        blob: Blob,
+        goal: Goal,
+    ) -> Result<(), Error> {
+        let mut fetch = client.begin_fetch(id, blob, goal);
+        let mut run = || {
+            while let Some(request) = client.advance(&mut fetch)? {
+                fetch.receive(match request {
+                    Request::Call(Operation::Read(query)) => {
+                        Response::Reply(self.volume.query(&query))
+                    }
+                    Request::DownloadLayer(_, layer) => {
+                        self.fetched.set(self.fetched.get() + layer.size as usize);
+                        Response::Piece(self.gfs[&layer.piece].clone().into())
+                    }
+                    other => panic!("{other:?}"),
+                })?;
+            }
+            Ok(())
+        };
+        let result = run();
+        client.end_fetch(fetch);
+        result
+    }
+
     fn fetch(&self, client: &mut Client, id: Id, blob: Blob) -> Result<(), Error> {
+        if !client.is_small(&blob) {
+            return self.fetch_part(client, id, blob, Goal::Whole);
+        }
         let mut download = client.begin_download(id, blob)?;
         while let Some(piece) = download.next_piece() {
             download.add(client.files_mut(), &self.gfs[&piece])?;
@@ -174,6 +209,12 @@ pub fn run(client: &mut Client, script: &str) -> Result<(), Error> {
                 let change = AttributeChange { modified: time.parse().ok(), ..Default::default() };
                 client.set_attributes(id(client, path), change, 0)?;
             }
+            ["tag", path, name, value] => {
+                client.set_xattr(id(client, path), name.as_bytes(), Some(value.as_bytes()), 0)?
+            }
+            ["untag", path, name] => {
+                client.set_xattr(id(client, path), name.as_bytes(), None, 0)?
+            }
             ["create", path] => _ = client.create(link(client, path), Kind::File, ACCESS, 0)?,
             ["symlink", path, target] => {
                 let kind = Kind::Symlink(target.to_string().into());
@@ -188,6 +229,7 @@ pub fn run(client: &mut Client, script: &str) -> Result<(), Error> {
 /// Returns servers with `d/ d/g=g e/ f=f`, the client that has written that, and another one.
 pub fn two_clients() -> (Servers, Client, Client) {
     let mut servers = Servers::default();
+    servers.volume.apply(Command::Upgrade, 0);
     let mut earlier = servers.client();
     run(&mut earlier, "mkdir d; mkdir e; write d/g g; write f f").unwrap();
     servers.sync(&mut earlier).unwrap();

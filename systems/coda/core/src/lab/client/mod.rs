@@ -352,7 +352,10 @@ impl Client {
 
 /// Returns a blob of the log whose bytes the cache lacks.
 pub fn find_missing_blob(venus: &Venus<MemoryFiles>) -> Option<Blob> {
-    let checksum = |blob: &Blob| Some(crc32c::crc32c(&venus.peek(blob.pieces().next()?).ok()?));
+    let checksum = |blob: &Blob| {
+        let whole = 0..blob.size as u32;
+        Some(crc32c::crc32c(&venus.read_ranges(blob.pieces().next()?, &[whole]).ok()?))
+    };
     let mut logged = venus.changes().filter_map(|change| change.new_blob());
     logged.find(|blob| checksum(blob) != Some(blob.checksum))
 }

@@ -53,6 +53,7 @@ impl Client {
                 let (accessed, modified) = (Some(*time), Some(*time + 1));
                 set(path, AttributeChange { accessed, modified, ..unchanged })?
             }
+            Request::Tag(path, name, value) => return self.tag(path, *name, *value),
             Request::Repair(side) => self.repair(side.map_or(Keep::Both, Keep::Only))?,
             Request::MergeFolders => self.repair(Keep::Merged)?,
             _ => return Ok(()),
@@ -66,6 +67,21 @@ impl Client {
             if self.find(&path[..end]).is_err() {
                 self.change_names(&Request::Mkdir(path[..end].into()))?;
             }
+        }
+        Ok(())
+    }
+
+    /// Changes an extended attribute, and checks that the others stay.
+    fn tag(&mut self, path: &str, name: u8, value: Option<u8>) -> Result<(), Error> {
+        let (id, now) = (self.find(path)?, self.now);
+        let mut expected = self.names()?.get(id).ok_or(Error::NotFound)?.xattrs;
+        expected.remove(&[name][..]);
+        expected.extend(value.map(|value| (vec![name].into(), vec![value].into())));
+        let value = value.as_ref().map(std::slice::from_ref);
+        self.attempt(|venus| venus.set_xattr(id, &[name], value, now))?;
+        self.note_state();
+        if self.venus()?.attributes(id).map(|it| it.xattrs) != Some(expected) {
+            return Err(violation("a file has other extended attributes than were set"));
         }
         Ok(())
     }

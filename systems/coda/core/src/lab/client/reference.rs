@@ -260,6 +260,9 @@ fn is_repaired(
         (ConflictKind::Access(access), Keep::Only(Side::Earlier)) => {
             object.as_ref().is_some_and(|it| it.access == *access)
         }
+        (ConflictKind::Xattr { name, value }, Keep::Only(Side::Earlier)) => {
+            object.as_ref().is_some_and(|it| it.xattrs.get(name) == value.as_ref())
+        }
         _ => entries(before) == entries(after) && files(before) == files(after),
     };
     is_chosen && object.is_none_or(|it| !it.conflicts.contains(conflict))

@@ -1,0 +1,104 @@
+//! Adds bytes to a block, and moves it to a new file once the old one has too many dead bytes.
+
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use files::Files;
+
+use super::blocks::{self, Block};
+use super::eviction::Budget;
+use super::{Error, Venus};
+use crate::spans::{MAX_SPANS, Span, Spans};
+
+/// Bytes for some holes of a block.
+pub struct Filling<'a> {
+    /// The ranges, in ascending order.
+    pub ranges: &'a [Range<u32>],
+    /// Their bytes, one after another.
+    pub bytes: &'a [u8],
+    pub write: u64,
+    pub budget: Budget,
+}
+
+impl<F: Files> Venus<F> {
+    /// Returns a block with further bytes. It counts as a user of its file, which the caller must
+    /// release. Its sum stays as it is.
+    pub(super) fn fill(&mut self, mut block: Block, filling: &Filling<'_>) -> Result<Block, Error> {
+        if block.spans.count() == 0 {
+            block.file = None;
+        }
+        // The search for room may evict the blob from which the block comes.
+        self.cache.retain(&block);
+        let filled = self.tidy(&mut block, filling).and_then(|()| self.append(&mut block, filling));
+        filled.inspect_err(|_| self.cache.release(block.file))?;
+        Ok(block)
+    }
+
+    /// Rewrites a block that has too many spans, or whose file would be a third dead. The latter
+    /// copies at most two bytes for each byte that writes have replaced.
+    fn tidy(&mut self, block: &mut Block, filling: &Filling<'_>) -> Result<(), Error> {
+        let live = u64::from(block.spans.size());
+        let dead = self.cache.file_size(block.file) - live;
+        let is_fragmented = block.spans.count() >= MAX_SPANS;
+        if !is_fragmented && 2 * dead <= live + filling.bytes.len() as u64 {
+            return Ok(());
+        }
+        let mut spans = packed(block.spans.iter());
+        if spans.count() >= MAX_SPANS / 2 {
+            let (start, end) =
+                spans.iter().fold((u32::MAX, 0), |it, span| (it.0.min(span.start), span.end));
+            spans = Spans::from_iter([Span::new(start..end, 0, filling.write)]);
+        }
+        let size = u64::from(spans.size());
+        match self.make_room_in(filling.budget, size + filling.bytes.len() as u64) {
+            Err(Error::NoSpace) if !is_fragmented => return Ok(()),
+            room => room?,
+        }
+        let mut bytes = Vec::with_capacity(size as usize);
+        for span in spans.iter() {
+            bytes.extend(block.read(&self.files, span.range())?);
+        }
+        let file = self.cache.create(&mut self.files)?;
+        self.extend_file(file, &bytes).inspect_err(|_| self.cache.release(Some(file)))?;
+        self.cache.release(block.file.replace(file));
+        block.spans = spans;
+        Ok(())
+    }
+
+    fn append(&mut self, block: &mut Block, filling: &Filling<'_>) -> Result<(), Error> {
+        if filling.bytes.is_empty() {
+            return Ok(());
+        }
+        self.make_room_in(filling.budget, filling.bytes.len() as u64)?;
+        let file = match block.file {
+            Some(file) => file,
+            None => *block.file.insert(self.cache.create(&mut self.files)?),
+        };
+        let mut offset = self.extend_file(file, filling.bytes)?;
+        for range in filling.ranges {
+            block.spans.insert(Span::new(range.clone(), offset, filling.write));
+            offset += range.len() as u64;
+        }
+        Ok(())
+    }
+
+    /// Appends to a file of the cache, and returns the offset.
+    fn extend_file(&mut self, file: u64, bytes: &[u8]) -> Result<u64, Error> {
+        let (name, end) = (blocks::name(file), self.cache.file_size(Some(file)));
+        // A full disk takes the beginning of a write, and needs that room back.
+        self.files.write(&name, end, bytes).inspect_err(|_| _ = self.files.truncate(&name, end))?;
+        self.cache.grow(file, end + bytes.len() as u64);
+        Ok(end)
+    }
+}
+
+/// Returns the same ranges, stored one after another.
+fn packed(spans: impl Iterator<Item = Span>) -> Spans {
+    let mut offset = 0;
+    let mut all = Vec::new();
+    for span in spans {
+        all.push(Span { offset, ..span });
+        offset += u64::from(span.size());
+    }
+    all.into_iter().collect()
+}

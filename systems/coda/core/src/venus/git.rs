@@ -1,0 +1,140 @@
+//! A resolver for the one conflict that takes branches from a git repository.
+//!
+//! Git keeps objects and references in files of their own, so the work of two clients merges. But
+//! `git gc` moves all references into the file `packed-refs`. If two clients write that, the later
+//! one's version lacks the branches of the earlier one, and the next `git gc` prunes their commits.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use files::Files;
+
+use super::{Error, Invalidations, OpenMode, Replacement, Venus};
+use crate::conflict::ConflictKind;
+use crate::object::{Kind, Link, Object, Time};
+use crate::version::Id;
+
+const PACKED_REFS: &[u8] = b"packed-refs";
+
+/// The name under which the union is written.
+const TEMPORARY: &[u8] = b"packed-refs.merged";
+
+/// A conflict of the file `packed-refs`.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct RefsConflict {
+    /// The later version, which has the name, and the conflict copy.
+    pub files: [Id; 2],
+    copy: Link,
+}
+
+/// A parsed `packed-refs`.
+struct Refs<'a> {
+    header: &'a [u8],
+    /// The object of each reference, and the line with the peeled object of a tag.
+    all: BTreeMap<Vec<u8>, [&'a [u8]; 2]>,
+}
+
+impl<F: Files> Venus<F> {
+    /// Returns such conflicts in which this client is the later side, unless git is at work there.
+    pub fn refs_conflicts(&self) -> Vec<RefsConflict> {
+        let (names, own) = (self.names(), self.identity().map(|it| it.client));
+        let find = |object: Object| {
+            let flag = object.conflicts.first().filter(|it| Some(it.later) == own)?;
+            let ConflictKind::Displaced(link) = &flag.kind else { return None };
+            let has = |name: &[u8]| names.lookup(&Link::new(link.parent, name)).is_some();
+            let is_repository = link.name == PACKED_REFS && has(b"HEAD") && has(b"objects");
+            if !is_repository || has(b"packed-refs.lock") {
+                return None;
+            }
+            let copy = flag.name_in(&object)?.clone();
+            Some(RefsConflict { files: [names.lookup(link)?, object.id], copy })
+        };
+        names.in_conflict().filter_map(find).collect()
+    }
+
+    /// Gives `packed-refs` the references of both sides. Where they differ, the earlier side's gets
+    /// the suffix of the conflict copy, and the flag stays. Otherwise the copy goes.
+    ///
+    /// # Errors
+    /// Fails if a version is not cached or has another format, or if the conflict has changed.
+    pub fn merge_refs(
+        &mut self,
+        conflict: &RefsConflict,
+        now: Time,
+    ) -> Result<Invalidations, Error> {
+        if !self.refs_conflicts().contains(conflict) {
+            return Err(Error::Stale);
+        }
+        let [later, earlier] = conflict.files.map(|id| self.read_whole(id, now));
+        let (later, earlier) = (later?, earlier?);
+        let suffix = conflict.copy.name.strip_prefix(PACKED_REFS).ok_or(Error::Invalid)?;
+        let (union, differs) = unite(&later, &earlier, suffix).ok_or(Error::Invalid)?;
+        let [link, temporary] =
+            [PACKED_REFS, TEMPORARY].map(|it| Link::new(conflict.copy.parent, it));
+        if union != later {
+            let access = self.names().get(conflict.files[0]).ok_or(Error::Stale)?.access;
+            if self.names().lookup(&temporary).is_some() {
+                self.remove(&temporary, false, now)?;
+            }
+            let id = self.create(temporary.clone(), Kind::File, access, now)?;
+            self.open(id, OpenMode::Write, now)?;
+            let written = self.write(id, None, &union, now);
+            self.close(id, OpenMode::Write).and(written)?;
+            self.rename(&temporary, &link, Replacement::Replace, now)?;
+        }
+        if !differs {
+            self.remove(&conflict.copy, false, now)?;
+        }
+        let objects = conflict.files.into_iter().chain([link.parent]).collect();
+        let links = Vec::from([link, temporary, conflict.copy.clone()]);
+        Ok(Invalidations { objects, links, ..Invalidations::default() })
+    }
+
+    fn read_whole(&mut self, id: Id, now: Time) -> Result<Vec<u8>, Error> {
+        if self.is_outdated(id) {
+            return Err(Error::Stale);
+        }
+        // The kernel does not hear of this open, so the next one must drop its pages.
+        let drops_pages = self.open(id, OpenMode::Read, now)?;
+        let bytes = self.read(id, 0, usize::MAX);
+        self.close(id, OpenMode::Read)?;
+        if drops_pages {
+            self.forget_pages(id);
+        }
+        bytes
+    }
+}
+
+/// Returns the references of both versions, and whether one of them has two values.
+fn unite(later: &[u8], earlier: &[u8], suffix: &[u8]) -> Option<(Vec<u8>, bool)> {
+    let (mut union, earlier) = (parse(later)?, parse(earlier)?);
+    let mut differs = false;
+    for (mut name, value) in earlier.all {
+        if union.all.get(&name).is_some_and(|other| other[0] != value[0]) {
+            differs = true;
+            name.extend_from_slice(suffix);
+        }
+        union.all.entry(name).or_insert(value);
+    }
+    // The header promises which tags are peeled. Without it, git looks for itself.
+    let mut text = if union.header == earlier.header { union.header.to_vec() } else { Vec::new() };
+    for (name, [object, peeled]) in union.all {
+        text.extend([object, b" ", &name, b"\n", peeled].concat());
+    }
+    Some((text, differs))
+}
+
+fn parse(text: &[u8]) -> Option<Refs<'_>> {
+    let mut lines = text.split_inclusive(|byte| *byte == b'\n').peekable();
+    let header = lines.next_if(|line| line.starts_with(b"# pack-refs with:")).unwrap_or_default();
+    let mut all = BTreeMap::new();
+    while let Some(line) = lines.next() {
+        let (object, rest) = line.split_at(line.iter().position(|byte| *byte == b' ')?);
+        if object.is_empty() || !object.iter().all(u8::is_ascii_hexdigit) {
+            return None;
+        }
+        let peeled = lines.next_if(|it| it.starts_with(b"^") && it.ends_with(b"\n"));
+        all.insert(rest[1..].strip_suffix(b"\n")?.to_vec(), [object, peeled.unwrap_or_default()]);
+    }
+    Some(Refs { header, all })
+}

@@ -1,0 +1,178 @@
+//! The upload of the blobs of the sealed transaction.
+//!
+//! The client tells the volume in which ranges a blob differs from its origin, and the volume
+//! answers with the ranges that it wants. If it no longer has the origin, it gets all ranges.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::vec::Vec;
+use alloc::{format, vec};
+use core::ops::Range;
+
+use files::Files;
+use replica::Operation;
+
+use super::blocks::{Block, Stored};
+use super::{Error, Step, Venus};
+use crate::interface::Command;
+use crate::layout::{Derivation, MAX_EDITS, PieceEdit};
+use crate::object::{Blob, Piece};
+use crate::spans;
+use crate::transaction::{Change, TransactionId};
+
+/// The number of pieces in one step.
+const UPLOADS_AT_ONCE: usize = 256;
+
+/// The work that is left.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Uploads {
+    /// The blobs whose layouts are not complete. The last one is in progress.
+    underived: Vec<Blob>,
+    /// The next piece of that blob, and whether its origin is gone.
+    next: u32,
+    pub is_origin_gone: bool,
+    /// The ranges of the pieces that are uploaded as layers.
+    layers: BTreeMap<Piece, Vec<Range<u32>>>,
+    /// The pieces and layers that GFS may lack.
+    pub pending: BTreeSet<Piece>,
+}
+
+impl Uploads {
+    /// Notes the ranges that the volume wants of the blob in progress.
+    pub fn note_derived(&mut self, pieces: Vec<(u32, Vec<Range<u32>>)>) {
+        let Some(&blob) = self.underived.last() else { return };
+        if let Some((last, _)) = pieces.get(MAX_EDITS - 1) {
+            self.next = last + 1;
+        } else {
+            self.underived.pop();
+            self.next = 0;
+            self.is_origin_gone = false;
+        }
+        for (index, ranges) in pieces.into_iter().filter(|(_, ranges)| !ranges.is_empty()) {
+            self.pending.insert(Piece { blob, index });
+            self.layers.insert(Piece { blob, index }, ranges);
+        }
+    }
+}
+
+impl<F: Files> Venus<F> {
+    /// Returns the bytes that the sealed transaction has yet to upload.
+    pub fn bytes_to_upload(&self) -> u64 {
+        let pending = self.progress.uploads.iter().flat_map(|it| &it.pending);
+        pending.map(|piece| self.upload_size(*piece) as u64).sum()
+    }
+
+    /// Returns the number of bytes that [`Venus::read_piece`] returns.
+    pub fn upload_size(&self, piece: Piece) -> usize {
+        self.upload_ranges(piece).iter().map(|range| range.len()).sum()
+    }
+
+    /// Notes that GFS has a piece.
+    pub fn note_uploaded(&mut self, piece: Piece) {
+        self.progress.uploads.iter_mut().for_each(|uploads| _ = uploads.pending.remove(&piece));
+    }
+
+    /// Returns the bytes that the sealed transaction uploads for a piece.
+    ///
+    /// That transaction cannot change, so a damaged blob blocks it. Once the user has overwritten
+    /// or removed the file, zeros stand in. They fail the checksum, so no program reads them, and
+    /// the next transaction replaces them.
+    ///
+    /// # Errors
+    /// Fails if the blob is damaged and its file still has it.
+    pub fn read_piece(&mut self, piece: Piece) -> Result<Vec<u8>, Error> {
+        if self.is_intact(piece.blob)? {
+            match self.read_ranges(piece, &self.upload_ranges(piece)) {
+                Err(Error::NotCached(_)) => {}
+                read => return read,
+            }
+        }
+        let mut changes = self.state.sealed.iter().flat_map(|it| it.changes());
+        let id = changes.find(|it| it.new_blob() == Some(piece.blob)).and_then(|it| it.id());
+        let file = self.names().get(id.ok_or(Error::NotCached(piece.blob))?);
+        let file = file.filter(|it| it.contents.blob() == Some(piece.blob));
+        if let Some(link) = file.and_then(|mut it| it.links.pop_first()) {
+            return Err(Error::Disk(format!(
+                "the cache has damaged the only copy of /{}: overwrite or remove that file",
+                String::from_utf8_lossy(&self.names().path(&link))
+            )));
+        }
+        Ok(vec![0; self.upload_size(piece)])
+    }
+
+    /// Returns some ranges of a piece, one after another, without a look at the checksum.
+    pub(crate) fn read_ranges(
+        &self,
+        piece: Piece,
+        ranges: &[Range<u32>],
+    ) -> Result<Vec<u8>, Error> {
+        let (entry, hole) = (self.cache.entries.get(&piece.blob.id), Block::hole());
+        let block = entry.map(|it| it.stored.blocks.get(piece.index).unwrap_or(&hole));
+        let block = block.filter(|it| !it.is_absent()).ok_or(Error::NotCached(piece.blob))?;
+        let mut bytes = Vec::new();
+        for range in ranges {
+            let more = block.read(&self.files, range.clone())?;
+            if bytes.is_empty() { bytes = more } else { bytes.extend(more) }
+        }
+        Ok(bytes)
+    }
+
+    /// Returns the next step for the blobs of the sealed transaction, unless GFS has them all.
+    pub(super) fn upload_step(&mut self, id: TransactionId) -> Option<Step> {
+        if self.progress.uploads.is_none() {
+            self.progress.uploads = Some(self.list_uploads());
+        }
+        let uploads = self.progress.uploads.as_ref()?;
+        if let Some(blob) = uploads.underived.last() {
+            let stored = &self.cache.entries[&blob.id].stored;
+            let derivation = derivation(stored, uploads.next, uploads.is_origin_gone);
+            return Some(Step::Call(Operation::Update(Command::Derive(id, derivation))));
+        }
+        let pieces = Vec::from_iter(uploads.pending.iter().copied().take(UPLOADS_AT_ONCE));
+        if pieces.is_empty() { None } else { Some(Step::Upload(id, pieces)) }
+    }
+
+    fn list_uploads(&self) -> Uploads {
+        let mut uploads = Uploads::default();
+        let changes = self.state.sealed.iter().flat_map(|it| it.changes());
+        for blob in changes.filter_map(Change::new_blob) {
+            // A layout tells nothing more about a new blob of one piece without holes.
+            let needs_layout = self.cache.entries.get(&blob.id).is_some_and(|entry| {
+                entry.stored.delta.is_some()
+                    || blob.piece_count() > 1
+                    || self.weight(&blob) < blob.size
+            });
+            if needs_layout && !self.is_small(&blob) {
+                uploads.underived.push(blob);
+            } else {
+                uploads.pending.extend(blob.pieces());
+            }
+        }
+        uploads
+    }
+
+    fn upload_ranges(&self, piece: Piece) -> Vec<Range<u32>> {
+        let layer = self.progress.uploads.as_ref().and_then(|it| it.layers.get(&piece));
+        layer.cloned().unwrap_or_else(|| core::iter::once(0..piece.size() as u32).collect())
+    }
+}
+
+/// Describes the changed pieces of a blob from an index on.
+fn derivation(stored: &Stored, from: u32, is_origin_gone: bool) -> Derivation {
+    let delta = if is_origin_gone { None } else { stored.delta };
+    let since = delta.map_or(0, |delta| delta.since);
+    let describe = |(index, block): (u32, &Block)| {
+        let kept = spans::ranges(block.spans.iter().filter(|span| span.write < since));
+        let mut written = spans::ranges(block.spans.iter().filter(|span| span.write >= since));
+        if block.is_absent() {
+            written.push(0..Piece { blob: stored.blob, index }.size() as u32);
+        }
+        PieceEdit { index, sum: block.sum, kept, written }
+    };
+    let changed = stored.blocks.from(from).filter(|(_, block)| block.write >= since);
+    Derivation {
+        blob: stored.blob,
+        origin: delta.map(|delta| delta.origin),
+        edits: changed.take(MAX_EDITS).map(describe).collect(),
+    }
+}

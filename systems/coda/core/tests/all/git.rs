@@ -1,0 +1,52 @@
+//! Git repositories that two clients change: packed references, and the repair of a whole tree.
+
+use coda::conflict::Side;
+use coda::venus::{Keep, OpenMode};
+use coda::version::Id;
+
+use crate::support::{Client, id, read, run, two_clients};
+
+fn pack(client: &mut Client, text: &str) {
+    run(client, "create t; mv t packed-refs").unwrap();
+    let file = id(client, "packed-refs");
+    client.open(file, OpenMode::Write, 0).unwrap();
+    client.write(file, None, text.as_bytes(), 0).and(client.close(file, OpenMode::Write)).unwrap();
+}
+
+#[test]
+fn packed_references_of_both_sides_stay() {
+    for (first, second, expected, conflicts) in [
+        ("1 a\n3 m\n", "2 b\n^4\n3 m\n", "1 a\n2 b\n^4\n3 m\n", 0),
+        ("1 m\n", "2 m\n", "2 m\n1 m.conflict-1\n", 1),
+        ("# pack-refs with: x\n1 a\n", "# pack-refs with: x\n", "# pack-refs with: x\n1 a\n", 0),
+        ("other format\n", "2 m\n", "2 m\n", 1),
+    ] {
+        let (mut servers, mut earlier, mut later) = two_clients();
+        run(&mut earlier, "create HEAD; mkdir objects").unwrap();
+        pack(&mut earlier, first);
+        pack(&mut later, second);
+        servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+        servers.download(&mut later, "packed-refs.conflict-1").unwrap();
+        let conflict = later.refs_conflicts().remove(0);
+        assert_eq!(later.merge_refs(&conflict, 0).is_ok(), !first.starts_with("other"));
+        servers.sync(&mut later).unwrap();
+        assert_eq!(read(&mut later, "packed-refs").unwrap(), expected);
+        assert_eq!(servers.volume.names().totals().conflicts, conflicts);
+    }
+}
+
+#[test]
+fn the_repair_of_a_tree_removes_no_file_without_a_conflict() {
+    for (side, expected, left) in [
+        (Side::Earlier, "d/ e/ e/object=2 f=1 n/ n/a=1", 0),
+        (Side::Later, "d/ d/g=2 e/ e/object=2 f=2 n.conflict-1/! n.conflict-1/a=1 n=2", 1),
+    ] {
+        let (mut servers, mut earlier, mut later) = two_clients();
+        run(&mut earlier, "write f 1; rmdir e; rm d/g; mkdir n; write n/a 1").unwrap();
+        run(&mut later, "write f 2; write e/object 2; write d/g 2; write n 2").unwrap();
+        servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+        assert_eq!(later.repair_tree(Id::ROOT, |_| Some(Keep::Only(side)), 0).left, left);
+        servers.sync(&mut later).unwrap();
+        assert_eq!(servers.describe(), expected);
+    }
+}
