@@ -1,5 +1,6 @@
 //! A client of the servers. It moves on to the next server when one fails.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Mutex;
@@ -8,17 +9,19 @@ use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use coda::Volume;
 use coda::interface::{BlobPair, Command, Founding, Query, Reply};
-use coda::object::{Access, Piece, Time};
+use coda::layout::Summary;
+use coda::object::{Access, Blob, Piece, Time};
 use coda::transaction::{Identity, Transaction, TransactionId};
 use commands::failure::Failure;
 use login::{Connection, Login, Token};
 use net::{Backoff, Failover};
 use node::request_queue::lock;
 use node::tls::Credentials;
-use replica::Operation;
+use replica::{Machine, Operation};
 
-use crate::wire::{Request, Response, SERVICE};
+use crate::wire::{NEEDS_UPGRADE, Request, Response, SERVICE, Welcome};
 
 /// The variable that names the token's file.
 pub const TOKEN_VARIABLE: &str = "SYNOD_CODA_TOKEN_FILE";
@@ -75,7 +78,7 @@ pub struct Remote {
     servers: Vec<String>,
     failover: Failover,
     /// Connections that no thread uses, each with the index of its server.
-    idle: Mutex<Vec<(usize, Connection)>>,
+    idle: Mutex<Vec<(usize, (Connection, Welcome))>>,
 }
 
 impl ServerFlags {
@@ -139,15 +142,17 @@ impl Remote {
         }
     }
 
-    /// Stores a piece in GFS, unless it is there. Returns the volume's reply if it wants none.
+    /// Stores a piece or its layer in GFS, unless it is there. `size` is that of its bytes. Returns
+    /// the volume's reply if it wants none.
     pub fn upload(
         &self,
         id: TransactionId,
         piece: Piece,
+        size: usize,
         read: impl FnOnce() -> Result<Bytes, String>,
     ) -> Result<Option<Reply>, String> {
         let mut response = Response::Missing;
-        if piece.size() >= LARGE_PIECE {
+        if size >= LARGE_PIECE {
             response = self.send(&Request::Upload(id, piece, None))?;
         }
         if matches!(response, Response::Missing) {
@@ -171,8 +176,20 @@ impl Remote {
 
     /// Returns whether two blobs have the same bytes. The servers read them.
     pub fn compare(&self, volume: u64, [one, other]: BlobPair) -> Result<bool, String> {
-        for pieces in one.pieces().zip(other.pieces()) {
-            match self.send(&Request::Compare(volume, pieces.into()))? {
+        let mut indexes = BTreeSet::from([0]);
+        if one.piece_count() > 1 {
+            let writers = |blob| {
+                let all = summaries(blob, &|query| self.call(Operation::Read(query)))?;
+                Ok::<_, String>(BTreeMap::from_iter(all.iter().map(|it| (it.index, it.writer))))
+            };
+            let (first, second) = (writers(one)?, writers(other)?);
+            // Holes and the pieces of one write are equal.
+            indexes = first.keys().chain(second.keys()).copied().collect();
+            indexes.retain(|index| first.get(index) != second.get(index));
+        }
+        for index in indexes {
+            let pieces = [one, other].map(|blob| Piece { blob, index });
+            match self.send(&Request::Compare(volume, pieces))? {
                 Response::Compared { is_equal: true } => {}
                 Response::Compared { is_equal: false } => return Ok(false),
                 _ => return Err(unexpected()),
@@ -199,14 +216,18 @@ impl Remote {
 
     fn send_to(&self, index: usize, request: &Request) -> io::Result<Response> {
         let is_upload = matches!(request, Request::Upload(..));
-        let exchange = |mut connection: Connection| {
+        let exchange = |(mut connection, welcome): (Connection, Welcome)| {
             connection.set_timeout(if is_upload { UPLOAD_TIMEOUT } else { CALL_TIMEOUT })?;
-            connection.send(request)?;
-            let response = connection.receive::<Result<Response, String>>()?;
+            let mut ask = |request: &Request| {
+                connection.send(request)?;
+                connection.receive::<Result<Response, String>>()
+            };
+            let response =
+                if welcome.is_old() { ask_old_server(request, ask)? } else { ask(request)? };
             let mut idle = lock(&self.idle);
             idle.retain(|(server, _)| *server == index);
             if idle.len() < 2 * TRANSFERS {
-                idle.push((index, connection));
+                idle.push((index, (connection, welcome)));
             }
             Ok(response)
         };
@@ -214,12 +235,28 @@ impl Remote {
         // A server closes a connection that has been idle for a minute.
         let outcome =
             kept.map(|(_, it)| exchange(it)).filter(|it| it.as_ref().err().is_none_or(is_timeout));
-        let connect = || self.login.connect::<()>(&self.servers[index], LOGIN_TIMEOUT);
-        let response = outcome.unwrap_or_else(|| exchange(connect()?.0));
+        let connect = || self.login.connect::<Welcome>(&self.servers[index], LOGIN_TIMEOUT);
+        let response = outcome.unwrap_or_else(|| exchange(connect()?));
         response
             .inspect_err(|_| lock(&self.idle).retain(|it| it.0 != index))?
             .map_err(io::Error::other)
     }
+}
+
+/// Returns all pieces of a blob that are no holes. `ask` queries the volume.
+pub fn summaries(
+    blob: Blob,
+    ask: &impl Fn(Query) -> Result<Reply, String>,
+) -> Result<Vec<Summary>, String> {
+    let (mut all, mut next) = (Vec::new(), Some(0));
+    while let Some(from) = next {
+        let Reply::Layout(more, after) = ask(Query::Layout(blob, from))? else {
+            return Err(unexpected());
+        };
+        all.extend(more);
+        next = after;
+    }
+    Ok(all)
 }
 
 /// Does some work for every item on several threads, until the first error.
@@ -265,6 +302,30 @@ pub fn own_access(mode: u16) -> Access {
 
 pub fn unexpected() -> String {
     "the response does not fit the request".into()
+}
+
+/// Restates a request for a server of format 6, which would close the connection. While the cluster
+/// has such a server, all blobs are plain, and there are no extended attributes and no claims.
+fn ask_old_server(
+    request: &Request,
+    mut ask: impl FnMut(&Request) -> io::Result<Result<Response, String>>,
+) -> io::Result<Result<Response, String>> {
+    let refusal = Ok(Err(NEEDS_UPGRADE.into()));
+    match request {
+        Request::Call(Operation::Update(command)) if command.needs_upgrade() => refusal,
+        Request::Call(Operation::Read(query)) => match query {
+            Query::Changes(identity, cursor) => {
+                ask(&Request::Call(Operation::Read(Query::ChangesFormat6(*identity, *cursor))))
+            }
+            Query::IsUpgraded | Query::Layout(..) | Query::Recipe(_) | Query::Rival(..) => {
+                Ok(Ok(Response::Reply(Volume::default().query(query))))
+            }
+            Query::Removed(..) => refusal,
+            _ => ask(request),
+        },
+        Request::DownloadLayer(volume, layer) => ask(&Request::Download(*volume, layer.piece)),
+        _ => ask(request),
+    }
 }
 
 fn is_timeout(error: &io::Error) -> bool {

@@ -106,7 +106,8 @@ fn a_version_that_its_client_has_seen_must_get_no_copy() {
     run(&mut other, "chmod f 600").and(servers.sync(&mut other)).unwrap();
 
     // A save by the old reader makes a copy. Another program's write must not have that result.
-    let mut wrong = Servers { volume: servers.volume.clone(), gfs: servers.gfs.clone(), time: 0 };
+    let mut wrong =
+        Servers { volume: servers.volume.clone(), gfs: servers.gfs.clone(), ..Servers::default() };
     let mut editor = client.clone();
     editor.note_saver(id(&editor, "f"), &READER, 0).and(run(&mut editor, "write f 2")).unwrap();
     assert_eq!(merge(&mut wrong, &mut editor), Ok(()));

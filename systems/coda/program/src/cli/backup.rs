@@ -3,28 +3,25 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
-use std::sync::OnceLock;
 
 use bytes::Bytes;
 use coda::Volume;
 use coda::conflict::{Conflict, ConflictKind};
 use coda::interface::{Cursor, Query, Reply};
-use coda::object::{Blob, Link, Object, Piece};
+use coda::object::{Link, Object, Piece};
 use coda::transaction::{Change, Identity, PART_BYTES, Transaction};
 use coda::version::{ClientId, Id, VersionVector};
 use commands::backup::{BackupFlags, DataCopy, DataFlag, Input, Output, RestoreFlags, Summary};
 use commands::failure::Failure;
 use commands::system::{OverRaft, System};
 use protocols_order::raft;
-use replica::Operation;
+use replica::{Machine, Operation};
 
+use super::pieces::{self, Part};
 use super::records::{self, FORMAT, Record};
 use crate::mount::status::size;
 use crate::node::{Coda, ContentFlags};
-use crate::remote::{Remote, ServerFlags, TRANSFERS, in_parallel, unexpected};
-
-/// The number of pieces in memory.
-const BATCH: usize = 4 * TRANSFERS;
+use crate::remote::{Remote, ServerFlags, in_parallel};
 
 #[derive(clap::Args)]
 pub struct Backup {
@@ -62,7 +59,13 @@ impl Backup {
         let identity = remote.register().map_err(io::Error::other).map_err(DataFlag::suggest)?;
         let objects = snapshot(&remote, identity).map_err(io::Error::other)?;
         let gone = "a file has been replaced ten minutes ago, or GFS has lost it: try again";
-        save(&objects, |piece| Ok(remote.download(identity.volume, piece)?.ok_or(gone)?), output)
+        let ask = |query| remote.call(Operation::Read(query));
+        save(
+            &objects,
+            ask,
+            |piece| Ok(remote.download(identity.volume, piece)?.ok_or(gone)?),
+            output,
+        )
     }
 
     fn read(&self, data: &Path, output: &mut Output) -> io::Result<Summary> {
@@ -80,9 +83,15 @@ impl Backup {
         let download = |piece| {
             let gone = "GFS lacks the contents of a file. Check --gfs and --gfs-folder, or use the \
                         directory of the server that ran last";
-            Ok(blobs.read(volume.number(), piece).map_err(|why| why.to_string())?.ok_or(gone)?)
+            let (recipe, mut bytes) = (volume.recipe(piece), Vec::new());
+            for layer in recipe.layers() {
+                let read = blobs.read(volume.number(), *layer).map_err(|why| why.to_string())?;
+                bytes.extend_from_slice(&read.ok_or(gone)?);
+            }
+            Ok(recipe.assemble(piece, &bytes).ok_or(gone)?.into())
         };
-        Ok(save(&objects, download, output)?.warn([copy.warning()]))
+        Ok(save(&objects, |query| Ok(volume.query(&query)), download, output)?
+            .warn([copy.warning()]))
     }
 }
 
@@ -97,6 +106,7 @@ impl Restore {
 
 fn save(
     objects: &[Object],
+    ask: impl Fn(Query) -> Result<Reply, String>,
     read: impl Fn(Piece) -> Result<Bytes, String> + Sync,
     output: &mut Output,
 ) -> io::Result<Summary> {
@@ -104,28 +114,13 @@ fn save(
         records::write(output, &Record::Object(object.clone().into()))?;
     }
     records::write(output, &Record::End)?;
-    let mut checksum = 0;
-    in_batches(objects, |pieces| {
-        let slots = Vec::from_iter(pieces.iter().map(|piece| (*piece, OnceLock::new())));
-        let download = |(piece, slot): &(Piece, OnceLock<Bytes>)| {
-            _ = slot.set(read(*piece)?);
-            Ok::<_, String>(())
-        };
-        in_parallel(&slots, download).map_err(io::Error::other)?;
-        slots.into_iter().try_for_each(|(piece, slot)| {
-            let bytes = slot.into_inner().unwrap_or_default();
-            let wrong = || io::Error::other("GFS has other bytes than were written");
-            fits(piece, &bytes, &mut checksum).then_some(()).ok_or_else(wrong)?;
-            records::write(output, &Record::Piece(bytes))
-        })
-    })?;
-    records::write(output, &Record::End)?;
+    pieces::save(objects, ask, read, output)?;
     Ok(describe(objects).worded(|contents| format!("saved {contents}")))
 }
 
 fn check(input: &mut Input) -> io::Result<Summary> {
     let objects = records::read_objects(input)?;
-    read_pieces(input, &objects, |_| Ok(()))?;
+    pieces::read(input, &objects, |_| Ok(()))?;
     Ok(describe(&objects))
 }
 
@@ -142,36 +137,14 @@ fn load(remote: &Remote, input: &mut Input) -> io::Result<()> {
         after: Some(it.clone()),
     };
     let transaction = Transaction::new(identity, 1, objects.iter().map(change), PART_BYTES);
-    let upload = |(piece, bytes): &(Piece, Bytes)| {
-        remote
-            .upload(transaction.id, *piece, || Ok(bytes.clone()))?
-            .map_or(Ok(()), |_| Err(unexpected()))
-    };
+    let is_upgraded = remote.call(Operation::Read(Query::IsUpgraded)).map_err(io::Error::other)?;
+    let has_layouts = is_upgraded == Reply::Upgraded(true);
+    let upload = |part: &Part| pieces::upload(remote, transaction.id, part, has_layouts);
     let upload_all = || {
-        read_pieces(input, &objects, |pieces| in_parallel(pieces, upload).map_err(io::Error::other))
+        pieces::read(input, &objects, |parts| in_parallel(parts, upload).map_err(io::Error::other))
             .map_err(|why| why.to_string())
     };
     remote.commit(&transaction, upload_all).map(drop).map_err(io::Error::other)
-}
-
-/// Reads and checks the pieces of all objects, and passes them on in batches.
-fn read_pieces(
-    input: &mut Input,
-    objects: &[Object],
-    take: impl Fn(&[(Piece, Bytes)]) -> io::Result<()>,
-) -> io::Result<()> {
-    let mut checksum = 0;
-    in_batches(objects, |pieces| {
-        let read = |piece: &Piece| match records::read(input)? {
-            Record::Piece(bytes) if fits(*piece, &bytes, &mut checksum) => Ok((*piece, bytes)),
-            _ => Err(archive::damaged()),
-        };
-        take(&pieces.iter().map(read).collect::<io::Result<Vec<_>>>()?)
-    })?;
-    match records::read(input)? {
-        Record::End => Ok(()),
-        _ => Err(archive::damaged()),
-    }
 }
 
 /// Returns all objects as they are at one moment.
@@ -214,26 +187,6 @@ fn renumber(mut objects: Vec<Object>, client: ClientId) -> Vec<Object> {
         }
     }
     objects
-}
-
-/// Passes the pieces of all objects on in order.
-fn in_batches(
-    objects: &[Object],
-    mut work: impl FnMut(&[Piece]) -> io::Result<()>,
-) -> io::Result<()> {
-    let mut pieces =
-        objects.iter().filter_map(|it| it.contents.blob()).flat_map(Blob::pieces).peekable();
-    while pieces.peek().is_some() {
-        work(&Vec::from_iter(pieces.by_ref().take(BATCH)))?;
-    }
-    Ok(())
-}
-
-/// Returns whether these can be the bytes of a piece. `checksum` is that of the pieces before it.
-fn fits(piece: Piece, bytes: &[u8], checksum: &mut u32) -> bool {
-    *checksum = crc32c::crc32c_append(if piece.index == 0 { 0 } else { *checksum }, bytes);
-    bytes.len() == piece.size()
-        && (piece.range().end < piece.blob.size || *checksum == piece.blob.checksum)
 }
 
 fn describe(objects: &[Object]) -> Summary {

@@ -1,6 +1,7 @@
 //! The commands that only Coda has.
 
 mod backup;
+mod pieces;
 pub mod records;
 
 use std::io::IsTerminal;
@@ -20,7 +21,8 @@ use commands::watch::ProgressLine;
 use serde_json::json;
 
 use crate::mount::MountCommand;
-use crate::mount::control::{self, Answer, Choice, Order};
+use crate::mount::control::{self, Answer, Order};
+use crate::mount::repairs::Choice;
 use crate::mount::status::size;
 use crate::mount::table::{self, Mounted};
 
@@ -50,16 +52,22 @@ pub enum Command {
         #[command(flatten)]
         format: Format,
     },
-    /// Resolve a conflict
+    /// Resolve a conflict, or all those in a tree
     Repair {
-        /// The path that `status` lists, inside the mount
+        /// The path that `status` lists, inside the mount. A directory without a conflict of its
+        /// own stands for its tree
         path: PathBuf,
         /// The side that stays. The other one is undone, and its files are removed
         #[arg(long, value_name = "SIDE")]
         keep: Choice,
+        /// Resolve all conflicts at and below the path. No directory with entries is removed
+        #[arg(short, long)]
+        recursive: bool,
         #[command(flatten)]
         format: Format,
     },
+    /// Bring back a file or a tree that was removed in the last week
+    Undelete(Undelete),
     /// Wait until the servers have all changes of a mount, and it has all of theirs
     Sync(Exchange),
     /// Work offline, also after the next mount
@@ -95,6 +103,21 @@ pub struct Exchange {
     format: Format,
 }
 
+#[derive(clap::Args)]
+pub struct Undelete {
+    /// The path that it had, inside the mount. For a directory, all that was removed below it
+    /// returns, as far as the names are free
+    path: PathBuf,
+    /// Restore it under this path, for example if a save has given its name to another file
+    #[arg(long, value_name = "PATH")]
+    to: Option<PathBuf>,
+    /// Only list what was removed there, the latest last
+    #[arg(long, conflicts_with = "to")]
+    list: bool,
+    #[command(flatten)]
+    format: Format,
+}
+
 impl OwnCommand for Command {
     const SERVERS: &'static [&'static str] = &["mount"];
 
@@ -109,7 +132,7 @@ impl OwnCommand for Command {
             Command::Mount(mount) => mount.run(),
             Command::Status { mount, json } => match ask(&mount.find()?, &Order::Status)? {
                 Answer::Status(status) => print_report(&status, json),
-                Answer::Done(_) => Err(Failure::new(crate::remote::unexpected())),
+                _ => Err(Failure::new(crate::remote::unexpected())),
             },
             Command::Hoard { paths, remove, format } => {
                 let mut by_mount = std::collections::BTreeMap::new();
@@ -129,10 +152,12 @@ impl OwnCommand for Command {
                     .into_values()
                     .try_for_each(|(mount, paths)| tell(&mount, order(paths), format))
             }
-            Command::Repair { path, keep, format } => {
+            Command::Repair { path, keep, recursive, format } => {
                 let (mount, inside) = locate(&path)?;
-                tell(&mount, Order::Repair(inside, keep), format)
+                let order = if recursive { Order::RepairTree } else { Order::Repair };
+                tell(&mount, order(inside, keep), format)
             }
+            Command::Undelete(it) => it.run(),
             Command::Sync(exchange) => {
                 tell(&exchange.mount.find()?, sync(&exchange), exchange.format)
             }
@@ -147,6 +172,30 @@ impl OwnCommand for Command {
             Command::Backup(it) => it.run(),
             Command::Restore(it) => it.run(),
         }
+    }
+}
+
+impl Undelete {
+    fn run(self) -> Result<(), Failure> {
+        let (mount, path) = locate(&self.path)?;
+        if !self.list {
+            let to = self.to.as_ref().unwrap_or(&self.path);
+            let (other, target) = locate(to)?;
+            if other.cache != mount.cache {
+                return Err(file::fail(to, "it is in another mount"));
+            }
+            return tell(&mount, Order::Undelete { path, target }, self.format);
+        }
+        let Answer::Removed(all) = ask(&mount, &Order::ListRemoved(path))? else {
+            return Err(Failure::new(crate::remote::unexpected()));
+        };
+        for it in all {
+            let path = String::from_utf8_lossy(&it.place.path);
+            let kind = if it.is_folder { "directory".into() } else { size(it.size) };
+            let json = json!({ "path": path, "is_directory": it.is_folder, "bytes": it.size });
+            self.format.print(json, format_args!("{kind:>10}  {}", visible(&path)));
+        }
+        Ok(())
     }
 }
 

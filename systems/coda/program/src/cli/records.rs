@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::wire::SERVICE;
 
-/// Each object and each piece has come in one response.
-pub const FORMAT: Format = Format::new("coda", 2, SERVICE.max_frame as usize);
+/// Each object and each piece has come in one response. Format 2 lacks holes and extended
+/// attributes.
+pub const FORMAT: Format = Format::new("coda", 3, SERVICE.max_frame as usize);
 
 #[derive(Serialize, Deserialize)]
 pub enum Record {
@@ -20,6 +21,8 @@ pub enum Record {
     /// The end of the objects, and of the pieces.
     End,
     Piece(Bytes),
+    /// This many pieces have only zeros.
+    Holes(u32),
 }
 
 pub fn write(output: &mut Output, record: &Record) -> io::Result<()> {

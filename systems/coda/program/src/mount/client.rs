@@ -1,14 +1,16 @@
 //! The cache manager as the threads of a mount share it, and the calls that wait for the network.
 
+use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt::{self, Display};
 use std::sync::{Condvar, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use coda::Venus;
 use coda::interface::{Query, Reply};
-use coda::object::Blob;
-use coda::venus::{Error, Invalidations};
+use coda::object::{Blob, PIECE_BYTES};
+use coda::venus::{Error, Goal, Invalidations};
 use coda::version::Id;
 use commands::print::{print_notice, visible};
 use fuser::Notifier;
@@ -16,6 +18,7 @@ use net::Backoff;
 use replica::Operation;
 
 use super::disk::Disk;
+use super::lock_state::LockState;
 use super::nodes::Nodes;
 use crate::remote::{BACKOFF, Remote, in_parallel};
 
@@ -59,11 +62,16 @@ pub struct Shared {
     pub waiting: u32,
     /// The latest paths that programs could not open offline.
     pub misses: VecDeque<String>,
+    pub locks: LockState,
+    /// The conflict copies whose packed references this process has merged.
+    pub merged_refs: BTreeSet<Id>,
     downloading: BTreeSet<Id>,
 }
 
 pub struct Outage {
     pub why: String,
+    /// The time of its first failure.
+    pub since: Instant,
     /// Whether the attempt took long. A program does not try again by itself then.
     pub is_slow: bool,
     /// Whether a download for a held pull has failed. A reply of the volume does not end that.
@@ -90,6 +98,8 @@ impl Client {
             shown,
             waiting,
             misses,
+            locks: LockState::default(),
+            merged_refs: BTreeSet::new(),
             downloading,
         };
         let (news, kernel) = Default::default();
@@ -142,15 +152,57 @@ impl Client {
         id: Id,
         call: impl Fn(&mut Venus<Disk>) -> Result<T, Error>,
     ) -> Result<T, Failed> {
-        for _ in 0..MAX_DOWNLOADS {
-            match self.with_room(&call) {
-                Err(Error::NotCached(blob)) => {
-                    self.download(id, blob).inspect_err(|it| self.note_miss(id, it))?
+        let file = self.with(|venus| venus.attributes(id)).map_or(id, |it| it.id);
+        let (mut attempts, mut last_piece) = (0, None);
+        while attempts < MAX_DOWNLOADS {
+            attempts += 1;
+            let provided = match self.with_room(&call) {
+                Err(Error::NotCached(blob)) => self.download(file, blob, Goal::Opening),
+                Err(Error::NotFetched(piece)) => {
+                    // The first write to a plain blob needs each of its pieces once, for their sums.
+                    if last_piece < Some(piece.index) {
+                        last_piece = Some(piece.index);
+                        attempts = 0;
+                    }
+                    self.download(file, piece.blob, Goal::Piece(piece.index))
                 }
+                Err(Error::NotHeld) => self.await_holds().map_err(Failed::Offline),
+                Err(Error::NoSpace) if self.spill(id) => Ok(()),
                 result => return Ok(result?),
+            };
+            match provided {
+                Err(Failed::Local(Error::NoSpace)) if self.spill(id) => {}
+                provided => provided.inspect_err(|it| self.note_miss(file, it))?,
             }
         }
         Err(Error::Disk("it changes or leaves the cache faster than it arrives".into()).into())
+    }
+
+    /// Reads from a streamed file. A small cache may have room for only one piece at a time.
+    pub fn read_streamed(&self, id: Id, offset: u64, length: usize) -> Result<Vec<u8>, Failed> {
+        let mut bytes = Vec::new();
+        while bytes.len() < length {
+            let start = offset + bytes.len() as u64;
+            let wanted = (length - bytes.len()).min((PIECE_BYTES - start % PIECE_BYTES) as usize);
+            let more = self.insist(id, |venus| venus.read(id, start, wanted))?;
+            bytes.extend_from_slice(&more);
+            if more.len() < wanted {
+                break;
+            }
+        }
+        Ok(bytes)
+    }
+
+    /// Downloads as much of a blob as a program needs to open it.
+    pub fn download_to_open(&self, id: Id, blob: Blob) -> Result<(), Failed> {
+        self.download(id, blob, Goal::Opening)
+    }
+
+    /// Asks where the files of several pieces below some paths have holes, until the first failure.
+    pub fn find_holes(&self, paths: &BTreeSet<Bytes>) {
+        let all = self.with(|venus| venus.names().clone()).blobs_below(paths);
+        let large = Vec::from_iter(all.into_iter().filter(|(_, blob)| blob.piece_count() > 1));
+        _ = in_parallel(&large, |(id, blob)| self.download(*id, *blob, Goal::Layout));
     }
 
     /// Makes everything so far survive a power cut. Other calls go on meanwhile.
@@ -209,7 +261,7 @@ impl Client {
             self.with(|venus| Vec::from_iter(all.iter().filter(|it| !venus.is_cached(&it.1))));
         // A file that cannot be had must not keep the others out.
         let first_error = OnceLock::new();
-        in_parallel(&missing, |(id, blob)| match self.download(*id, *blob) {
+        in_parallel(&missing, |(id, blob)| match self.download(*id, *blob, Goal::Whole) {
             Err(Failed::Local(error)) => {
                 _ = first_error.set(error);
                 Ok(())
@@ -223,7 +275,7 @@ impl Client {
     /// Downloads a blob for which a pull waits, or lets the pull go on without it.
     pub fn download_awaited(&self, id: Id, blob: Blob) -> Result<(), String> {
         self.check_connected(&self.lock())?;
-        let why = match self.transfer(id, blob) {
+        let why = match self.transfer(id, blob, Goal::Whole) {
             Ok(true) => return Ok(()),
             // Usually a newer version has replaced it, and the next pull waits for that one.
             Ok(false) => {
@@ -251,6 +303,7 @@ impl Client {
         match self.with(&call) {
             Err(Error::NoSpace) => {
                 self.try_send_log();
+                _ = self.await_holds();
                 self.sync_disk().and_then(|()| self.with(&call))
             }
             result => result,
@@ -258,7 +311,7 @@ impl Client {
     }
 
     /// Brings a blob into the cache, or else the version that has replaced it.
-    fn download(&self, id: Id, blob: Blob) -> Result<(), Failed> {
+    fn download(&self, id: Id, blob: Blob, goal: Goal) -> Result<(), Failed> {
         let mut shared = self.lock();
         while shared.downloading.contains(&blob.id) {
             shared = self.wait(shared, Duration::MAX);
@@ -272,7 +325,7 @@ impl Client {
         }
         shared.downloading.insert(blob.id);
         drop(shared);
-        let result = self.transfer(id, blob);
+        let result = self.transfer(id, blob, goal);
         self.lock().downloading.remove(&blob.id);
         self.notify();
         if result? {
@@ -280,15 +333,53 @@ impl Client {
         }
         self.pull(CALL_PATIENCE).map_err(Failed::Offline)?;
         match self.with(|venus| venus.names().get(id)).and_then(|it| it.contents.blob()) {
-            Some(current) if current == blob => {
-                Err(Error::Disk("GFS lacks its contents".into()).into())
+            current if current == Some(blob) || matches!(goal, Goal::Piece(_)) => {
+                Err(Error::Lost.into())
             }
             _ => Ok(()),
         }
     }
 
-    /// Downloads all pieces of a blob. Returns whether GFS has them.
-    fn transfer(&self, id: Id, blob: Blob) -> Result<bool, Failed> {
+    /// Fetches what the cache lacks of a blob. Returns whether GFS has that.
+    fn fetch(&self, id: Id, blob: Blob, goal: Goal) -> Result<bool, Failed> {
+        let fetch = RefCell::new(self.with(|venus| venus.begin_fetch(id, blob, goal)));
+        let receive = || {
+            while let Some(request) = self.with_room(|it| it.advance(&mut fetch.borrow_mut()))? {
+                if self.with(|venus| venus.is_overfull()) {
+                    self.sync_disk()?;
+                }
+                let response = self.remote.send(&request).map_err(Failed::Offline)?;
+                if fetch.borrow_mut().receive(response).is_err() {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
+        };
+        let received = receive();
+        self.with(|venus| venus.end_fetch(fetch.into_inner()));
+        received
+    }
+
+    /// Waits until the servers hold the versions of the streamed files, while they work.
+    fn await_holds(&self) -> Result<(), String> {
+        if let Some(outage) = &self.lock().outage {
+            return Err(outage.why.clone());
+        }
+        self.wait_for(CALL_PATIENCE, |it| it.venus.are_holds_current())
+    }
+
+    /// Stores a file that has outgrown the cache, if the servers can take it. Returns whether that
+    /// may make room.
+    fn spill(&self, id: Id) -> bool {
+        let is_online = self.lock().outage.is_none();
+        is_online && self.with(|venus| !venus.is_disconnected() && venus.spill(id) == Ok(true))
+    }
+
+    /// Downloads a blob as far as the goal says. Returns whether GFS has that.
+    fn transfer(&self, id: Id, blob: Blob, goal: Goal) -> Result<bool, Failed> {
+        if !self.with(|venus| venus.is_small(&blob)) {
+            return self.fetch(id, blob, goal);
+        }
         let volume = self.with(|venus| venus.identity()).ok_or(Error::Stale)?.volume;
         let (mut download, mut disk) =
             (self.with_room(|it| it.begin_download(id, blob))?, self.disk.clone());

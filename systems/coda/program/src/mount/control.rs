@@ -11,15 +11,14 @@ use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
-use coda::conflict::Side;
-use coda::venus::{Invalidations, Keep};
-use coda::version::Id;
+use coda::trash::{self, Removed};
+use coda::venus::Error;
 use serde::{Deserialize, Serialize};
 
 use super::client::Client;
+use super::locks;
+use super::repairs::{self, Choice};
 use super::status::{Status, size};
-use super::threads::invalidate;
-use crate::remote::now;
 
 /// The maximum size of a request or a response.
 const MAX_FRAME: u32 = 256 << 20;
@@ -37,29 +36,19 @@ pub enum Order {
     Unhoard(Vec<Bytes>),
     Repair(Bytes, Choice),
     SetDisconnected(bool),
-}
-
-/// The side of a conflict that a user keeps.
-#[derive(Clone, Copy, Serialize, Deserialize, clap::ValueEnum)]
-pub enum Choice {
-    /// The change that this client has made
-    Mine,
-    /// The change of the other client
-    Theirs,
-    /// The change that reached the servers first
-    Earlier,
-    /// The change that reached them second
-    Later,
-    /// Everything as it is now, for example after a merge by hand
-    Both,
-    /// The entries of both, where two directories were given one name
-    Merged,
+    RepairTree(Bytes, Choice),
+    ListRemoved(Bytes),
+    Undelete {
+        path: Bytes,
+        target: Bytes,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
 pub enum Answer {
     Status(Box<Status>),
     Done(String),
+    Removed(Vec<Removed>),
 }
 
 /// Opens the socket, and answers on other threads.
@@ -97,32 +86,8 @@ fn at_socket<T>(cache: &Path, call: impl FnOnce(&Path) -> io::Result<T>) -> io::
 fn obey(client: &Client, order: Order) -> Result<Answer, String> {
     let done = match order {
         Order::Status => return Ok(Answer::Status(Status::of(client).into())),
-        Order::Sync(patience) => {
-            client.sync_disk().map_err(|error| error.to_string())?;
-            let exchanged = client.send_log(patience).and_then(|()| client.catch_up(patience));
-            exchanged.map_err(|why| format!("cannot sync with the servers: {why}"))?;
-            client.fill_hoard().map_err(|why| {
-                format!("the servers have every change, but the hoard is incomplete: {why}")
-            })?;
-            match client.with(|venus| venus.names().totals().conflicts) {
-                0 => "in sync with the servers".into(),
-                count => {
-                    format!("in sync with the servers. Conflicts: {count}; `status` lists them")
-                }
-            }
-        }
-        Order::Hoard(paths) => {
-            let added =
-                client.with(|it| it.set_hoard(it.hoard().iter().cloned().chain(paths).collect()));
-            added.map_err(|error| format!("cannot hoard that: {error}"))?;
-            let filled = client.fill_hoard().or_else(|failed| {
-                client.catch_up(HOARD_PATIENCE).map_or(Err(failed), |()| client.fill_hoard())
-            });
-            let (files, bytes) = filled.map_err(|why| {
-                format!("the paths are noted, but some files are not cached yet: {why}")
-            })?;
-            format!("the hoard is complete: {files} files, {}", size(bytes))
-        }
+        Order::Sync(patience) => sync(client, patience)?,
+        Order::Hoard(paths) => hoard(client, paths)?,
         Order::Unhoard(paths) => client.with(|venus| {
             let mut hoard = venus.hoard().clone();
             match paths.iter().find(|path| !hoard.remove(*path)) {
@@ -136,8 +101,18 @@ fn obey(client: &Client, order: Order) -> Result<Answer, String> {
                     .map_err(|it| it.to_string()),
             }
         })?,
-        Order::Repair(path, choice) => repair(client, &path, choice)?,
+        Order::Repair(path, choice) => repairs::repair(client, &path, choice)?,
+        Order::RepairTree(path, choice) => repairs::repair_tree(client, &path, choice)?,
+        Order::ListRemoved(path) => {
+            let mut all = repairs::list_removed(client, &path)?;
+            all.retain(|it| trash::is_within(&it.place.path, &path));
+            all.sort_by_key(|it| it.place.version);
+            return Ok(Answer::Removed(all));
+        }
+        Order::Undelete { path, target } => repairs::undelete(client, &path, &target)
+            .map_err(|why| format!("cannot restore /{}: {why}", String::from_utf8_lossy(&path)))?,
         Order::SetDisconnected(is_disconnected) => {
+            locks::settle(client);
             client.with(|it| it.set_disconnected(is_disconnected)).map_err(|it| it.to_string())?;
             client.notify();
             "disconnected until `synod-coda reconnect`".into()
@@ -146,41 +121,38 @@ fn obey(client: &Client, order: Order) -> Result<Answer, String> {
     client.sync_disk().map(|()| Answer::Done(done)).map_err(|error| error.to_string())
 }
 
-fn repair(client: &Client, path: &[u8], choice: Choice) -> Result<String, String> {
-    let mut changed = Invalidations::default();
-    let repaired = client.with(|venus| {
-        let conflicts = venus.conflicts_at(path);
-        let Some(&(first, _)) = conflicts.first() else {
-            return Err("it has no conflict: `synod-coda status` lists them".to_string());
-        };
-        if conflicts.iter().any(|(id, _): &(Id, _)| *id != first) {
-            return Err("it has several conflict copies: name one of them".into());
-        }
-        let own = venus.identity().map(|it| it.client).unwrap_or_default();
-        for (id, conflict) in &conflicts {
-            let keep = match (choice, conflict.side_of(own)) {
-                (Choice::Both, _) => Keep::Both,
-                (Choice::Merged, _) => Keep::Merged,
-                (Choice::Earlier, _) | (Choice::Theirs, Some(Side::Later)) => {
-                    Keep::Only(Side::Earlier)
-                }
-                (Choice::Later, _) | (Choice::Theirs, Some(Side::Earlier)) => {
-                    Keep::Only(Side::Later)
-                }
-                (Choice::Mine, Some(side)) => Keep::Only(side),
-                (_, None) => {
-                    return Err("neither side is only this client's: keep earlier or later".into());
-                }
-            };
-            // The repair of one conflict may remove the object, or another of its conflicts.
-            if venus.names().get(*id).is_some_and(|it| it.conflicts.contains(conflict)) {
-                let more = venus.repair(*id, conflict, keep, now()).map_err(|it| it.to_string())?;
-                changed.objects.extend(more.objects);
-                changed.links.extend(more.links);
-            }
-        }
-        Ok("repaired".into())
+fn sync(client: &Client, patience: Duration) -> Result<String, String> {
+    client.sync_disk().map_err(|error| error.to_string())?;
+    let exchange = || client.send_log(patience).and_then(|()| client.catch_up(patience));
+    let exchanged = exchange().and_then(|()| {
+        repairs::merge_refs(client);
+        if client.lock().merged_refs.is_empty() { Ok(()) } else { exchange() }
     });
-    invalidate(client, &changed);
-    repaired.map_err(|why| format!("cannot repair /{}: {why}", String::from_utf8_lossy(path)))
+    exchanged.map_err(|why| format!("cannot sync with the servers: {why}"))?;
+    locks::settle(client);
+    client.fill_hoard().map_err(|why| {
+        format!("the servers have every change, but the hoard is incomplete: {why}")
+    })?;
+    Ok(match client.with(|venus| venus.names().totals().conflicts) {
+        0 => "in sync with the servers".into(),
+        count => format!("in sync with the servers. Conflicts: {count}; `status` lists them"),
+    })
+}
+
+fn hoard(client: &Client, paths: Vec<Bytes>) -> Result<String, String> {
+    let add = || client.with(|it| it.set_hoard(it.hoard().iter().chain(&paths).cloned().collect()));
+    let added = add().or_else(|error| {
+        // Sparse files may fit after all.
+        if error == Error::TooLarge {
+            client.find_holes(&paths.iter().cloned().collect());
+        }
+        add()
+    });
+    added.map_err(|error| format!("cannot hoard that: {error}"))?;
+    let filled = client.fill_hoard().or_else(|failed| {
+        client.catch_up(HOARD_PATIENCE).map_or(Err(failed), |()| client.fill_hoard())
+    });
+    let (files, bytes) = filled
+        .map_err(|why| format!("the paths are noted, but some files are not cached yet: {why}"))?;
+    Ok(format!("the hoard is complete: {files} files, {}", size(bytes)))
 }

@@ -3,160 +3,34 @@
 //! One thread reads the requests. One that must wait for the network or the disk gets a thread of
 //! its own, so there are at most as many as programs that wait.
 
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::SystemTime;
 
 use bytes::Bytes;
 use coda::Venus;
-use coda::object::{Access, Kind, Link, MAX_NAME_BYTES};
+use coda::object::{Kind, MAX_NAME_BYTES};
 use coda::venus::{AttributeChange, Error, OpenMode, Replacement};
-use coda::version::Id;
 use coda::volume::MAX_OBJECTS;
 use files::Files;
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, InitFlags, KernelConfig, LockOwner, OpenFlags, Owner, RenameFlags, ReplyAttr,
-    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs,
-    ReplyWrite, Request, TimeOrNow, WriteFlags,
+    BsdFileFlags, Errno, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, InitFlags,
+    KernelConfig, LockOwner, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyLock, ReplyLseek, ReplyOpen, ReplyStatfs,
+    ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
 use node::request_queue::lock;
 
-use super::caller::Threads;
-use super::client::{Client, Failed};
+use super::calls::{Listing, Mount, OnClose, access, may_pass, resize, seek};
+use super::client::Failed;
 use super::descriptors::is_last_close;
 use super::disk::Disk;
+use super::handles::Purpose;
 use super::posix::{self, BLOCK, TTL, errno, stat};
 use super::replies::{confirm, describe, enter, forget_attributes};
+use super::{locks, xattrs};
 use crate::remote::{now, to_time};
-
-/// The kinds of handles of files. The cache manager counts the handles of each file.
-const READER: FileHandle = FileHandle(0);
-const WRITER: FileHandle = FileHandle(1);
-const EXECUTOR: FileHandle = FileHandle(2);
-
-/// The flag with which Linux opens a program that it executes.
-const EXECUTES: i32 = 0x20;
-
-/// The entries of an open folder, as they were when its listing began.
-type Listing = Vec<(Id, FileType, Bytes)>;
-
-/// The place that writes have reached when `close` returns.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum OnClose {
-    Journal,
-    Disk,
-    /// The disk, and the servers unless the client is offline. `fsync` waits for them, too.
-    Servers,
-}
-
-pub struct Mount {
-    client: Arc<Client>,
-    on_close: OnClose,
-    threads: Threads,
-    listings: Mutex<BTreeMap<u64, Listing>>,
-    /// The files that are being executed, once for each handle.
-    running: Arc<Mutex<Vec<INodeNo>>>,
-    /// The attributes of removed objects, until the kernel forgets them. A pipe or a folder can be
-    /// in use without a handle of ours.
-    removed: Mutex<BTreeMap<u64, FileAttr>>,
-}
-
-impl Mount {
-    pub fn new(client: Arc<Client>, on_close: OnClose) -> Mount {
-        let (threads, listings, running, removed) = Default::default();
-        Mount { client, on_close, threads, listings, running, removed }
-    }
-
-    /// Makes a call that may lack contents or room, and passes its result on.
-    fn attempt<T>(
-        &self,
-        node: INodeNo,
-        call: impl Fn(&mut Venus<Disk>, Id) -> Result<T, Error> + Send + 'static,
-        finish: impl FnOnce(&Client, Result<T, Failed>) + Send + 'static,
-    ) {
-        let id = self.id(node);
-        // The node may pass to detached readers while the call waits.
-        let client = self.client.clone();
-        let call = move |venus: &mut Venus<Disk>| call(venus, client.nodes.id(node));
-        match self.client.with(&call) {
-            Err(Error::NotCached(_) | Error::NoSpace) => {
-                self.aside(move |it| finish(it, it.insist(id, call)))
-            }
-            result => finish(&self.client, result.map_err(Failed::Local)),
-        }
-    }
-
-    /// Runs work on a new thread. If none can start, its dropped reply tells the kernel `EIO`.
-    fn aside(&self, work: impl FnOnce(&Client) + Send + 'static) {
-        let client = self.client.clone();
-        _ = thread::Builder::new().spawn(move || work(&client));
-    }
-
-    fn make(&self, link: Link, kind: Kind, mode: u32, owner: Owner, reply: ReplyEntry) {
-        self.client.with(|venus| {
-            let created = venus.create(link, kind, access(mode, owner), now());
-            enter(&self.client, venus, reply, created);
-        });
-    }
-
-    fn id(&self, node: INodeNo) -> Id {
-        self.client.nodes.id(node)
-    }
-
-    fn name(&self, parent: INodeNo, name: &OsStr) -> Link {
-        Link::new(self.id(parent), name.as_bytes())
-    }
-
-    fn remove(&self, request: &Request, link: &Link, is_folder: bool) -> Result<(), Error> {
-        let program = self.threads.program(request.pid());
-        self.unname(link, |venus| {
-            venus.note_unlink(link, &program, now())?;
-            venus.remove(link, is_folder, now())
-        })
-    }
-
-    /// Makes a call that may remove the object with a name, and keeps its attributes if it does.
-    fn unname(
-        &self,
-        link: &Link,
-        call: impl FnOnce(&mut Venus<Disk>) -> Result<(), Error>,
-    ) -> Result<(), Error> {
-        let last = self.client.with(|venus| {
-            let last = venus.lookup(link)?.map(|id| stat(venus, id)).transpose()?;
-            call(venus).map(|()| last.filter(|it| venus.names().get(Id(it.ino.0)).is_none()))
-        })?;
-        if let Some(last) = last {
-            lock(&self.removed)
-                .insert(self.client.nodes.node(Id(last.ino.0)).0, FileAttr { nlink: 0, ..last });
-        }
-        Ok(())
-    }
-
-    /// Makes everything durable, after some slow work.
-    fn sync_after(
-        &self,
-        reply: ReplyEmpty,
-        work: impl FnOnce(&Client) -> Result<(), Error> + Send + 'static,
-    ) {
-        let writes_through = self.on_close == OnClose::Servers;
-        self.aside(move |client| {
-            let synced = work(client).and_then(|()| client.sync_disk());
-            if writes_through && synced.is_ok() {
-                client.try_send_log();
-            }
-            confirm(reply, synced);
-        });
-    }
-
-    fn sync(&self, reply: ReplyEmpty) {
-        self.sync_after(reply, |_| Ok(()));
-    }
-}
 
 impl Filesystem for Mount {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> std::io::Result<()> {
@@ -165,6 +39,8 @@ impl Filesystem for Mount {
             InitFlags::FUSE_ATOMIC_O_TRUNC,
             InitFlags::FUSE_CACHE_SYMLINKS,
             InitFlags::FUSE_PARALLEL_DIROPS,
+            InitFlags::FUSE_POSIX_LOCKS,
+            InitFlags::FUSE_FLOCK_LOCKS,
         ] {
             _ = config.add_capabilities(wish);
         }
@@ -172,11 +48,7 @@ impl Filesystem for Mount {
     }
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        // The reply leaves under the lock, so that it is not older than an invalidation before it.
-        self.client.with(|venus| match venus.lookup(&self.name(parent, name)).transpose() {
-            Some(found) => enter(&self.client, venus, reply, found),
-            None => reply.entry(&TTL, &posix::ABSENT, Generation(0)),
-        });
+        self.enter(reply, |venus| venus.lookup(&self.name(parent, name)));
     }
 
     fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
@@ -213,21 +85,11 @@ impl Filesystem for Mount {
         let (mode, accessed, modified) =
             (mode.map(|it| it as u16), accessed.map(time), modified.map(time));
         let change = AttributeChange { mode, owner, group, accessed, modified };
-        let resize = size.map(|size| (size, self.threads.program(request.pid())));
+        let has_handle = handle.is_some_and(|it| Purpose::of(it).writes());
+        let resizer = size.map(|size| (size, self.threads.program(request.pid())));
         let set = move |venus: &mut Venus<Disk>, id| {
-            match resize {
-                Some((size, program)) if handle == Some(WRITER) => {
-                    venus.note_writer(id, &program);
-                    venus.truncate(id, size, now)?;
-                }
-                Some((size, program)) => {
-                    let empties = if size == 0 { libc::O_TRUNC } else { 0 };
-                    program.open(venus, id, libc::O_WRONLY | empties)?;
-                    let cut = venus.truncate(id, size, now);
-                    venus.close(id, OpenMode::Write).and(cut)?;
-                    venus.forget_pages(id);
-                }
-                None => {}
+            if let Some((size, program)) = resizer {
+                resize(venus, id, size, program, has_handle, now)?;
             }
             if size.is_none() || change != AttributeChange::default() {
                 venus.set_attributes(id, change, now)?;
@@ -327,7 +189,7 @@ impl Filesystem for Mount {
             // The node of detached readers has a spare id, and cannot get a name.
             let id = self.id(ino);
             let linked = venus.link(id, self.name(parent, name), now());
-            enter(&self.client, venus, reply, linked.map(|()| id));
+            enter(&self.client, venus, reply, linked.map(|()| id), true);
         });
     }
 
@@ -339,20 +201,19 @@ impl Filesystem for Mount {
             return reply.error(Errno::ETXTBSY);
         }
         let running = self.running.clone();
-        let handle = match mode {
-            OpenMode::Read if flags.0 & EXECUTES != 0 => EXECUTOR,
-            OpenMode::Read => READER,
-            _ => WRITER,
-        };
+        let purpose = Purpose::of_flags(flags.0);
+        let handle = self.handles.next(purpose);
         let program = self.threads.program(request.pid());
         let open = move |venus: &mut Venus<Disk>, id| program.open(venus, id, flags.0);
         self.attempt(ino, open, move |client, result| match result {
             Ok(is_rewritten) => {
                 let mut flags = FopenFlags::empty();
                 flags.set(FopenFlags::FOPEN_KEEP_CACHE, !is_rewritten);
-                flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read);
+                // A flush also ends the locks of its process.
+                let is_locked = client.lock().locks.table.is_locked(client.nodes.id(ino));
+                flags.set(FopenFlags::FOPEN_NOFLUSH, mode == OpenMode::Read && !is_locked);
                 forget_attributes(client, ino, is_rewritten);
-                lock(&running).extend((handle == EXECUTOR).then_some(ino));
+                lock(&running).extend((purpose == Purpose::Execute).then_some(ino));
                 reply.opened(handle, flags);
             }
             Err(failed) => reply.error(errno(failed)),
@@ -376,8 +237,9 @@ impl Filesystem for Mount {
                 venus.create(self.name(parent, name), Kind::File, access(mode, owner), now())?;
             venus.open(id, OpenMode::Write, now()).and_then(|_| stat(venus, id))
         };
+        let handle = self.handles.next(Purpose::of_flags(flags | libc::O_TRUNC));
         match self.client.with(create) {
-            Ok(it) => reply.created(&TTL, &it, Generation(0), WRITER, FopenFlags::FOPEN_KEEP_CACHE),
+            Ok(it) => reply.created(&TTL, &it, Generation(0), handle, FopenFlags::FOPEN_KEEP_CACHE),
             // Another client has just created it. This error makes the kernel look again.
             Err(Error::Exists) if flags & libc::O_EXCL == 0 => reply.error(Errno::ESTALE),
             Err(error) => reply.error(errno(error)),
@@ -395,11 +257,17 @@ impl Filesystem for Mount {
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        if handle == WRITER {
+        if Purpose::of(handle).writes() {
             self.client.with(|venus| venus.note_read_by_writer(self.id(ino)));
         }
         match self.client.with(|venus| venus.read(self.id(ino), offset, size as usize)) {
             Ok(bytes) => reply.data(&bytes),
+            Err(Error::NotFetched(_)) => self.aside(move |client| {
+                match client.read_streamed(client.nodes.id(ino), offset, size as usize) {
+                    Ok(bytes) => reply.data(&bytes),
+                    Err(failed) => reply.error(errno(failed)),
+                }
+            }),
             Err(error) => reply.error(errno(error)),
         }
     }
@@ -429,7 +297,7 @@ impl Filesystem for Mount {
             Err(failed) => reply.error(errno(failed)),
         };
         match self.client.with(|venus| write(venus, bytes)) {
-            Err(Error::NotCached(_) | Error::NoSpace) => {
+            Err(error) if may_pass(&error) => {
                 let bytes = bytes.to_vec();
                 self.aside(move |client| finish(client.insist(id, |venus| write(venus, &bytes))));
             }
@@ -442,15 +310,15 @@ impl Filesystem for Mount {
         request: &Request,
         ino: INodeNo,
         handle: FileHandle,
-        _: LockOwner,
+        owner: LockOwner,
         reply: ReplyEmpty,
     ) {
-        if handle != WRITER {
-            return reply.ok();
-        }
-        let (id, thread) = (self.id(ino), request.pid());
-        let flushed = self.client.with(|venus| venus.flush(id));
-        if flushed.is_err() || self.on_close == OnClose::Journal {
+        let (id, thread, writes) = (self.id(ino), request.pid(), Purpose::of(handle).writes());
+        let flushed = if writes { self.client.with(|venus| venus.flush(id)) } else { Ok(()) };
+        locks::unlock(&self.client, ino, |all, it, now| {
+            all.unlock(it, owner.0, [0, u64::MAX], now)
+        });
+        if !writes || flushed.is_err() || self.on_close == OnClose::Journal {
             return confirm(reply, flushed);
         }
         // The kernel does not wait for the release, so the last close must store a truncation.
@@ -472,11 +340,12 @@ impl Filesystem for Mount {
         _: bool,
         reply: ReplyEmpty,
     ) {
-        let mode = if handle == WRITER { OpenMode::Write } else { OpenMode::Read };
-        if handle == EXECUTOR {
+        let mode = if Purpose::of(handle).writes() { OpenMode::Write } else { OpenMode::Read };
+        if Purpose::of(handle) == Purpose::Execute {
             let mut running = lock(&self.running);
             _ = running.iter().position(|it| *it == ino).map(|index| running.swap_remove(index));
         }
+        locks::unlock(&self.client, ino, |all, file, now| all.close(file, handle.0, now));
         let closed = self.client.with(|venus| {
             let id = self.id(ino);
             let closed = venus.close(id, mode);
@@ -516,16 +385,8 @@ impl Filesystem for Mount {
         let mut listings = lock(&self.listings);
         let listing = listings.entry(handle.0).or_default();
         if offset == 0 || listing.is_empty() {
-            let (names, id) = self.client.with(|venus| (venus.names().clone(), self.id(ino)));
-            let Some(folder) = names.get(id) else { return reply.error(Errno::ENOENT) };
-            let dots = [
-                (&b"."[..], folder.id),
-                (b"..", folder.links.first().map_or(Id::ROOT, |it| it.parent)),
-            ];
-            let entry = |(name, id)| {
-                Some((id, posix::file_type(&names.get(id)?.kind), Bytes::copy_from_slice(name)))
-            };
-            *listing = dots.into_iter().chain(names.entries(folder.id)).filter_map(entry).collect();
+            let Some(entries) = self.list(ino) else { return reply.error(Errno::ENOENT) };
+            *listing = entries;
         }
         for (index, (id, kind, name)) in listing.iter().enumerate().skip(offset as usize) {
             if reply.add(INodeNo(id.0), index as u64 + 1, *kind, OsStr::from_bytes(name)) {
@@ -551,6 +412,100 @@ impl Filesystem for Mount {
         self.sync(reply);
     }
 
+    fn setxattr(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: i32,
+        _: u32,
+        reply: ReplyEmpty,
+    ) {
+        self.set_xattr(ino, name, Some(value), flags, reply);
+    }
+
+    fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        self.set_xattr(ino, name, None, libc::XATTR_REPLACE, reply);
+    }
+
+    fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, room: u32, reply: ReplyXattr) {
+        let value = self.client.with(|venus| xattrs::get(venus, self.id(ino), name.as_bytes()));
+        xattrs::respond(reply, room, value);
+    }
+
+    fn listxattr(&self, request: &Request, ino: INodeNo, room: u32, reply: ReplyXattr) {
+        let names = self.client.with(|venus| xattrs::list(venus, self.id(ino), request.uid()));
+        xattrs::respond(reply, room, names);
+    }
+
+    fn getlk(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        owner: LockOwner,
+        first: u64,
+        last: u64,
+        kind: i32,
+        process: u32,
+        reply: ReplyLock,
+    ) {
+        let lock = locks::describe(handle, owner, [first, last], kind, process);
+        self.aside(move |client| locks::report_blocker(client, ino, lock, reply));
+    }
+
+    fn setlk(
+        &self,
+        request: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        owner: LockOwner,
+        first: u64,
+        last: u64,
+        kind: i32,
+        process: u32,
+        waits: bool,
+        reply: ReplyEmpty,
+    ) {
+        let lock = locks::describe(handle, owner, [first, last], kind, process);
+        self.set_lock(request, ino, lock, kind, waits, reply);
+    }
+
+    /// Punches holes. It reserves no room, so `posix_fallocate` falls back to writes.
+    fn fallocate(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        length: u64,
+        mode: i32,
+        reply: ReplyEmpty,
+    ) {
+        if mode != libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE {
+            return reply.error(Errno::EOPNOTSUPP);
+        }
+        let end = offset.saturating_add(length);
+        let punch = move |venus: &mut Venus<Disk>, id| venus.punch_hole(id, offset..end, now());
+        self.attempt(ino, punch, |_, result| confirm(reply, result));
+    }
+
+    fn lseek(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: i64,
+        whence: i32,
+        reply: ReplyLseek,
+    ) {
+        match self.client.with(|venus| seek(venus, self.id(ino), offset, whence)) {
+            Ok(offset) => reply.offset(offset),
+            Err(error) => reply.error(error),
+        }
+    }
+
     /// Reports the bytes of the volume as used, and the room for one more file as free.
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
         let (totals, limit) = self.client.with(|venus| (venus.names().totals(), venus.limit()));
@@ -561,9 +516,4 @@ impl Filesystem for Mount {
         );
         reply.statfs(blocks, free, free, MAX_OBJECTS, objects, BLOCK, MAX_NAME_BYTES as u32, BLOCK);
     }
-}
-
-/// Returns the access of a new object. The kernel has applied the umask.
-fn access(mode: u32, owner: Owner) -> Access {
-    Access { mode: mode as u16, owner: owner.uid, group: owner.gid }
 }

@@ -1,18 +1,24 @@
 //! `mount`: a client, as a file system of FUSE.
 
 mod caller;
+mod calls;
 mod client;
 pub mod control;
 mod descriptors;
 mod disk;
 mod filesystem;
+mod handles;
+mod lock_state;
+mod locks;
 mod nodes;
 mod posix;
 mod probes;
+pub mod repairs;
 mod replies;
 pub mod status;
 pub mod table;
 mod threads;
+mod xattrs;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
@@ -31,8 +37,8 @@ use fuser::{Config, MountOption, Session, SessionACL};
 use rustix::io::Errno;
 
 use crate::remote::ServerFlags;
+use calls::{Mount, OnClose};
 use client::Client;
-use filesystem::OnClose;
 
 /// The smallest cache.
 const MIN_CACHE_BYTES: u64 = 1 << 20;
@@ -118,6 +124,7 @@ impl MountCommand {
         let stored = client.with(Venus::store_all);
         client.sync_disk().and(stored).map_err(|error| file::fail(&cache, error))?;
         within(&client, STOP_TIMEOUT, Client::send_log);
+        locks::settle(&client);
         match client.with(|venus| venus.usage().changes) {
             0 => print_or_continue("unmounted. The servers have every change"),
             count => print_or_continue(format_args!(
@@ -154,7 +161,7 @@ impl MountCommand {
             (false, true) => OnClose::Disk,
             (false, false) => OnClose::Journal,
         };
-        let mount = filesystem::Mount::new(client.clone(), on_close);
+        let mount = Mount::new(client.clone(), on_close);
         let session = Session::new(mount, folder, &config).map_err(|error| {
             file::fail(
                 folder,

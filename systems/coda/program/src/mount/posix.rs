@@ -48,10 +48,15 @@ pub fn stat(venus: &Venus<Disk>, id: Id) -> Result<FileAttr, Error> {
         Kind::CharacterDevice(device) | Kind::BlockDevice(device) => (0, *device),
         _ => (object.contents.size, 0),
     };
+    let allocated = if object.kind == Kind::File {
+        venus.allocated_bytes(id, object.contents.blob())
+    } else {
+        size
+    };
     Ok(FileAttr {
         ino: INodeNo(object.id.0),
         size,
-        blocks: size.div_ceil(512),
+        blocks: allocated.div_ceil(512),
         atime: system_time(object.accessed),
         mtime: system_time(object.modified),
         ctime: system_time(object.changed),
@@ -116,7 +121,13 @@ pub fn errno(failed: impl Into<Failed>) -> Errno {
         Error::Invalid | Error::Ambiguous => Errno::EINVAL,
         Error::TooLarge => Errno::EFBIG,
         Error::NoSpace => Errno::ENOSPC,
-        Error::NotCached(_) | Error::Refused(_) => Errno::ENETDOWN,
+        Error::NotCached(_) | Error::NotFetched(_) | Error::NotHeld | Error::Refused(_) => {
+            Errno::ENETDOWN
+        }
+        Error::Lost => {
+            print_notice(error);
+            Errno::EIO
+        }
         Error::Disk(why) => {
             print_notice(why);
             Errno::EIO

@@ -141,6 +141,10 @@ fn list(names: &Namespace, object: &Object, conflict: &Conflict, own: ClientId) 
                 path(link)
             ),
         ),
+        ConflictKind::Xattr { name, .. } => (
+            "xattr",
+            format!("{earlier} and later {later} changed its extended attribute {}", text(name)),
+        ),
         ConflictKind::Access(Access { mode, owner, group }) => (
             "access",
             format!(
@@ -202,7 +206,7 @@ impl Display for Status {
             0 => write!(f, "conflicts  0"),
             count => write!(
                 f,
-                "conflicts  {count}: `synod-coda repair DIR/PATH --keep SIDE` resolves one"
+                "conflicts  {count}: `synod-coda repair DIR/PATH --keep SIDE` resolves one, or a tree"
             ),
         }
     }

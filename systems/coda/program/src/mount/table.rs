@@ -20,8 +20,6 @@ pub struct Mounted {
     /// The folder of the volume that it shows. Only a bind mount shows another one than the root.
     pub top: PathBuf,
     pub cache: PathBuf,
-    /// The major and the minor number of its device.
-    device: (u32, u32),
 }
 
 pub fn source(cache: &Path) -> String {
@@ -38,24 +36,9 @@ pub fn parse(table: &[u8]) -> Vec<Mounted> {
         let separator = fields.iter().position(|field| *field == b"-")?;
         let cache = fields.get(separator + 2)?.strip_prefix(PREFIX.as_bytes())?;
         let cache = OsString::from_vec(percent_decode(cache).collect()).into();
-        let (major, minor) = str::from_utf8(fields.get(2)?).ok()?.split_once(':')?;
-        let device = (major.parse().ok()?, minor.parse().ok()?);
-        Some(Mounted {
-            folder: unescape(fields.get(4)?),
-            top: unescape(fields.get(3)?),
-            cache,
-            device,
-        })
+        Some(Mounted { folder: unescape(fields.get(4)?), top: unescape(fields.get(3)?), cache })
     };
     table.split(|byte| *byte == b'\n').filter_map(mount).collect()
-}
-
-/// Returns whether a program locks one of these inodes, on the mount with this cache.
-pub fn has_lock(cache: &Path, inodes: [u64; 2]) -> bool {
-    let Some(mount) = mounts().into_iter().find(|it| it.cache == cache) else { return false };
-    let (major, minor) = mount.device;
-    let locks = std::fs::read_to_string("/proc/locks").unwrap_or_default();
-    inodes.iter().any(|inode| locks.contains(&format!(" {major:02x}:{minor:02x}:{inode} ")))
 }
 
 /// Takes a mount of ours away, also while programs use it. Returns whether none is left there.

@@ -1,7 +1,5 @@
 //! The work of a mount in the background.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::sync::{Arc, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -14,6 +12,9 @@ use commands::print::{print_notice, print_or_continue};
 use replica::Operation;
 
 use super::client::{Client, Outage, Shared};
+use super::locks::keep_claims;
+use super::repairs::merge_refs;
+use super::replies::invalidate;
 use crate::remote::in_parallel;
 use crate::wire::Request;
 
@@ -36,8 +37,15 @@ const SLOW: Duration = Duration::from_secs(1);
 
 /// Starts the threads. They end with the process.
 pub fn start(client: &Arc<Client>) {
-    let all: [fn(&Client); 6] =
-        [reintegrate, complete_pulls, await_callbacks, show_changes, sync_disk, keep_hoard];
+    let all: [fn(&Client); 7] = [
+        reintegrate,
+        complete_pulls,
+        await_callbacks,
+        show_changes,
+        sync_disk,
+        keep_hoard,
+        keep_claims,
+    ];
     for work in all {
         let client = client.clone();
         thread::spawn(move || work(&client));
@@ -65,7 +73,9 @@ fn reintegrate(client: &Client) {
         }
         let step = match known_failures.replace(shared.failures) == Some(shared.failures) {
             true => {
-                let may_send = shared.waiting > 0 || pace.due.is_some_and(|due| due <= began);
+                let may_send = shared.waiting > 0
+                    || shared.locks.table.awaits_log(shared.shown)
+                    || pace.due.is_some_and(|due| due <= began);
                 shared.venus.step(may_send)
             }
             false => {
@@ -134,7 +144,10 @@ fn complete_pulls(client: &Client) {
         let downloaded = in_parallel(&awaited, |(id, blob)| client.download_awaited(*id, *blob));
         if let Err(why) = downloaded.and_then(|()| resume_pull(client)) {
             client.with(|venus| venus.repeat_pull());
-            note_failure(client, Outage { why, is_slow: false, is_of_download: true });
+            note_failure(
+                client,
+                Outage { why, since: Instant::now(), is_slow: false, is_of_download: true },
+            );
         }
     }
 }
@@ -172,7 +185,8 @@ fn note_success(client: &Client, mut shared: MutexGuard<'_, Shared>, known: u64)
 fn upload(client: &Client, id: TransactionId, piece: Piece) -> Result<(), String> {
     let read =
         || client.with(|it| it.read_piece(piece)).map(Into::into).map_err(|it| it.to_string());
-    match client.remote.upload(id, piece, read)? {
+    let size = client.with(|venus| venus.upload_size(piece));
+    match client.remote.upload(id, piece, size, read)? {
         None | Some(Reply::Committed) => client.with(|venus| venus.note_uploaded(piece)),
         Some(reply @ Reply::Staged(_)) => _ = client.with(|venus| venus.receive(reply)),
         Some(Reply::Refused(refusal)) => return Err(refusal.to_string()),
@@ -195,16 +209,6 @@ fn show_changes(client: &Client) {
         shared = client.lock();
         shared.shown = version;
         client.notify();
-    }
-}
-
-/// Makes the kernel forget attributes and names. It drops the pages of a file at the next `open`.
-pub fn invalidate(client: &Client, changed: &Invalidations) {
-    let Some(kernel) = client.kernel.get() else { return };
-    // An error means that the kernel does not know the object.
-    changed.objects.iter().for_each(|id| _ = kernel.inval_inode(client.nodes.node(*id), -1, 0));
-    for link in &changed.links {
-        _ = kernel.inval_entry(client.nodes.node(link.parent), OsStr::from_bytes(&link.name));
     }
 }
 
@@ -232,11 +236,12 @@ fn await_callbacks(client: &Client) {
 }
 
 fn outage(why: String, began: Instant) -> Outage {
-    Outage { why, is_slow: began.elapsed() > SLOW, is_of_download: false }
+    Outage { why, since: Instant::now(), is_slow: began.elapsed() > SLOW, is_of_download: false }
 }
 
-fn note_failure(client: &Client, outage: Outage) {
+fn note_failure(client: &Client, mut outage: Outage) {
     let mut shared = client.lock();
+    outage.since = shared.outage.as_ref().map_or(outage.since, |it| it.since);
     let why = outage.why.clone();
     let is_new = shared.outage.replace(outage).is_none();
     shared.failures += 1;
@@ -255,6 +260,10 @@ fn note_failure(client: &Client, outage: Outage) {
 fn sync_disk(client: &Client) {
     loop {
         thread::park_timeout(TICK);
+        _ = client.with(|venus| venus.watch_disk());
+        if !client.with(|venus| venus.are_holds_current()) {
+            client.notify();
+        }
         if client.with(|venus| venus.needs_sync())
             && let Err(error) = client.sync_disk()
         {
@@ -277,6 +286,7 @@ fn keep_hoard(client: &Client) {
         }
         filled = Some(shared.pulls);
         drop(shared);
+        merge_refs(client);
         thread::park_timeout(match client.fill_hoard() {
             Ok((files, _)) => PAUSE_FOR_A_FILE * files as u32,
             Err(_) => {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use coda::object::Piece;
+use coda::layout::Layer;
 use coda::server::{Failure, FailureKind, FileCall, Outcome, Paths};
 use gfs_client::{Client, Config, CreateOptions, Error};
 
@@ -37,8 +37,8 @@ impl Blobs {
         &self.paths
     }
 
-    pub fn read(&self, volume: u64, piece: Piece) -> Result<Option<Bytes>, Error> {
-        self.read_file(&self.paths.piece(volume, piece), piece.size() as u64)
+    pub fn read(&self, volume: u64, layer: Layer) -> Result<Option<Bytes>, Error> {
+        self.read_file(&self.paths.piece(volume, layer.piece), layer.size.into())
     }
 
     pub fn execute(&self, call: FileCall) -> Result<Outcome, Failure> {

@@ -111,7 +111,7 @@ impl Session {
         );
         let bytes = || Ok(Bytes::copy_from_slice(value.as_bytes()));
         self.remote.commit(&transaction, || {
-            match self.remote.upload(transaction.id, piece, bytes)? {
+            match self.remote.upload(transaction.id, piece, value.len(), bytes)? {
                 None => Ok(()),
                 Some(_) => Err(unexpected()),
             }

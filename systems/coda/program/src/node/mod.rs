@@ -7,6 +7,7 @@ mod port;
 mod replication;
 pub mod simulation;
 mod surroundings;
+mod upgrade;
 
 use std::io;
 use std::net::SocketAddr;

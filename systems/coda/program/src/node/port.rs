@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use coda::interface::{Command, Query, Reply};
 use coda::server::{Callbacks, Failure, FailureKind, Job, Outcome, Server, Step};
+use coda::volume::FORMAT;
 use login::Login;
 use node::request_queue::lock;
 use replica::Operation;
 use spans::Span;
 
 use super::blobs::Blobs;
-use crate::wire::{Request, Response};
+use crate::wire::{Request, Response, Welcome};
 
 /// The time after which a client without a callback hears that its server is alive.
 const HEARTBEAT: Duration = Duration::from_secs(2);
@@ -59,7 +60,7 @@ impl Port {
     pub fn serve(&self, socket: TcpStream) -> io::Result<()> {
         socket.set_nonblocking(false)?;
         let client = socket.peer_addr()?;
-        let mut connection = self.login.accept(socket, &()).inspect_err(|error| {
+        let mut connection = self.login.accept(socket, &Welcome(FORMAT)).inspect_err(|error| {
             if error.kind() == ErrorKind::PermissionDenied {
                 tracing::info!(event = "refused", "refused the client {client}: {error}");
             }
@@ -127,7 +128,7 @@ fn begin_span(request: &Request) -> Span {
         Request::Watch(_) => Span::default(),
         Request::Upload(..) => Span::server("Upload", None),
         Request::Compare(..) => Span::server("Compare", None),
-        Request::Download(..) => Span::server("Download", None),
+        Request::Download(..) | Request::DownloadLayer(..) => Span::server("Download", None),
     }
 }
 

@@ -4,18 +4,17 @@ use std::sync::Arc;
 
 use coda::Volume;
 use coda::interface::{Command, Query, Refusal, Reply};
-use commands::system::{MemberProcess, Ordered, OverRaft, Replication};
+use coda::volume::FORMAT;
+use commands::system::{OverRaft, Replication};
 use node::health::Problem;
 use node::{Config, Handle, Protocol};
-use protocols_order::raft::Raft;
 use replica::joiner::Place;
 use replica::{Member, Operation, TakeoverReport};
 
 use super::flags::Settings;
 use super::port::{Port, VolumeCall};
-
-/// The process of a server.
-pub type Process = MemberProcess<Volume, Raft<Ordered<Volume>>>;
+use super::upgrade::{self, Process, Upgrade};
+use crate::wire::NEEDS_UPGRADE;
 
 /// The replicas of the volume.
 pub struct Volumes(pub Settings);
@@ -39,11 +38,25 @@ impl Replication for Volumes {
     fn state(&self, node: Handle<Process>, own: &Member, config: &Config) -> Arc<Port> {
         node.queue().leave_sampling_to_front();
         let health = node.status().health().clone();
-        let volume = OverRaft::<Volume>::default().state(node, own, config);
+        let volume = OverRaft::<Volume>::default().state(node.clone(), own, config);
+        let upgrade = Upgrade::start(volume, node, config.clone());
         let runtime = tokio::runtime::Handle::current();
         let call: VolumeCall = Box::new(move |operation| {
+            let volume = &upgrade.volume;
             if volume.check_room().is_err() && adds_data(&operation) {
                 return Ok(Reply::Refused(Refusal::Full));
+            }
+            match &operation {
+                // A new volume has the current format before its first file.
+                Operation::Update(Command::Register(_)) => {
+                    _ = runtime.block_on(upgrade.attempt())?
+                }
+                Operation::Update(command)
+                    if command.needs_upgrade() && !runtime.block_on(upgrade.attempt())? =>
+                {
+                    return Err(NEEDS_UPGRADE.into());
+                }
+                _ => {}
             }
             runtime.block_on(volume.execute(operation)).map_err(|it| it.to_string())
         });
@@ -53,7 +66,14 @@ impl Replication for Volumes {
         Port::start(login, blobs, call)
     }
 
+    fn is_routine(question: &[u8]) -> bool {
+        question == upgrade::QUESTION
+    }
+
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
+        if question == upgrade::QUESTION {
+            return FORMAT.to_string().into();
+        }
         OverRaft::<Volume>::answer(question, config, node).await
     }
 }

@@ -2,6 +2,8 @@
 //! PATH. Those that mount need FUSE: without it they say so and pass, except where the variable
 //! `CI` is set.
 
+mod contents;
+mod locks;
 mod mounts;
 mod saves;
 mod servers;

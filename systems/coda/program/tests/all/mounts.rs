@@ -129,7 +129,7 @@ fn a_small_cache_passes_more_than_it_holds_and_refuses_what_cannot_fit() {
     site.sync("a a");
     let bytes: u64 = site.shell("cat a.cache/contents/* | wc -c").parse().unwrap();
     assert!((1..=1 << 20).contains(&bytes), "{bytes}");
-    site.fails("truncate -s 2M a/huge", "File too large");
+    site.fails("truncate -s 2T a/huge", "File too large");
     site.fails("coda hoard a", "larger than the cache");
     site.fails("coda disconnect a; for n in 6 7 8 9; do cp part a/$n; done", "No space left");
     site.fails("coda mount a", "mounted already");

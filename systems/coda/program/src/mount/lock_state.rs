@@ -1,0 +1,26 @@
+//! The state that the threads of a mount share about its locks.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use coda::venus::Locks;
+use fuser::INodeNo;
+
+/// The locks of a mount.
+#[derive(Default)]
+pub struct LockState {
+    pub table: Locks,
+    /// The number of programs that wait.
+    pub waiters: u32,
+    pub failure: Option<Failure>,
+    /// The nodes that have moved to a newer version, while the kernel has pages of the old one.
+    pub stale: BTreeSet<INodeNo>,
+}
+
+/// The failures of all claims since the last success.
+pub struct Failure {
+    pub since: Instant,
+    pub last: Instant,
+    /// Whether the servers answer, but have no locks yet.
+    pub is_refusal: bool,
+}

@@ -1,0 +1,312 @@
+//! `flock` and `fcntl`: the programs that wait for locks, and the thread that claims their files.
+
+use std::sync::MutexGuard;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use coda::claim::LockMode;
+use coda::interface::{Query, Reply};
+use coda::venus::{Error, Lock, Locks, Moment, Verdict};
+use coda::version::Id;
+use commands::print::print_notice;
+use fuser::{Errno, FileHandle, INodeNo, LockOwner, ReplyLock};
+use replica::Operation;
+
+use super::caller::{Program, has_signal};
+use super::client::{Client, Shared};
+use super::lock_state::Failure;
+use super::posix::errno;
+use crate::remote::{BACKOFF, now};
+use crate::wire::NEEDS_UPGRADE;
+
+/// The time for which a lock waits for servers that fail, before the client counts as offline. It
+/// outlasts an election.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The time for which a lock that must not wait tries a file that another client has. That client
+/// may just be sending what it wrote under a lock that has ended.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The time between two steps while a claim is changing, and while all of them rest.
+const BUSY_TICK: Duration = Duration::from_millis(10);
+const CALM_TICK: Duration = Duration::from_millis(250);
+
+/// The time between two looks at the signals of a program that waits.
+const SIGNAL_TICK: Duration = Duration::from_millis(50);
+
+/// The request of a program.
+pub struct Locking {
+    pub node: INodeNo,
+    pub lock: Lock,
+    pub waits: bool,
+    pub thread: u32,
+    /// The program, if it can write in place through this handle.
+    pub overwriter: Option<Program>,
+}
+
+/// A request that the table knows.
+struct Waiter {
+    request: Locking,
+    file: Id,
+    began: Instant,
+    refused: Option<Instant>,
+}
+
+/// Returns the file that a node stands for. Detached readers lock the file, too.
+fn file_of(client: &Client, shared: &Shared, node: INodeNo) -> Id {
+    let id = client.nodes.id(node);
+    if id.is_spare() { shared.venus.attributes(id).map_or(id, |it| it.id) } else { id }
+}
+
+/// Grants a lock if that needs no wait. Returns whether it has.
+pub fn try_lock(client: &Client, request: &Locking) -> bool {
+    let mut shared = client.lock();
+    let (file, moment) = (file_of(client, &shared, request.node), moment(&shared, Instant::now()));
+    let Shared { venus, locks, .. } = &mut *shared;
+    let is_free = locks.table.judge(venus, file, request.lock, moment) == Verdict::Free
+        && !venus.is_outdated(client.nodes.id(request.node))
+        && !locks.stale.contains(&request.node)
+        && locks.table.request(venus, file, request.lock).is_ok();
+    if is_free {
+        locks.table.grant(file, request.lock, moment.now);
+        locks.table.withdraw(file, request.lock);
+        client.notify();
+    }
+    is_free
+}
+
+/// Waits until a program has its lock, or cannot get it.
+pub fn lock(client: &Client, request: Locking) -> Result<(), Errno> {
+    let mut shared = client.lock();
+    let (file, node) = (file_of(client, &shared, request.node), request.node);
+    let Shared { venus, locks, .. } = &mut *shared;
+    locks.table.request(venus, file, request.lock).map_err(|_| Errno::ENOLCK)?;
+    locks.waiters += 1;
+    client.notify();
+    let mut waiter = Waiter { request, file, began: Instant::now(), refused: None };
+    let (mut shared, result) = waiter.wait(client, shared);
+    shared.locks.table.withdraw(file, waiter.request.lock);
+    shared.locks.waiters -= 1;
+    let is_stale = shared.locks.stale.contains(&node);
+    drop(shared);
+    client.notify();
+    if let Some(kernel) = client.kernel.get().filter(|_| is_stale) {
+        _ = kernel.inval_inode(node, 0, 0);
+        client.lock().locks.stale.remove(&node);
+    }
+    result
+}
+
+/// Changes the locks of a file, if it has any.
+pub fn unlock(client: &Client, node: INodeNo, change: impl FnOnce(&mut Locks, Id, u64)) {
+    let mut shared = client.lock();
+    let file = file_of(client, &shared, node);
+    if shared.locks.table.is_held(file) {
+        change(&mut shared.locks.table, file, clock());
+        client.notify();
+    }
+}
+
+/// Replies to `F_GETLK`.
+pub fn report_blocker(client: &Client, node: INodeNo, lock: Lock, reply: ReplyLock) {
+    let Some(Lock { first, last, mode, process, .. }) = find_blocker(client, node, lock) else {
+        return reply.locked(lock.first, lock.last, libc::F_UNLCK, 0);
+    };
+    let kind = if mode == LockMode::Shared { libc::F_RDLCK } else { libc::F_WRLCK };
+    reply.locked(first, last, kind, process);
+}
+
+/// Returns the lock of a request. That of an unlock counts as shared.
+pub fn describe(
+    handle: FileHandle,
+    owner: LockOwner,
+    [first, last]: [u64; 2],
+    kind: i32,
+    process: u32,
+) -> Lock {
+    let mode = mode(kind).unwrap_or(LockMode::Shared);
+    Lock { owner: owner.0, handle: handle.0, process, first, last, mode }
+}
+
+/// Returns a lock that excludes another. That of another client covers the whole file.
+fn find_blocker(client: &Client, node: INodeNo, lock: Lock) -> Option<Lock> {
+    let shared = client.lock();
+    let (file, table) = (file_of(client, &shared, node), &shared.locks.table);
+    let local = table.blocker(&shared.venus, file, lock);
+    if local.is_some() || shared.venus.is_disconnected() || shared.outage.is_some() {
+        return local;
+    }
+    let claim = table.doubt(&shared.venus, file, lock.mode, clock())?;
+    let query = Query::Rival(shared.venus.identity()?.client, claim);
+    drop(shared);
+    let Ok(Reply::Rival(mode)) = client.remote.call(Operation::Read(query)) else { return None };
+    Some(Lock { process: 0, first: 0, last: i64::MAX as u64, mode: mode?, ..lock })
+}
+
+/// Waits until the servers know of all locks that have ended, unless they fail or take long.
+pub fn settle(client: &Client) {
+    let (began, mut shared) = (Instant::now(), client.lock());
+    while !shared.locks.table.is_settled()
+        && shared.locks.failure.is_none()
+        && !shared.venus.is_disconnected()
+        && began.elapsed() < PATIENCE
+    {
+        shared = client.wait(shared, BUSY_TICK);
+    }
+}
+
+/// Sends the claims, for as long as the process runs.
+pub fn keep_claims(client: &Client) {
+    let (mut backoff, mut shared) = (BACKOFF, client.lock());
+    loop {
+        let Shared { venus, locks, shown, .. } = &mut *shared;
+        let command = locks.table.step(venus, clock());
+        let Some(command) = command.filter(|_| !venus.is_disconnected()) else {
+            let is_busy =
+                !venus.is_disconnected() && (locks.waiters > 0 || !locks.table.is_settled());
+            if is_busy && locks.table.awaits_log(*shown) {
+                client.notify();
+            }
+            let rest = if locks.table.is_idle() { Duration::MAX } else { CALM_TICK };
+            shared = client.wait(shared, if is_busy { BUSY_TICK } else { rest });
+            continue;
+        };
+        drop(shared);
+        let began = Instant::now();
+        let reply = client.remote.call(Operation::Update(command));
+        shared = client.lock();
+        let since = shared.outage.as_ref().map_or(began, |it| it.since.min(began));
+        let Shared { venus, locks, .. } = &mut *shared;
+        let taken = reply
+            .and_then(|it| locks.table.receive(venus, it, clock()).map_err(|it| it.to_string()));
+        let former = locks.failure.take();
+        client.notify();
+        let Err(why) = taken else {
+            backoff.reset();
+            continue;
+        };
+        let is_refusal = why.contains(NEEDS_UPGRADE);
+        if is_refusal && former.is_none() {
+            print_notice(format_args!("cannot lock files: {why}"));
+        }
+        let since = former.map_or(since, |it| it.since);
+        locks.failure = Some(Failure { since, last: Instant::now(), is_refusal });
+        drop(shared);
+        thread::park_timeout(backoff.pause());
+        shared = client.lock();
+    }
+}
+
+/// Returns the mode of a lock's type, or `None` for an unlock.
+pub fn mode(kind: i32) -> Option<LockMode> {
+    match kind {
+        libc::F_RDLCK => Some(LockMode::Shared),
+        libc::F_WRLCK => Some(LockMode::Exclusive),
+        _ => None,
+    }
+}
+
+impl Waiter {
+    fn wait<'a>(
+        &mut self,
+        client: &'a Client,
+        mut shared: MutexGuard<'a, Shared>,
+    ) -> (MutexGuard<'a, Shared>, Result<(), Errno>) {
+        let (mut looked, mut was_signalled) = (Instant::now(), false);
+        loop {
+            match self.attempt(client, &mut shared) {
+                Ok(None) => shared = client.wait(shared, SIGNAL_TICK),
+                Ok(Some(result)) => return (shared, result),
+                Err(Error::NotCached(blob)) => {
+                    drop(shared);
+                    let downloaded = client.download_to_open(self.file, blob);
+                    shared = client.lock();
+                    if downloaded.is_err() {
+                        return (shared, Err(Errno::ENOLCK));
+                    }
+                }
+                Err(error) => return (shared, Err(errno(error))),
+            }
+            // FUSE tells this library of no signal, and not even SIGKILL would end the wait. One for
+            // the whole process soon reaches another thread, unless it is meant for this one.
+            if looked.elapsed() >= SIGNAL_TICK {
+                drop(shared);
+                let is_signalled = has_signal(self.request.thread);
+                shared = client.lock();
+                if is_signalled && was_signalled {
+                    return (shared, Err(Errno::EINTR));
+                }
+                was_signalled = is_signalled;
+                looked = Instant::now();
+            }
+        }
+    }
+
+    /// Returns the result for the program, or `None` if it must go on waiting.
+    fn attempt(
+        &mut self,
+        client: &Client,
+        shared: &mut Shared,
+    ) -> Result<Option<Result<(), Errno>>, Error> {
+        let Locking { node, lock, waits, overwriter, .. } = self.request;
+        let moment = moment(shared, self.began);
+        let is_stuck = shared
+            .outage
+            .as_ref()
+            .is_some_and(|it| it.since.max(self.began).elapsed() > 2 * PATIENCE);
+        let Shared { venus, locks, .. } = shared;
+        let is_refusal =
+            locks.failure.as_ref().is_some_and(|it| it.is_refusal && it.last > self.began);
+        let error = match locks.table.judge(venus, self.file, lock, moment) {
+            Verdict::Free => {
+                let id = client.nodes.id(node);
+                if id.is_spare() || !locks.table.is_held(self.file) {
+                    match venus.refresh(id, overwriter.as_ref()) {
+                        Ok(true) => _ = locks.stale.insert(node),
+                        Err(Error::NotCached(_)) if moment.is_offline => {}
+                        other => _ = other?,
+                    }
+                }
+                locks.table.grant(self.file, lock, moment.now);
+                return Ok(Some(Ok(())));
+            }
+            Verdict::Deadlock if waits => Errno::EDEADLK,
+            Verdict::Deadlock | Verdict::Busy if !waits => Errno::EAGAIN,
+            Verdict::Refused
+                if !waits && self.refused.get_or_insert_with(Instant::now).elapsed() >= GRACE =>
+            {
+                Errno::EAGAIN
+            }
+            Verdict::Pending
+                if is_refusal
+                    || (is_stuck
+                        && locks.failure.is_none()
+                        && locks.table.awaits_log(moment.shown)) =>
+            {
+                Errno::ENOLCK
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(Err(error)))
+    }
+}
+
+/// Returns the circumstances of a request that was made at some time.
+fn moment(shared: &Shared, began: Instant) -> Moment {
+    // An old failure counts only while the rest of the mount fails, too.
+    let is_unreachable = shared.locks.failure.as_ref().is_some_and(|it| {
+        !it.is_refusal
+            && it.since.elapsed() >= PATIENCE
+            && (it.last > began || shared.outage.is_some())
+    });
+    Moment {
+        now: clock(),
+        shown: shared.shown,
+        is_offline: shared.venus.is_disconnected() || is_unreachable,
+    }
+}
+
+/// Returns the time of day in milliseconds. A monotonic clock would stop while a laptop sleeps.
+fn clock() -> u64 {
+    (now() / 1_000_000).cast_unsigned()
+}

@@ -1,0 +1,37 @@
+//! Programs that lock files on two mounts.
+
+use crate::support::{Site, has_fuse};
+
+/// Raises a counter ten times through one descriptor, each time under a lock of `fcntl`.
+const COUNTER: &str = r#"count() { python3 -c '
+import fcntl, os, sys
+file = os.open(sys.argv[1], os.O_RDWR)
+for _ in range(10):
+    fcntl.lockf(file, fcntl.LOCK_EX)
+    os.pwrite(file, b"%d" % (int(os.pread(file, 9, 0)) + 1), 0)
+    fcntl.lockf(file, fcntl.LOCK_UN)' $1; }"#;
+
+#[test]
+fn programs_on_two_mounts_exclude_each_other_and_lose_no_update() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _mounts = ["a", "b"].map(|name| site.mount(name, &[]));
+    site.shell("echo 0 > a/other; printf 0 > a/n");
+    site.sync("a b");
+    site.shell(&format!("{COUNTER}\ncount a/n & count b/n; wait $!"));
+    site.shell(
+        "raise() { for n in 1 2 3; do
+             flock $1/lock sh -ec \"read n < $1/other; echo \\$((n + 1)) > $1/other\"; done; }
+         raise a & raise b; wait $!",
+    );
+    site.sync("a b a");
+    assert_eq!(site.shell("cd a; echo *; cat other n"), "lock n other\n6\n20");
+    let attempts = "flock a/n sh -c 'flock -n b/n true || echo refused
+        flock -w 0.2 b/n true || echo interrupted'; flock -s a/n flock -s b/n echo shared";
+    assert_eq!(site.shell(attempts), "refused\ninterrupted\nshared");
+    let offline =
+        "coda disconnect b >/dev/null; flock a/n flock b/n sh -c 'flock -n b/n true || echo local'";
+    assert_eq!(site.shell(offline), "local");
+}
