@@ -66,7 +66,9 @@ pub fn check(seed: u64, mutant: Option<Mutant>) -> Result<(), Error> {
         });
     }
     let file = machines[0].client.create(Link::new(Id::ROOT, b"f"), Kind::File, ACCESS, 0)?;
-    machines.iter_mut().try_for_each(|it| site.sync(&mut it.client))?;
+    machines
+        .iter_mut()
+        .try_for_each(|it| site.sync(&mut it.client).and_then(|()| it.client.sync()))?;
     let mut run = Run { site, file, versions: BTreeMap::new() };
     for _ in 0..STEPS {
         let machine = &mut machines[run.site.random.below(2) as usize];

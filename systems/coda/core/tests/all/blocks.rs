@@ -146,7 +146,7 @@ fn the_cache_gives_way_when_other_programs_fill_its_disk() {
 
 #[test]
 fn sparse_files_and_locks_survive_faults() {
-    for seed in 0..std::env::var("SEEDS").map_or(100, |it| it.parse().unwrap()) {
+    for seed in 0..if budget::is_long() { 3000 } else { 100 } {
         assert_eq!(coda::lab::check_side_runs(seed), Ok(()), "seed {seed}");
     }
 }

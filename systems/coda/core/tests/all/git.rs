@@ -39,7 +39,7 @@ fn packed_references_of_both_sides_stay() {
 fn the_repair_of_a_tree_removes_no_file_without_a_conflict() {
     for (side, expected, left) in [
         (Side::Earlier, "d/ e/ e/object=2 f=1 n/ n/a=1", 0),
-        (Side::Later, "d/ d/g=2 e/ e/object=2 f=2 n.conflict-1/! n.conflict-1/a=1 n=2", 1),
+        (Side::Later, "d/ d/g=2 e/ e/object=2 f=2 n.conflict-2/! n.conflict-2/a=1 n=2", 1),
     ] {
         let (mut servers, mut earlier, mut later) = two_clients();
         run(&mut earlier, "write f 1; rmdir e; rm d/g; mkdir n; write n/a 1").unwrap();
