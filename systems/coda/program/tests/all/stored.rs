@@ -92,6 +92,20 @@ fn the_kept_log_of_format_6_has_two_repairs_that_each_kept_their_own_side() {
 }
 
 #[test]
+fn the_kept_log_of_format_7_takes_a_change_of_a_sparse_file_from_the_kept_cache_of_format_3() {
+    if !has_fuse() {
+        return;
+    }
+    let site = serve_kept_log(7);
+    site.shell(&format!("cp -r '{}' a.cache", sample("../v7/cache").display()));
+    let _mounts = [site.mount("a", &[]), site.mount("b", &[])];
+    site.sync("a b");
+    let look = "tail -c 12 b/sparse; coda undelete b/removed >/dev/null; stat -c %s b/*
+        python3 -c 'import os; print(os.getxattr(\"b/sparse\", \"user.tag\"))'";
+    assert_eq!(site.shell(look), "end\noffline\n4\n8388620\nb'red'");
+}
+
+#[test]
 fn the_kept_backup_is_restored_whole_or_not_at_all() {
     let mut site = Site::new(1);
     let mut bytes = fs::read(sample("backup")).unwrap();
@@ -150,4 +164,5 @@ fn no_input_makes_a_parser_panic() {
 #[test]
 fn the_kept_backups_are_verified_without_a_cluster() {
     testkit::check_kept_backups(PROGRAM, &["v1/backup", "v2.backup"], ("objects", 5));
+    testkit::check_kept_backups(PROGRAM, &["v7/backup"], ("objects", 2));
 }
