@@ -10,7 +10,7 @@ use files::Files;
 use super::drafts::Draft;
 use super::{Error, Invalidations, Venus};
 use crate::conflict::{Conflict, ConflictKind, beside};
-use crate::object::{Contents, Link, Object, Time};
+use crate::object::{Contents, Link, Object, Piece, Time};
 use crate::version::{ClientId, VersionVector};
 use crate::volume::MAX_OBJECTS;
 
@@ -32,7 +32,13 @@ impl<F: Files> Venus<F> {
         let original = original.ok_or(Error::NotFound)?;
         let Some(blob) = original.contents.blob() else { return Ok(()) };
         self.verify(blob)?;
-        self.check_base(&self.cache.entries[&blob.id], blob.piece_count())?;
+        let entry = &self.cache.entries[&blob.id];
+        if let Some((index, _)) = entry.stored.blocks.from(0).find(|(_, it)| it.is_absent())
+            && self.check_held(entry).is_err()
+        {
+            return Err(Error::NotFetched(Piece { blob, index }));
+        }
+        self.check_base(entry, blob.piece_count())?;
         if self.names().totals().objects >= MAX_OBJECTS {
             return Err(Error::NoSpace);
         }

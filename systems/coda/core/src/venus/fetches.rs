@@ -125,6 +125,10 @@ impl<F: Files> Venus<F> {
     pub fn advance(&mut self, fetch: &mut Fetch) -> Result<Option<Request>, Error> {
         let ask = |query| Ok(Some(Request::Call(Operation::Read(query))));
         if !self.cache.entries.contains_key(&fetch.blob.id) {
+            // The file has moved on to another version, which the servers may not even have.
+            if matches!(fetch.goal, Goal::Piece(_)) {
+                return Ok(None);
+            }
             if let Some(from) = fetch.next_page {
                 return ask(Query::Layout(fetch.blob, from));
             }

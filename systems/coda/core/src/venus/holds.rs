@@ -11,6 +11,7 @@ use files::Files;
 use replica::Operation;
 
 use super::cache::Entry;
+use super::journal::Journal;
 use super::state::Record;
 use super::{Error, Step, Venus};
 use crate::interface::Command;
@@ -30,6 +31,8 @@ pub struct Holds {
     pub is_unsure: bool,
     /// The length of the journal that must be durable before a request may leave.
     pub unsynced: Option<u64>,
+    /// The blobs that the client has needed at that length.
+    durable: Option<BTreeMap<Blob, Id>>,
 }
 
 impl Holds {
@@ -53,21 +56,28 @@ impl<F: Files> Venus<F> {
 
     /// Returns the step that tells them, if they need one.
     pub(super) fn hold_step(&mut self, identity: Identity) -> Result<Option<Step>, Error> {
-        let wanted = self.wanted_holds();
+        let mut wanted = self.wanted_holds();
         if self.are_holds_current() {
             if wanted.is_empty() && self.state.has_holds {
                 self.record(Record::Holding(false))?;
             }
+            self.holds.durable = None;
             return Ok(None);
         }
         // After a crash, the client must know that it has holds to release.
         if !self.state.has_holds {
             self.record(Record::Holding(true))?;
-            self.holds.unsynced = Some(self.journal.length);
+        }
+        // A power cut must not bring back a version whose origin is no longer held.
+        if self.holds.durable.is_none() {
+            self.holds.durable = Some(wanted.clone());
+            let Journal { length, durable, .. } = self.journal;
+            self.holds.unsynced = (length > durable).then_some(length);
         }
         if self.holds.unsynced.is_some() {
             return Ok(Some(Step::Sync));
         }
+        wanted.extend(self.holds.durable.take().into_iter().flatten());
         self.holds.asked = wanted.keys().copied().collect();
         self.holds.held.retain(|blob| wanted.contains_key(blob));
         self.holds.is_unsure = true;

@@ -118,6 +118,10 @@ impl File {
         } else if self.is_contended || now.abs_diff(self.used_at) >= LINGER {
             self.begin_surrender(self.need());
         }
+        // Two clients that each keep a shared claim while they wait for more would wait for ever.
+        if self.is_contended && self.refused_at.is_some() {
+            self.begin_surrender(self.held.strongest());
+        }
         let need = self.need();
         let Some(surrender) = &mut self.surrender else { return self.granted.max(need) };
         let has_written =
@@ -239,8 +243,9 @@ impl Locks {
         let file = self.files.get(&id);
         let name = file.map_or_else(|| name_of(venus, id), |it| it.name);
         // If two clients create a lock file, one replaces the other, which may be locked already.
-        let counts =
-            |other: Id, it: &File| other == id || (it.name == name && venus.is_replaced(other));
+        let counts = |other: Id, it: &File| {
+            other == id || (it.name == name && (venus.is_replaced(other) || venus.is_replaced(id)))
+        };
         let files = self.files.iter().filter(|(other, it)| counts(**other, it));
         files.flat_map(|(_, it)| it.held.blockers(lock)).next()
     }

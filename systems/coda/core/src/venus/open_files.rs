@@ -215,6 +215,11 @@ impl<F: Files> Venus<F> {
         stored.map(|_| self.rewritten.contains(&id))
     }
 
+    /// Returns whether a file has handles.
+    pub fn is_open(&self, id: Id) -> bool {
+        self.open.contains_key(&id)
+    }
+
     /// Makes the next [`Venus::open`] report another version, so that no old page of it is used.
     pub fn forget_pages(&mut self, id: Id) {
         self.rewritten.insert(id);

@@ -98,6 +98,9 @@ fn clients_that_both_create_a_lock_file_exclude_each_other() {
     one.settle(&mut servers);
     assert_eq!(id(&one.0, "lock"), second);
     assert_eq!(one.take(&mut servers, second, lock(2, Exclusive, [0, 0])), Verdict::Busy);
+    one.1.close(first, 1, servers.time);
+    one.1.grant(second, lock(2, Exclusive, [0, 0]), servers.time);
+    assert_eq!(one.take(&mut servers, first, lock(1, Exclusive, [0, 0])), Verdict::Busy);
 }
 
 #[test]

@@ -81,6 +81,14 @@ pub fn has_signal(thread: u32) -> bool {
     (mask("SigPnd:") | mask("ShdPnd:")) & !mask("SigBlk:") != 0
 }
 
+/// Returns whether a thread waits in `flock`, which the FUSE library does not tell from `fcntl`.
+/// Returns `None` if it is not asleep yet, and false if the system does not let this process look.
+pub fn is_in_flock(thread: u32) -> Option<bool> {
+    let call = fs::read_to_string(format!("/proc/{thread}/syscall")).unwrap_or_default();
+    let number = call.split_whitespace().next().unwrap_or_default();
+    (number != "running").then(|| number.parse() == Ok(libc::SYS_flock))
+}
+
 impl Program {
     /// Opens a file with these flags. Returns whether the kernel must drop its pages.
     pub fn open(self, venus: &mut Venus<Disk>, id: Id, flags: i32) -> Result<bool, Error> {

@@ -1,6 +1,6 @@
 //! The cache manager as the threads of a mount share it, and the calls that wait for the network.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt::{self, Display};
 use std::sync::{Condvar, Mutex, MutexGuard, OnceLock};
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use coda::Venus;
 use coda::interface::{Query, Reply};
 use coda::object::{Blob, PIECE_BYTES};
-use coda::venus::{Error, Goal, Invalidations};
+use coda::venus::{Error, Goal, Invalidations, OpenMode};
 use coda::version::Id;
 use commands::print::{print_notice, visible};
 use fuser::Notifier;
@@ -20,7 +20,7 @@ use replica::Operation;
 use super::disk::Disk;
 use super::lock_state::LockState;
 use super::nodes::Nodes;
-use crate::remote::{BACKOFF, Remote, in_parallel};
+use crate::remote::{BACKOFF, Remote, in_parallel, now};
 
 /// The number of files that `status` lists as missed.
 const MAX_MISSES: usize = 20;
@@ -148,6 +148,26 @@ impl Client {
 
     /// Repeats a call about a file after it has provided the contents or the room that it lacks.
     pub fn insist<T>(
+        &self,
+        id: Id,
+        call: impl Fn(&mut Venus<Disk>) -> Result<T, Error>,
+    ) -> Result<T, Failed> {
+        // The servers hold a streamed version only while it is open, and `truncate` has no handle.
+        let has_opened = Cell::new(false);
+        let result = self.provide(id, |venus| {
+            let result = call(venus);
+            if matches!(result, Err(Error::NotHeld | Error::NotFetched(_))) && !venus.is_open(id) {
+                has_opened.set(venus.open(id, OpenMode::Read, now()).is_ok());
+            }
+            result
+        });
+        if has_opened.get() {
+            self.with(|venus| venus.close(id, OpenMode::Read).map(|_| venus.forget_pages(id)))?;
+        }
+        result
+    }
+
+    fn provide<T>(
         &self,
         id: Id,
         call: impl Fn(&mut Venus<Disk>) -> Result<T, Error>,

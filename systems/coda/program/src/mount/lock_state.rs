@@ -1,9 +1,10 @@
 //! The state that the threads of a mount share about its locks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use coda::venus::Locks;
+use coda::version::Id;
 use fuser::INodeNo;
 
 /// The locks of a mount.
@@ -15,6 +16,8 @@ pub struct LockState {
     pub failure: Option<Failure>,
     /// The nodes that have moved to a newer version, while the kernel has pages of the old one.
     pub stale: BTreeSet<INodeNo>,
+    /// The nodes through which each locked file has been locked. They keep their versions.
+    pub nodes: BTreeMap<Id, BTreeSet<INodeNo>>,
 }
 
 /// The failures of all claims since the last success.

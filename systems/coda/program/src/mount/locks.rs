@@ -12,7 +12,7 @@ use commands::print::print_notice;
 use fuser::{Errno, FileHandle, INodeNo, LockOwner, ReplyLock};
 use replica::Operation;
 
-use super::caller::{Program, has_signal};
+use super::caller::{Program, has_signal, is_in_flock};
 use super::client::{Client, Shared};
 use super::lock_state::Failure;
 use super::posix::errno;
@@ -70,6 +70,7 @@ pub fn try_lock(client: &Client, request: &Locking) -> bool {
     if is_free {
         locks.table.grant(file, request.lock, moment.now);
         locks.table.withdraw(file, request.lock);
+        locks.nodes.entry(file).or_default().insert(request.node);
         client.notify();
     }
     is_free
@@ -103,6 +104,9 @@ pub fn unlock(client: &Client, node: INodeNo, change: impl FnOnce(&mut Locks, Id
     let file = file_of(client, &shared, node);
     if shared.locks.table.is_held(file) {
         change(&mut shared.locks.table, file, clock());
+        if !shared.locks.table.is_held(file) {
+            shared.locks.nodes.remove(&file);
+        }
         client.notify();
     }
 }
@@ -260,7 +264,8 @@ impl Waiter {
         let error = match locks.table.judge(venus, self.file, lock, moment) {
             Verdict::Free => {
                 let id = client.nodes.id(node);
-                if id.is_spare() || !locks.table.is_held(self.file) {
+                let is_held = locks.table.is_held(self.file);
+                if !is_held || !locks.nodes.get(&self.file).is_some_and(|it| it.contains(&node)) {
                     match venus.refresh(id, overwriter.as_ref()) {
                         Ok(true) => _ = locks.stale.insert(node),
                         Err(Error::NotCached(_)) if moment.is_offline => {}
@@ -268,9 +273,19 @@ impl Waiter {
                     }
                 }
                 locks.table.grant(self.file, lock, moment.now);
+                locks.nodes.entry(self.file).or_default().insert(node);
                 return Ok(Some(Ok(())));
             }
-            Verdict::Deadlock if waits => Errno::EDEADLK,
+            // `flock` gives up the old lock before it waits for the new one.
+            Verdict::Deadlock if waits => match is_in_flock(self.request.thread) {
+                Some(false) => Errno::EDEADLK,
+                Some(true) => {
+                    locks.table.unlock(self.file, lock.owner, [0, u64::MAX], moment.now);
+                    client.notify();
+                    return Ok(None);
+                }
+                None => return Ok(None),
+            },
             Verdict::Deadlock | Verdict::Busy if !waits => Errno::EAGAIN,
             Verdict::Refused
                 if !waits && self.refused.get_or_insert_with(Instant::now).elapsed() >= GRACE =>

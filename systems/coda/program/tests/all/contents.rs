@@ -21,6 +21,8 @@ fn a_file_that_is_larger_than_the_caches_is_written_changed_and_read() {
     );
     site.sync("b a");
     insist("cmp large a/large");
+    insist("python3 -c 'import os; os.truncate(\"large\", 9); os.truncate(\"a/large\", 9)'");
+    site.shell("cmp large a/large");
 }
 
 #[test]
