@@ -149,7 +149,7 @@ impl Exhibit for Node {
         states: &[state_space!(nodes = 3, settings = "quick", states = 3_543)],
         runs: &[("*", 400)],
         sizes: &[4],
-        sound: 60,
+        sound: 70,
         marks_from: 4,
         ..Pinned::USUAL
     };
