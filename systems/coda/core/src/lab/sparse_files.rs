@@ -1,7 +1,7 @@
 //! Two clients that change one file of several pieces, on a volume of its own.
 //!
 //! The file has bytes only near the borders of its pieces, so it is cheap, and yet too large for a
-//! tiny cache. The clients go offline and lose power, and the servers collect all garbage meanwhile.
+//! tiny cache. The clients go offline and lose power, and the servers collect all garbage.
 //! Every version must keep the bytes of a reference, and GFS must end up empty.
 
 use std::collections::BTreeMap;

@@ -52,9 +52,7 @@ impl Upload {
         let path = server.paths.piece(volume, self.piece);
         let retries = server.paths.retries(volume, self.piece);
         let copy = format!("{retries}/{:016x}", self.nonce);
-        if let Ok(Outcome::Reply(Reply::Recipe(recipe))) = &result {
-            self.size = recipe.layer_of(self.piece).map_or(0, |layer| layer.size as usize);
-        }
+        self.note_size(&result);
         let (phase, call) = match (&self.phase, result, self.bytes.clone()) {
             // A later upload could bring garbage back.
             (Phase::CheckingTransaction, Ok(Outcome::Reply(reply)), _)
@@ -117,6 +115,12 @@ impl Upload {
         };
         self.phase = phase;
         Step::Files(call)
+    }
+
+    fn note_size(&mut self, result: &Result<Outcome, Failure>) {
+        if let Ok(Outcome::Reply(Reply::Recipe(recipe))) = result {
+            self.size = recipe.layer_of(self.piece).map_or(0, |layer| layer.size as usize);
+        }
     }
 
     fn fits(&self, bytes: &Bytes) -> bool {

@@ -1,8 +1,8 @@
 //! The pieces of a blob, as the cache has them.
 //!
-//! A *block* is a piece in one file of the cache. Such a file only grows: a write appends its bytes,
-//! and the new block maps their range to them. So all versions of a piece can share one file, and
-//! bytes that belong to a blob are never written again.
+//! A *block* is a piece in one file of the cache. Such a file only grows: a write appends its
+//! bytes, and the new block maps their range to them. So all versions of a piece can share one
+//! file, and bytes that belong to a blob are never written again.
 
 use alloc::format;
 use alloc::string::String;

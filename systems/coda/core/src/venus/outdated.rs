@@ -34,7 +34,7 @@ impl<F: Files> Venus<F> {
         true
     }
 
-    /// Moves the handles of a file to its newest version, when a program takes the first lock on it.
+    /// Moves the handles of a file to its newest version, for the first lock of a program.
     /// Returns whether the kernel must drop its pages. Handles with unstored writes keep theirs.
     ///
     /// `overwriter` is that program, if it can write in place. If it has read the old version and

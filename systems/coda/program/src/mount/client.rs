@@ -179,7 +179,7 @@ impl Client {
             let provided = match self.with_room(&call) {
                 Err(Error::NotCached(blob)) => self.download(file, blob, Goal::Opening),
                 Err(Error::NotFetched(piece)) => {
-                    // The first write to a plain blob needs each of its pieces once, for their sums.
+                    // The first write to a plain blob needs each piece once, for its sum.
                     if last_piece < Some(piece.index) {
                         last_piece = Some(piece.index);
                         attempts = 0;

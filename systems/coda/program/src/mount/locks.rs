@@ -231,8 +231,8 @@ impl Waiter {
                 }
                 Err(error) => return (shared, Err(errno(error))),
             }
-            // FUSE tells this library of no signal, and not even SIGKILL would end the wait. One for
-            // the whole process soon reaches another thread, unless it is meant for this one.
+            // FUSE tells this library of no signal, and not even SIGKILL would end the wait. One
+            // for the whole process soon reaches another thread, unless it is meant for this one.
             if looked.elapsed() >= SIGNAL_TICK {
                 drop(shared);
                 let is_signalled = has_signal(self.request.thread);

@@ -102,8 +102,8 @@ pub fn repair_tree(client: &Client, path: &[u8], choice: Choice) -> Result<Strin
         (None, 0, 0) => Err(fail("it has no conflict: `synod-coda status` lists them".into())),
         (None, count, 0) => Ok(format!("conflicts repaired: {count}")),
         (None, count, left) => Err(format!(
-            "conflicts repaired: {count}. The choice does not fit the other {left}, or would remove \
-             a directory with entries: `synod-coda status` lists them"
+            "conflicts repaired: {count}. The choice does not fit the other {left}, or would \
+             remove a directory with entries: `synod-coda status` lists them"
         )),
     }
 }

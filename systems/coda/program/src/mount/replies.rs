@@ -36,7 +36,7 @@ pub fn confirm(reply: ReplyEmpty, result: Result<(), impl Into<Failed>>) {
     }
 }
 
-/// Replies with the node to which a name leads. `is_locked` says whether a program locks the object.
+/// Replies with the node to which a name leads. `is_locked` says whether a program locks it.
 pub fn enter(
     client: &Client,
     venus: &mut Venus<Disk>,

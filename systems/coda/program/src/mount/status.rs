@@ -206,7 +206,7 @@ impl Display for Status {
             0 => write!(f, "conflicts  0"),
             count => write!(
                 f,
-                "conflicts  {count}: `synod-coda repair DIR/PATH --keep SIDE` resolves one, or a tree"
+                "conflicts  {count}: `synod-coda repair DIR/PATH --keep SIDE` resolves them"
             ),
         }
     }

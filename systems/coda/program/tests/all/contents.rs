@@ -56,7 +56,10 @@ fn a_tree_is_repaired_and_restored_with_one_command_each() {
     }
     let site = Site::new(1);
     let _mounts = ["a", "b"].map(|name| site.mount(name, &[]));
-    site.shell("coda disconnect b; for it in a b; do mkdir -p $it/d/e; echo $it | tee $it/d/f $it/d/e/g; done");
+    site.shell(
+        "coda disconnect b
+        for it in a b; do mkdir -p $it/d/e; echo $it | tee $it/d/f $it/d/e/g; done",
+    );
     site.sync("a b");
     assert_eq!(
         site.shell("coda repair b/d --keep theirs; cat b/d/f* b/d/e/*"),
