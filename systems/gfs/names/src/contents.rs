@@ -19,6 +19,11 @@ pub trait Lengths {
     /// Returns the length of a file in bytes.
     fn length(&self, file: FileId) -> u64;
 
+    /// Returns the approximate number of bytes of a file that lie in no hole.
+    fn stored(&self, file: FileId) -> u64 {
+        self.length(file)
+    }
+
     /// Returns whether a stream is open at the end of a file.
     fn has_writer(&self, file: FileId) -> bool;
 

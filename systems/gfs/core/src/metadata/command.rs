@@ -71,6 +71,8 @@ pub enum Command {
     Wrote(Vec<WrittenPart>, Box<inodes::Command>),
     /// Changes the workers. It begins format 8, which includes all upgrades.
     Workers(WorkerChange),
+    /// Notes that all members with a seat understand format 9. It includes all upgrades.
+    UpgradeTo9,
 }
 
 /// The committed bytes of a write in one chunk.
@@ -187,7 +189,8 @@ impl Display for Command {
             | Command::UpgradeTo4
             | Command::UpgradeTo5
             | Command::UpgradeTo6
-            | Command::UpgradeTo7 => f.write_str("upgrade"),
+            | Command::UpgradeTo7
+            | Command::UpgradeTo9 => f.write_str("upgrade"),
             Command::BeginRemoval(server) => write!(f, "begin the removal of {server}"),
             Command::AbandonRemoval(server) => write!(f, "abandon the removal of {server}"),
             Command::Purge(ids) => write!(f, "purge {} deletions", ids.len()),

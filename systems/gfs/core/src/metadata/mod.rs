@@ -31,12 +31,15 @@ pub use command::{Applied, Command, Commit, Query, Slot, WrittenPart};
 pub use excerpt::{Excerpt, Needs};
 pub(crate) use table::{Chunk, Table};
 
-/// The version of the commands in the log and of the parts in checkpoints. A cluster has it from
-/// its first worker on.
-pub const FORMAT: u64 = 8;
+/// The version of the commands in the log and of the parts in checkpoints. A cluster has it once
+/// all members with a seat read it.
+pub const FORMAT: u64 = 9;
 
 /// The version to which a cluster without workers upgrades.
-pub const FORMAT_WITHOUT_WORKERS: u64 = 7;
+pub const FORMAT_WITHOUT_WORKERS: u64 = FORMAT;
+
+/// The version that a cluster has at least from its first worker on.
+const FORMAT_OF_WORKERS: u64 = 8;
 
 /// The number of chunks in the reply to one query.
 pub const PLACES_AT_ONCE: usize = 1024;
@@ -110,6 +113,11 @@ impl Metadata {
         Applied::Done
     }
 
+    fn begin_format_9(&mut self) -> Applied {
+        self.table.begin_format_9();
+        Applied::Done
+    }
+
     /// Changes the workers. The first one gets its number only when all members can read that.
     fn change_workers(&mut self, change: WorkerChange) -> Applied {
         if change == WorkerChange::Allocate {
@@ -179,6 +187,7 @@ impl Machine for Metadata {
             Command::UpgradeTo5 => Ok(self.upgrade(Table::begin_format_5)),
             Command::UpgradeTo6 => Ok(self.upgrade(Table::begin_format_6)),
             Command::UpgradeTo7 => Ok(self.upgrade(Table::begin_format_7)),
+            Command::UpgradeTo9 => Ok(self.begin_format_9()),
             Command::Workers(change) => Ok(self.change_workers(change)),
             Command::BeginRemoval(server) => {
                 Ok(Applied::RemovalBegun(self.table.begin_removal(server)))
@@ -263,7 +272,7 @@ impl Machine for Metadata {
             }
             Query::CanPurge => Applied::CanPurge(self.table.has_format_5()),
             Query::Format if self.workers.is_unused() => Applied::Format(self.table.format()),
-            Query::Format => Applied::Format(FORMAT),
+            Query::Format => Applied::Format(self.table.format().max(FORMAT_OF_WORKERS)),
             Query::Workers(first) => Applied::Workers(self.workers.page(first)),
             Query::Slot(file, target) => {
                 self.slot(file, target).map_or(Applied::Changed, Applied::Prepared)

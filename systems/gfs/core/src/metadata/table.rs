@@ -16,6 +16,7 @@
 //! | `u`, once the cluster uses watermarks | |
 //! | `v`, once the cluster has format 7 | |
 //! | `w`, a chunk | its [`Watermark`] |
+//! | `y`, once the cluster has format 9 | |
 
 mod partial;
 
@@ -49,6 +50,7 @@ const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
 const FORMAT_7: u8 = b'v';
 const WATERMARK: u8 = b'w';
+const FORMAT_9: u8 = b'y';
 
 /// The size of a block of the map. It holds about sixty entries.
 const BLOCK: usize = 2048;
@@ -371,9 +373,20 @@ impl Table {
         self.begin_format_7();
     }
 
+    pub fn has_format_9(&self) -> bool {
+        self.get::<()>(FORMAT_9, 0).is_some()
+    }
+
+    pub(super) fn begin_format_9(&mut self) {
+        self.begin_format_8();
+        self.set(FORMAT_9, 0, 0, Some(()));
+    }
+
     /// Returns the format that the table has, or 0 if it is below 5.
     pub(super) fn format(&self) -> u64 {
-        if self.has_format_7() {
+        if self.has_format_9() {
+            9
+        } else if self.has_format_7() {
             7
         } else if self.get::<()>(FORMAT_6, 0).is_some() {
             6

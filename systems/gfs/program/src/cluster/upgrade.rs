@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use commands::system::all_members_answer;
-use gfs::metadata::{Applied, Command, FORMAT_WITHOUT_WORKERS, Query};
+use gfs::metadata::{Applied, Command, FORMAT, Query};
 use tokio::time::sleep;
 
 use super::{Failure, FileSystem, unexpected};
@@ -15,15 +15,15 @@ pub const FORMAT_QUESTION: &[u8] = b"format?";
 const INTERVAL: Duration = Duration::from_secs(1);
 
 impl FileSystem {
-    /// Returns once the cluster has the newest format that needs no worker.
+    /// Returns once the cluster has the newest format. Workers apply no commands, so only the
+    /// members with a seat must read it.
     pub async fn upgrade(self) {
-        let is_new = |answer: &[u8]| {
-            serde_json::from_slice(answer).is_ok_and(|it: u64| it >= FORMAT_WITHOUT_WORKERS)
-        };
+        let is_new =
+            |answer: &[u8]| serde_json::from_slice(answer).is_ok_and(|it: u64| it >= FORMAT);
         self.0.node.ready().await;
-        while !self.format().await.is_ok_and(|format| format >= FORMAT_WITHOUT_WORKERS) {
+        while !self.format().await.is_ok_and(|format| format >= FORMAT) {
             if all_members_answer(&self.0.node, &self.0.config, FORMAT_QUESTION, is_new).await {
-                _ = self.command(Command::UpgradeTo7).await; // The next round checks the result.
+                _ = self.command(Command::UpgradeTo9).await; // The next round checks the result.
             }
             sleep(INTERVAL).await;
         }
