@@ -35,7 +35,8 @@ pub struct Settings {
     pub lease: Ticks,
     /// The time after which a read or a write fails.
     pub patience: Ticks,
-    /// The pause between two scrubs of all replicas. A scrub reads one piece in each tick.
+    /// The pause between two scrubs of all replicas. A scrub reads ten pieces a second, and at
+    /// least one in each tick.
     pub scrub_pause: Ticks,
     /// The bytes in one piece of a copy or a scrub.
     pub piece: usize,

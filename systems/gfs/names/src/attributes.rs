@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::acl::{READ, STICKY, WRITE};
 use crate::command::{AclChange, Caller};
-use crate::contents::{Contents, Layout};
+use crate::contents::{Contents, FileId, Layout};
 use crate::inode::{Inode, Kind, SET_ID};
 use crate::limits::{MAX_NAME, MAX_XATTR_SIZE, MAX_XATTRS};
 use crate::refusal::{Result, refusal, refuse};
@@ -91,6 +91,7 @@ impl Namespace {
             return Ok(Reply::Boolean(false));
         };
         self.save(&Inode { kind: Kind::File(Layout { replication, ..layout }), ..file.clone() });
+        self.preserve_bytes(file.id, contents);
         contents.set_replication(file.id, replication);
         Ok(Reply::Boolean(true))
     }
@@ -142,18 +143,22 @@ impl Namespace {
             refuse!(Io, "Cannot add additional XAttr to inode, would exceed limit of {MAX_XATTRS}");
         }
         inode.xattrs += u8::from(!exists);
-        self.put(&key, value);
+        // This comes first, because it records the old attributes for snapshots.
         self.save(&inode);
+        self.put(&key, value);
         Ok(Reply::Done)
     }
 
     pub(crate) fn remove_xattr(&mut self, at: &Resolved, name: &str) -> Result<Reply> {
         let mut inode = check_xattr_change(at)?;
-        if !self.remove(&Table::Xattrs.key(inode.id, name)) {
+        let key = Table::Xattrs.key(inode.id, name);
+        if self.get::<Bytes>(&key).is_none() {
             refuse!(Io, "No matching attributes found for remove operation");
         }
         inode.xattrs -= 1;
+        // This comes first, because it records the old attributes for snapshots.
         self.save(&inode);
+        self.remove(&key);
         Ok(Reply::Done)
     }
 
@@ -181,9 +186,21 @@ impl Namespace {
         if inode.xattrs == 0 {
             return Vec::new();
         }
-        let all = self.named(Table::Xattrs, inode.id, "");
-        let visible = all.filter(|(name, _)| check_xattr_name(caller, name).is_ok());
-        visible.map(|(name, value)| (name.into(), value)).collect()
+        let mut all = self.stored_xattrs(self.xattrs_of(inode.id));
+        all.retain(|(name, _)| check_xattr_name(caller, name).is_ok());
+        all
+    }
+
+    /// Returns the extended attributes under the number of an inode or a record.
+    pub(crate) fn stored_xattrs(&self, number: FileId) -> Vec<(String, Bytes)> {
+        self.named(Table::Xattrs, number, "").map(|(name, value)| (name.into(), value)).collect()
+    }
+
+    /// Removes the extended attributes under the number of an inode or a record.
+    pub(crate) fn remove_xattrs(&mut self, number: FileId) {
+        for (name, _) in self.stored_xattrs(number) {
+            self.remove(&Table::Xattrs.key(number, &name));
+        }
     }
 }
 

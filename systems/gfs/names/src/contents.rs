@@ -1,5 +1,7 @@
 //! The boundary between the names of files and their bytes.
 
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// The number of a file or directory. No number is used twice.
@@ -35,6 +37,17 @@ pub trait Lengths {
 pub trait Contents: Lengths {
     /// Appends the bytes of one file to another, copy on write.
     fn share(&mut self, from: FileId, to: FileId);
+
+    /// Gives an empty file the bytes of another, copy on write. It has no limit, because a change
+    /// of a file in a snapshot cannot be refused.
+    fn preserve(&mut self, from: FileId, to: FileId) {
+        self.share(from, to);
+    }
+
+    /// Returns at least the files whose bytes can change before the next command.
+    fn exposed_files(&self) -> Vec<FileId> {
+        Vec::new()
+    }
 
     /// Cuts a file to a smaller length.
     fn truncate(&mut self, file: FileId, length: u64);

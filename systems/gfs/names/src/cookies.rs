@@ -39,21 +39,25 @@ impl Cookies {
         self.0.remove(Position { name: &key(directory, hash(name)), revision: entry as i64 });
     }
 
-    /// Returns the cookie and the number of each entry of a directory after a cookie.
-    pub fn after(&self, directory: FileId, after: u64) -> impl Iterator<Item = (u64, FileId)> {
-        let first = key(directory, after & !RANK_MASK);
+    /// Returns the hash and the number of each entry of a directory, from the hash of a cookie on.
+    pub fn hashes(&self, directory: FileId, cookie: u64) -> impl Iterator<Item = (u64, FileId)> {
+        let first = key(directory, without_rank(cookie));
         let rows = self.0.from(Position { name: &first, revision: i64::MAX });
-        let hashed = rows.map_while(move |row| {
+        rows.map_while(move |row| {
             let hash = row.name.strip_prefix(&directory.to_be_bytes())?.first_chunk()?;
             Some((u64::from_be_bytes(*hash), row.revision as FileId))
-        });
-        ranked_after(hashed, after)
+        })
     }
 }
 
 /// Returns the cookie of a name with the rank 0. Clients keep cookies, so it never changes.
 pub fn hash(name: &str) -> u64 {
     (FIRST | (xxh3_64(name.as_bytes()) % FIRST)) & !RANK_MASK
+}
+
+/// Returns the hash in a cookie.
+pub fn without_rank(cookie: u64) -> u64 {
+    cookie & !RANK_MASK
 }
 
 /// Turns ascending hashes into cookies, and returns the entries after a cookie.
@@ -81,7 +85,7 @@ mod tests {
         let mut cookies = Cookies::default();
         (1..=3).for_each(|entry| cookies.insert(7, "name", entry));
         cookies.insert(8, "name", 4);
-        let next = |cookie| cookies.after(7, cookie).next();
+        let next = |cookie| ranked_after(cookies.hashes(7, cookie), cookie).next();
         let pages = core::iter::successors(next(0), |(cookie, _)| next(*cookie));
         assert_eq!(Vec::from_iter(pages.map(|(_, entry)| entry)), [3, 2, 1]);
     }

@@ -93,6 +93,7 @@ impl Namespace {
             );
         }
         if length < old {
+            self.preserve_bytes(file, contents);
             contents.truncate(file, length);
             self.touch(file, now);
         }
@@ -127,6 +128,7 @@ impl Namespace {
         if length.is_none_or(|length| length > i64::MAX as u64) {
             refuse!(IllegalArgument, "concat: the result would have 2^63 bytes or more.");
         }
+        self.preserve_bytes(target.id, contents);
         for (name, file) in &files {
             contents.share(file.id, target.id);
             if let Some(layout) = target.layout() {

@@ -4,7 +4,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::command::Caller;
@@ -180,8 +179,10 @@ impl Namespace {
 
     /// Returns the time of the log at which there is something to free.
     pub(crate) fn next_sweep(&self) -> Option<u64> {
-        let garbage = self.rows::<()>(Table::Garbage).next().map(|_| 0);
-        garbage.or_else(|| self.rows::<Deletion>(Table::Deletions).next().map(|it| it.1.expires))
+        if self.rows::<()>(Table::Garbage).next().is_some() || self.has_released_records() {
+            return Some(0);
+        }
+        self.rows::<Deletion>(Table::Deletions).next().map(|it| it.1.expires)
     }
 
     pub(crate) fn sweep(&mut self, time: u64, contents: &mut impl Contents) {
@@ -189,6 +190,7 @@ impl Namespace {
         for (id, deletion) in Vec::from_iter(expired.take(BATCH)) {
             self.expire(id, &deletion);
         }
+        self.release_records(contents);
         let mut steps = BATCH;
         while steps > 0 {
             let Some((top, ())) = self.rows(Table::Garbage).next() else { break };
@@ -204,14 +206,14 @@ impl Namespace {
 
     /// Frees an inode without entries, unless it has another link.
     pub(crate) fn free(&mut self, inode: &Inode, contents: &mut impl Contents) {
+        self.remove(&Table::Moves.key(inode.entry(), ""));
         if self.remove_link(inode) > 0 {
             return;
         }
+        self.preserve_attributes(inode.id);
+        self.preserve_bytes(inode.id, contents);
         if inode.xattrs > 0 {
-            let names = self.named::<Bytes>(Table::Xattrs, inode.id, "");
-            for key in Vec::from_iter(names.map(|(name, _)| Table::Xattrs.key(inode.id, name))) {
-                self.remove(&key);
-            }
+            self.remove_xattrs(inode.id);
         }
         self.remove(&Table::Inodes.key(inode.id, ""));
         if inode.is_directory() {

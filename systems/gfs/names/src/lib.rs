@@ -17,6 +17,7 @@ mod cookies;
 mod create;
 mod deleted;
 mod difference;
+mod history;
 mod inode;
 pub mod inodes;
 pub mod limits;

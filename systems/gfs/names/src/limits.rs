@@ -31,11 +31,11 @@ pub const MAX_RESULTS: u32 = 1 << 18;
 /// what is kept after deletion. At 130 bytes each, that is 33 million files.
 pub const MAX_SIZE: u64 = 4 << 30;
 
-/// The maximum number of files and directories in one snapshot or clone. One command copies their
-/// names, and later commands wait for it.
+/// The maximum number of files and directories in one clone or comparison. One command looks at
+/// them all, and later commands wait for it.
 pub const MAX_COPIED: u64 = 1 << 20;
 
-/// The maximum size of the names, ACLs and extended attributes in one snapshot or clone, in bytes.
+/// The maximum size of the names, ACLs and extended attributes in one clone, in bytes.
 pub const MAX_COPIED_SIZE: u64 = 256 << 20;
 
 /// The maximum number of deletions, of all users, that one command or query looks at.

@@ -3,6 +3,8 @@
 //! Each name of a shared file is a link with a number and a parent of its own. Renames, deletions
 //! and snapshots treat a link as they treat any inode. The file is freed with its last link.
 
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use crate::acl::{READ, WRITE};
@@ -124,12 +126,37 @@ impl Namespace {
 
     /// Returns the number of names of an inode.
     pub(crate) fn name_count(&self, inode: &Inode) -> u32 {
-        if inode.unix.is_shared { self.link_counts(inode.id).listed } else { 1 }
+        if !inode.unix.is_shared {
+            return 1;
+        }
+        match self.moment_of(inode.id) {
+            Some((moment, original)) => self.frozen_name_count(moment, original),
+            None => self.link_counts(inode.id).listed,
+        }
+    }
+
+    /// Returns the number and the parent of each present entry of an inode.
+    pub(crate) fn entries_of(&self, file: FileId) -> Vec<(FileId, FileId)> {
+        match self.load(file) {
+            None => Vec::new(),
+            Some(inode) if !inode.unix.is_shared => Vec::from([(file, inode.parent)]),
+            Some(_) => {
+                let links = self.scan(Table::LinksOfFile.key(file, ""), &[]);
+                let place = |id: FileId| {
+                    let link: StoredLink = self.get(&Table::Links.key(id, ""))?;
+                    Some((id, link.parent))
+                };
+                links.filter_map(|row| place(decode(row.value))).collect()
+            }
+        }
     }
 
     /// Returns whether a path through the directory `top` leads to an inode, if only through a
     /// snapshot.
     pub(crate) fn is_within(&self, inode: &Inode, top: FileId) -> bool {
+        if let Some((moment, original)) = self.moment_of(inode.id) {
+            return self.is_frozen_within(moment, original, top);
+        }
         let reaches = |from: &Inode| {
             let mut above = core::iter::successors(self.above(from), |it| self.above(it));
             from.id == top || above.any(|it| it.id == top)

@@ -54,7 +54,7 @@ impl Namespace {
 
     /// Executes a query.
     pub fn query(&self, query: &Query, contents: &impl Lengths) -> Reply {
-        self.answer(query, contents).unwrap_or_else(Reply::Refused)
+        self.answer(query, &self.with_frozen(contents)).unwrap_or_else(Reply::Refused)
     }
 
     /// Returns the command that frees deleted files, and the time of the log at which it is due.
@@ -149,7 +149,8 @@ impl Namespace {
         self.tree.size()
     }
 
-    /// Returns the numbers of files and of directories, with those in snapshots and deletions.
+    /// Returns the numbers of files and of directories, with the deleted ones that are kept.
+    /// Those of a snapshot count only if it has copied them.
     pub fn counts(&self) -> (u64, u64) {
         (self.totals.files, self.totals.directories)
     }

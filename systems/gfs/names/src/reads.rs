@@ -89,6 +89,13 @@ impl Namespace {
             return Ok(Reply::Listing([self.status("", inode.clone(), contents)].into(), 0));
         }
         at.check(READ | EXECUTE)?;
+        if self.moment_of(inode.id).is_some() {
+            let mut entries = self.children(inode.id, after).filter(|(name, _)| *name != after);
+            let batch = entries.by_ref().take(BATCH);
+            let batch = batch.map(|(name, inode)| self.status(name, inode, contents)).collect();
+            // An exact count would merge the whole directory for each batch.
+            return Ok(Reply::Listing(batch, entries.take(BATCH).count() as u64));
+        }
         // The value of a snapshot begins with its top, so both tables decode alike.
         let table = if at.name() == SNAPSHOTS { Table::Snapshots } else { Table::Children };
         let entries = self.named::<FileId>(table, inode.id, after).filter(|it| it.0 != after);

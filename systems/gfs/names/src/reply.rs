@@ -25,7 +25,8 @@ pub enum Reply {
     Created(FileId),
     /// The status of a path.
     Status(Status),
-    /// Entries of a directory, and the number of entries after them.
+    /// Entries of a directory, and the number of entries after them. In a snapshot, it counts at
+    /// most one batch.
     Listing(Vec<Status>, u64),
     /// The size of a tree.
     Summary(Summary),

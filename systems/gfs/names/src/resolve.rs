@@ -53,14 +53,14 @@ impl Namespace {
                 return Err(caller.denial(EXECUTE, parent, &path::join(above)));
             }
             let next = if above.last() == Some(&SNAPSHOTS) {
-                self.snapshot(parent.id, name).map(|(top, _)| top)
+                self.snapshot(parent.id, name).map(|(top, _)| self.inode(top))
             } else if *name == SNAPSHOTS {
-                self.snapshot_count(parent.id).map(|_| parent.id)
+                self.snapshot_count(parent.id).map(|_| parent.clone())
             } else {
-                self.get(&Table::Children.key(parent.id, name))
+                self.child(parent.id, name)
             };
             let Some(next) = next else { break };
-            inodes.push(self.inode(next));
+            inodes.push(next);
         }
         if purpose != Purpose::Read && names[..inodes.len() - 1].contains(&SNAPSHOTS) {
             refuse!(SnapshotAccessControl, "Modification on a read-only snapshot is disallowed");

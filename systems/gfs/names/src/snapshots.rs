@@ -1,6 +1,7 @@
 //! Read-only snapshots as in HDFS, and writable ones as in the paper (GFS §3.4).
 //!
-//! Both copy the inodes of a tree at once, and share its chunks.
+//! A read-only one is a moment in the [history](crate::history). A writable one copies the inodes
+//! of a tree at once, and shares its chunks. Before the history has begun, both do that.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -82,16 +83,45 @@ impl Namespace {
                 "Failed to add snapshot: there is already a snapshot with the same name \"{name}\"."
             );
         }
-        let superuser = Caller::superuser();
-        self.check_copy(&superuser, directory, &at.path())?;
-        let freeze = |copy: &mut Inode, original: &Inode| copy.origin = Some(original.id);
-        let top = self.copy(&superuser, directory, freeze, contents);
-        self.save(&Inode { modified: now, ..top.clone() });
-        self.save(&Inode { modified: now, ..directory.clone() });
-        self.put(&Table::Snapshots.key(directory.id, name), &(top.id, self.totals.snapshots));
+        let touched = Inode { modified: now, ..directory.clone() };
+        let top = if self.can_add_moment() {
+            self.mark_snapshot(&touched, contents)?
+        } else {
+            self.copy_snapshot(&touched, &at.path(), contents)?
+        };
+        self.put(&Table::Snapshots.key(directory.id, name), &(top, self.totals.snapshots));
         self.put(&Table::Snapshottable.key(directory.id, ""), &(count + 1));
         self.totals.snapshots += 1;
         Ok(Reply::Done)
+    }
+
+    /// Saves a directory, and adds a snapshot of it to the history. Returns the top.
+    fn mark_snapshot(&mut self, directory: &Inode, contents: &mut impl Contents) -> Result<FileId> {
+        if self.size() >= MAX_SIZE {
+            return Err(capacity::full());
+        }
+        self.save(directory);
+        let top = self.add_moment(directory.id);
+        for file in contents.exposed_files() {
+            self.preserve_bytes(file, contents);
+        }
+        Ok(top)
+    }
+
+    /// Saves a directory, and copies its tree as a snapshot. Returns the top.
+    fn copy_snapshot(
+        &mut self,
+        directory: &Inode,
+        path: &str,
+        contents: &mut impl Contents,
+    ) -> Result<FileId> {
+        let superuser = Caller::superuser();
+        self.check_copy(&superuser, directory, path)?;
+        let freeze = |copy: &mut Inode, original: &Inode| copy.origin = Some(original.id);
+        let top = self.copy(&superuser, &self.inode(directory.id), freeze, contents);
+        self.save(&Inode { modified: directory.modified, ..top.clone() });
+        self.save(directory);
+        Ok(top.id)
     }
 
     pub(crate) fn rename_snapshot(&mut self, at: &Resolved, old: &str, new: &str) -> Result<Reply> {
@@ -126,7 +156,12 @@ impl Namespace {
         };
         self.remove(&Table::Snapshots.key(directory.id, name));
         self.put(&Table::Snapshottable.key(directory.id, ""), &(count - 1));
-        self.discard(top, contents);
+        if let Some((moment, _)) = self.moment_of(top) {
+            self.remove_moment(moment);
+            self.release_records(contents);
+        } else {
+            self.discard(top, contents);
+        }
         Ok(Reply::Done)
     }
 
@@ -238,7 +273,8 @@ impl Namespace {
         let names = name.len() * (1 + usize::from(inode.is_directory()));
         let owners = inode.owner.len().max(caller.user.len()) + inode.group.len();
         let acl: usize = inode.acl.entries.iter().map(|entry| 4 + entry.name.len()).sum();
-        let xattrs = (inode.xattrs > 0).then(|| self.scan(Table::Xattrs.key(inode.id, ""), &[]));
+        let xattrs = (inode.xattrs > 0)
+            .then(|| self.scan(Table::Xattrs.key(self.xattrs_of(inode.id), ""), &[]));
         let xattrs: usize = xattrs.into_iter().flatten().map(|entry| entry.size()).sum();
         let target = inode.special().and_then(Special::target).map_or(0, str::len);
         let listing = if self.is_upgraded { LISTING_SIZE + name.len() } else { 0 };
@@ -306,7 +342,7 @@ impl Namespace {
                 self.put_entry(parent, visit.name, copy.entry());
             }
             if original.layout().is_some() && known.is_none() {
-                contents.share(original.id, id);
+                contents.share(before.bytes_of(original.id), id);
             }
             above.push(copy);
             Ok(())

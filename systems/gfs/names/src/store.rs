@@ -52,7 +52,7 @@ pub(crate) struct Totals {
 /// The first byte of a key. A number follows, and in some tables a name.
 #[derive(Clone, Copy)]
 pub(crate) enum Table {
-    /// From 0 to the format, if that is above 1. The tables from 9 on need format 2.
+    /// From 0 to the format, if that is above 1. The tables from 9 to 63 need format 2.
     Format = 0,
     /// From a directory and a name to the number of the entry.
     Children = 1,
@@ -70,6 +70,31 @@ pub(crate) enum Table {
     DeletedPaths = 7,
     /// From the top of a tree that is being freed to its number.
     Garbage = 8,
+    /// From 0 to the base of the next snapshot, once the history has begun. The tables from here to
+    /// `Moves` are that history. In their keys, `!` inverts a time, so that the last is first.
+    NextBase = 64,
+    /// From a directory and `!time` to the snapshot.
+    Times = 65,
+    /// From the end of the numbers of a snapshot's files to the snapshot.
+    FrozenNumbers = 66,
+    /// From the time of a deleted snapshot that may still keep records.
+    Released = 67,
+    /// From a number to its record.
+    Records = 68,
+    /// From the time of a snapshot and a record that it keeps to that record.
+    Keepers = 69,
+    /// From a file and `!since` to the record of its attributes.
+    OldAttributes = 70,
+    /// From a file and `!since` to the record of its bytes.
+    OldBytes = 71,
+    /// From a file and the record of one of its entries to that record.
+    OldEntries = 72,
+    /// From a directory and a name to the records of that entry.
+    OldNames = 73,
+    /// From a directory, a hash and an entry to the records of that entry.
+    OldCookies = 74,
+    /// From an entry to the time at which it has last entered or left a directory.
+    Moves = 75,
     /// From a directory and the number of an entry to its name.
     Listing = 9,
     /// From the number of a link to its file and its parent.
@@ -152,6 +177,8 @@ impl Namespace {
     pub fn skip_numbers(&mut self, count: u64) {
         self.totals.created += count;
         self.totals.deletions += count;
+        // A snapshot takes a number for each inode so far.
+        self.skip_frozen_numbers(count.saturating_mul(count));
     }
 
     pub(crate) fn empty(totals: Totals) -> Namespace {
@@ -207,6 +234,9 @@ impl Namespace {
 
     /// Returns an inode as it is stored. A shared file has no parent there.
     pub(crate) fn load(&self, id: FileId) -> Option<Inode> {
+        if let Some((moment, original)) = self.moment_of(id) {
+            return self.load_frozen(moment, original);
+        }
         let value = self.tree.get(position(&Table::Inodes.key(id, "")))?.value;
         let (inode, rest): (Inode, _) =
             postcard::take_from_bytes(value).expect("the tree holds what was encoded");
@@ -220,6 +250,12 @@ impl Namespace {
     }
 
     pub(crate) fn save(&mut self, inode: &Inode) {
+        self.preserve_attributes(inode.id);
+        self.save_for_snapshots_too(inode);
+    }
+
+    /// Saves an inode, and lets the snapshots that read it see the change.
+    pub(crate) fn save_for_snapshots_too(&mut self, inode: &Inode) {
         let key = Table::Inodes.key(inode.id, "");
         if inode.unix.is_shared {
             self.save_link(inode);
@@ -241,6 +277,7 @@ impl Namespace {
     }
 
     pub(crate) fn remove_entry(&mut self, directory: FileId, name: &str, entry: FileId) {
+        self.preserve_entry(directory, name, entry);
         let was_listed = self.remove(&Table::Children.key(directory, name));
         assert!(was_listed, "The parent of an inode lists it.");
         if self.is_upgraded {
@@ -271,6 +308,7 @@ impl Namespace {
 
     /// Makes an inode an entry of a directory, and saves it.
     pub(crate) fn attach(&mut self, parent: FileId, name: &str, mut inode: Inode, now: u64) {
+        self.note_move(inode.entry());
         inode.parent = parent;
         if let Kind::Directory(directory) = &mut inode.kind {
             directory.name = name.into();
@@ -318,18 +356,17 @@ impl Namespace {
     ) -> Result<()> {
         visit(Visit { path, name: "", depth: 0, inode: top })?;
         let mut path = String::from(path.trim_end_matches('/'));
-        let mut stack = Vec::from([(path.len(), self.named(Table::Children, top.id, ""))]);
+        let mut stack = Vec::from([(path.len(), self.children(top.id, ""))]);
         while let Some((length, entries)) = stack.last_mut() {
-            let Some((name, id)) = entries.next() else {
+            let Some((name, inode)) = entries.next() else {
                 stack.pop();
                 continue;
             };
             path.truncate(*length);
             path.extend(["/", name]);
-            let inode = self.inode(id);
             visit(Visit { path: &path, name, depth: stack.len(), inode: &inode })?;
             if inode.children() > 0 {
-                stack.push((path.len(), self.named(Table::Children, id, "")));
+                stack.push((path.len(), self.children(inode.id, "")));
             }
         }
         Ok(())

@@ -22,8 +22,9 @@ impl Namespace {
             if before.inode(entry).is_directory() {
                 let mut parent = self.inode(directory);
                 parent.unix.subdirectories += 1;
-                self.save(&parent);
+                self.save_for_snapshots_too(&parent);
             }
         }
+        self.count_old_subdirectories();
     }
 }

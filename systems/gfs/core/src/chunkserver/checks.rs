@@ -6,9 +6,12 @@
 //! | changes or deletes a version | the master has ordered that, and no version opens two leases |
 //! | installs a copy | it has stored every piece of one version, in order |
 //! | reports a replica as sound | no job has found it damaged since it was read in full |
+//! | counts read errors as damage | they have lasted for a whole step |
+//! | scrubs | it reads no more than its share, and goes on where it has stopped |
 //! | uses a quarantined replica | the master has trusted it since the restart |
 
 mod leases;
+mod scrub;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,8 +26,10 @@ use crate::message::{
     Attempt, Bulk, CopyProgress, Fetch, Message, Origin, Purpose, ToChunkserver, ToMaster, Verdict,
 };
 use crate::metadata::Applied;
+use crate::settings::Ticks;
 use crate::witness::{Cause, Checked, Path, Step, require};
 use leases::Leases;
+use scrub::Scrub;
 
 /// What a chunkserver has been told since its start, and what its jobs have found.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -43,6 +48,9 @@ pub(crate) struct Witness {
     /// The highest version that an order to copy a version lets it replace.
     replaceable: BTreeMap<Name, Version>,
     leases: Leases,
+    scrub: Scrub,
+    /// The number of damaged replicas that it had found before this step.
+    damages: u64,
 }
 
 /// What is known of one file of a replica.
@@ -59,6 +67,8 @@ struct Findings {
     verified: u64,
     /// The hash of those bytes, which the master compares with that of other replicas.
     digest: u64,
+    /// The tick of the first I/O error since a verification has last read a piece.
+    failing_since: Option<Ticks>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -106,9 +116,12 @@ impl Witness {
             && let Some((job, work)) = self.jobs.remove(id)
         {
             self.leases.note_result(&job, &work, result, server, step);
+            self.scrub.note_result(&job, &work, result, step);
+            self.check_error(&work, result, server, step)?;
             self.note_result((*id, &job, &work), result, server, step)?;
             finished = Some((work, result));
         }
+        self.damages = server.damages;
         self.leases.check_cause(server, step)?;
         for effect in step.effects() {
             match effect {
@@ -196,6 +209,7 @@ impl Witness {
             self.check_minimum(replica, least, work, step.cx)?;
         }
         self.leases.check_job(job, least, work, step)?;
+        self.scrub.check_job(job, work, server, step)?;
         match (job, work) {
             (_, Work::Advance(name, ..)) => self.check_offer(*name, job, step)?,
             (&Job::Read { replica, offset, length }, Work::Fetch(_, fetch, _)) => {
@@ -290,6 +304,7 @@ impl Witness {
     ) -> Checked {
         let Cause::Bulk(_, Bulk { attempt, .. }) = step.cause else { return Err("unasked".into()) };
         let fetch = self.fetches.remove(attempt).ok_or("with a piece that it does not await")?;
+        self.fetches.retain(|_, other| other.chunk != chunk);
         let is_asked = (fetch.chunk, fetch.offset) == (chunk, offset) && fetch.is_copy;
         let continues = |it: &Received| (it.version, it.length) == (fetch.version, offset);
         let is_next = offset == 0 || self.copies.get(&chunk).is_some_and(continues);
@@ -299,6 +314,31 @@ impl Witness {
             Received { version: fetch.version, length: offset + length, is_whole, last_job: job };
         self.copies.insert(chunk, received);
         self.sources.entry(chunk).and_modify(|it| it.unasked.clone_from(&it.all));
+        Ok(())
+    }
+
+    /// Checks that a verification gives a read error the time to pass.
+    fn check_error(
+        &mut self,
+        work: &Work,
+        result: &Result<Done, Fault>,
+        server: &Chunkserver,
+        step: &Step<'_>,
+    ) -> Checked {
+        let (&Work::Verify((chunk, _)), Cause::Job(id, _)) = (work, step.cause) else {
+            return Ok(());
+        };
+        let Some(findings) = self.replicas.get_mut(&chunk) else { return Ok(()) };
+        if findings.verifying != Some(*id) {
+            return Ok(());
+        }
+        let Err(Fault::Io(_)) = result else {
+            findings.failing_since = None;
+            return Ok(());
+        };
+        let since = *findings.failing_since.get_or_insert(step.cx.now);
+        let has_lasted = step.cx.now >= since + step.cx.settings.step;
+        require!(has_lasted || server.damages == self.damages, "takes a passing error for damage");
         Ok(())
     }
 
@@ -315,7 +355,8 @@ impl Witness {
                 self.taken.insert(chunk, version);
                 let findings = self.replicas.entry(chunk).or_default();
                 if !matches!(origin, Origin::Own(_)) {
-                    *findings = Findings { verifying: findings.verifying, ..Findings::default() };
+                    let Findings { verifying, failing_since, .. } = *findings;
+                    *findings = Findings { verifying, failing_since, ..Findings::default() };
                 }
             }
             (Work::Install((chunk, _)), Ok(_)) => {
@@ -363,7 +404,10 @@ impl Witness {
         let report = match message {
             Message::Master(report) => report,
             Message::Chunkserver(ToChunkserver::Fetch(attempt, fetch)) if fetch.is_copy => {
-                self.fetches.retain(|_, other| other.chunk != fetch.chunk);
+                // A late answer still counts, unless a new copy has begun.
+                if step.for_chunkserver().is_some() {
+                    self.fetches.retain(|_, other| other.chunk != fetch.chunk);
+                }
                 self.fetches.insert(*attempt, *fetch);
                 return Ok(());
             }
@@ -475,7 +519,7 @@ fn is_short(replica: Name, length: u64, cx: &Context<'_>) -> bool {
 fn shows_damage(job: &Job, work: &Work, result: &Result<Done, Fault>, cx: &Context<'_>) -> bool {
     match (job, result) {
         (_, Err(Fault::Damaged(_))) => true,
-        (_, Err(Fault::Io(_))) => matches!(work, Work::Write(..) | Work::Verify(_)),
+        (_, Err(Fault::Io(_))) => matches!(work, Work::Write(..)),
         (&Job::Read { replica, offset, length }, Ok(Done::Read(data))) => {
             data.len() < length as usize && is_short(replica, offset + data.len() as u64, cx)
         }

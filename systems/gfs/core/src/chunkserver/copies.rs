@@ -21,13 +21,20 @@ pub(super) struct Transfer {
     /// The sources. The first is asked.
     sources: Vec<NodeId>,
     offset: u64,
-    /// The number of its fetch. No other one has it.
+    /// The number of its last fetch. No other one has it.
     step: u64,
-    /// The tick of the fetch that has no answer yet.
-    asked: Option<Ticks>,
-    /// The number of fetches of this piece that have failed.
-    failures: usize,
+    /// The fetches of the next piece, oldest first. All but the last have failed or timed out. A
+    /// late answer counts, because a slow link may give no other.
+    asked: Vec<Request>,
     is_whole: bool,
+}
+
+/// One fetch of a piece.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Request {
+    step: u64,
+    length: usize,
+    tick: Ticks,
 }
 
 impl Chunkserver {
@@ -62,14 +69,20 @@ impl Chunkserver {
         result: Result<Bytes, Refusal>,
         cx: &mut Context<'_>,
     ) {
-        let copy = self.copies.get_mut(&chunk);
-        let Some(copy) = copy.filter(|it| it.asked.is_some() && cx.attempt(it.step) == attempt)
-        else {
+        let Some(copy) = self.copies.get_mut(&chunk) else { return };
+        let Some(&request) = copy.asked.iter().find(|it| cx.attempt(it.step) == attempt) else {
             return;
         };
-        let Ok(data) = result else { return self.try_next_source(chunk, cx) };
+        let Ok(data) = result else {
+            if request.step == copy.step {
+                self.try_next_source(chunk, cx);
+            }
+            return;
+        };
+        self.pace.note_piece(data.len(), cx.now - request.tick, cx.settings);
         let (offset, work) = (copy.offset, Work::Receive(chunk, copy.step));
-        (copy.asked, copy.failures, copy.is_whole) = (None, 0, data.len() < cx.settings.piece);
+        copy.asked.clear();
+        copy.is_whole = data.len() < request.length;
         copy.offset += data.len() as u64;
         self.run(Job::Receive { chunk, offset, data }, work, cx);
     }
@@ -126,10 +139,19 @@ impl Chunkserver {
     }
 
     pub(super) fn watch_copies(&mut self, cx: &mut Context<'_>) {
-        let is_late =
-            |it: &Transfer| it.asked.is_some_and(|at| cx.now > at + cx.settings.suspicion);
-        let late = self.copies.iter().filter(|(_, copy)| is_late(copy));
-        for chunk in Vec::from_iter(late.map(|(chunk, _)| *chunk)) {
+        let mut late = Vec::new();
+        for (&chunk, copy) in &self.copies {
+            let Some(request) = copy.asked.last() else { continue };
+            let age = cx.now - request.tick;
+            if age > self.pace.timeout(cx.settings) {
+                late.push(chunk);
+            } else if age.is_multiple_of(cx.settings.suspicion) {
+                // The master gives up a copy of which it hears nothing.
+                cx.tell_master(ToMaster::Copying(chunk, copy.version, CopyProgress::Running));
+            }
+        }
+        for chunk in late {
+            self.pace.note_timeout(cx.settings);
             self.try_next_source(chunk, cx);
         }
     }
@@ -137,8 +159,7 @@ impl Chunkserver {
     /// Gives each source two chances, and then fails.
     fn try_next_source(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
         let Some(copy) = self.copies.get_mut(&chunk) else { return };
-        copy.failures += 1;
-        if copy.failures >= 2 * copy.sources.len() {
+        if copy.asked.len() >= 2 * copy.sources.len() {
             return self.end_copy(chunk, cx);
         }
         copy.sources.rotate_left(1);
@@ -148,9 +169,11 @@ impl Chunkserver {
     fn ask_source(&mut self, chunk: ChunkId, cx: &mut Context<'_>) {
         let Some(copy) = self.copies.get_mut(&chunk) else { return };
         self.last_job += 1;
-        (copy.step, copy.asked) = (self.last_job, Some(cx.now));
-        let (version, offset, length) = (copy.version, copy.offset, cx.settings.piece as u32);
-        let fetch = Fetch { chunk, version, offset, length, is_copy: true };
+        copy.step = self.last_job;
+        let length = self.pace.piece(cx.settings);
+        copy.asked.push(Request { step: copy.step, length, tick: cx.now });
+        let Transfer { version, offset, .. } = *copy;
+        let fetch = Fetch { chunk, version, offset, length: length as u32, is_copy: true };
         if let Some(source) = copy.sources.first() {
             cx.tell(*source, ToChunkserver::Fetch(cx.attempt(copy.step), fetch));
         }

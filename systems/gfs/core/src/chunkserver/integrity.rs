@@ -49,8 +49,10 @@ pub(super) enum Quarantine {
 pub(super) struct Verification {
     /// The master's request. Without one, it follows an I/O error.
     attempt: Option<Attempt>,
-    /// The tick of its first read.
+    /// The tick from which it reads, unless the master asks earlier.
     begins: Ticks,
+    /// The tick of the first I/O error, while its next piece has had only those.
+    failing_since: Option<Ticks>,
     job: Option<JobId>,
     offset: u64,
     /// The hash of the bytes so far.
@@ -73,6 +75,7 @@ impl Chunkserver {
             self.quarantine_replicas(cx);
         }
         self.fetch_deferred(cx);
+        self.load_scrub(cx);
     }
 
     /// Quarantines the replicas that may lack mutations of which the log has no trace.
@@ -177,7 +180,18 @@ impl Chunkserver {
         let Some(it) = self.verifications.get_mut(&chunk).filter(|it| it.job == Some(job)) else {
             return;
         };
+        let is_trusted = self.replicas.get(&chunk).is_some_and(|replica| !replica.is_damaged);
+        // A process can lack open files for a while, and a disk can be reset.
+        if is_trusted && matches!(result, Err(Fault::Io(_))) {
+            let since = *it.failing_since.get_or_insert(cx.now);
+            if cx.now < since + cx.settings.step {
+                it.job = None;
+                it.begins = cx.now + cx.settings.retry;
+                return;
+            }
+        }
         if let Ok(Done::Read(data)) = &result {
+            it.failing_since = None;
             it.offset += data.len() as u64;
             it.digest = xxh3_64_with_seed(data, it.digest);
             if data.len() == cx.settings.piece {

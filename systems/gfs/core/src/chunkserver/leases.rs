@@ -44,7 +44,8 @@ pub(super) struct Session {
     early: BTreeMap<u64, (u64, Bytes)>,
     /// The last mutations of the order. They share the next sync.
     batch: Vec<(u64, Bytes)>,
-    is_writing: bool,
+    /// The number of bytes in the job that runs.
+    writing: Option<u64>,
     /// At the primary: whether it orders no further mutations.
     is_yielding: bool,
     /// At the primary: the serial number and the receipt of each attempt without an answer.
@@ -69,7 +70,7 @@ impl Session {
             ordered: 0,
             early: BTreeMap::new(),
             batch: Vec::new(),
-            is_writing: false,
+            writing: None,
             is_yielding: false,
             waiting: VecDeque::new(),
             recent: VecDeque::new(),
@@ -265,13 +266,14 @@ impl Chunkserver {
         if let Err(why) = result {
             return self.end_lease(chunk, why, cx);
         }
-        assert!(session.is_writing && count <= session.ordered, "A lease has one job at a time.");
+        let written = session.writing.take().expect("A lease has one job at a time.");
+        assert!(count <= session.ordered, "A job has only ordered mutations.");
         let old_length = session.synced_length;
         if let Ok(Done::Length(length)) = result {
             session.synced_length = length;
         }
-        let growth = session.synced_length.saturating_sub(old_length);
-        session.is_writing = false;
+        // A hole takes no room.
+        let growth = session.synced_length.saturating_sub(old_length).min(written);
         if let Some(primary) = session.primary() {
             cx.tell(primary, ToChunkserver::Applied(chunk, version, Ok(count)));
         }
@@ -319,8 +321,7 @@ impl Chunkserver {
         let name = self.replicas.get(&chunk).map(|replica| replica.version);
         assert!(name == Some(session.version), "A lease ends with the version of its replica.");
         session.used = cx.now;
-        if !session.is_writing && !session.batch.is_empty() {
-            session.is_writing = true;
+        if session.writing.is_none() && !session.batch.is_empty() {
             let mut room = BATCH_PIECES * cx.settings.piece;
             let fits = |(_, data): &&(u64, Bytes)| {
                 let has_room = room > 0;
@@ -328,8 +329,9 @@ impl Chunkserver {
                 has_room
             };
             let count = session.batch.iter().take_while(fits).count();
-            let (replica, writes) =
-                ((chunk, session.version), session.batch.drain(..count).collect());
+            let replica = (chunk, session.version);
+            let writes = Vec::from_iter(session.batch.drain(..count));
+            session.writing = Some(writes.iter().map(|(_, data)| data.len() as u64).sum());
             let mutations = session.ordered - session.batch.len() as u64;
             let length = session.synced_length;
             let least = Minimum { length, watermark: self.least_watermark(replica, cx) };

@@ -8,7 +8,9 @@ pub(crate) mod checks;
 mod copies;
 mod integrity;
 mod leases;
+mod pace;
 mod reads;
+mod scrub;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -30,7 +32,8 @@ use crate::settings::Ticks;
 use copies::Transfer;
 use integrity::{LengthCheck, Quarantine, Verification};
 use leases::Session;
-use reads::Scrub;
+use pace::Pace;
+use scrub::Scrub;
 
 /// The replicas of one node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -50,6 +53,7 @@ pub(crate) struct Chunkserver {
     /// The highest of those that a deleted replica may have had. It takes none of them again.
     last_deleted: Version,
     copies: BTreeMap<ChunkId, Transfer>,
+    pace: Pace,
     /// The reads of clients that have arrived before it serves.
     deferred: VecDeque<(Attempt, Fetch)>,
     /// The bytes that wait for their place in a primary's order.
@@ -106,6 +110,8 @@ enum Work {
     Write(Name, u64),
     Fetch(Attempt, Fetch, Version),
     Scrub(Name),
+    LoadScrub,
+    SaveScrub,
     Verify(Name),
     Length(Name),
     Receive(ChunkId, u64),
@@ -136,7 +142,7 @@ impl Chunkserver {
         }
         self.watch_copies(cx);
         self.begin_verifications(cx);
-        self.scrub(cx);
+        self.tick_scrub(cx);
     }
 
     pub fn message(&mut self, from: NodeId, message: ToChunkserver, cx: &mut Context<'_>) {
@@ -240,11 +246,12 @@ impl Chunkserver {
                 self.finish_fetch(attempt, fetch, version, result, cx);
             }
             (Work::Scrub(name), result) => self.finish_scrub(name, result, cx),
+            (Work::LoadScrub, result) => self.finish_scrub_load(result),
             (Work::Verify(name), result) => self.finish_verified_piece(job, name, result, cx),
             (Work::Length(name), result) => self.finish_length(name, result.err(), cx),
             (Work::Receive(chunk, step), result) => self.finish_receive(chunk, step, &result, cx),
             (Work::Install(name), result) => self.finish_install(name, &result, cx),
-            (Work::List | Work::Remove, _) => {}
+            (Work::List | Work::Remove | Work::SaveScrub, _) => {}
         }
     }
 

@@ -1,27 +1,17 @@
-//! Reads for clients and for copies, and the scrub that finds rot which no client reads (§5.2).
+//! Reads for clients and for copies.
 
 use bytes::Bytes;
 
 use super::integrity::{Quarantine, check_length};
 use super::{Chunkserver, Work};
-use crate::chunk::{ChunkId, Version};
-use crate::disk::{Done, Fault, Name};
+use crate::chunk::Version;
+use crate::disk::{Done, Fault};
 use crate::effects::{Context, Effect};
 use crate::message::{Attempt, Bulk, Fetch, Purpose, Refusal, ToMaster};
 use crate::mutant::Mutant;
-use crate::settings::Ticks;
 
 /// The number of reads that wait for the end of a start.
 const MAX_DEFERRED: usize = 64;
-
-/// How far the scrub has come.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Scrub {
-    chunk: ChunkId,
-    offset: u64,
-    /// The tick of its next read.
-    resumes: Ticks,
-}
 
 impl Chunkserver {
     /// Keeps a read until it serves. A client without another holder would ask again only after a
@@ -79,45 +69,6 @@ impl Chunkserver {
         let result =
             result.map_err(|fault| self.note_fault((fetch.chunk, version), Some(fault), cx));
         send_piece(attempt, fetch, result.map(|data| (version, data)), cx);
-    }
-
-    /// Reads the next piece, unless the last one is still being read.
-    pub(super) fn scrub(&mut self, cx: &mut Context<'_>) {
-        if cx.now < self.scrub.resumes {
-            return;
-        }
-        let next = self.replicas.range(self.scrub.chunk..).next();
-        let Some(replica) = next.and_then(|(chunk, _)| self.current((*chunk, Version::NONE), cx))
-        else {
-            self.scrub = Scrub { resumes: cx.now + cx.settings.scrub_pause, ..Scrub::default() };
-            return;
-        };
-        let offset = if replica.0 == self.scrub.chunk { self.scrub.offset } else { 0 };
-        self.scrub = Scrub { chunk: replica.0, offset, resumes: Ticks::MAX };
-        let length = cx.settings.piece as u32;
-        self.run(self.read_job(replica, offset, length, cx), Work::Scrub(replica), cx);
-    }
-
-    pub(super) fn finish_scrub(
-        &mut self,
-        name: Name,
-        result: Result<Done, Fault>,
-        cx: &mut Context<'_>,
-    ) {
-        let Scrub { chunk, offset, .. } = self.scrub;
-        self.scrub = Scrub { chunk: chunk + 1, offset: 0, resumes: cx.now };
-        match result {
-            Ok(Done::Read(data)) if data.len() == cx.settings.piece => {
-                self.scrub = Scrub { chunk, offset: offset + data.len() as u64, resumes: cx.now };
-            }
-            Ok(Done::Read(data)) => {
-                if let Err(fault) = check_length(name, offset + data.len() as u64, cx) {
-                    self.note_fault(name, Some(fault), cx);
-                }
-            }
-            Ok(_) => {}
-            Err(fault) => _ = self.note_fault(name, Some(fault), cx),
-        }
     }
 }
 

@@ -127,7 +127,7 @@ impl DiskArray {
         Done::Listed(found.into_iter().map(|(chunk, (version, _))| (chunk, version)).collect())
     }
 
-    /// Returns the disk that must run a job on a chunk.
+    /// Returns the disk that must run a job. The first that works has the place of the scrub.
     ///
     /// # Errors
     /// Returns the result of a job that no disk can run.
@@ -194,6 +194,10 @@ impl DiskArray {
         match *job {
             Job::List | Job::Measure => unreachable!("These jobs concern all disks."),
             Job::Checked { ref job, .. } => self.route(job),
+            Job::SaveScrub(_) | Job::LoadScrub => {
+                let first = self.disks.iter().position(|disk| disk.health != Health::Failed);
+                first.ok_or_else(Fault::lost_disk)
+            }
             Job::Advance { replica: (chunk, _), .. } | Job::Read { replica: (chunk, _), .. } => {
                 home(chunk)
             }

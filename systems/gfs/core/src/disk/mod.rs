@@ -7,6 +7,7 @@
 
 mod array;
 mod replica_file;
+mod scrub_file;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -23,7 +24,8 @@ use crate::chunk::{ChunkId, Version, Watermark};
 use crate::settings::PIECE;
 pub use array::{DiskArray, Health, PROBE, probe};
 use replica_file::ReplicaFile;
-pub use replica_file::{FORMAT, Format};
+pub use replica_file::{FORMAT, Format, MAX_HOLE_MAP};
+pub use scrub_file::{SCRUB_FILE, ScrubPlace};
 
 /// The number of a job. A node never uses one twice while it is up.
 pub type JobId = u64;
@@ -54,6 +56,10 @@ pub enum Job {
     Remove { chunk: ChunkId, version: Option<Version> },
     /// Runs a job, unless the replica that it opens has less than this.
     Checked { least: Minimum, job: Box<Job> },
+    /// Stores how far the scrub has come.
+    SaveScrub(ScrubPlace),
+    /// Reads that. Without a sound file, it returns the beginning.
+    LoadScrub,
 }
 
 /// The length and the watermark that a sound replica has at least.
@@ -91,6 +97,8 @@ pub enum Done {
     Read(Bytes),
     /// One of several disks has failed with the replicas of these chunks. This space remains.
     Lost(Vec<ChunkId>, Space),
+    /// The stored place of the scrub.
+    Scrubbed(ScrubPlace),
 }
 
 /// The reason why a job has failed.
@@ -120,7 +128,7 @@ impl Job {
     /// Returns the chunk whose earlier jobs must have finished.
     pub fn chunk(&self) -> Option<ChunkId> {
         match *self {
-            Job::List | Job::Measure => None,
+            Job::List | Job::Measure | Job::SaveScrub(_) | Job::LoadScrub => None,
             Job::Checked { ref job, .. } => job.chunk(),
             Job::Create { original: Some((chunk, _)), .. }
             | Job::Create { chunk, .. }
@@ -153,6 +161,10 @@ impl Job {
         match self {
             Job::List => list(files).map(Done::Listed),
             Job::Measure => Ok(Done::Measured(files.space()?)),
+            Job::SaveScrub(place) => {
+                Ok(place.save(files, format).map(|()| Done::Scrubbed(place))?)
+            }
+            Job::LoadScrub => Ok(Done::Scrubbed(ScrubPlace::load(files, format)?)),
             Job::Create { chunk, version, replaces, original } => {
                 let mut create = || {
                     let mut new =
@@ -161,7 +173,7 @@ impl Job {
                         let original = open(files, original)?;
                         while new.length() < original.length() {
                             let piece = original.read(files, new.length(), PIECE)?;
-                            new.write(files, new.length(), &piece)?;
+                            new.append_copy(files, &piece)?;
                         }
                     }
                     new.write_header(files)?;
@@ -188,13 +200,7 @@ impl Job {
                 open(files, replica)?.read(files, offset, length as usize).map(Done::Read)
             }
             Job::Receive { chunk, offset, data } => {
-                let begin = if offset == 0 { ReplicaFile::create } else { ReplicaFile::open };
-                let mut file = begin(files, format, chunk, file_name(chunk, None))?;
-                if offset != file.length() {
-                    return Err(Fault::Damaged("its copy has lost a piece".into()));
-                }
-                file.write(files, offset, &data)?;
-                file.write_header(files).map(|()| Done::Length(file.length()))
+                receive(files, format, chunk, offset, &data).map(Done::Length)
             }
             Job::Install { chunk, version, replaces } => {
                 let mut file = ReplicaFile::open(files, format, chunk, file_name(chunk, None))?;
@@ -249,6 +255,23 @@ fn list(files: &mut impl Files) -> Result<Vec<Name>, Fault> {
     Ok(replicas.into_iter().collect())
 }
 
+/// Adds a piece to the copy of a chunk, and returns the length of that copy.
+fn receive(
+    files: &mut impl Files,
+    format: Format,
+    chunk: ChunkId,
+    offset: u64,
+    data: &[u8],
+) -> Result<u64, Fault> {
+    let begin = if offset == 0 { ReplicaFile::create } else { ReplicaFile::open };
+    let mut file = begin(files, format, chunk, file_name(chunk, None))?;
+    if offset != file.length() {
+        return Err(Fault::Damaged("its copy has lost a piece".into()));
+    }
+    file.append_copy(files, data)?;
+    file.write_header(files).map(|()| file.length())
+}
+
 fn install(
     files: &mut impl Files,
     (chunk, version): Name,
@@ -286,6 +309,8 @@ impl Display for Job {
             Job::Receive { .. } => "receive",
             Job::Install { .. } => "install",
             Job::Remove { .. } => "remove",
+            Job::SaveScrub(_) => "save the scrub",
+            Job::LoadScrub => "load the scrub",
             Job::Checked { job, .. } => return job.fmt(f),
         };
         f.write_str(verb)?;

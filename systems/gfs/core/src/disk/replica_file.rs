@@ -3,7 +3,8 @@
 //! | bytes of the header | content, little-endian |
 //! |---|---|
 //! | 0..8 | `SYNODGFS` |
-//! | 8..12 | [`FORMAT`] |
+//! | 8..10 | [`FORMAT`] |
+//! | 10..12 | the size of the map of holes |
 //! | 12..16 | the size of a block |
 //! | 16..24 | the version of the [`Watermark`]: its count, and then its epoch |
 //! | 24..32 | the chunk |
@@ -11,16 +12,19 @@
 //! | 40..52 | the offset and the size of the bytes that the journal replaces, or zeros |
 //! | 52..56 | the mutations of the watermark |
 //! | 56..60 | the checksum of the last block, unless that is full |
-//! | 60..64 | the checksum of the header |
+//! | 60..64 | the checksum of the other bytes of the header |
+//! | 64.. | the map of holes: one bit for each of the first blocks, from the lowest bit on |
 //!
-//! Format 1 has no watermark. The size of its blocks is at 16..24.
+//! Format 2 has no map. Format 1 has no watermark either, and the size of its blocks is at 16..24.
 //!
 //! A full block is followed by its checksum: CRC-32C of the chunk, the block's index and its bytes.
+//! A *hole* is a full block of zeros whose place in the file is never read, and need not be
+//! written. Only the header tells it from a block that a disk has wiped.
 //!
 //! **The header commits.** It lies in one sector, and is written after a sync of all that it
 //! covers. So a wrong checksum always means damage, never a power cut. An append changes no byte
 //! that the old header covers. An overwrite first puts its blocks into a journal after the last
-//! block, because a power cut can tear the same block at all replicas.
+//! block, because a power cut can tear the same block at all replicas. A hole needs no journal.
 
 use alloc::format;
 use alloc::string::String;
@@ -35,17 +39,27 @@ use crate::mutant::Mutant;
 use crate::settings::PIECE;
 
 /// The version of the files of replicas.
-pub const FORMAT: u64 = 2;
+pub const FORMAT: u64 = 3;
+
+/// The version of a file without a map of holes.
+const DENSE_FORMAT: u16 = 2;
 
 const MAGIC: u64 = u64::from_le_bytes(*b"SYNODGFS");
 const HEADER: usize = 64;
 const CHECKSUM: usize = 4;
+
+/// The largest map of holes in bytes. With it, the header fills a sector of 512 bytes. It covers
+/// 224 MiB in blocks of 64 KiB.
+pub const MAX_HOLE_MAP: usize = 512 - HEADER;
 
 /// How replicas are written.
 #[derive(Clone, Copy, Debug)]
 pub struct Format {
     /// The size of a block of a new replica.
     pub block: usize,
+    /// The size of the map of holes of a new replica in bytes. A sector must have room for it and
+    /// for 64 further bytes. Zeros in the blocks after the map are stored.
+    pub hole_map: usize,
     /// Continues a CRC-32C. A fast one needs to know the processor, so the program provides it.
     pub checksum: fn(u32, &[u8]) -> u32,
     /// A deliberate bug.
@@ -62,8 +76,12 @@ pub(super) struct ReplicaFile {
     tail: u32,
     /// The offset and the size of the bytes that the journal replaces.
     journal: (u64, u64),
+    holes: HoleMap,
     pub watermark: Watermark,
 }
+
+/// One bit for each of the first blocks, which is set for a hole.
+struct HoleMap(Vec<u8>);
 
 impl ReplicaFile {
     /// Creates an empty file, which has no header yet.
@@ -75,8 +93,11 @@ impl ReplicaFile {
     ) -> Result<ReplicaFile, Fault> {
         files.create(&name)?;
         let watermark = Watermark::default();
+        assert!(format.hole_map <= MAX_HOLE_MAP, "The header lies in one sector.");
+        let holes = HoleMap(alloc::vec![0; format.hole_map]);
+        let journal = (0, 0);
         let file =
-            ReplicaFile { name, format, chunk, length: 0, tail: 0, journal: (0, 0), watermark };
+            ReplicaFile { name, format, chunk, length: 0, tail: 0, journal, holes, watermark };
         Ok(ReplicaFile { tail: file.seed(0), ..file })
     }
 
@@ -87,20 +108,24 @@ impl ReplicaFile {
         chunk: ChunkId,
         name: String,
     ) -> Result<ReplicaFile, Fault> {
-        let bytes = files.read(&name, 0, HEADER)?;
-        let words = Vec::from_iter(bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it)));
+        let bytes = files.read(&name, 0, HEADER + MAX_HOLE_MAP)?;
+        let words = bytes.as_chunks().0.iter().take(HEADER / 8);
+        let words = Vec::from_iter(words.map(|it| u64::from_le_bytes(*it)));
         let [MAGIC, layout, version, named, length, at, counts, sums] = words[..] else {
             return Err(Fault::Damaged("its file has no header".into()));
         };
         let wrong = || Fault::Damaged("the header of its file is wrong".into());
         let (tail, sum) = split(sums);
-        if (format.checksum)(0, &bytes[..HEADER - CHECKSUM]) != sum || named != chunk {
+        let (kind, block) = split(layout);
+        let map = bytes.get(HEADER..HEADER + (kind >> 16) as usize).ok_or_else(wrong)?;
+        let fixed = (format.checksum)(0, &bytes[..HEADER - CHECKSUM]);
+        if (format.checksum)(fixed, map) != sum || named != chunk {
             return Err(wrong());
         }
         let (size, mutations) = split(counts);
-        let (block, watermark) = match split(layout) {
+        let (block, watermark) = match (kind as u16, block) {
             (1, 0) => (version, Watermark::default()),
-            (2, block) => {
+            (2 | 3, block) => {
                 let (count, epoch) = split(version);
                 (block.into(), Watermark { version: Version { epoch, count }, mutations })
             }
@@ -113,7 +138,8 @@ impl ReplicaFile {
         }
         let format = Format { block: block as usize, ..format };
         let journal = (at, size.into());
-        let mut file = ReplicaFile { name, format, chunk, length, tail, journal, watermark };
+        let holes = HoleMap(map.into());
+        let mut file = ReplicaFile { name, format, chunk, length, tail, journal, holes, watermark };
         if size > 0 {
             let blocks = files.read(&file.name, file.position(length), size as usize)?;
             file.replace(files, &blocks)?;
@@ -134,13 +160,20 @@ impl ReplicaFile {
         let (first, last) = (offset / block * block, self.length.min(end.next_multiple_of(block)));
         let size = (self.position(last) - self.position(first)) as usize;
         let mut bytes = files.read(&self.name, self.position(first), size)?;
-        if bytes.len() < size {
-            return Err(Fault::Damaged("its file is too short".into()));
-        }
+        // A file ends before the holes at its end.
+        let present = bytes.len();
+        bytes.resize(size, 0);
         let stride = self.format.block + CHECKSUM;
         for (count, from) in (0..size).step_by(stride).enumerate() {
             let (index, stored) =
                 (first / block + count as u64, &bytes[from..size.min(from + stride)]);
+            if self.holes.contains(index) {
+                bytes[count * self.format.block..][..self.format.block].fill(0);
+                continue;
+            }
+            if from + stored.len() > present {
+                return Err(Fault::Damaged("its file is too short".into()));
+            }
             let (data, expected) = match stored.split_last_chunk() {
                 Some((data, sum)) if stored.len() == stride => (data, u32::from_le_bytes(*sum)),
                 _ => (stored, self.tail),
@@ -156,16 +189,39 @@ impl ReplicaFile {
         Ok(Bytes::from(bytes).slice((offset - first) as usize..(end - first) as usize))
     }
 
-    /// Writes bytes. A gap before them gets zeros. They are durable after a commit.
+    /// Writes bytes. A gap before them reads as zeros. They are durable after a commit.
     pub fn write(&mut self, files: &mut impl Files, offset: u64, data: &[u8]) -> Result<(), Fault> {
         while self.length < offset {
-            let zeros = alloc::vec![0; (offset - self.length).min(PIECE as u64) as usize];
-            self.append(files, &zeros)?;
+            let size = (self.block() - self.length % self.block()).min(offset - self.length);
+            if self.can_be_hole(self.length, size) {
+                self.append_hole();
+            } else {
+                self.append(files, &alloc::vec![0; size as usize])?;
+            }
         }
         match offset == self.length {
             true => self.append(files, data),
             false => self.overwrite(files, offset, data),
         }
+    }
+
+    /// Appends bytes of another replica. Their blocks of zeros become holes, as they may be there.
+    pub fn append_copy(&mut self, files: &mut impl Files, mut data: &[u8]) -> Result<(), Fault> {
+        let zeros = alloc::vec![0; self.format.block];
+        let mut examined = 0;
+        while examined < data.len() {
+            let offset = self.length + examined as u64;
+            let size = (data.len() - examined).min((self.block() - offset % self.block()) as usize);
+            if self.can_be_hole(offset, size as u64) && data[examined..][..size] == zeros {
+                self.append(files, &data[..examined])?;
+                self.append_hole();
+                data = &data[examined + size..];
+                examined = 0;
+            } else {
+                examined += size;
+            }
+        }
+        self.append(files, data)
     }
 
     /// Makes all writes durable.
@@ -182,23 +238,65 @@ impl ReplicaFile {
     pub fn write_header(&self, files: &mut impl Files) -> Result<(), Fault> {
         let (at, size) = self.journal;
         let Watermark { version, mutations } = self.watermark;
-        let layout = join(FORMAT as u32, self.format.block as u32);
+        let HoleMap(map) = &self.holes;
+        let kind = if map.is_empty() { DENSE_FORMAT } else { FORMAT as u16 };
+        let layout = join((map.len() as u32) << 16 | u32::from(kind), self.format.block as u32);
         let version = join(version.count, version.epoch);
         let counts = join(size.try_into().expect("A mutation is far below 4 GiB."), mutations);
         let words = [MAGIC, layout, version, self.chunk, self.length, at, counts];
         let mut bytes = words.map(u64::to_le_bytes).concat();
         bytes.extend(self.tail.to_le_bytes());
-        bytes.extend((self.format.checksum)(0, &bytes).to_le_bytes());
+        let fixed = (self.format.checksum)(0, &bytes);
+        bytes.extend((self.format.checksum)(fixed, map).to_le_bytes());
+        bytes.extend(map);
         Ok(files.write(&self.name, 0, &bytes)?)
     }
 
     /// Continues the checksum of the last block without reading it. If that block has rotted, the
     /// next read still notices.
     fn append(&mut self, files: &mut impl Files, data: &[u8]) -> Result<(), Fault> {
+        if data.is_empty() {
+            return Ok(());
+        }
         let (stored, tail) = self.encode(self.length, self.tail, data);
         files.write(&self.name, self.position(self.length), &stored)?;
-        (self.length, self.tail) = (self.length + data.len() as u64, tail);
+        self.length += data.len() as u64;
+        self.tail = tail;
         Ok(())
+    }
+
+    /// Returns whether so many zeros at an offset are a whole block that the map covers.
+    fn can_be_hole(&self, offset: u64, size: u64) -> bool {
+        size == self.block() && self.holes.covers(offset / self.block())
+    }
+
+    fn append_hole(&mut self) {
+        assert!(self.length.is_multiple_of(self.block()), "A hole is a whole block.");
+        let index = self.length / self.block();
+        self.holes.set(index, true);
+        self.length += self.block();
+        self.tail = self.seed(index + 1);
+    }
+
+    /// Writes those of some stored blocks that replace holes, which no reader sees before the next
+    /// commit. So a disk that has no room for them fails before the journal counts. Returns
+    /// whether that was all of them.
+    fn fill_holes(
+        &mut self,
+        files: &mut impl Files,
+        first: u64,
+        blocks: &[u8],
+    ) -> Result<bool, Fault> {
+        let mut has_filled_all = true;
+        for (index, stored) in (first..).zip(blocks.chunks(self.format.block + CHECKSUM)) {
+            if self.holes.contains(index) {
+                files.write(&self.name, self.position(index * self.block()), stored)?;
+                self.holes.set(index, false);
+            } else {
+                has_filled_all = false;
+            }
+        }
+        Ok(has_filled_all)
     }
 
     /// Verifies the first and the last block, so that new checksums hide no damage.
@@ -208,6 +306,9 @@ impl ReplicaFile {
         let after = self.read(files, end, (end.next_multiple_of(self.block()) - end) as usize)?;
         let whole = [&before[..], data, &after[..]].concat();
         let (blocks, tail) = self.encode(first, self.seed(first / self.block()), &whole);
+        if self.fill_holes(files, first / self.block(), &blocks)? {
+            return Ok(());
+        }
         if first + whole.len() as u64 >= self.length {
             (self.length, self.tail) = (first + whole.len() as u64, tail);
         }
@@ -256,11 +357,27 @@ impl ReplicaFile {
 
     /// Returns where the byte with this offset is in the file.
     fn position(&self, offset: u64) -> u64 {
-        HEADER as u64 + offset + offset / self.block() * CHECKSUM as u64
+        (HEADER + self.holes.0.len()) as u64 + offset + offset / self.block() * CHECKSUM as u64
     }
 
     fn block(&self) -> u64 {
         self.format.block as u64
+    }
+}
+
+impl HoleMap {
+    fn covers(&self, block: u64) -> bool {
+        block / 8 < self.0.len() as u64
+    }
+
+    fn contains(&self, block: u64) -> bool {
+        self.covers(block) && self.0[(block / 8) as usize] >> (block % 8) & 1 == 1
+    }
+
+    fn set(&mut self, block: u64, is_hole: bool) {
+        let byte = &mut self.0[(block / 8) as usize];
+        *byte &= !(1 << (block % 8));
+        *byte |= u8::from(is_hole) << (block % 8);
     }
 }
 

@@ -11,12 +11,18 @@ use model::Random;
 use super::glitch::{Glitch, GlitchingFiles, JobKind};
 use super::jobs::{self, After, Before};
 use crate::chunk::{ChunkId, Version};
-use crate::disk::{Done, Fault, Format, Job, JobId, Name, file_name, parse_name};
+use crate::disk::{Done, Fault, Format, Job, JobId, Name, SCRUB_FILE, file_name, parse_name};
 use crate::metadata::Table;
 use crate::mutant::Mutant;
 
 /// The size of a sector: that of a replica's header.
-const SECTOR: usize = 64;
+const SECTOR: usize = 64 + HOLE_MAP;
+
+/// The size of a map of holes. It covers 24 bytes of a chunk.
+const HOLE_MAP: usize = 1;
+
+/// One chunk in this many has the format without that map.
+const DENSE_RARITY: ChunkId = 4;
 
 /// The size of a block. With its checksum, some blocks lie in two sectors.
 const BLOCK: usize = 3;
@@ -85,7 +91,7 @@ impl Disk {
         let mut files = MemoryFiles::new(SECTOR, &Image::new());
         let version = Version { epoch: 9, count: 9 };
         let job = Job::Create { chunk, version, replaces: None, original: None };
-        job.run(&mut files, format(None)).expect("A new disk has room.");
+        job.run(&mut files, format(Some(chunk), None)).expect("A new disk has room.");
         Disk::new(files.durable())
     }
 
@@ -98,10 +104,13 @@ impl Disk {
             self.result = Some((id, Err(files::Error::Failed("I/O error".into()).into())));
             return Vec::new();
         }
-        let only_reads = job == Job::Measure || JobKind::of(&job) == Some(JobKind::Read);
+        let only_reads = matches!(job, Job::Measure | Job::LoadScrub)
+            || JobKind::of(&job) == Some(JobKind::Read);
+        let saves_scrub = matches!(job, Job::SaveScrub(_));
         let before = Before::new(&job, &self.files, &self.saved);
         self.files.plan_power_cut(syncs, seed);
-        let result = self.execute(job, format(mutant));
+        let format = format(job.chunk(), mutant);
+        let result = self.execute(job, format);
         let torn = self.files.take_power_cut();
         let durable = (!only_reads || torn.is_some()).then(|| self.files.durable());
         let files = &self.files;
@@ -110,6 +119,8 @@ impl Disk {
         self.violation = self.violation.take().or(before.check(&after).err());
         self.result = Some((id, result));
         match (torn, durable) {
+            // A node at rest saves nothing, so the place of the scrub waits for another job.
+            _ if saves_scrub => Vec::new(),
             (Some(torn), durable) => {
                 self.torn = durable;
                 self.save(torn)
@@ -191,9 +202,10 @@ impl Disk {
             })
     }
 
-    /// Returns the size of its files.
+    /// Returns the size of its replicas and copies.
     pub fn used(&self) -> u64 {
-        self.saved.values().map(|file| file.len() as u64).sum()
+        let files = self.saved.iter().filter(|(name, _)| *name != SCRUB_FILE);
+        files.map(|(_, file)| file.len() as u64).sum()
     }
 
     fn take_job(&mut self, seed: u64) -> Option<(JobId, Job)> {
@@ -226,6 +238,8 @@ impl Disk {
     }
 }
 
-fn format(mutant: Option<Mutant>) -> Format {
-    Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant }
+fn format(chunk: Option<ChunkId>, mutant: Option<Mutant>) -> Format {
+    let is_dense = chunk.is_some_and(|chunk| chunk.is_multiple_of(DENSE_RARITY));
+    let hole_map = if is_dense { 0 } else { HOLE_MAP };
+    Format { block: BLOCK, hole_map, checksum: crc32c::crc32c_append, mutant }
 }

@@ -41,7 +41,7 @@ pub struct Glitch {
 impl JobKind {
     pub(super) fn of(job: &Job) -> Option<JobKind> {
         Some(match job {
-            Job::List | Job::Measure => return None,
+            Job::List | Job::Measure | Job::SaveScrub(_) | Job::LoadScrub => return None,
             Job::Checked { job, .. } => return JobKind::of(job),
             Job::Create { .. } => JobKind::Create,
             Job::Advance { .. } => JobKind::Advance,

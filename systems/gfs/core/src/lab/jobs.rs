@@ -8,7 +8,7 @@ use files::{Files, Image, MemoryFiles};
 
 use super::stored::Stored;
 use crate::chunk::{ChunkId, Version, Watermark};
-use crate::disk::{Done, Fault, Job, Minimum, Name, file_name, parse_name};
+use crate::disk::{Done, Fault, Job, Minimum, Name, SCRUB_FILE, file_name, parse_name};
 use crate::witness::{Checked, require};
 
 /// A job, and the files before it.
@@ -118,12 +118,16 @@ impl Before {
             require!(source.watermark >= watermark, "has opened a file that lacks a mutation");
         }
         match (&self.job, done) {
-            (Job::Measure, _) => Ok(()),
+            (Job::Measure | Job::LoadScrub, _) => Ok(()),
+            (Job::SaveScrub(_), _) => {
+                let durable = after.durable.and_then(|image| image.get(SCRUB_FILE));
+                require!(durable == read(after.files, SCRUB_FILE).as_ref(), "is not durable");
+                Ok(())
+            }
             (Job::List, done) => {
                 let highest = Vec::from_iter(self.highest.clone());
                 require!(*done == Done::Listed(highest.clone()), "misses a version");
-                let names = after.files.list().unwrap_or_default();
-                require!(names.len() == highest.len(), "leaves needless files");
+                require!(chunk_files(after.files).len() == highest.len(), "leaves needless files");
                 require!(replicas(after.files).eq(highest), "removes a replica");
                 Ok(())
             }
@@ -233,6 +237,13 @@ fn read(files: &MemoryFiles, name: &str) -> Option<Vec<u8>> {
 /// Returns the content of a replica in an image.
 pub fn parse(image: &Image, (chunk, version): Name) -> Option<Stored> {
     Stored::parse(chunk, image.get(&file_name(chunk, Some(version)))?)
+}
+
+/// Returns the names of all files but that of the scrub.
+pub fn chunk_files(files: &MemoryFiles) -> Vec<String> {
+    let mut names = files.list().unwrap_or_default();
+    names.retain(|name| name != SCRUB_FILE);
+    names
 }
 
 /// Returns the replicas of a disk, in ascending order.

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use files::Files;
 use model::{NodeId, Protocol};
 use replica::workers::{HasWorkers, is_worker};
 use served::Served;
@@ -106,7 +105,7 @@ fn check_server(
     let has_foreign = replicas.contains_key(&base);
     require!(base == 0 || has_foreign || server.can_rot, "has lost a replica of an older cluster");
     if !server.can_rot && !server.disk.has_failed {
-        let files = server.disk.files.list().unwrap_or_default();
+        let files = jobs::chunk_files(&server.disk.files);
         require!(files.len() == replicas.len(), "has needless files among {files:?}");
     }
     check_scrubbed(server, &own, metadata)

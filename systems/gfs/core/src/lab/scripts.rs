@@ -12,7 +12,14 @@ const ROOT: FileId = 16385;
 /// Returns the commands of a request in their order, or none if it needs more than the namespace.
 pub fn script(request: Request, volume: u64, layout: Layout) -> Vec<metadata::Command> {
     let Action::Move { file, through: Detour::Nfs } = request.action else {
-        return by_path(request).into_iter().map(metadata::Command::Names).collect();
+        // Until the first of these upgrades, a snapshot copies its tree.
+        let upgrades = matches!(request.action, Action::Restore { to, .. } if to % 4 != 3);
+        let commands = by_path(request).into_iter().map(metadata::Command::Names);
+        return upgrades
+            .then_some(metadata::Command::UpgradeTo9)
+            .into_iter()
+            .chain(commands)
+            .collect();
     };
     let (name, other) = (file.to_string(), format!("t{}", request.id));
     let rename =

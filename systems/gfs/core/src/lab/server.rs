@@ -120,6 +120,11 @@ impl Server {
         self.node.report()
     }
 
+    /// Returns the durable files of its chunkserver.
+    pub fn files(&self) -> Image {
+        self.disk.files.durable()
+    }
+
     /// Replaces the files of the replicas while the node runs.
     pub fn replace_files(&mut self, files: Image) {
         let Disk { files, saved, .. } = Disk::new(files);
@@ -427,6 +432,7 @@ impl Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Record::Node(record) => record.fmt(f),
+            Record::File((name, _)) if name == crate::disk::SCRUB_FILE => f.write_str(name),
             Record::File((name, bytes)) => {
                 let (chunk, version) = crate::disk::parse_name(name).unwrap_or_default();
                 let verb = if bytes.is_some() { "file" } else { "no file" };

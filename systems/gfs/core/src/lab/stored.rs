@@ -17,18 +17,21 @@ pub struct Stored {
 }
 
 impl Stored {
-    /// Returns the content of a file of format 2, after the replay of its journal.
+    /// Returns the content of a file of format 2 or 3, after the replay of its journal.
     pub fn parse(chunk: ChunkId, file: &[u8]) -> Option<Stored> {
         let header = file.get(..HEADER)?;
         let half = |at: usize| u32::from_le_bytes([0, 1, 2, 3].map(|index| header[at + index]));
         let word = |at: usize| u64::from(half(at + 4)) << 32 | u64::from(half(at));
-        let is_ours = header.starts_with(b"SYNODGFS") && half(8) == 2 && word(24) == chunk;
-        if !is_ours || half(60) != crc32c(&header[..60]) {
+        let is_ours =
+            header.starts_with(b"SYNODGFS") && matches!(half(8) as u16, 2 | 3) && word(24) == chunk;
+        let map = file.get(HEADER..HEADER + (half(8) >> 16) as usize)?;
+        if !is_ours || half(60) != crc32c_append(crc32c(&header[..60]), map) {
             return None;
         }
         let block = half(12) as usize;
         let length = word(32) as usize;
-        let end = HEADER + length + length / block * CHECKSUM;
+        let start = HEADER + map.len();
+        let end = start + length + length / block * CHECKSUM;
         let mut file = file.to_vec();
         let journal = end..end + half(48) as usize;
         if !journal.is_empty() {
@@ -37,7 +40,11 @@ impl Stored {
         }
         file.resize(end, 0);
         let mut bytes = Vec::with_capacity(length);
-        for (index, stored) in (0u64..).zip(file[HEADER..].chunks(block + CHECKSUM)) {
+        for (index, stored) in (0u64..).zip(file[start..].chunks(block + CHECKSUM)) {
+            if map.get(index as usize / 8).is_some_and(|bits| bits & 1 << (index % 8) != 0) {
+                bytes.resize(bytes.len() + block, Some(0));
+                continue;
+            }
             let (data, sum) = stored.split_at(block.min(stored.len()));
             let sum = sum.try_into().map_or(half(56), u32::from_le_bytes);
             let seed = crc32c_append(crc32c(&chunk.to_le_bytes()), &index.to_le_bytes());

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gfs_names::{Change, FileId, Lengths, inodes};
+use gfs_names::{Caller, Change, FileId, Lengths, Query, Read, Reply, inodes};
 use replica::Machine;
 
 use super::table::{Extent, Growth};
@@ -27,6 +27,8 @@ pub(crate) struct Contract {
     last_stream: StreamId,
     /// The offset in each chunk of a file up to which a resize or a far write has added zeros.
     holes: BTreeMap<(FileId, ChunkId), u64>,
+    /// The files of each snapshot of the root, with the views that their originals have had.
+    snapshots: BTreeMap<String, Vec<(FileId, View)>>,
 }
 
 /// A command that has been applied.
@@ -49,12 +51,16 @@ impl Contract {
         let open = self.streams.keys().copied();
         for file in BTreeSet::from_iter(before.files().into_iter().chain(after.files()).chain(open))
         {
+            if is_of_snapshot(it.before, file) || is_of_snapshot(it.after, file) {
+                continue;
+            }
             let view = expected.remove(&file).unwrap_or_else(|| self.view(before, file));
             let found = self.view(after, file);
             require!(found == view, "f{file} has {found:?} instead of {view:?}");
             self.check_extents(it, file).map_err(|why| format!("f{file} {why}"))?;
             self.check_stream(it, file).map_err(|why| format!("f{file} {why}"))?;
         }
+        self.check_snapshots(it)?;
         require!(expected.values().all(Vec::is_empty), "a file lacks its chunks");
         if let (&Command::Open { file, idle }, &Applied::Opened(id, length)) =
             (it.command, it.reply)
@@ -84,6 +90,37 @@ impl Contract {
             require!(is_same && growth != Some(Growth::Streams), "it changes or continues f{file}");
         }
         self.streams.retain(|file, _| after.table.stream(*file).is_some());
+        Ok(())
+    }
+
+    /// Checks that the files of snapshots keep their views.
+    fn check_snapshots(&mut self, it: &Transition<'_>) -> Checked {
+        if let Command::Names(command) = it.command
+            && has_succeeded(it.reply)
+        {
+            match &command.change {
+                Change::CreateSnapshot(name) => {
+                    let copies = list(it.after, &format!("/.snapshot/{name}"));
+                    let originals = list(it.before, "/");
+                    require!(copies.len() == originals.len(), "the snapshot has other files");
+                    originals.iter().try_for_each(|file| check_revoked(it, *file))?;
+                    let views = originals.iter().map(|file| self.view(&it.before.table, *file));
+                    let files = copies.into_iter().zip(views).collect();
+                    self.snapshots.insert(name.clone(), files);
+                }
+                Change::DeleteSnapshot(name) => _ = self.snapshots.remove(name),
+                _ => {}
+            }
+        }
+        for (file, view) in self.snapshots.values().flatten() {
+            let found = self.view(&it.after.table, it.after.names.bytes_of(*file));
+            let is_same = found == *view && it.after.names.is_readable(*file);
+            require!(is_same, "f{file} of a snapshot has {found:?} instead of {view:?}");
+        }
+        let files = it.after.table.files().into_iter();
+        let kept = files.filter(|file| is_of_snapshot(it.after, *file)).count();
+        let most = self.snapshots.values().flatten().count();
+        require!(kept <= most, "the bytes of {kept} files are kept for {most} in snapshots");
         Ok(())
     }
 
@@ -338,6 +375,21 @@ impl Contract {
             require!(!(is_old && has_room && is_open), "continues a chunk of stream {id}");
         }
         Ok(())
+    }
+}
+
+/// Returns whether the extents under a number are there only for snapshots.
+fn is_of_snapshot(state: &Metadata, file: FileId) -> bool {
+    let names = &state.names;
+    names.has_old_bytes(file) || (names.is_readable(file) && names.layout(file).is_none())
+}
+
+fn list(state: &Metadata, path: &str) -> Vec<FileId> {
+    let read = Read::List(String::new());
+    let query = Query { caller: Caller::superuser(), path: path.into(), read };
+    match state.names.query(&query, &state.table) {
+        Reply::Listing(all, _) => all.iter().map(|status| status.file).collect(),
+        _ => Vec::new(),
     }
 }
 

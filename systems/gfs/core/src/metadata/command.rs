@@ -173,6 +173,21 @@ pub struct Slot {
     pub chunk_size: u64,
 }
 
+impl Command {
+    /// Returns the file whose bytes it changes, or lets clients overwrite. The namespace looks
+    /// after its own commands.
+    pub(super) fn written_file(&self) -> Option<FileId> {
+        match *self {
+            Command::Prepare { file, .. } | Command::Extend { file, .. } => Some(file),
+            Command::Advance(_, _, Some(owner))
+            | Command::Commit(Commit { owner, .. })
+            | Command::Synced(_, _, Some(Commit { owner, .. }))
+            | Command::Appended(_, _, Commit { owner, .. }) => Some(owner.file),
+            _ => None,
+        }
+    }
+}
+
 impl Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -26,17 +26,10 @@ impl Editor<'_> {
     pub fn new(table: &mut Table) -> Editor<'_> {
         Editor { table, revoked: Vec::new(), shared: 0 }
     }
-}
 
-impl Contents for Editor<'_> {
-    fn share(&mut self, from: FileId, to: FileId) {
-        let left = (MAX_SHARED + 1).saturating_sub(self.shared);
-        let (extents, end) =
-            (Vec::from_iter(self.table.extents(from, 0).take(left)), self.table.length(to));
-        self.shared += extents.len();
-        if self.shared > MAX_SHARED {
-            return;
-        }
+    /// Appends the extents of another file to a file, and revokes the leases that can change them.
+    fn append_shared(&mut self, to: FileId, extents: Vec<(u64, Extent)>) {
+        let end = self.table.length(to);
         self.table.cut(to, end);
         for (start, extent) in extents {
             if self.table.acquire(extent.chunk).is_some_and(|chunk| chunk.is_overwritable) {
@@ -46,6 +39,7 @@ impl Contents for Editor<'_> {
             // Until its first lease, a copy on write has the bytes of its parent.
             let original = self.table.chunk(extent.chunk).and_then(|it| it.parent);
             self.revoked.extend(original.filter(|it| self.table.is_revoked(*it)));
+            self.table.note_exposure(extent.chunk, to);
             // The source may go on adding bytes to the chunk. They are after the end of this
             // extent.
             self.table.set_extent(
@@ -54,6 +48,26 @@ impl Contents for Editor<'_> {
                 Some(Extent { growth: Growth::Sealed, ..extent }),
             );
         }
+    }
+}
+
+impl Contents for Editor<'_> {
+    fn share(&mut self, from: FileId, to: FileId) {
+        let left = (MAX_SHARED + 1).saturating_sub(self.shared);
+        let extents = Vec::from_iter(self.table.extents(from, 0).take(left));
+        self.shared += extents.len();
+        if self.shared > MAX_SHARED {
+            return;
+        }
+        self.append_shared(to, extents);
+    }
+
+    fn preserve(&mut self, from: FileId, to: FileId) {
+        self.append_shared(to, self.table.extents(from, 0).collect());
+    }
+
+    fn exposed_files(&self) -> Vec<FileId> {
+        self.table.exposed_files()
     }
 
     fn truncate(&mut self, file: FileId, length: u64) {
@@ -102,6 +116,10 @@ impl Contents for Editor<'_> {
 impl Lengths for Editor<'_> {
     fn length(&self, file: FileId) -> u64 {
         self.table.length(file)
+    }
+
+    fn stored(&self, file: FileId) -> u64 {
+        self.table.stored(file)
     }
 
     fn has_writer(&self, file: FileId) -> bool {
@@ -156,6 +174,7 @@ impl Table {
         self.set_watermark(id, None);
         self.set_hole_end(id, None);
         self.set_revoked(id, false);
+        self.end_exposures(id);
         self.totals.chunks -= 1;
         // A parent has replicas, so it has no parent.
         chunk.parent.into_iter().for_each(|parent| self.release(parent));
@@ -172,6 +191,10 @@ impl Table {
         let is_overwritable = owner.is_some();
         self.set_chunk(id, Some(Chunk { version, parent: None, is_overwritable, ..chunk }));
         self.set_revoked(id, false);
+        self.end_exposures(id);
+        if let Some(Owner { file, .. }) = owner {
+            self.note_exposure(id, file);
+        }
         chunk.parent.into_iter().for_each(|parent| self.release(parent));
         true
     }

@@ -45,12 +45,23 @@ impl Metadata {
         demands.keys().next().map_or(Ok(()), |id| Err(format!("c{id} is freed, but still used.")))
     }
 
+    /// Checks a file with a chunk that clients can overwrite.
+    fn check_exposed(&self, file: FileId) -> Result<(), &'static str> {
+        if self.names.shares_bytes(file) {
+            return Err("can be overwritten while a snapshot reads it");
+        }
+        if self.table.has_format_9() && !self.table.exposed_files().contains(&file) {
+            return Err("can be overwritten, and the next snapshot would not know");
+        }
+        Ok(())
+    }
+
     fn check_file(
         &self,
         file: FileId,
         demands: &mut BTreeMap<ChunkId, Demand>,
     ) -> Result<(), &'static str> {
-        if !self.names.is_readable(file) {
+        if !self.names.is_readable(file) && !self.names.has_old_bytes(file) {
             return Err("is freed, but has chunks");
         }
         let layout = self.names.layout(file);
@@ -58,6 +69,9 @@ impl Metadata {
         while let Some((start, extent)) = next {
             if extent.written > extent.length {
                 return Err("has written bytes after the end of an extent");
+            }
+            if self.table.exposed_source(extent.chunk).is_some() {
+                self.check_exposed(file)?;
             }
             let demand = demands.entry(extent.chunk).or_default();
             demand.references += 1;

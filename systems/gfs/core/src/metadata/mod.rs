@@ -6,6 +6,7 @@ mod command;
 mod contents;
 mod empty_chunks;
 mod excerpt;
+mod holes;
 #[cfg(feature = "lab")]
 mod invariants;
 mod lengths;
@@ -19,7 +20,7 @@ use core::fmt::{self, Display};
 
 use bytes::Bytes;
 use gfs_names::inodes::RequestId;
-use gfs_names::{Change, Lengths, Namespace};
+use gfs_names::{Change, FileId, Lengths, Namespace};
 use model::NodeId;
 use replica::Machine;
 use replica::workers::{HasWorkers, Registry, WorkerChange, WorkerReply};
@@ -93,6 +94,11 @@ impl Metadata {
         &self.names
     }
 
+    /// Returns the approximate number of bytes of a file that lie in no hole.
+    pub fn stored(&self, file: FileId) -> u64 {
+        self.table.stored(self.names.bytes_of(file))
+    }
+
     /// Returns whether the replicas of a chunkserver move to others.
     pub fn is_draining(&self, server: NodeId) -> bool {
         self.table.is_draining(server)
@@ -115,6 +121,7 @@ impl Metadata {
 
     fn begin_format_9(&mut self) -> Applied {
         self.table.begin_format_9();
+        self.names.begin_history();
         Applied::Done
     }
 
@@ -134,6 +141,13 @@ impl Metadata {
         Applied::Done
     }
 
+    /// Lets snapshots keep the bytes that a command changes, or lets clients change.
+    fn preserve_bytes(&mut self, command: &Command) {
+        if let Some(file) = command.written_file() {
+            self.names.preserve_bytes(file, &mut contents::Editor::new(&mut self.table));
+        }
+    }
+
     /// Applies a command to the namespace, and takes it back if it shares too many chunks.
     fn change_names(&mut self, command: gfs_names::Command, time: u64) -> Result<Applied, Failure> {
         let shares = matches!(
@@ -149,7 +163,7 @@ impl Metadata {
         };
         *self = before;
         Err(Failure::TooLarge(format!(
-            "a snapshot or a concat takes at most {MAX_SHARED} chunks: choose a smaller part"
+            "a clone or a concat takes at most {MAX_SHARED} chunks: choose a smaller part"
         )))
     }
 }
@@ -169,6 +183,7 @@ impl Machine for Metadata {
 
     fn apply(&mut self, command: Command, time: u64) -> Applied {
         self.table.totals.time = time;
+        self.preserve_bytes(&command);
         let result = match command {
             Command::Names(command) => self.change_names(command, time),
             Command::Elect(base) => Ok(self.elect(base)),
@@ -267,8 +282,10 @@ impl Machine for Metadata {
                 Applied::Failed(Failure::NoSuchFile)
             }
             Query::Places { file, start, end } => {
-                let places = self.table.places(file, start).take_while(|it| it.start < end);
-                Applied::Places(places.take(PLACES_AT_ONCE).collect())
+                let places = self.table.places(self.names.bytes_of(file), start);
+                Applied::Places(
+                    places.take_while(|it| it.start < end).take(PLACES_AT_ONCE).collect(),
+                )
             }
             Query::CanPurge => Applied::CanPurge(self.table.has_format_5()),
             Query::Format if self.workers.is_unused() => Applied::Format(self.table.format()),

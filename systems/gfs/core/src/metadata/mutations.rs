@@ -6,9 +6,11 @@ use gfs_names::{FileId, Layout, Lengths};
 
 use super::Metadata;
 use super::command::{Applied, Commit, Slot, WrittenPart};
+use super::holes::Gaps;
 use super::table::{Extent, Growth, Stream, Table};
 use crate::chunk::{ChunkId, Watermark};
 use crate::message::Owner;
+use crate::settings::PIECE;
 use crate::task::{Failure, StreamId, Target};
 
 /// The number of chunks that one write may add to a file: a hole of 64 GiB with the usual size.
@@ -32,7 +34,14 @@ impl Metadata {
         let room = if extent.growth == growth { chunk_size } else { extent.length };
         let is_usable = match target {
             Target::At(_) => {
-                offset - start < room && self.table.is_owned(extent.chunk, Owner { file, start })
+                // The log would refuse the lease. No snapshot reads a file that has one already.
+                let is_in_snapshot = || {
+                    self.table.exposed_source(extent.chunk).is_none()
+                        && self.names.shares_bytes(file)
+                };
+                offset - start < room
+                    && self.table.is_owned(extent.chunk, Owner { file, start })
+                    && !is_in_snapshot()
             }
             // A primary puts a record after the bytes that it has, and it has no added zeros.
             Target::Record => extent.growth == growth && extent.written == extent.length,
@@ -88,14 +97,23 @@ impl Metadata {
         Ok(self.slot(file, target).map_or(Applied::Changed, Applied::Prepared))
     }
 
+    /// Commits a write. The log lacks its offset, but no write is larger than a piece.
     pub(super) fn commit(&mut self, commit: Commit) -> Result<Applied, Failure> {
+        self.commit_from(commit.end.saturating_sub(PIECE as u64), commit)
+    }
+
+    /// Commits a mutation that begins at or after an offset of its chunk.
+    fn commit_from(&mut self, first: u64, commit: Commit) -> Result<Applied, Failure> {
         let Commit { owner: Owner { file, start }, chunk, end, time_of_day } = commit;
         self.names.layout(file).ok_or(Failure::NoSuchFile)?;
         let found = self.table.extent(file, start).filter(|(at, extent)| {
             let fits = end <= extent.length || extent.growth == Growth::Mutations;
             *at == start && extent.chunk == chunk && fits
         });
-        let Some((_, extent)) = found else { return Ok(Applied::Changed) };
+        let Some((_, mut extent)) = found else { return Ok(Applied::Changed) };
+        if self.table.has_format_9() {
+            extent.gaps = extent.gaps.after_write(extent.written, first..end);
+        }
         self.grow(file, start, extent, end);
         Ok(self.touch(file, time_of_day))
     }
@@ -121,7 +139,7 @@ impl Metadata {
         if at < self.table.hole_end(commit.chunk) {
             return Ok(Applied::Changed);
         }
-        self.commit(commit)
+        self.commit_from(at, commit)
     }
 
     pub(super) fn extend(
@@ -243,7 +261,8 @@ impl Table {
         while end <= offset {
             let chunk = self.allocate(replication, None);
             let length = if offset - end < chunk_size { 0 } else { chunk_size };
-            self.set_extent(file, end, Some(Extent { chunk, length, written: 0, growth }));
+            let extent = Extent { chunk, length, written: 0, growth, gaps: Gaps::default() };
+            self.set_extent(file, end, Some(extent));
             end += chunk_size;
         }
         Ok(())

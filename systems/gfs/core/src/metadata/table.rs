@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `c`, a chunk | [`Chunk`] |
 //! | `d`, a chunkserver that is being drained | |
-//! | `e`, a file, with the offset as the revision | [`Extent`] |
+//! | `e`, a file, with the offset as the revision | [`Extent`], and since format 9 any [`Gaps`] |
 //! | `h`, a chunk, since format 5 | the end of the hole that a resize or a later write has left |
 //! | `l`, a member, since format 6 | its [`Removals`] |
 //! | `n`, a chunkserver | the number of its restarts |
@@ -16,8 +16,10 @@
 //! | `u`, once the cluster uses watermarks | |
 //! | `v`, once the cluster has format 7 | |
 //! | `w`, a chunk | its [`Watermark`] |
+//! | `x`, a chunk whose lease allows overwriting, with a file that reads it as the revision | |
 //! | `y`, once the cluster has format 9 | |
 
+mod exposures;
 mod partial;
 
 use alloc::collections::BTreeSet;
@@ -31,6 +33,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage::tree::{NewEntry, Position, RunWriter, Tree};
 
+use super::holes::{Gaps, HoleSizes};
 use super::lengths::ChunkLengths;
 use crate::chunk::{ChunkId, Version, Watermark};
 use crate::message::Owner;
@@ -50,6 +53,7 @@ const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
 const FORMAT_7: u8 = b'v';
 const WATERMARK: u8 = b'w';
+const EXPOSURE: u8 = b'x';
 const FORMAT_9: u8 = b'y';
 
 /// The size of a block of the map. It holds about sixty entries.
@@ -66,6 +70,7 @@ const PART_ENTRIES: usize = 8192;
 pub(crate) struct Table {
     tree: Tree<BLOCK>,
     lengths: ChunkLengths,
+    holes: HoleSizes,
     /// The chunkservers with an entry `d` or an open removal. The master reads them for every chunk
     /// that it examines.
     draining: BTreeSet<NodeId>,
@@ -106,6 +111,8 @@ pub(super) struct Extent {
     /// The number of bytes that every current replica has. The rest is padding.
     pub written: u64,
     pub growth: Growth,
+    #[serde(skip)]
+    pub gaps: Gaps,
 }
 
 /// The writers that may add bytes to an extent. It only changes in this order, so a late mutation
@@ -146,6 +153,23 @@ pub struct Part {
     /// The totals, in the first part.
     totals: Option<Totals>,
     entries: Vec<([u8; 9], i64, Bytes)>,
+}
+
+impl Extent {
+    fn decode(bytes: &[u8]) -> Option<Extent> {
+        let (extent, rest): (Extent, _) = postcard::take_from_bytes(bytes).ok()?;
+        Some(Extent { gaps: Gaps(decode(rest).unwrap_or(0)), ..extent })
+    }
+
+    /// Returns the bytes in its holes. The padding of a stream lies after the end of the file.
+    fn hole_size(self) -> u64 {
+        let padding = if self.growth == Growth::Streams {
+            0
+        } else {
+            self.length.saturating_sub(self.written)
+        };
+        padding + self.gaps.size_before(self.written)
+    }
 }
 
 impl Table {
@@ -268,7 +292,7 @@ impl Table {
     pub(super) fn extent(&self, file: FileId, offset: u64) -> Option<(u64, Extent)> {
         let (name, revision) = (&key(EXTENT, file), offset.try_into().unwrap_or(i64::MAX));
         let entry = self.tree.from(Position { name, revision }).next()?;
-        (entry.name == name).then_some((entry.revision as u64, decode(entry.value)?))
+        (entry.name == name).then_some((entry.revision as u64, Extent::decode(entry.value)?))
     }
 
     /// Returns the extents of all files.
@@ -276,7 +300,7 @@ impl Table {
         let entries = self.tree.from(Position { name: &key(EXTENT, 0), revision: i64::MAX });
         entries.map_while(|entry| {
             let file = u64::from_be_bytes(entry.name.strip_prefix(&[EXTENT])?.try_into().ok()?);
-            Some((Owner { file, start: entry.revision as u64 }, decode(entry.value)?))
+            Some((Owner { file, start: entry.revision as u64 }, Extent::decode(entry.value)?))
         })
     }
 
@@ -304,11 +328,22 @@ impl Table {
             && at == start
         {
             self.lengths.remove(old.chunk, old.written);
+            self.holes.replace(file, old.hole_size(), 0);
         }
         if let Some(new) = extent {
-            self.lengths.add(new.chunk, new.written);
+            self.count_extent(file, new);
         }
-        self.set(EXTENT, file, start as i64, extent);
+        match extent {
+            Some(Extent { gaps: Gaps(gaps @ 1..), .. }) => {
+                self.set(EXTENT, file, start as i64, extent.map(|it| (it, gaps)));
+            }
+            _ => self.set(EXTENT, file, start as i64, extent),
+        }
+    }
+
+    fn count_extent(&mut self, file: FileId, extent: Extent) {
+        self.lengths.add(extent.chunk, extent.written);
+        self.holes.replace(file, 0, extent.hole_size());
     }
 
     pub(super) fn stream(&self, file: FileId) -> Option<Stream> {
@@ -378,8 +413,11 @@ impl Table {
     }
 
     pub(super) fn begin_format_9(&mut self) {
-        self.begin_format_8();
-        self.set(FORMAT_9, 0, 0, Some(()));
+        if !self.has_format_9() {
+            self.begin_format_8();
+            self.set(FORMAT_9, 0, 0, Some(()));
+            self.note_old_exposures();
+        }
     }
 
     /// Returns the format that the table has, or 0 if it is below 5.
@@ -463,10 +501,10 @@ impl Table {
         }
         let mut run = RunWriter::default();
         for (name, revision, value) in &part.entries {
-            if name[0] == EXTENT
-                && let Some(Extent { chunk, written, .. }) = decode(value)
+            if let [EXTENT, file @ ..] = name
+                && let Some(extent) = Extent::decode(value)
             {
-                self.lengths.add(chunk, written);
+                self.count_extent(u64::from_be_bytes(*file), extent);
             }
             run.push(NewEntry { name, revision: *revision, attributes: &[], value });
         }
@@ -501,6 +539,10 @@ impl Lengths for Table {
     fn length(&self, file: FileId) -> u64 {
         let end = || self.last_extent(file).map_or(0, |(start, it)| start + it.length);
         self.stream(file).map_or_else(end, |stream| stream.length)
+    }
+
+    fn stored(&self, file: FileId) -> u64 {
+        self.length(file).saturating_sub(self.holes.get(file))
     }
 
     /// Returns whether a file has a stream that others may not end.

@@ -4,7 +4,7 @@ use files::{Files, Image, MemoryFiles, Space};
 use gfs::Version;
 use gfs::disk::{DiskArray, Done, Fault, Format, Health, Job, PROBE, probe};
 
-const FORMAT: Format = Format { block: 3, checksum: |sum, _| sum, mutant: None };
+const FORMAT: Format = Format { block: 3, hole_map: 0, checksum: |sum, _| sum, mutant: None };
 const VERSION: Version = Version { epoch: 1, count: 1 };
 const RESERVE: u64 = 100;
 

@@ -12,5 +12,6 @@ mod removals;
 mod replicas;
 mod reserve;
 mod roles;
+mod upkeep;
 
 pinned::tests!(gfs::lab::entries());

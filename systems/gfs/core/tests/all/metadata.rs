@@ -127,6 +127,30 @@ fn a_write_after_the_end_leaves_a_hole_of_bounded_size() {
 }
 
 #[test]
+fn a_file_counts_as_stored_only_the_mebibytes_that_writes_have_touched() {
+    const MIB: u64 = 1 << 20;
+    let (mut master, _) = Master::new();
+    master.apply(Command::UpgradeTo9);
+    let layout = Layout { replication: 3, chunk_size: 64 * MIB };
+    let file = master.names(gfs_names::Command::create("/image", layout)).0.unwrap();
+    for (end, stored) in [(61, 1), (251, 2), (10, 3), (10, 3), (11, 4), (62, 5)] {
+        let slot = master.lease(file, Target::At((end - 1) * MIB));
+        master.commit(file, slot, end * MIB - slot.start);
+        assert_eq!(master.state.stored(file), stored * MIB, "after a write up to {end} MiB");
+    }
+    let copy = master.names(gfs_names::Command::clone_to("/image", "/copy")).0.unwrap();
+    master.names(gfs_names::Command::truncate("/image", 30 * MIB));
+    assert_eq!([file, copy].map(|it| master.state.stored(it)), [2 * MIB, 5 * MIB]);
+    let (mut loaded, mut place) = (Metadata::default(), Some(Bytes::new()));
+    while let Some(from) = place {
+        let part;
+        (part, place) = master.state.part(&from);
+        loaded.add_part(part);
+    }
+    assert!(loaded == master.state);
+}
+
+#[test]
 fn a_truncation_refuses_a_record_that_was_in_flight() {
     let (mut master, file) = Master::new();
     let slot = master.lease(file, Target::Record);

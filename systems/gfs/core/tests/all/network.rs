@@ -6,6 +6,7 @@ use std::time::Duration;
 use exhibit::{Exhibit, Lab};
 use files::Image;
 use gfs::Mutant;
+use gfs::disk::SCRUB_FILE;
 use gfs::lab::{Action, Answer, Regions, Request, Server};
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
 use monitors::Monitor;
@@ -26,6 +27,10 @@ pub struct Network {
     /// Whether those packets also arrive at once.
     pub duplicates: bool,
     held: Vec<Packet>,
+    /// The time that each byte of a piece takes, on one link that all nodes share.
+    pub byte_time: Duration,
+    /// The pieces on that link, each with the time of its arrival.
+    pieces: VecDeque<(Moment, Packet)>,
     monitor: Regions,
     answers: BTreeMap<u64, Answer>,
     last_id: u64,
@@ -54,6 +59,8 @@ impl Network {
             holds,
             duplicates: false,
             held: Vec::new(),
+            byte_time: Duration::ZERO,
+            pieces: VecDeque::new(),
             monitor: Regions::default(),
             answers: BTreeMap::new(),
             last_id: 0,
@@ -123,8 +130,8 @@ impl Network {
     /// Returns the durable files of a node's replicas.
     pub fn files(&self, node: u16) -> Image {
         let file = |record| match record {
-            Record::File((name, bytes)) => Some((name, bytes?)),
-            Record::Node(_) => None,
+            Record::File((name, bytes)) if name != SCRUB_FILE => Some((name, bytes?)),
+            _ => None,
         };
         self.nodes[usize::from(node)].records().into_iter().filter_map(file).collect()
     }
@@ -166,6 +173,10 @@ impl Network {
             return self.step(to, |server, out| server.message(from, message, out));
         }
         let (&(node, timer), &due) = self.timers.iter().min_by_key(|(_, due)| **due).unwrap();
+        if let Some((arrival, packet)) = self.pieces.pop_front_if(|(arrival, _)| *arrival <= due) {
+            self.now = arrival;
+            return self.packets.push_back(packet);
+        }
         self.timers.remove(&(node, timer));
         self.now = due;
         self.step(node, |server, out| server.timer(timer, out));
@@ -186,6 +197,14 @@ impl Network {
     fn carry_out(&mut self, node: NodeId, effect: Effect<Server>) {
         match effect {
             Effect::Send(to, message) | Effect::SendDurable(to, message) => {
+                if !self.byte_time.is_zero()
+                    && let ["Piece", _, size, _] =
+                        Vec::from_iter(message.to_string().split(' '))[..]
+                {
+                    let start = self.pieces.back().map_or(self.now, |(arrival, _)| *arrival);
+                    let arrival = start + self.byte_time * size.parse().unwrap();
+                    return self.pieces.push_back((arrival, (node, to, message)));
+                }
                 let is_held = to != node && (self.holds)(&format!("{node}>{to} {message}"));
                 self.held.extend(is_held.then(|| (node, to, message.clone())));
                 self.packets.extend((!is_held || self.duplicates).then_some((node, to, message)));

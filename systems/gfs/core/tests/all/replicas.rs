@@ -5,8 +5,9 @@ use gfs::disk::{Done, Fault, Format, Job, Name, file_name};
 use gfs::{Mutant, Version};
 use model::Random;
 
-const SECTOR: usize = 64;
-const FORMAT: Format = Format { block: 7, checksum: crc32c::crc32c_append, mutant: None };
+const SECTOR: usize = 66;
+const FORMAT: Format =
+    Format { block: 7, hole_map: 2, checksum: crc32c::crc32c_append, mutant: None };
 const REPLICA: Name = (5, Version { epoch: 1, count: 1 });
 
 fn create() -> MemoryFiles {
@@ -35,7 +36,7 @@ fn find_torn_write(mutant: Option<Mutant>) -> Option<u64> {
     (0..150).find(|seed| {
         let (mut random, mut files, mut old) = (Random::new(*seed), create(), Vec::new());
         (1..=8).any(|letter| {
-            let (offset, length) = (random.below(old.len() as u64 + 9), 1 + random.below(90));
+            let (offset, length) = (random.below(old.len() as u64 + 40), 1 + random.below(40));
             let (range, mut new) = (offset as usize..(offset + length) as usize, old.clone());
             new.resize(new.len().max(range.end), 0);
             new[range.clone()].fill(letter);
@@ -97,6 +98,38 @@ fn a_full_disk_leaves_the_replica_sound() {
         assert_eq!(job.run(&mut files, FORMAT), Err(Fault::Full));
         assert_eq!(read(&mut files, 0, 100).unwrap(), b"kept");
     }
+}
+
+#[test]
+fn a_hole_is_not_written_and_stays_one_in_a_copy() {
+    let (mut files, version) = (create(), REPLICA.1);
+    for (offset, data) in [(0, b"a"), (70, b"z"), (36, b"m")] {
+        write(offset, data).run(&mut files, FORMAT).unwrap();
+    }
+    let data = read(&mut files, 0, 100).unwrap();
+    assert_eq!(data, [&b"a"[..], &[0; 35], b"m", &[0; 33], b"z"].concat());
+    let jobs = [
+        Job::Create { chunk: 6, version, replaces: None, original: Some(REPLICA) },
+        Job::Receive { chunk: 7, offset: 0, data: data.into() },
+        Job::Install { chunk: 7, version, replaces: None },
+    ];
+    jobs.into_iter().for_each(|job| _ = job.run(&mut files, FORMAT).unwrap());
+    for chunk in 5..=7 {
+        let stored = files.read(&file_name(chunk, Some(version)), SECTOR as u64, 1000).unwrap();
+        let written = stored.chunks(7 + 4).filter(|block| block.iter().any(|byte| *byte != 0));
+        assert_eq!(written.count(), 3, "c{chunk}");
+    }
+}
+
+#[test]
+fn a_block_that_the_disk_has_wiped_is_no_hole() {
+    let (mut files, name) = (create(), file_name(REPLICA.0, Some(REPLICA.1)));
+    for offset in [21, 8] {
+        write(offset, b"x").run(&mut files, FORMAT).unwrap();
+    }
+    files.write(&name, SECTOR as u64, &[0; 33]).unwrap();
+    assert_eq!(read(&mut files, 0, 7).unwrap(), [0; 7]);
+    assert!(matches!(read(&mut files, 7, 7), Err(Fault::Damaged(_))));
 }
 
 #[test]

@@ -116,6 +116,7 @@ impl Namespace {
         inode: Inode,
         contents: &impl Lengths,
     ) -> Attributes {
+        let contents = &self.with_frozen(contents);
         let is_granted = |wanted: &u8| match *wanted {
             WRITE if inode.origin.is_some() => false,
             EXECUTE if caller.is_superuser => inode.is_directory() || inode.acl.mode & 0o111 != 0,
@@ -152,7 +153,7 @@ impl Namespace {
             _ if name.len() > MAX_NAME => return Err(Error::NameTooLong),
             _ if id & SNAPSHOTS_BIT != 0 => self.snapshot(directory.parent, name).map(|it| it.0),
             SNAPSHOTS => self.snapshot_count(id).map(|_| id | SNAPSHOTS_BIT),
-            _ => self.get(&Table::Children.key(id, name)).map(|entry| self.inode(entry).id),
+            _ => self.child(id, name).map(|inode| inode.id),
         };
         found.ok_or(Error::NotFound)
     }
@@ -176,12 +177,10 @@ impl Namespace {
             snapshots.extend(all.map(|(name, top)| (cookies::hash(name), (name.into(), top))));
             snapshots.sort();
         }
-        let children = self.cookies.after(id, after).map(|(cookie, entry)| {
-            let name = self.get::<String>(&Table::Listing.pair(id, entry));
-            (cookie, (name.expect("every cookie has its row"), entry))
-        });
-        let entries = children.chain(cookies::ranked_after(snapshots.into_iter(), after));
-        let named = entries.map(|(cookie, (name, entry))| (cookie, name, self.inode(entry)));
+        let tops = cookies::ranked_after(snapshots.into_iter(), after);
+        let tops = tops.map(|(cookie, (name, top))| (cookie, (name, self.inode(top))));
+        let entries = self.children_by_cookie(id, after).chain(tops);
+        let named = entries.map(|(cookie, (name, inode))| (cookie, name, inode));
         let mut all = dots.chain(named).map(|(cookie, name, inode)| Entry {
             cookie,
             name,

@@ -24,6 +24,7 @@ impl Namespace {
         }
         settings.check(caller, &inode)?;
         if let Some(length) = settings.length {
+            self.preserve_bytes(inode.id, contents);
             resize(caller, &inode, length, contents)?;
             inode.note_modification(now);
             if !caller.is_superuser {
@@ -46,6 +47,7 @@ impl Namespace {
         now: u64,
         contents: &mut impl Contents,
     ) -> Result<Outcome> {
+        self.preserve_bytes(inode.id, contents);
         resize(caller, inode, offset.max(contents.length(inode.id)), contents)?;
         self.touch(inode.id, now);
         Ok(Outcome::Accepted)

@@ -4,6 +4,7 @@
 mod copies;
 mod deletions;
 mod example;
+mod history;
 mod inodes;
 mod limits;
 mod properties;

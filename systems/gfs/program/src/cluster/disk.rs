@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
 
-use gfs::disk::{Done, Fault, Format, Job, JobId};
+use gfs::disk::{Done, Fault, Format, Job, JobId, MAX_HOLE_MAP};
 use gfs::node::Call;
 use node::{Config, DiskFiles, Handle};
 use spans::{Context, Kind, Span};
@@ -15,8 +15,12 @@ use super::{Process, report, uncached};
 const THREADS: u64 = 16;
 
 /// How replicas are written: with a checksum for each 64 KiB, as in the paper.
-pub const FORMAT: Format =
-    Format { block: 64 << 10, checksum: crc32c::crc32c_append, mutant: None };
+pub const FORMAT: Format = Format {
+    block: 64 << 10,
+    hole_map: MAX_HOLE_MAP,
+    checksum: crc32c::crc32c_append,
+    mutant: None,
+};
 
 /// The queues of the threads. All jobs of one chunk go to one thread, so they keep their order.
 pub struct Disk(Vec<mpsc::Sender<(JobId, Job, Option<Context>)>>);

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::Read;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use gfs_client::{Client, Config, CreateOptions};
@@ -109,6 +110,35 @@ fn count_replicas(directory: &Path) -> usize {
     fs::read_dir(directory).unwrap().flatten().map(count).sum()
 }
 
+#[test]
+fn a_hole_takes_no_room_in_a_replica() {
+    let cluster = start(1, &["--trust-user-name"]);
+    let client = connect(&cluster.endpoint(0));
+    client.write("/image", b"boot", CreateOptions::default()).unwrap();
+    for offset in [60 << 20, 30 << 20] {
+        client.write_at("/image", offset, b"x").unwrap();
+    }
+    let mut bytes = [9; 5];
+    client.open("/image", (30 << 20) - 2..).unwrap().read_exact(&mut bytes).unwrap();
+    assert_eq!(&bytes, b"\0\0x\0\0");
+    // A new version renames the file, which a listing can miss.
+    let room =
+        wait_for("the file", || Some(room_of_replicas(&cluster.node_data(0))).filter(|it| *it > 0));
+    // A file system may allocate some room ahead.
+    assert!(room < 4 << 20, "{room} bytes");
+}
+
+fn room_of_replicas(directory: &Path) -> u64 {
+    let room = |entry: fs::DirEntry| match entry.path() {
+        path if path.is_dir() => room_of_replicas(&path),
+        path if path.extension().is_some_and(|version| version.len() == 16) => {
+            entry.metadata().map_or(0, |it| it.blocks() * 512)
+        }
+        _ => 0,
+    };
+    fs::read_dir(directory).unwrap().flatten().map(room).sum()
+}
+
 pub fn serve(data: &Path) -> (Running, Client) {
     let port = free_ports(1);
     let member = format!("--members=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
@@ -167,13 +197,36 @@ fn the_samples_of_formats_3_to_7_are_served() {
     }
 }
 
+/// The snapshot `copied` is from before format 9. The checkpoint has the history of `first`, and
+/// the log has `second`.
+#[test]
+fn the_sample_of_format_9_is_served() {
+    let data = tempfile::tempdir().unwrap();
+    copy_sample("v9", Path::new(""), data.path(), |_| true);
+    // A sample lacks the zeros at the end of its segment.
+    let segment = data.path().join("0000000000000001.log");
+    fs::File::options().write(true).open(segment).unwrap().set_len(8 << 20).unwrap();
+    let (_node, client) = serve(data.path());
+    for (path, text) in [
+        (".snapshot/copied/greeting", "hello world"),
+        (".snapshot/first/greeting", "hello world"),
+        (".snapshot/first/gone", "gone"),
+        (".snapshot/second/moved", "Jello world"),
+        ("moved", "Jello world!"),
+    ] {
+        assert_eq!(client.read(&format!("/d/{path}")).unwrap(), text.as_bytes(), "{path}");
+    }
+    assert!(client.read("/d/sparse").unwrap() == [&vec![0; 200_000][..], b"end"].concat());
+}
+
 #[test]
 fn a_cluster_that_is_founded_over_old_replicas_neither_serves_nor_deletes_them() {
     let data = tempfile::tempdir().unwrap();
     copy_sample("v1", Path::new(""), data.path(), |name| name.starts_with("chunks-"));
     let count = || {
         let folders = fs::read_dir(data.path().join("chunks-0000000000c0ffee")).unwrap();
-        folders.flat_map(|folder| fs::read_dir(folder.unwrap().path()).unwrap()).count()
+        let folders = folders.map(|folder| folder.unwrap().path()).filter(|path| path.is_dir());
+        folders.flat_map(|folder| fs::read_dir(folder).unwrap()).count()
     };
     let (old, (_node, client)) = (count(), serve(data.path()));
     for name in ["/a", "/b"] {

@@ -72,7 +72,8 @@ impl Disk {
         }
         let Some((id, job)) = self.queue.pop_front() else { return Vec::new() };
         let is_read_only = only_reads(&job);
-        let format = Format { block: BLOCK, checksum: crc32c::crc32c_append, mutant: self.mutant };
+        let checksum = crc32c::crc32c_append;
+        let format = Format { block: BLOCK, hole_map: 0, checksum, mutant: self.mutant };
         self.files.plan_power_cut(syncs, seed);
         self.result = Some((id, job.run(&mut self.files, format)));
         match self.files.take_power_cut() {

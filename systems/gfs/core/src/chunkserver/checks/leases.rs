@@ -25,7 +25,7 @@ pub(super) struct Leases {
     pushed: BTreeMap<Attempt, (u64, Bytes)>,
     /// The number of mutations that it has ordered as a primary.
     orders: u64,
-    /// The free bytes at the last measurement, less those that leases have added since.
+    /// The free bytes at the last measurement, less those that leases have stored since.
     free: u64,
 }
 
@@ -84,7 +84,9 @@ impl Leases {
                     return;
                 }
                 let Some(lease) = self.lease(name) else { return };
-                let growth = length.saturating_sub(lease.length);
+                let Job::Write { writes, .. } = job else { return };
+                let written: u64 = writes.iter().map(|(_, data)| data.len() as u64).sum();
+                let growth = length.saturating_sub(lease.length).min(written);
                 lease.synced = count;
                 lease.length = length;
                 self.free = self.free.saturating_sub(growth);

@@ -34,16 +34,19 @@ struct Rehearsal {
 
 pub fn rehearse(random: &mut Random, commands: &mut Vec<String>) -> Checked {
     let mut rehearsal = Rehearsal::default();
-    let upgrade = Command::Names(gfs_names::Command::new("/", Change::Upgrade));
-    for command in [Command::Elect(0), Command::UpgradeTo5, upgrade] {
+    let [upgrade, allow] = [Change::Upgrade, Change::AllowSnapshots]
+        .map(|change| Command::Names(gfs_names::Command::new("/", change)));
+    for command in [Command::Elect(0), Command::UpgradeTo5, upgrade, allow] {
         rehearsal.state.apply(command, 0);
     }
+    let begins_format_9 = pick(&[0, 0, STEPS / 4, STEPS / 2], random);
     let (mut late, mut earlier) = (Vec::<Command>::new(), Metadata::default());
     // Rehearsals differ in how often their writers use streams.
     let streams = random.below(4);
-    for _ in 0..STEPS {
+    for step in 0..STEPS {
         rehearsal.time += random.below(3);
         let command = match random.below(60) {
+            _ if step == begins_format_9 => Command::UpgradeTo9,
             0 => {
                 commands.push("checkpoint".into());
                 rehearsal.state.check_parts(earlier)?;
@@ -169,7 +172,8 @@ impl Rehearsal {
         };
         let length = self.state.table.places(file, 0).map(|place| place.length).sum::<u64>();
         let any_chunk = self.state.table.totals.last_chunk.saturating_sub(random.below(4));
-        match random.below(36) {
+        let snapshot = pick(&["s", "t", "u"], random).to_string();
+        match random.below(40) {
             _ if length > MAX_LENGTH => names(&own, Change::Truncate(random.below(MAX_LENGTH))),
             0..3 => Command::Names(gfs_names::Command::purge(&path(1 + random.below(FILES - 1)))),
             3 => names(&own, Change::Truncate(random.below(length + 1))),
@@ -191,6 +195,8 @@ impl Rehearsal {
                 _ => Command::Drain(NodeId(1), random.chance(1, 2)),
             },
             10 => self.advance(any_chunk, None),
+            11 | 12 => names("/", Change::CreateSnapshot(snapshot)),
+            13 | 14 => names("/", Change::DeleteSnapshot(snapshot)),
             _ if random.chance(streams, 3) => self.stream(file, name, length, random),
             _ => self.mutate(file, length, random),
         }

@@ -34,6 +34,8 @@ struct Rehearsal {
     cached: BTreeMap<Id, (Node, u64)>,
     /// The changes by number that the namespace still remembers, with their results and times.
     recorded: Vec<(Command, Result<inodes::Outcome, inodes::Error>, u64)>,
+    /// The first node since format 9. Snapshots from there on are no copies in the namespace.
+    first_uncopied: Id,
 }
 
 pub fn rehearse(random: &mut Random, log: &mut Vec<String>) -> Checked {
@@ -43,13 +45,20 @@ pub fn rehearse(random: &mut Random, log: &mut Vec<String>) -> Checked {
         numbers: BTreeMap::new(),
         cached: BTreeMap::new(),
         recorded: Vec::new(),
+        first_uncopied: Id::MAX,
     };
     rehearsal.state.apply(Command::UpgradeTo5, 0);
     let mode = pick(&[0o777, 0o1777], random);
     rehearsal.by_path(Caller::superuser(), "/", Change::SetPermission(mode), log)?;
     // Rehearsals differ in how much they use NFS. Some stay in format 1 for long.
     let by_number = random.below(3);
+    let begins_format_9 = pick(&[0, 0, 0, STEPS / 2], random);
     for step in 0..STEPS {
+        if step == begins_format_9 {
+            log.push("format 9".into());
+            rehearsal.state.apply(Command::UpgradeTo9, rehearsal.tree.now);
+            rehearsal.first_uncopied = rehearsal.tree.nodes.len();
+        }
         rehearsal.tree.now += random.below(2);
         if rehearsal.step(step, by_number, random, log)? {
             rehearsal.sweep()?;
@@ -266,7 +275,13 @@ impl Rehearsal {
         for (found, deletion) in deleted.iter().zip(kept.values()) {
             self.compare_node(deletion.top, &found.status, &names)?;
         }
-        let existing = self.tree.existing();
+        let mut existing = self.tree.existing();
+        let snapshots = self.tree.below(ROOT).into_iter().map(|id| &self.tree.nodes[id].snapshots);
+        for top in snapshots.flatten().flat_map(BTreeMap::values) {
+            if *top >= self.first_uncopied {
+                self.tree.below(*top).iter().for_each(|id| _ = existing.remove(id));
+            }
+        }
         let directories = existing.iter().filter(|id| self.tree.nodes[**id].is_directory()).count();
         let counts = ((existing.len() - directories) as u64, directories as u64);
         require!(self.state.names().counts() == counts, "it does not count {counts:?} inodes");
@@ -298,7 +313,7 @@ impl Rehearsal {
                 self.compare_tree(*entry, &format!("{path}/{}", status.name), status, names)?;
             }
         }
-        if self.tree.is_upgraded && !path.contains(SNAPSHOTS) {
+        if self.tree.is_upgraded {
             self.compare_by_number(id, status.file).map_err(|why| format!("{own} {why}"))?;
         }
         Ok(())

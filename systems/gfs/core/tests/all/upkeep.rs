@@ -1,0 +1,76 @@
+//! The scrub and the repairs, on nodes that restart, disks that fail for a while and slow links.
+
+use std::time::Duration;
+
+use exhibit::Lab;
+use files::Image;
+use gfs::lab::{Action, Answer, Change, Server};
+
+use crate::network::Network;
+
+fn stream(length: u64) -> Action {
+    Action::Change { file: 0, change: Change::Stream, letter: b'a', length }
+}
+
+fn rot_last_replica(network: &mut Network) {
+    let mut files = network.files(0);
+    *files.values_mut().next_back().unwrap().last_mut().unwrap() ^= 1;
+    network.restart(0, files);
+}
+
+#[test]
+fn a_node_that_restarts_often_scrubs_its_last_replica() {
+    let mut network = Network::of(Lab::new(1));
+    // A scrub of these bytes takes 4 s.
+    network.call(0, stream(1600));
+    rot_last_replica(&mut network);
+    for _ in 0..10 {
+        network.run_for(1500);
+        if network.gauge(0, "damaged_replicas") > 0 {
+            return;
+        }
+        let files = network.server(0).files();
+        network.restart(0, files);
+    }
+    panic!("The damage is never found.");
+}
+
+#[test]
+fn the_scrub_reads_many_small_replicas_in_a_tick() {
+    let mut lab = Lab::<Server>::new(1);
+    lab.own.piece = 640;
+    let mut network = Network::of(lab);
+    // A scrub of these 60 chunks takes three ticks of 50 ms.
+    network.call(0, stream(60 * 32));
+    rot_last_replica(&mut network);
+    network.run_for(1500);
+    assert_eq!(network.gauge(0, "damaged_replicas"), 1);
+}
+
+#[test]
+fn a_repair_finishes_over_a_link_on_which_every_whole_piece_times_out() {
+    // A piece has 20 bytes, and its first timeout is 300 ms.
+    for millis in [20, 100] {
+        let mut network = Network::new(None);
+        network.call(0, stream(64));
+        network.byte_time = Duration::from_millis(millis);
+        network.restart(2, Image::new());
+        network.run_until(|network| network.gauge(2, "replicas") == 2);
+        let read = Action::Read { file: 0, offset: 30, only: Some(model::NodeId(2)) };
+        assert!(matches!(network.call(2, read), Answer::Read(bytes) if bytes.starts_with(b"aaaa")));
+        assert_eq!(network.violation, None);
+    }
+}
+
+#[test]
+fn read_errors_are_damage_only_if_they_last() {
+    // A step has 600 ms.
+    for (millis, is_damage) in [(500, false), (1500, true)] {
+        let mut network = Network::new(None);
+        network.call(0, stream(2));
+        network.run_for(500);
+        network.begin(2, Action::Outage { millis });
+        network.run_for(3000);
+        assert_eq!(network.gauge(2, "damaged_replicas") > 0, is_damage, "{millis} ms");
+    }
+}
