@@ -3,6 +3,7 @@
 mod file;
 mod restore;
 mod save;
+mod sparse;
 
 pub use file::{FORMAT, check_backup};
 pub use restore::Restore;

@@ -8,9 +8,10 @@ use gfs_client::{Client, CreateOptions, Method, Request};
 use gfs_names::path::{STAGING, child};
 
 use super::file::{Entry, FORMAT, Loader, summarise};
+use super::sparse::upload_sparse;
 use crate::cli::flags::{Login, refuse, remote_path};
 use crate::cli::progress::{Progress, in_parallel};
-use crate::cli::staging::{SMALL_FILE_BYTES, Staging, upload};
+use crate::cli::staging::{SMALL_FILE_BYTES, Staging};
 use crate::cli::tree::{find, parent_and_name};
 use crate::units::permissions;
 
@@ -105,7 +106,7 @@ impl Restore {
             let (path, (replication, chunk_size)) =
                 (top.to_owned() + &entry.path, entry.layout.unzip());
             let options = CreateOptions { replication, chunk_size, ..CreateOptions::default() };
-            upload(client, content, &path, options, progress)?;
+            upload_sparse(client, content, &path, options, progress)?;
             self.set_attributes(client, &path, entry)
         };
         let (mut folders, mut links) = (Vec::new(), Vec::new());

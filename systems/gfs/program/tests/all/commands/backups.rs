@@ -43,7 +43,8 @@ fn describe(client: &Client, top: &str) -> Vec<Value> {
 #[test]
 fn a_whole_cluster_is_restored_into_a_new_one() {
     let (old, new) = (Shell::new(1), Shell::new(1));
-    let large = noise(17 * CHUNK);
+    let hole = vec![0; 2 << 20];
+    let large = [&noise(17 * CHUNK)[..], &hole, &noise(15 * CHUNK), &hole].concat();
     fill(&old.client());
     old.client().write("/large", &large, SMALL_CHUNKS).unwrap();
     let file = new.path("all.backup").display().to_string();
@@ -59,6 +60,8 @@ fn a_whole_cluster_is_restored_into_a_new_one() {
     new.ok("restore all.backup");
     assert_eq!(describe(&new.client(), "/logs"), describe(&old.client(), "/logs"));
     assert!(new.client().read("/large").unwrap() == large);
+    let chunks = new.client().chunks("/large", 0..large.len() as u64).unwrap();
+    assert_eq!(chunks.iter().filter(|chunk| chunk.is_hole).count(), 16 + 31);
     assert_eq!(new.ok("ls /").lines().count(), 2);
     new.refuses("restore all.backup", "is not empty");
 }
