@@ -78,11 +78,12 @@ def check_hdfs(ann: Any, bob: Any, folder: Path) -> None:
 def check_fsspec(port: int, token: str) -> None:
     files = fsspec.filesystem("webhdfs", host=HOST, port=port, token=token)
     files.session.trust_env = False
-    with files.open("/user/ann/parts", "wb", block_size=100_000) as file:
+    with files.open("/user/ann/parts", "wb", block_size=100_000, permissions=0o640) as file:
         for start in range(0, len(CONTENT), 50_000):
             file.write(CONTENT[start : start + 50_000])
     files.mv("/user/ann/parts", "/user/ann/whole")
     expect(files.cat_file("/user/ann/whole", 1000, 200_000), CONTENT[1000:200_000])
+    expect(files.info("/user/ann/whole")["permission"], "640")
     expect(files.glob("/user/*/wh*"), ["/user/ann/whole"])
     files.rm("/user/ann/whole")
     expect_error(lambda: files.info("/user/ann/whole"), "File does not exist")

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
+use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderMap, USER_AGENT};
 use net::http::Server;
 use net::tls::client_certificate;
 use node::tls::Certificate;
@@ -62,8 +63,13 @@ pub fn refusal(reason: &str) -> Vec<u8> {
 async fn converse(port: &Port<'_>, stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
     let respond = |request| async move {
         let mut span = begin_span(&request);
+        let is_plain_java = is_plain_java(request.headers());
         let response = span.around(pin!(port.respond(request))).await;
-        let response = response.unwrap_or_else(|error| response::failure(&error));
+        let mut response = response.unwrap_or_else(|error| response::failure(&error));
+        let headers = response.headers_mut();
+        if is_plain_java && headers.get(CONTENT_TYPE).is_some_and(|it| it == response::JSON) {
+            headers.remove(CONTENT_TYPE);
+        }
         span.answer(response.status().as_u16());
         response.map(|body| body.map_err(io::Error::other))
     };
@@ -74,6 +80,15 @@ async fn converse(port: &Port<'_>, stream: impl AsyncRead + AsyncWrite + Unpin) 
     // A request goes on when its client has left, so that a stream at the end of a file is closed.
     server.allows_half_close = true;
     server.converse(stream, respond).await
+}
+
+/// Returns whether a request comes from Java's own HTTP client, and does not ask for JSON.
+///
+/// Hadoop's client is such a one. Its shaded build 3.5.0, which Spark 4.3 has, lacks the class that
+/// parses a content type, and fails on JSON that has one. It reads JSON without one.
+fn is_plain_java(headers: &HeaderMap) -> bool {
+    let text = |name| headers.get(name).and_then(|it| it.to_str().ok()).unwrap_or_default();
+    text(USER_AGENT).starts_with("Java/") && !text(ACCEPT).contains("json")
 }
 
 /// Begins the span of a request, which has the name of its operation.

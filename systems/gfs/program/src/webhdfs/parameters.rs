@@ -1,4 +1,5 @@
-//! The parameters of a request. An operation takes those that it knows, and the rest are refused.
+//! The parameters of a request. An operation takes those that it knows. HDFS ignores the rest, so
+//! clients send their own settings along.
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
@@ -12,6 +13,29 @@ const MAX_PARAMETERS: usize = 64;
 
 /// The greatest offset, length or time, which Java's `long` holds.
 pub const MAX_LONG: u64 = i64::MAX as u64;
+
+/// The parameters that say which bytes, file or node a request concerns, or what it destroys. An
+/// operation that cannot obey one refuses it.
+const BINDING: [&str; 12] = [
+    "destination",
+    "drain",
+    "ecpolicy",
+    "fileid",
+    "id",
+    "newlength",
+    "node",
+    "offset",
+    "purge",
+    "replica",
+    "setid",
+    "special",
+];
+
+/// The modes that fsspec sends in decimal if its caller gives a number: 600 to 777 in octal.
+const DECIMAL_MODES: RangeInclusive<u16> = 0o600..=0o777;
+
+/// The usual octal modes whose digits lie in that range too.
+const READ_ONLY_MODES: [&str; 4] = ["400", "440", "444", "500"];
 
 /// The names in lower case, and the values. As in HDFS, an empty value counts as none.
 pub struct Parameters(Vec<(String, String)>);
@@ -83,15 +107,23 @@ impl Parameters {
     }
 
     pub fn mode(&mut self, name: &str) -> Result<Option<u16>> {
-        self.parsed(name, |text| {
-            let mode = u16::from_str_radix(text, 8).ok().filter(|mode| *mode <= 0o1777);
-            mode.ok_or_else(|| format!("\"{text}\" is not an octal number from 0 to 1777."))
+        self.parsed(name, octal_mode)
+    }
+
+    /// Takes the mode that fsspec sends under its own name, as a text or as a number.
+    pub fn mode_of_fsspec(&mut self) -> Result<Option<u16>> {
+        self.parsed("permissions", |text| {
+            let is_octal = text.starts_with('0') || READ_ONLY_MODES.contains(&text);
+            match text.parse() {
+                Ok(mode) if !is_octal && DECIMAL_MODES.contains(&mode) => Ok(mode),
+                _ => octal_mode(text),
+            }
         })
     }
 
     pub fn path(&mut self, name: &str) -> Result<Option<String>> {
         self.parsed(name, |text| match text.starts_with('/') {
-            true => Ok(text.into()),
+            true => Ok(without_empty_names(text)),
             false => Err(format!("\"{text}\" is not an absolute path.")),
         })
     }
@@ -113,15 +145,32 @@ impl Parameters {
         })
     }
 
-    /// Refuses a parameter that the operation has not taken.
-    pub fn finish(self, operation: &str) -> Result<()> {
-        match self.0.first() {
-            None => Ok(()),
-            Some((name, _)) => Err(Error::unsupported(format!(
-                "{operation} has no parameter \"{name}\" here. Leave it out."
-            ))),
-        }
+    /// Notes a setting that is accepted, and has no effect.
+    pub fn ignore(&mut self, setting: String) {
+        self.0.push((setting, String::new()));
     }
+
+    /// Returns the names of the parameters that the operation has not taken, unless one binds it.
+    pub fn finish(self, operation: &str) -> Result<Vec<String>> {
+        if let Some((name, _)) = self.0.iter().find(|(name, _)| BINDING.contains(&name.as_str())) {
+            return Err(Error::unsupported(format!(
+                "{operation} has no parameter \"{name}\" here. Leave it out."
+            )));
+        }
+        Ok(self.0.into_iter().map(|(name, _)| name).collect())
+    }
+}
+
+/// Returns a path with one slash in the place of several, as Hadoop's `Path` does.
+pub fn without_empty_names(path: &str) -> String {
+    let mut characters = Vec::from_iter(path.chars());
+    characters.dedup_by(|next, last| *next == '/' && *last == '/');
+    characters.into_iter().collect()
+}
+
+fn octal_mode(text: &str) -> std::result::Result<u16, String> {
+    let mode = u16::from_str_radix(text, 8).ok().filter(|mode| *mode <= 0o1777);
+    mode.ok_or_else(|| format!("\"{text}\" is not an octal number from 0 to 1777."))
 }
 
 /// Returns the value of a parameter that an operation needs.

@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use time::macros::format_description;
 
 use super::error::{Error, Result};
-use super::parameters::{MAX_LONG, Parameters, decode, invalid, required};
+use super::parameters::{MAX_LONG, Parameters, decode, invalid, required, without_empty_names};
 use super::syntax::{self, Encoding};
 
 /// The start of every path in a URL.
@@ -21,14 +21,9 @@ const MIN_CHUNK_SIZE: u64 = 512;
 const MAX_CHUNK_SIZE: u64 = 2 << 30;
 
 /// The operations of HDFS that GFS lacks, each with the reason.
-const UNSUPPORTED: [(&str, &str); 6] = [
+const UNSUPPORTED: [(&str, &str); 5] = [
     ("CREATESYMLINK", "GFS follows no symbolic links. MKNOD makes one for clients of NFS"),
     ("SETQUOTA SETQUOTABYSTORAGETYPE", "GFS has no quotas"),
-    (
-        "GETSTORAGEPOLICY GETALLSTORAGEPOLICY SETSTORAGEPOLICY UNSETSTORAGEPOLICY \
-         SATISFYSTORAGEPOLICY",
-        "GFS has one kind of storage",
-    ),
     (
         "SETECPOLICY UNSETECPOLICY ENABLEECPOLICY DISABLEECPOLICY GETECPOLICIES GETECCODECS",
         "GFS replicates chunks, and has no erasure codes",
@@ -37,12 +32,34 @@ const UNSUPPORTED: [(&str, &str); 6] = [
     ("CANCELDELEGATIONTOKEN", "a token is valid until the operator removes it from --users-file"),
 ];
 
+/// The flags of `CREATE`. Every write is synced, so `SYNC_BLOCK` always holds.
+const CREATE_FLAGS: [&str; 9] = [
+    "OVERWRITE",
+    "CREATE",
+    "SYNC_BLOCK",
+    "IGNORE_CLIENT_LOCALITY",
+    "LAZY_PERSIST",
+    "NEW_BLOCK",
+    "NO_LOCAL_RACK",
+    "NO_LOCAL_WRITE",
+    "SHOULD_REPLICATE",
+];
+
+/// The number of those that take effect. The others are hints about where replicas go.
+const OBEYED_FLAGS: usize = 3;
+
+/// The storage policies of HDFS. GFS has one kind of storage, which is the first.
+const STORAGE_POLICIES: [&str; 8] =
+    ["HOT", "WARM", "COLD", "ONE_SSD", "ALL_SSD", "ALL_NVDIMM", "LAZY_PERSIST", "PROVIDED"];
+
 /// A request whose parameters are all understood.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Request {
     pub path: String,
     pub operation: Operation,
     pub claims: Claims,
+    /// The parameters and hints that have no effect.
+    pub ignored: Vec<String>,
 }
 
 /// The parameters that say who asks.
@@ -67,6 +84,10 @@ pub enum Operation {
     XattrNames,
     LinkTarget,
     ErasureCode,
+    StoragePolicy,
+    StoragePolicies,
+    /// A change of the storage policy, which has no effect.
+    KeepStoragePolicy,
     HomeDirectory,
     TrashRoot,
     TrashRoots {
@@ -136,7 +157,7 @@ impl Request {
     pub fn parse(method: &Method, path: &str, query: &str, layout: Layout) -> Result<Request> {
         let path = match path.strip_prefix(PREFIX) {
             Some("") => "/".into(),
-            Some(path) if path.starts_with('/') => decode(path)?.into_owned(),
+            Some(path) if path.starts_with('/') => without_empty_names(&decode(path)?),
             _ => {
                 return Err(Error::not_found(format!(
                     "This port serves WebHDFS. Try {PREFIX}/?op=LISTSTATUS."
@@ -144,22 +165,30 @@ impl Request {
             }
         };
         let mut given = Parameters::parse(query)?;
-        let claims = Claims {
-            user: given.text("user.name")?,
-            acts_as: given.text("doas")?,
-            token: given.text("delegation")?,
-        };
+        let claims = Claims::take(&mut given)?;
         let name = required("op", given.text("op")?)?.to_ascii_uppercase();
         let operation = match transfer(method, &name, &mut given, layout)? {
             Some(transfer) => Some(Operation::Transfer(transfer, step(&mut given)?)),
             None if method == Method::GET => get(&name, &mut given)?,
             None if method == Method::PUT => put(&name, &mut given)?,
             None if method == Method::POST && name == "INODES" => Some(by_number(&mut given)?),
+            None if method == Method::POST && name == "UNSETSTORAGEPOLICY" => {
+                Some(Operation::KeepStoragePolicy)
+            }
             None => post_or_delete(method, &name, &mut given)?.map(Operation::Change),
         };
         let operation = operation.ok_or_else(|| unknown(method, &name))?;
-        given.finish(&name)?;
-        Ok(Request { path, operation, claims })
+        Ok(Request { path, operation, claims, ignored: given.finish(&name)? })
+    }
+}
+
+impl Claims {
+    pub fn take(given: &mut Parameters) -> Result<Claims> {
+        Ok(Claims {
+            user: given.text("user.name")?,
+            acts_as: given.text("doas")?,
+            token: given.text("delegation")?,
+        })
     }
 }
 
@@ -198,7 +227,7 @@ fn transfer(
         }
         ("POST", "APPEND") => {
             // Python's fsspec repeats the parameters of the CREATE that came before.
-            for name in ["overwrite", "replication", "tempdir"] {
+            for name in ["overwrite", "permissions", "replication", "tempdir"] {
                 given.all(name);
             }
             Transfer::Append(given.number("fileid", 0..=MAX_LONG)?)
@@ -224,15 +253,20 @@ fn step(given: &mut Parameters) -> Result<Step> {
 fn create(given: &mut Parameters, default: Layout) -> Result<Change> {
     // This is a setting of fsspec itself, which it sends by mistake.
     given.all("tempdir");
-    // Every write is synced, so SYNC_BLOCK always holds.
-    let flags = given.words("createflag", ["OVERWRITE", "CREATE", "SYNC_BLOCK"])?;
+    let flags = given.words("createflag", CREATE_FLAGS)?.unwrap_or_default();
+    for (hint, is_given) in CREATE_FLAGS.into_iter().zip(flags).skip(OBEYED_FLAGS) {
+        if is_given {
+            given.ignore(format!("createflag={hint}"));
+        }
+    }
+    let [overwrites, ..] = flags;
     Ok(Change::Create {
         mode: mode(given, 0o644)?,
         layout: Layout {
             replication: replication(given)?.unwrap_or(default.replication),
             chunk_size: given.parsed("blocksize", chunk_size)?.unwrap_or(default.chunk_size),
         },
-        overwrites: given.flag("overwrite")? | flags.is_some_and(|[overwrites, ..]| overwrites),
+        overwrites: given.flag("overwrite")? | overwrites,
         creates_parents: given.boolean("createparent")?.unwrap_or(true),
     })
 }
@@ -264,6 +298,8 @@ fn get(name: &str, given: &mut Parameters) -> Result<Option<Operation>> {
         "LISTDELETED" => Query(Read::Deleted(given.number("startafter", 0..=MAX_LONG)?)),
         "GETLINKTARGET" => Operation::LinkTarget,
         "GETECPOLICY" => Operation::ErasureCode,
+        "GETSTORAGEPOLICY" => Operation::StoragePolicy,
+        "GETALLSTORAGEPOLICY" => Operation::StoragePolicies,
         "GETHOMEDIRECTORY" => Operation::HomeDirectory,
         "GETTRASHROOT" => Operation::TrashRoot,
         "GETTRASHROOTS" => Operation::TrashRoots { of_all_users: given.flag("allusers")? },
@@ -289,6 +325,8 @@ fn put(name: &str, given: &mut Parameters) -> Result<Option<Operation>> {
             let node = required("node", node(given, "node")?)?;
             return Ok(Some(Operation::Drain(node, given.boolean("drain")?.unwrap_or(true))));
         }
+        "SETSTORAGEPOLICY" => return storage_policy(given).map(Some),
+        "SATISFYSTORAGEPOLICY" => return Ok(Some(Operation::KeepStoragePolicy)),
         "MKDIRS" => Change::MakeDirectories(mode(given, 0o755)?),
         "RENAME" => {
             let options = given.words("renameoptions", ["NONE", "OVERWRITE", "TO_TRASH"])?;
@@ -360,6 +398,14 @@ fn post_or_delete(method: &Method, name: &str, given: &mut Parameters) -> Result
     }))
 }
 
+fn storage_policy(given: &mut Parameters) -> Result<Operation> {
+    let [is_own, ..] = required("storagepolicy", given.words("storagepolicy", STORAGE_POLICIES)?)?;
+    if !is_own {
+        given.ignore("storagepolicy".into());
+    }
+    Ok(Operation::KeepStoragePolicy)
+}
+
 fn by_number(given: &mut Parameters) -> Result<Operation> {
     required("format", given.number("format", gfs_names::FORMAT..=gfs_names::FORMAT)?)?;
     let request = given.parsed("request", |text| {
@@ -383,7 +429,7 @@ fn acl(given: &mut Parameters, has_permissions: bool) -> Result<Vec<gfs_names::a
 }
 
 fn mode(given: &mut Parameters, default: u16) -> Result<Mode> {
-    let masked = given.mode("permission")?.unwrap_or(default);
+    let masked = given.mode("permission")?.or(given.mode_of_fsspec()?).unwrap_or(default);
     Ok(Mode { masked, unmasked: given.mode("unmaskedpermission")?.unwrap_or(masked) })
 }
 

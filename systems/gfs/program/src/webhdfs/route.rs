@@ -2,24 +2,26 @@
 
 use std::net::SocketAddr;
 
+use gfs_names::acl::WRITE;
 use gfs_names::{Layout, Read, Special};
-use hyper::StatusCode;
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue, LOCATION};
+use hyper::http::request::Parts;
 use hyper::http::uri::{Authority, Uri};
-use net::http::access::{is_address_or_localhost, is_from_page};
+use hyper::{Method, StatusCode};
+use net::http::access::{basic, bearer, is_address_or_localhost, is_from_page};
 use percent_encoding::{CONTROLS, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::access::{Access, Proof};
+use super::access::{Access, Login, Proof};
 use super::call::Call;
 use super::checksum::BYTES_PER_CRC;
 use super::error::{Error, Result};
 use super::json::Format;
-use super::parameters::{MAX_LONG, decode};
-use super::request::{Operation, Request, Step, Transfer};
+use super::parameters::{MAX_LONG, Parameters, decode};
+use super::request::{Claims, Operation, PREFIX, Request, Step, Transfer};
 use super::response::{self, Response};
-use super::{chunks, inodes, names, token, transfer};
+use super::{chunks, ignored, inodes, jmx, names, token, transfer};
 use crate::cluster::{FileSystem, Reserve};
 
 /// What all requests of a connection share.
@@ -33,29 +35,54 @@ pub struct Port<'a> {
     pub certificate: Option<String>,
 }
 
+/// The parts of a request that its response may need beside its operation.
+struct Exchange {
+    head: Parts,
+    body: Incoming,
+    host: String,
+    /// The caller's own token, if the request has brought it.
+    token: Option<String>,
+}
+
 impl Port<'_> {
     pub async fn respond(&self, request: hyper::Request<Incoming>) -> Result<Response> {
         let (head, body) = request.into_parts();
         let host = self.check_browser(&head.headers)?;
-        let (access, query) = (self.access, head.uri.query().unwrap_or_default());
-        let Request { path, operation, claims } =
-            Request::parse(&head.method, head.uri.path(), query, access.layout())?;
-        let proof =
-            Proof { bearer: bearer(&head.headers)?, certificate: self.certificate.as_deref() };
-        let login = access.log_in(&claims, &proof)?;
+        let query = head.uri.query().unwrap_or_default();
+        if head.method == Method::GET && head.uri.path() == jmx::PATH {
+            let mut given = Parameters::parse(query)?;
+            self.log_in(Claims::take(&mut given)?, &head.headers)?;
+            return jmx::beans(self.files, &host, given).await;
+        }
+        let request = Request::parse(&head.method, head.uri.path(), query, self.access.layout())?;
+        let Login { caller, token } = self.log_in(request.claims, &head.headers)?;
+        ignored::log_once(&request.ignored);
         let files = self.files.with_reserve(reserve(&head.headers)?);
-        let call = Call { files, caller: login.caller, path };
+        let call = Call { files, caller, path: request.path };
+        self.execute(call, request.operation, Exchange { head, body, host, token }).await
+    }
+
+    async fn execute(
+        &self,
+        call: Call,
+        operation: Operation,
+        exchange: Exchange,
+    ) -> Result<Response> {
+        let Exchange { head, body, host, token } = exchange;
+        let access = self.access;
         let (format, user) = (Format(access.superuser()), &call.caller.user);
         let value = match operation {
             Operation::Change(change) => return names::change(&call, change).await,
             Operation::Read(read) => return names::read(&call, read, format).await,
             Operation::Transfer(transfer, Step::Bytes) => {
-                return Box::pin(transfer::execute(&call, transfer, body)).await;
+                let response = Box::pin(transfer::execute(&call, transfer, body)).await?;
+                return Ok(self.locate_creation(response, &host, &head.uri));
             }
             Operation::Transfer(transfer, Step::Redirect { is_json, excluded }) => {
                 // Clients do not send the header Authorization on to another host.
                 let other = choose_node(&call, &transfer, &host, &excluded).await?;
-                let host = other.filter(|_| proof.bearer.is_none()).unwrap_or(host);
+                let stays = head.headers.contains_key(AUTHORIZATION);
+                let host = if stays { host } else { other.unwrap_or(host) };
                 return Ok(self.redirect(&host, &head.uri, is_json));
             }
             Operation::List => return names::list(call, format).await,
@@ -71,16 +98,21 @@ impl Port<'_> {
             Operation::Capacity => return chunks::capacity(&call).await,
             Operation::Servers => return chunks::servers(&call).await,
             Operation::Drain(node, drains) => return chunks::drain(&call, node, drains).await,
-            Operation::LinkTarget => {
-                let special = call.status(Read::Status).await?.special;
-                let target = special.as_ref().and_then(Special::target);
-                let missing = || Error::io(format!("Path {} is not a symbolic link", call.path));
-                json!({ "Path": target.ok_or_else(missing)? })
-            }
+            Operation::LinkTarget => link_target(&call).await?,
             Operation::Inodes(request) => {
                 return Box::pin(inodes::execute(&call, *request, access.layout(), body)).await;
             }
             Operation::ErasureCode => call.status(Read::Status).await.map(|_| Value::Null)?,
+            Operation::StoragePolicy => {
+                call.status(Read::Status).await?;
+                json!({ "BlockStoragePolicy": storage_policy() })
+            }
+            Operation::StoragePolicies => {
+                json!({ "BlockStoragePolicies": { "BlockStoragePolicy": [storage_policy()] } })
+            }
+            Operation::KeepStoragePolicy => {
+                return names::read(&call, Read::CheckAccess(WRITE), format).await;
+            }
             Operation::HomeDirectory => json!({ "Path": names::home_directory(user) }),
             Operation::TrashRoot => json!({ "Path": names::trash_root(user) }),
             Operation::ServerDefaults => server_defaults(access.layout()),
@@ -89,13 +121,49 @@ impl Port<'_> {
                     if self.has_tls { "SWEBHDFS delegation" } else { "WEBHDFS delegation" };
                 let (kind, service) = (kind.unwrap_or(own_kind.into()), service.unwrap_or(host));
                 let wrap = |it: String| token::wrap(&it, [user, &renewer, &kind, &service]);
-                json!({ "Token": login.token.map(|it| json!({ "urlString": wrap(it) })) })
+                json!({ "Token": token.map(|it| json!({ "urlString": wrap(it) })) })
             }
             Operation::RenewToken(token) => {
                 access.check_token(&token).map(|_| json!({ "long": MAX_LONG }))?
             }
         };
         Ok(response::json(&value))
+    }
+
+    /// Returns the user of a request. The password of `Basic` is a token. A node that believes
+    /// names takes the name alone if it knows no such token, as HDFS ignores the password.
+    fn log_in(&self, mut claims: Claims, headers: &HeaderMap) -> Result<Login> {
+        let mut proof = Proof { bearer: bearer(headers), certificate: self.certificate.as_deref() };
+        let basic = basic(headers);
+        if let Some((user, password)) = &basic {
+            let password = str::from_utf8(password).unwrap_or_default();
+            if !self.access.trusts_names() || self.access.check_token(password).is_ok() {
+                proof.bearer = Some(password);
+            }
+            if claims.user.is_none() && !user.is_empty() {
+                claims.user = Some(user.clone());
+            }
+        } else if proof.bearer.is_none() && headers.contains_key(AUTHORIZATION) {
+            return Err(Error::unauthenticated(
+                "The header Authorization must be `Bearer TOKEN`, or `Basic` with a token as the \
+                 password. GFS has no Kerberos.",
+            ));
+        }
+        self.access.log_in(&claims, &proof)
+    }
+
+    /// Names the new file in the response to `CREATE`.
+    fn locate_creation(&self, mut response: Response, host: &str, uri: &Uri) -> Response {
+        if response.status() == StatusCode::CREATED {
+            let scheme = if self.has_tls { "swebhdfs" } else { "webhdfs" };
+            let path = uri.path().strip_prefix(PREFIX).unwrap_or_default();
+            let location = format!("{scheme}://{host}{path}");
+            let location = utf8_percent_encode(&location, CONTROLS).to_string();
+            let location =
+                HeaderValue::try_from(location).expect("the location is printable ASCII");
+            response.headers_mut().insert(LOCATION, location);
+        }
+        response
     }
 
     /// Refuses what a web page may have made a browser send. Returns the host of the request.
@@ -185,13 +253,11 @@ async fn choose_node(
     Ok(best.map(|server| server.clients))
 }
 
-fn bearer(headers: &HeaderMap) -> Result<Option<&str>> {
-    match net::http::access::bearer(headers) {
-        None if headers.contains_key(AUTHORIZATION) => Err(Error::unauthenticated(
-            "The header Authorization must be `Bearer TOKEN`. GFS has no Kerberos or passwords.",
-        )),
-        token => Ok(token),
-    }
+async fn link_target(call: &Call) -> Result<Value> {
+    let special = call.status(Read::Status).await?.special;
+    let target = special.as_ref().and_then(Special::target);
+    let missing = || Error::io(format!("Path {} is not a symbolic link", call.path));
+    Ok(json!({ "Path": target.ok_or_else(missing)? }))
 }
 
 fn reserve(headers: &HeaderMap) -> Result<Reserve> {
@@ -200,6 +266,18 @@ fn reserve(headers: &HeaderMap) -> Result<Reserve> {
         Some(b"true") => Ok(Reserve::Allowed),
         Some(_) => Err(Error::argument("The header Synod-Reserve must be `true` or `false`.")),
     }
+}
+
+/// Returns HDFS's default policy, which keeps all replicas on disks.
+fn storage_policy() -> Value {
+    json!({
+        "copyOnCreateFile": false,
+        "creationFallbacks": [],
+        "id": 7,
+        "name": "HOT",
+        "replicationFallbacks": ["ARCHIVE"],
+        "storageTypes": ["DISK"],
+    })
 }
 
 fn server_defaults(layout: Layout) -> Value {

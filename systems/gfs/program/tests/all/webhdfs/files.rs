@@ -116,15 +116,16 @@ fn a_client_that_never_reads_delays_nobody() {
 }
 
 #[test]
-fn nothing_unknown_is_ignored() {
+fn nothing_that_matters_is_ignored() {
     let (_cluster, mut client) = start(1, &["--replication=1"]);
     let (unsupported, illegal) = ("UnsupportedOperationException", "IllegalArgumentException");
     for (request, exception, words) in [
         ("PUT /a?op=SETQUOTA&namespacequota=5", unsupported, "no quotas"),
-        ("PUT /a?op=MKDIRS&permissions=700", unsupported, "no parameter \"permissions\""),
+        ("POST /a?op=APPEND&offset=7", unsupported, "no parameter \"offset\""),
+        ("PUT /a?op=SETSTORAGEPOLICY&storagepolicy=TEPID", illegal, "is not one of"),
         ("GET /a?op=MKDIRS", illegal, "not a valid GET operation"),
         ("PUT /a?op=MKDIRS&permission=700&permission=777", illegal, "several times"),
-        ("PUT /a?op=CREATE&createflag=lazy_persist", illegal, "is not one of"),
+        ("PUT /a?op=CREATE&createflag=append", illegal, "is not one of"),
         ("PUT /a?op=CREATE&blocksize=1000", illegal, "multiple of 512"),
         ("PUT /a%ff?op=MKDIRS", illegal, "not UTF-8"),
         ("PUT /?op=DRAIN&node=9", illegal, "no node 9"),

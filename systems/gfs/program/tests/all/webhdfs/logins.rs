@@ -17,6 +17,14 @@ fn a_token_names_its_user_until_it_is_removed() {
     let users = folder.path().join("users");
     std::fs::write(&users, format!("admin::{ADMIN}\nann:staff:{ANN}\n")).unwrap();
     let (_cluster, mut client) = start(1, &[&format!("--users-file={}", users.display())]);
+    for (user, password, status) in [("ann", ANN, 200), ("admin", ANN, 403), ("ann", "guess", 401)]
+    {
+        let login = data_encoding::BASE64.encode(format!("{user}:{password}").as_bytes());
+        let header = format!("Authorization: Basic {login}\r\n");
+        assert_eq!(client.send(HOME, &header, b"").status, status, "{user}:{password}");
+    }
+    client.write(b"GET /jmx HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    assert_eq!(client.receive().status, 401);
     let mut call = |request: &str, token: &str| {
         client.send(request, &format!("Authorization: Bearer {token}\r\n"), b"")
     };

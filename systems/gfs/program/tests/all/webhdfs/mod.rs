@@ -2,6 +2,7 @@
 //! responses with those of a real HDFS.
 
 mod files;
+mod habits;
 mod http;
 mod logins;
 mod parsers;
