@@ -11,9 +11,10 @@ use crate::process::Run;
 use crate::system::{Check, SuiteOptions};
 use crate::workspace::in_root;
 
-/// The versions of the Python packages hdfs and fsspec.
+/// The versions of the Python packages hdfs, fsspec and pyspark.
 const HDFS: &str = "2.7.3";
 const FSSPEC: &str = "2026.9.0";
+const PYSPARK: &str = "4.3.0";
 
 /// The parts of the suite.
 const PARTS: [&str; 3] = ["shell", "contract", "differential"];
@@ -24,6 +25,11 @@ pub const CHECKS: &[Check] = &[
         name: "python",
         about: "the Python packages hdfs and fsspec, with tokens and certificates",
         run: clients,
+    },
+    Check {
+        name: "spark",
+        about: "Spark with tables, text in splits, and a stream with a checkpoint",
+        run: spark,
     },
     Check {
         name: "differential",
@@ -56,6 +62,11 @@ fn clients(program: &Path) -> Result<()> {
         in_root(fsspec, "-c").arg("import site; print(site.getsitepackages()[0])").read()?;
     let python = install::python_with("hdfs", HDFS)?;
     script(python, "clients", program)?.env("PYTHONPATH", folder.trim()).run()
+}
+
+fn spark(program: &Path) -> Result<()> {
+    install::debian("java", "default-jdk-headless")?;
+    script(install::python_with("pyspark", PYSPARK)?, "spark", program)?.run()
 }
 
 /// Runs a check with a temporary folder, and with the port of a real HDFS.
