@@ -31,11 +31,15 @@ const BINDING: [&str; 12] = [
     "special",
 ];
 
-/// The modes that fsspec sends in decimal if its caller gives a number: 600 to 777 in octal.
-const DECIMAL_MODES: RangeInclusive<u16> = 0o600..=0o777;
+/// The modes that are recognized in decimal, as fsspec sends a number. No such text is also one of
+/// them in octal.
+const USUAL_MODES: [u16; 20] = [
+    0o400, 0o440, 0o444, 0o500, 0o550, 0o555, 0o600, 0o640, 0o644, 0o660, 0o664, 0o666, 0o700,
+    0o711, 0o744, 0o750, 0o755, 0o770, 0o775, 0o777,
+];
 
-/// The usual octal modes whose digits lie in that range too.
-const READ_ONLY_MODES: [&str; 4] = ["400", "440", "444", "500"];
+/// The bit that lets the owner read.
+const OWNER_READS: u16 = 0o400;
 
 /// The names in lower case, and the values. As in HDFS, an empty value counts as none.
 pub struct Parameters(Vec<(String, String)>);
@@ -113,11 +117,14 @@ impl Parameters {
     /// Takes the mode that fsspec sends under its own name, as a text or as a number.
     pub fn mode_of_fsspec(&mut self) -> Result<Option<u16>> {
         self.parsed("permissions", |text| {
-            let is_octal = text.starts_with('0') || READ_ONLY_MODES.contains(&text);
-            match text.parse() {
-                Ok(mode) if !is_octal && DECIMAL_MODES.contains(&mode) => Ok(mode),
-                _ => octal_mode(text),
+            if let Some(mode) = USUAL_MODES.into_iter().find(|mode| mode.to_string() == text) {
+                return Ok(mode);
             }
+            let mode = octal_mode(text)?;
+            if mode & OWNER_READS == 0 && !text.starts_with('0') {
+                return Err(format!("\"{text}\" may be decimal. Give an octal text such as 0640."));
+            }
+            Ok(mode)
         })
     }
 

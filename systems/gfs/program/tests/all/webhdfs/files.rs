@@ -123,6 +123,7 @@ fn nothing_that_matters_is_ignored() {
         ("PUT /a?op=SETQUOTA&namespacequota=5", unsupported, "no quotas"),
         ("POST /a?op=APPEND&offset=7", unsupported, "no parameter \"offset\""),
         ("PUT /a?op=SETSTORAGEPOLICY&storagepolicy=TEPID", illegal, "is not one of"),
+        ("PUT /a?op=MKDIRS&permissions=266", illegal, "may be decimal"),
         ("GET /a?op=MKDIRS", illegal, "not a valid GET operation"),
         ("PUT /a?op=MKDIRS&permission=700&permission=777", illegal, "several times"),
         ("PUT /a?op=CREATE&createflag=append", illegal, "is not one of"),

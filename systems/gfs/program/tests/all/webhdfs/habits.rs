@@ -7,7 +7,7 @@ use super::start;
 #[test]
 fn settings_and_hints_of_clients_are_accepted() {
     let (_cluster, mut client) = start(1, &["--trust-user-name"]);
-    for (given, mode) in [("600", "600"), ("416", "640"), ("444", "444"), ("0500", "500")] {
+    for (given, mode) in [("600", "600"), ("416", "640"), ("256", "400"), ("0500", "500")] {
         let extras = "createflag=create,no_local_write&namenoderpcaddress=x:1&cache_type=none";
         let request = format!("PUT //d//{mode}?op=CREATE&data=true&permissions={given}&{extras}");
         let created = client.ok(&request, b"x");
