@@ -32,7 +32,8 @@ pub(super) const OPERATION_TICKS: u64 = 40;
 /// The ticks for which it waits if too few nodes can be reached, or until a key exists.
 const PATIENCE_TICKS: u64 = START_TICKS;
 
-/// The ticks after which answers are too old for a write. An origin abandons it after about ten.
+/// The ticks after which answers are too old for a write. An origin abandons it after about ten
+/// ticks in which it has not heard its coordinator.
 const FRESH_TICKS: u32 = 5;
 
 impl Node {

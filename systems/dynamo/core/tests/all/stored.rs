@@ -8,12 +8,13 @@ use bytes::Bytes;
 use dynamo::key::{Key, Layout};
 use dynamo::node::{Call, Message, Reply, Settings, Timer};
 use dynamo::request::{Action, Answer, Consistency, Outcome, Quorum, Request};
+use dynamo::ring::Ring;
 use dynamo::roster::{Description, Member, Roster, Stage};
 use dynamo::store::Record;
 use dynamo::{Node, StoredNode, Work};
 use files::{Error, Files, Image, Space};
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
-use served::{Input, Output, Served, Work as _};
+use served::{Connection, Input, Output, Served, Work as _};
 
 pub const NODES: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
 
@@ -50,8 +51,26 @@ pub struct Cluster {
     /// The milliseconds that each node needs to write or remove a file.
     pub write_millis: [u64; 3],
     pub is_lost: fn(&Message) -> bool,
+    /// Two nodes that do not reach each other.
+    pub broken_link: Option<[NodeId; 2]>,
+    pub quorum: Quorum,
     /// The events of all warnings.
     pub warnings: Vec<String>,
+}
+
+/// Returns the preference list of a key.
+pub fn preference(name: &'static str) -> [NodeId; 3] {
+    let partition = Layout::SMALL.partition(Key::new(0, name.into()).place());
+    Ring::new(&roster(), Layout::SMALL).preference(partition).try_into().unwrap()
+}
+
+fn roster() -> Roster {
+    let member = |it| (it, Member { stage: Stage::Active, version: 0, description: describe(it) });
+    Roster(NODES.map(member).into())
+}
+
+fn describe(node: NodeId) -> Description {
+    Description { peers: format!("http://{node}"), ..Settings::default().description }
 }
 
 impl Disk {
@@ -83,6 +102,8 @@ impl Cluster {
             now: 1_000_000,
             write_millis: [1; 3],
             is_lost: |_| false,
+            broken_link: None,
+            quorum: Quorum::Strict,
             warnings: Vec::new(),
         };
         cluster.start(&NODES);
@@ -91,21 +112,17 @@ impl Cluster {
 
     /// Starts some nodes from their logs, and lets them find each other.
     pub fn start(&mut self, nodes: &[NodeId]) {
-        let describe = |node| Description {
-            peers: format!("http://{node}"),
-            ..Settings::default().description
-        };
-        let member =
-            |it| (it, Member { stage: Stage::Active, version: 0, description: describe(it) });
-        for &me in nodes {
-            let settings = Settings { description: describe(me), ..self.settings.clone() };
-            let node = Node::new(me, Roster(NODES.map(member).into()), settings, None);
-            let mut node = Stored::new(node, Disk(me));
-            self.logs[me.index()].iter().for_each(|record| node.recover(record.clone()));
-            self.nodes.insert(me, node);
-            self.step(me, Stored::start);
-        }
+        nodes.iter().for_each(|node| self.launch(*node));
         self.run(1_500);
+    }
+
+    /// Starts a node from its log. No time passes.
+    pub fn launch(&mut self, me: NodeId) {
+        let settings = Settings { description: describe(me), ..self.settings.clone() };
+        let mut node = Stored::new(Node::new(me, roster(), settings, None), Disk(me));
+        self.logs[me.index()].iter().for_each(|record| node.recover(record.clone()));
+        self.nodes.insert(me, node);
+        self.step(me, Stored::start);
     }
 
     /// Stops some nodes, each after a checkpoint, and lets the others notice that.
@@ -129,12 +146,22 @@ impl Cluster {
     pub fn send(&mut self, node: NodeId, (read, write): (u8, u8), line: &str) -> u64 {
         let words = Vec::from_iter(line.split(' ').map(|word| Bytes::from(word.to_string())));
         let key = Key::new(0, words[1].clone());
-        let consistency = Consistency { read, write, quorum: Quorum::Strict };
+        let consistency = Consistency { read, write, quorum: self.quorum };
         let request =
             Request { key, action: Action::Commands(vec![words]), consistency, past: None };
         let (id, call) = (self.count, Call::Execute(request.into()));
         self.step(node, |node, out| node.request(Input::Call { id, call }, out));
         id
+    }
+
+    pub fn deliver(&mut self, from: NodeId, to: NodeId, message: Message) {
+        self.step(to, |node, out| node.message(from, message, out));
+    }
+
+    /// Tells a node to which others it has a connection.
+    pub fn announce_connections(&mut self, node: NodeId, others: &[NodeId]) {
+        let input = Input::Connection(Connection::Connected(others.into()));
+        self.step(node, |node, out| node.request(input, out));
     }
 
     /// Returns the reply to a command or its failure, if it has ended.
@@ -168,9 +195,7 @@ impl Cluster {
             self.now = time.0;
             match event {
                 _ if !self.nodes.contains_key(&node) => {}
-                Event::Message(from, message) => {
-                    self.step(node, |node, out| node.message(from, message, out));
-                }
+                Event::Message(from, message) => self.deliver(from, node, message),
                 Event::Timer(timer) if self.timers.get(&(node, timer)) != Some(&time) => {}
                 Event::Timer(timer) => self.step(node, |node, out| node.timer(timer, out)),
                 Event::Work(mut work) => {
@@ -201,7 +226,9 @@ impl Cluster {
         for effect in out.drain() {
             match effect {
                 Effect::Send(to, message) | Effect::SendDurable(to, message) => {
-                    if !(self.is_lost)(&message) {
+                    let link = self.broken_link;
+                    let is_cut = link == Some([node, to]) || link == Some([to, node]);
+                    if !is_cut && !(self.is_lost)(&message) {
                         self.plan(1, to, Event::Message(node, message));
                     }
                 }

@@ -21,6 +21,9 @@ const WAIT_TICKS: u64 = 3;
 const REPORT_TICKS: u64 = 3;
 
 /// The ticks for which a coordinator holds a write at most. A replica that stays slow fails none.
+///
+/// An origin waits five times as long for a coordinator that it hears. If it loses that one, a
+/// write that was held reads before it writes, and so finds its fence.
 const HOLD_TICKS: u64 = 10;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
