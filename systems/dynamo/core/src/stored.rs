@@ -1,8 +1,8 @@
 //! A node with files, as the platform serves it.
 
 use alloc::vec::Vec;
-use core::fmt::Debug;
-use core::hash::Hash;
+use core::fmt::{self, Debug};
+use core::hash::{Hash, Hasher};
 use core::mem;
 
 use files::Files;
@@ -31,7 +31,11 @@ pub trait Disk: Clone + Eq + Hash + Debug + Send + Sync + 'static {
 pub struct StoredNode<D> {
     node: Node,
     disk: D,
+    effects: Effects,
 }
+
+/// The effects of a node's step. It is empty between steps, and only saves their allocation.
+struct Effects(Out<Node>);
 
 /// A job on the files of a node, and its outcome once it has run.
 pub struct Work<D> {
@@ -43,21 +47,22 @@ pub struct Work<D> {
 impl<D: Disk> StoredNode<D> {
     /// Gives a directory to a node that has not recovered yet.
     pub fn new(node: Node, disk: D) -> StoredNode<D> {
-        StoredNode { node: node.with_files(), disk }
+        StoredNode { node: node.with_files(), disk, effects: Effects::new() }
     }
 
     /// Runs a handler of the node, and then those of the messages that no longer wait.
     #[inline]
     fn run(&mut self, out: &mut Out<Self>, handler: impl FnOnce(&mut Node, &mut Out<Node>)) {
-        let mut own = Out::new(mem::replace(out.choices(), Choices::Seeded(Random::new(0))));
+        let own = &mut self.effects.0;
+        mem::swap(out.choices(), own.choices());
         own.set_now(out.now());
         own.set_time_of_day(out.time_of_day());
-        handler(&mut self.node, &mut own);
+        handler(&mut self.node, own);
         let mut saved_bytes = 0;
-        while let Some((from, message)) = self.node.next_message(&mut saved_bytes, &mut own) {
-            self.node.message(from, message, &mut own);
+        while let Some((from, message)) = self.node.next_message(&mut saved_bytes, own) {
+            self.node.message(from, message, own);
         }
-        self.node.review_memory(&mut own);
+        self.node.review_memory(own);
         mem::swap(out.choices(), own.choices());
         for effect in own.drain() {
             match effect {
@@ -69,6 +74,36 @@ impl<D: Disk> StoredNode<D> {
                 Effect::Cancel(timer) => out.cancel(timer),
             }
         }
+    }
+}
+
+impl Effects {
+    fn new() -> Effects {
+        Effects(Out::new(Choices::Seeded(Random::new(0))))
+    }
+}
+
+impl Clone for Effects {
+    fn clone(&self) -> Effects {
+        Effects::new()
+    }
+}
+
+impl PartialEq for Effects {
+    fn eq(&self, _: &Effects) -> bool {
+        true
+    }
+}
+
+impl Eq for Effects {}
+
+impl Hash for Effects {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl Debug for Effects {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("no effects")
     }
 }
 

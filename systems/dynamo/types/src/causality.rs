@@ -3,7 +3,9 @@
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::few::Few;
 
 /// One replica of one partition, for as long as it is sure to know all its own writes. A node that
 /// may have lost one becomes another actor, so no two writes ever have the same dot.
@@ -26,9 +28,8 @@ pub struct Dot {
 /// The writes of each actor up to a number.
 ///
 /// Invariant: the dots are in the order of their actors, one for each, and none has the count 0.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[serde(from = "Vec<Dot>")]
-pub struct VersionVector(Vec<Dot>);
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize)]
+pub struct VersionVector(Few<Dot>);
 
 impl Actor {
     /// Returns the actor of a node with this random number.
@@ -70,9 +71,6 @@ impl VersionVector {
     /// Keeps only the actors for which it has more than another one.
     pub fn strip(&mut self, other: &VersionVector) {
         self.0.retain(|dot| !other.contains(*dot));
-        if self.0.is_empty() {
-            self.0 = Vec::new();
-        }
     }
 
     /// Returns the last write of each actor.
@@ -91,7 +89,17 @@ impl From<Vec<Dot>> for VersionVector {
         dots.retain(|dot| dot.count > 0);
         dots.sort_unstable_by_key(|dot| (dot.actor, u64::MAX - dot.count));
         dots.dedup_by_key(|dot| dot.actor);
-        VersionVector(dots)
+        VersionVector(dots.into())
+    }
+}
+
+impl<'de> Deserialize<'de> for VersionVector {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<VersionVector, D::Error> {
+        Ok(match Few::<Dot>::deserialize(deserializer)? {
+            Few::One(dot) if dot.count == 0 => VersionVector::default(),
+            Few::One(dot) => VersionVector(Few::One(dot)),
+            Few::Other(dots) => dots.into(),
+        })
     }
 }
 

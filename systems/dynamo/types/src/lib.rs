@@ -22,6 +22,7 @@ mod edit;
 mod entry;
 pub mod eviction;
 mod fences;
+mod few;
 mod flags;
 mod ledger;
 mod markers;
@@ -35,7 +36,6 @@ mod splice;
 mod subtotals;
 mod tally;
 mod tree;
-mod versions;
 
 pub use causality::{Actor, Dot, VersionVector};
 pub use edit::{Author, Edit};

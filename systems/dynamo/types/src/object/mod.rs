@@ -16,16 +16,19 @@ use model::Fingerprint;
 
 use crate::causality::{Dot, VersionVector};
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
+use crate::few::Few;
 use crate::flags::Flag;
 use crate::ledger::{best_resolution, missed_amount};
 use crate::tree::Tree;
-use crate::versions::Versions;
 use crate::{markers, memory};
 pub use parts::{Part, Position, Section};
 pub use remains::Remains;
 
 /// The most bytes that a version takes in a message or a record, besides its name and its value.
 pub(crate) const VERSION_BYTES: usize = 64;
+
+/// The concurrent versions of one field.
+type Versions = Few<Version>;
 
 /// The score and the member of each field of a sorted set. A member is its name without the eight
 /// bytes of its hash.

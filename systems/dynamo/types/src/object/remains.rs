@@ -2,10 +2,9 @@
 
 use alloc::vec::Vec;
 
-use super::{Object, Scores};
+use super::{Object, Scores, Versions};
 use crate::entry::Field;
 use crate::tree::Tree;
-use crate::versions::Versions;
 
 /// The most entries that are freed at once. That takes a few milliseconds.
 const PIECE_ENTRIES: usize = 32 << 10;
