@@ -461,7 +461,7 @@ impl Node {
         let Some(exchange) = self.exchanges.get_mut(&node) else { return };
         let Some(offer) = exchange.end_offer() else { return };
         exchange.fetched.insert(offer.partition, offer.fingerprint());
-        self.note_adoption(offer.partition, seen);
+        self.note_adoption(offer.partition, seen, out);
         self.change_header(offer.partition, out, |header| header.seen.join(seen));
         self.store.settle(offer.partition);
     }

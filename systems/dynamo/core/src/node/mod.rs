@@ -128,7 +128,6 @@ pub struct Settings {
     /// It runs scripts. Without one, they are unknown commands.
     pub engine: Option<Engine>,
     /// Whether calls for one key that arrive together share a request. Its driver must flush it.
-    /// The program leaves it off: with it, seed 87000046 violates "quorums intersect".
     pub shares_requests: bool,
 }
 

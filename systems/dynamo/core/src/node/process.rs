@@ -40,7 +40,7 @@ impl Process for Node {
         self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
         self.boot = transfers::announce(self.boot | CHANNELS_BOOT);
         self.relay = Relay::new(self.me, self.boot);
-        self.save(Record::Format9, out);
+        self.save(Record::Format10, out);
         self.start_files();
         self.abort_transfers(out);
         out.set(Timer::Tick, self.settings.tick..self.settings.tick);

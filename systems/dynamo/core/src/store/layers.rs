@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::chores::Chores;
 use super::holes::Hole;
-use super::patches::{Excess, Patch};
+use super::patches::{Baseline, Excess, Patch};
 use super::rows::{self, Head};
 use super::totals::{Measure, Totals};
 use super::{Header, Replica, Slot, State};
@@ -56,6 +56,8 @@ pub enum Layering {
     Recount(Box<Excess>),
     /// Notes that a recount is due. Only a checkpoint has it, after the manifest.
     Miscounted,
+    /// Keeps the baseline of a repair, until the recount.
+    Baseline(Box<Baseline>),
 }
 
 /// The description of a replica's tree in a checkpoint.
@@ -90,6 +92,8 @@ pub(crate) struct Layers {
     pub condemned: Vec<Hole>,
     /// Whether the totals still include the rows that patches have replaced.
     pub is_miscounted: bool,
+    /// The baseline of the repair that has made those patches, unless it had format 9.
+    pub baseline: Option<Box<Baseline>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -263,6 +267,7 @@ impl Replica {
             }
             Layering::Recount(excess) => self.recount(excess),
             Layering::Miscounted => self.layers.is_miscounted = true,
+            Layering::Baseline(baseline) => self.layers.baseline = Some(baseline.clone()),
             Layering::Detach => self.drop_layers(),
             Layering::Discard(actor) => self.discard(*actor),
             Layering::Row(name, value) => {
@@ -306,9 +311,11 @@ impl Replica {
             });
             Vec::from_iter(rows.chain([Layering::Manifest(Box::new(manifest))]))
         });
-        let Layers { condemned, is_miscounted, .. } = &self.layers;
+        let Layers { condemned, is_miscounted, baseline, .. } = &self.layers;
         let condemned = (!condemned.is_empty()).then(|| Layering::Condemn(condemned.clone()));
-        steps.flatten().chain(condemned).chain(is_miscounted.then_some(Layering::Miscounted))
+        let miscounted = is_miscounted.then_some(Layering::Miscounted);
+        let baseline = baseline.clone().map(Layering::Baseline);
+        steps.flatten().chain(condemned).chain(miscounted).chain(baseline)
     }
 
     fn drop_layers(&mut self) {
@@ -353,6 +360,7 @@ impl Display for Layering {
             }
             Layering::Recount(_) => f.write_str("recount"),
             Layering::Miscounted => f.write_str("miscounted"),
+            Layering::Baseline(baseline) => write!(f, "baseline {}", baseline.claimed),
             Layering::Row(..) => f.write_str("row"),
             Layering::Manifest(manifest) => write!(f, "manifest of {}", manifest.files.len()),
         }

@@ -42,7 +42,7 @@ pub use holes::Hole;
 pub(crate) use holes::Inspection;
 pub use layers::{Layering, Manifest};
 pub(crate) use oversized::change_bytes;
-pub use patches::{Excess, Patch};
+pub use patches::{Baseline, Excess, Patch};
 pub(crate) use population::Population;
 pub use replica::{Header, Replica, Slot};
 pub(crate) use rows::Head;
@@ -91,6 +91,8 @@ pub enum Record {
     Layering(Partition, Box<Layering>),
     /// Makes a program of format 8 refuse the log, which would merge one part of a cut file alone.
     Format9,
+    /// Makes a program of format 9 refuse the log at once, and not only after a repair.
+    Format10,
 }
 
 /// A change of one key, which leads to a state that reflects a context.
@@ -313,8 +315,8 @@ impl Store {
     pub fn apply(&mut self, record: &Record) {
         let partition = match record {
             Record::Members(roster) => return self.roster.clone_from(roster),
-            Record::Format3 | Record::Format4 | Record::Format5 => return,
-            Record::Format6 | Record::Format7 | Record::Format8 | Record::Format9 => return,
+            Record::Format3 | Record::Format4 | Record::Format5 | Record::Format6 => return,
+            Record::Format7 | Record::Format8 | Record::Format9 | Record::Format10 => return,
             Record::Layering(partition, step) => return self.apply_layering(*partition, step),
             Record::Staging(key, step) => return self.stage(key, step),
             Record::Lead(micros) => {
@@ -440,7 +442,7 @@ impl Store {
         let replicas = self.replicas.iter().map(|(at, it)| records_of(*at, it, self.clock));
         let replicas = Vec::from_iter(replicas).into_iter().flatten();
         let met = self.met.clone().into_iter().map(Record::Met);
-        [Record::Format9, Record::Members(self.roster.clone())]
+        [Record::Format10, Record::Members(self.roster.clone())]
             .into_iter()
             .chain(met)
             .chain((self.lead > 0).then_some(Record::Lead(self.lead)))
@@ -542,6 +544,7 @@ impl Display for Record {
             Record::Format7 => f.write_str("format 7"),
             Record::Format8 => f.write_str("format 8"),
             Record::Format9 => f.write_str("format 9"),
+            Record::Format10 => f.write_str("format 10"),
             Record::Layering(partition, step) => write!(f, "p{partition} {step}"),
             Record::Staging(key, step) => write!(f, "stage {key} {step}"),
             Record::Met(node) => write!(f, "met {node}"),

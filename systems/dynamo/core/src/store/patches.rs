@@ -4,12 +4,13 @@
 //! back. So a key that has vanished with a block is removed as by any other write, and all replicas
 //! agree on that, even one that was down.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use dynamo_types::Dot;
+use dynamo_types::{Dot, VersionVector};
 use files::Files;
-use lsm::tree::Unreadable;
+use lsm::tree::{File, FileId, Unreadable};
 use model::Fingerprint;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +31,29 @@ pub struct Patch {
 /// The share of the lost rows in the totals of a replica. Only a pass over all keys shows it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Excess(Totals);
+
+/// A replica at a moment when it had all its damaged files. A key that cannot be read has not
+/// changed since.
+///
+/// The log keeps it from the first patch until the recount. No other replica has the dot of a patch
+/// during that time, so none could be copied after a restart with a later baseline.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Baseline {
+    pub(crate) files: BTreeSet<FileId>,
+    /// A bound on the contexts of the rows.
+    pub(crate) top: VersionVector,
+    /// The writes that the replica claims for such a key.
+    pub(crate) claimed: VersionVector,
+}
+
+impl Baseline {
+    pub(crate) fn of(replica: &Replica) -> Baseline {
+        let top = replica.layers.top.clone();
+        let mut claimed = replica.header().seen.clone();
+        claimed.join(&top);
+        Baseline { files: replica.layers.tree.files().iter().map(File::id).collect(), top, claimed }
+    }
+}
 
 impl Replica {
     /// Returns its totals if these include lost rows, for [`Snapshot::find_excess`].
@@ -68,6 +92,7 @@ impl Replica {
     pub(super) fn recount(&mut self, Excess(excess): &Excess) {
         self.totals.subtract(excess);
         self.layers.is_miscounted = false;
+        self.layers.baseline = None;
     }
 }
 

@@ -150,3 +150,26 @@ fn nothing_is_lost_while_no_node_can_read_its_files() {
     cluster.wait_for("the end of the damage", |cluster| cluster.sum("damaged_files") == 0);
     assert_eq!(values_everywhere(&mut cluster), ["old"; KEYS]);
 }
+
+/// No other node has the dot of the first patch, nor any later dot of its actor.
+#[test]
+fn a_repair_of_several_pages_goes_on_copying_after_a_restart() {
+    let mut cluster = filled();
+    cluster.stop(&[A]);
+    Disk(A).with(mem::take);
+    for _ in 0..2 {
+        cluster.launch(A);
+        let end = cluster.now + 60_000;
+        while cluster.gauge(A, "repaired_ranges") == 0 {
+            assert!(cluster.now < end, "No repair begins.");
+            cluster.run(1);
+        }
+        assert!(cluster.gauge(A, "damaged_files") > 0);
+        cluster.stop(&[A]);
+    }
+    cluster.start(&[A]);
+    wait_for_repairs(&mut cluster, &[A]);
+    assert_eq!(cluster.sum("lossy_repairs"), 0);
+    assert!(!cluster.warnings.contains(&"loss".into()));
+    assert_eq!(values_everywhere(&mut cluster), ["old"; KEYS]);
+}

@@ -11,14 +11,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use dynamo_types::VersionVector;
-use lsm::tree::{BlockId, File, FileId};
+use lsm::tree::{BlockId, FileId};
 use model::Out;
 use served::Output;
 
 use super::scans::Purpose;
 use crate::key::Partition;
 use crate::node::Node;
-use crate::store::{Excess, Hole, Layering, Replica};
+use crate::store::{Baseline, Excess, Hole, Layering, Replica};
 
 /// The damage of one replica.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -32,35 +32,16 @@ pub(super) struct Damage {
     pub has_warned_of_loss: bool,
 }
 
-/// The replica at a moment when it had all its damaged files. A key that cannot be read has not
-/// changed since.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Baseline {
-    files: BTreeSet<FileId>,
-    /// A bound on the contexts of the rows.
-    pub top: VersionVector,
-    /// The writes that the replica claims for such a key.
-    pub claimed: VersionVector,
-}
-
 impl Damage {
     fn new(replica: &Replica) -> Damage {
+        let logged = replica.layers.baseline.as_deref().cloned();
         Damage {
             files: replica.layers.condemned.iter().map(|hole| hole.block.0).collect(),
             found_at: BTreeMap::new(),
             ranges: VecDeque::new(),
-            baseline: Baseline::of(replica),
+            baseline: logged.unwrap_or_else(|| Baseline::of(replica)),
             has_warned_of_loss: false,
         }
-    }
-}
-
-impl Baseline {
-    fn of(replica: &Replica) -> Baseline {
-        let top = replica.layers.top.clone();
-        let mut claimed = replica.header().seen.clone();
-        claimed.join(&top);
-        Baseline { files: replica.layers.tree.files().iter().map(File::id).collect(), top, claimed }
     }
 }
 
@@ -102,6 +83,18 @@ impl Node {
             );
             out.indicate(Output::Warning { event: "damage".into(), text });
         }
+        self.save_baseline(partition, out);
+    }
+
+    /// Logs the baseline of a replica that has patches, if that has changed.
+    pub(super) fn save_baseline(&mut self, partition: Partition, out: &mut Out<Self>) {
+        if let Some(Damage { baseline, .. }) = self.files.damaged.get(&partition)
+            && let Some(Replica { layers, .. }) = self.store.replicas().get(&partition)
+            && layers.is_miscounted
+            && layers.baseline.as_deref() != Some(baseline)
+        {
+            self.save_layering(partition, Layering::Baseline(Box::new(baseline.clone())), out);
+        }
     }
 
     /// Queues the holes that are new.
@@ -119,7 +112,12 @@ impl Node {
     }
 
     /// Notes that a replica is about to adopt the vector of another, also for its unreadable keys.
-    pub(in crate::node) fn note_adoption(&mut self, partition: Partition, seen: &VersionVector) {
+    pub(in crate::node) fn note_adoption(
+        &mut self,
+        partition: Partition,
+        seen: &VersionVector,
+        out: &mut Out<Self>,
+    ) {
         if let Some(damage) = self.files.damaged.get_mut(&partition)
             && self
                 .store
@@ -128,6 +126,7 @@ impl Node {
                 .is_some_and(|it| !it.header().seen.covers(seen))
         {
             damage.baseline.claimed.join(seen);
+            self.save_baseline(partition, out);
             self.abort_repair(partition);
         }
     }

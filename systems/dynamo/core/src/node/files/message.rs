@@ -1,4 +1,4 @@
-//! The messages between nodes that have files of format 9.
+//! The messages between nodes that have files of format 9 or later.
 //!
 //! The number of a start has no bit left to announce them. So a node *greets* a member before the
 //! first one: it sends a probe of a partition that does not exist. An earlier program answers that

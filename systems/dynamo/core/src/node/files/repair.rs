@@ -338,6 +338,7 @@ impl Node {
         let dot = Dot { actor: header.actor, count: header.seen.count(header.actor) + 1 };
         let patch = Patch { first, last, dot, states: states.clone() };
         self.save_layering(partition, Layering::Patch(Box::new(patch)), out);
+        self.save_baseline(partition, out);
         for state in states {
             self.saved_bytes += state.bytes();
             let dots = state.entries.iter().map(|entry| entry.version.dot);
