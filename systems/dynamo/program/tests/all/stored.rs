@@ -166,6 +166,18 @@ fn the_sample_of_format_9_is_served() {
     client.expect(&[("hmget k514 a b", "[1 2]"), ("exists k434", "0")]);
 }
 
+/// The log patches one block of a file from a node that has since left, and has the baseline.
+#[test]
+fn the_sample_of_format_10_is_served() {
+    let copy = copy_of("tests/samples/v10");
+    let node = Single::start(copy.path(), &[]);
+    let mut client = node.connect();
+    client.expect(&[("dbsize", "4"), ("strlen k913", "1100001")]);
+    for key in ["k179", "k434", "k514"] {
+        client.expect(&[(&format!("getrange {key} 9000 -1"), key)]);
+    }
+}
+
 #[test]
 fn the_backup_of_a_directory_has_the_values_of_its_tallies() {
     let folder = tempfile::tempdir().unwrap();
