@@ -18,7 +18,7 @@ use replica::{Member, TakeoverReport};
 use tokio::net::TcpStream;
 
 use crate::flags::Dynamo;
-use crate::redis::{self, Cluster, ConsistentNode, Front, Limits};
+use crate::redis::{self, Cluster, ConsistentNode, Options, Port};
 use crate::transactions::Transactions;
 use crate::{databases, modes};
 
@@ -30,7 +30,7 @@ pub struct Consistent {
 }
 
 /// A replica of all keys on every node.
-pub struct Replicas(Settings, Limits);
+pub struct Replicas(Settings, Options);
 
 impl SecondMode for Consistent {
     const FLAG: &str = "consistent";
@@ -73,14 +73,14 @@ impl System for Consistent {
     fn replication(&self) -> Replicas {
         let mut settings = Settings::new(self.flags.max_data_bytes, redis::ENGINE);
         settings.eviction = self.flags.maxmemory_policy;
-        Replicas(settings, self.flags.limits())
+        Replicas(settings, self.flags.options())
     }
 
-    async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
-        self.flags.serve(stream, front).await
+    async fn serve(&self, stream: TcpStream, port: &Port) -> io::Result<()> {
+        port.serve(stream).await
     }
 
-    fn page(&self, node: &Handle<ConsistentNode>, _: &Front) -> Option<Page> {
+    fn page(&self, node: &Handle<ConsistentNode>, _: &Port) -> Option<Page> {
         Some(databases::page(Cluster::Consistent(node.clone())))
     }
 
@@ -104,9 +104,10 @@ impl System for Consistent {
 impl Replication for Replicas {
     const PROTOCOL: Protocol = Protocol::Raft;
     const NEEDS_LEADER: bool = true;
+    const LIMITS_VOTERS: bool = true;
 
     type Process = ConsistentNode;
-    type State = Front;
+    type State = Port;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> ConsistentNode {
         Server::new(OverRaft::<Store>::member(place, own, config), self.0.clone())
@@ -119,8 +120,8 @@ impl Replication for Replicas {
         OverRaft::<Store>::take_over(process.member_mut(), is_repeated)
     }
 
-    fn state(&self, node: Handle<ConsistentNode>, _: &Member, config: &Config) -> Front {
-        Front::new(Cluster::Consistent(node), self.1.clone(), &config.data)
+    fn state(&self, node: Handle<ConsistentNode>, _: &Member, config: &Config) -> Port {
+        Port::new(Cluster::Consistent(node), self.1.clone(), &config.data)
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<ConsistentNode>) -> Vec<u8> {

@@ -1,7 +1,9 @@
 //! The flags of a node.
 
+use std::thread;
+
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::value_parser;
+use clap::{ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
 use dynamo::node::Settings;
 use dynamo::request::{Consistency, Quorum};
 use dynamo::roster::MAX_MEMBERS;
@@ -59,10 +61,21 @@ pub struct Dynamo {
     #[arg(long, value_name = "BYTES", default_value_t = Settings::default().memory_bytes,
         value_parser = value_parser!(u64).range(MIN_MEMORY_BYTES..))]
     pub data_memory_bytes: u64,
+    /// The threads that serve clients [default: one for each core that the event loop leaves, and
+    /// at least 1]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=1024))]
+    client_threads: Option<u16>,
     #[command(flatten)]
     pub clients: redis::Flags,
     #[command(flatten)]
     max_clients: redis::ClientLimit,
+    #[command(flatten)]
+    pub voters: VotersFlag,
+}
+
+/// The presence of `--voters`. The platform defines that flag, so this adds none.
+pub struct VotersFlag {
+    pub is_set: bool,
 }
 
 impl Dynamo {
@@ -85,12 +98,19 @@ impl Dynamo {
         self.data_memory_bytes != Settings::default().memory_bytes
     }
 
-    /// Returns what `INFO` shows of the flags.
-    pub fn limits(&self) -> redis::Limits {
-        redis::Limits {
-            max_bytes: self.max_data_bytes,
-            max_clients: self.max_clients.get(),
-            policy: self.maxmemory_policy,
+    /// Returns the options of the port for clients.
+    pub fn options(&self) -> redis::Options {
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        redis::Options {
+            access: self.clients.clone(),
+            consistency: self.consistency(),
+            limits: redis::Limits {
+                max_bytes: self.max_data_bytes,
+                max_clients: self.max_clients.get(),
+                policy: self.maxmemory_policy,
+            },
+            // Every request needs the event loop, which a further thread would only crowd out.
+            threads: self.client_threads.map_or((cores - 1).max(1), usize::from),
         }
     }
 
@@ -102,6 +122,27 @@ impl Dynamo {
             write: self.write_quorum.unwrap_or(usual.write.min(self.replicas)),
             quorum: if self.strict { Quorum::Strict } else { Quorum::Sloppy },
         }
+    }
+}
+
+impl FromArgMatches for VotersFlag {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<VotersFlag, Error> {
+        Ok(VotersFlag { is_set: matches.try_contains_id("voters").unwrap_or(false) })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {
+        *self = VotersFlag::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl Args for VotersFlag {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
     }
 }
 

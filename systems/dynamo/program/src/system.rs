@@ -20,11 +20,11 @@ use tokio::net::TcpStream;
 use crate::client::Connection;
 use crate::disk::{Directory, RingNode};
 use crate::flags::Dynamo;
-use crate::redis::{self, Cluster, Front, Limits};
+use crate::redis::{self, Cluster, Options, Port};
 use crate::{backup, members, modes, ring};
 
 /// A ring of equal nodes.
-pub struct Leaderless(Settings, Limits);
+pub struct Leaderless(Settings, Options);
 
 impl System for Dynamo {
     const NAME: &str = "dynamo";
@@ -61,6 +61,12 @@ impl System for Dynamo {
                 self.replicas
             )));
         }
+        if self.voters.is_set {
+            return Err(Failure::new(
+                "--voters concerns only a cluster that was founded with --consistent. Without a \
+                 leader no node votes, and --replicas says how many have a key. Leave the flag out",
+            ));
+        }
         if self.limits_memory() && self.maxmemory_policy != Policy::NoEviction {
             return Err(Failure::new(
                 "a node with a --maxmemory-policy keeps all its keys in memory. Limit that with \
@@ -87,14 +93,14 @@ impl System for Dynamo {
             engine: Some(redis::LEADERLESS_ENGINE),
             ..Settings::default()
         };
-        Leaderless(settings, self.limits())
+        Leaderless(settings, self.options())
     }
 
-    async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
-        redis::serve(&self.clients, self.consistency(), stream, front).await
+    async fn serve(&self, stream: TcpStream, port: &Port) -> io::Result<()> {
+        port.serve(stream).await
     }
 
-    fn page(&self, node: &Handle<RingNode>, _: &Front) -> Option<Page> {
+    fn page(&self, node: &Handle<RingNode>, _: &Port) -> Option<Page> {
         Some(ring::page(node.clone()))
     }
 
@@ -126,9 +132,11 @@ impl Replication for Leaderless {
         "Dynamo needs no majority of its members. Start this node without the flag. Start the lost \
          ones with empty directories, or remove them with `members --remove`",
     );
+    // Both modes have the command line of this one, which refuses the flag.
+    const LIMITS_VOTERS: bool = true;
 
     type Process = RingNode;
-    type State = Front;
+    type State = Port;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> RingNode {
         let describe = |it: &Member| Description {
@@ -155,8 +163,8 @@ impl Replication for Leaderless {
         RingNode::new(Node::new(place.node, roster, settings, None), directory)
     }
 
-    fn state(&self, node: Handle<RingNode>, _: &Member, config: &Config) -> Front {
-        Front::new(Cluster::Leaderless(node), self.1.clone(), &config.data)
+    fn state(&self, node: Handle<RingNode>, _: &Member, config: &Config) -> Port {
+        Port::new(Cluster::Leaderless(node), self.1.clone(), &config.data)
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<RingNode>) -> Vec<u8> {

@@ -1,7 +1,7 @@
 //! The flags that decide who may connect: a password, and TLS.
 
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{Digest, SHA256, digest};
@@ -22,8 +22,8 @@ enum Password {
     File(Reloading<Digest>),
 }
 
-/// The flags.
-#[derive(clap::Args)]
+/// The flags. Clones share the files that [`Flags::load`] reads.
+#[derive(clap::Args, Clone)]
 #[group(skip)]
 #[command(next_help_heading = "Access of clients")]
 pub struct Flags {
@@ -44,9 +44,9 @@ pub struct Flags {
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     trusted_ca_file: Option<PathBuf>,
     #[arg(skip)]
-    password: OnceLock<Password>,
+    password: Arc<OnceLock<Password>>,
     #[arg(skip)]
-    acceptor: OnceLock<Acceptor>,
+    acceptor: Arc<OnceLock<Acceptor>>,
 }
 
 impl Flags {

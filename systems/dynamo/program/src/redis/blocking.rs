@@ -2,7 +2,7 @@
 //! order of their arrival.
 
 use std::pin::pin;
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use dynamo::connection::blocking::{Next, after_retry};
@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::caller::Caller;
 use super::decoder::Words;
+use super::mailbox::lock;
 use super::streams::explain_lost_group;
 use super::waiting::Ticket;
 
@@ -49,7 +50,7 @@ impl Blocked {
             Keys::Streams => waiting.join_readers(queues, command.group_of(&words).cloned()),
             _ => waiting.join(queues),
         };
-        caller.waiter.replace(Rc::downgrade(&ticket.waiter));
+        caller.waiter.replace(Arc::downgrade(&ticket.waiter));
         let mut interrupt = pin!(interrupt);
         let mut is_paused = false;
         loop {
@@ -66,7 +67,11 @@ impl Blocked {
                     if deadline.is_some() => return Some(Reply::NullArray),
                 has_failed = woken => has_failed,
             };
-            let seen = ticket.waiter.pushes.borrow().len();
+            // An element that was pushed after the client has left must stay for the next one.
+            if caller.turn.has_departed() {
+                return None;
+            }
+            let seen = lock(&ticket.waiter.pushes).len();
             is_paused = match after_retry(command, caller.run(command, words.clone()).await) {
                 Next::Wait => has_failed,
                 Next::Pause => true,
@@ -74,14 +79,14 @@ impl Blocked {
                     return Some(explain_lost_group(caller, command, &words, reply).await);
                 }
             };
-            ticket.waiter.pushes.borrow_mut().drain(..seen);
+            lock(&ticket.waiter.pushes).drain(..seen);
         }
     }
 }
 
 /// Waits until a key for which a client is the first may exist. Returns whether that has failed.
 async fn wait(ticket: &Ticket<'_>, caller: &Caller<'_>) -> bool {
-    while ticket.waiter.pushes.borrow().is_empty() {
+    while lock(&ticket.waiter.pushes).is_empty() {
         let waits = ticket.leading().into_iter().map(|key| caller.wait(key));
         let mut waits = FuturesUnordered::from_iter(waits);
         tokio::select! {

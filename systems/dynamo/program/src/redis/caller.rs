@@ -1,15 +1,15 @@
 //! Sends the requests of one connection to the cluster, and turns failures into errors.
 
 use std::cell::{Cell, RefCell};
-use std::rc::{Rc, Weak};
-use std::sync::Arc;
+use std::rc::Rc;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use dynamo::connection::Execution;
 use dynamo::connection::errors::{explain, too_large};
 use dynamo::key::{Key, Layout};
 use dynamo::node::{self as interface, Overview};
-use dynamo::request::{Action, Answer, Consistency, Quorum};
+use dynamo::request::{Action, Answer, Consistency, Quorum, Request};
 use dynamo::session::Session;
 use dynamo_types::Reply;
 use dynamo_types::commands::{Call, Command, Plan, Step, error, grows, is_writing_script};
@@ -22,7 +22,9 @@ use tokio::sync::oneshot;
 use super::acl::scripts::Permit;
 use super::cluster::Cluster;
 use super::decoder::Words;
+use super::departures::Turn;
 use super::front::Front;
+use super::mailbox::lock;
 use super::patience::Patience;
 use super::registry::Profile;
 use super::table::Known;
@@ -38,12 +40,16 @@ pub const CONCURRENCY: usize = 32;
 const OVERTAKEN: &str = "TRYAGAIN This connection has ended before its writes have run, and \
     another one has written one of their keys since. This write has not run: send it again.";
 
+/// The response to a request in flight.
+type Response = oneshot::Receiver<Result<interface::Reply, RequestError>>;
+
 /// The session of a connection. Its requests may run concurrently.
 pub struct Caller<'a> {
     pub front: &'a Front,
     pub session: RefCell<Session>,
     pub database: u8,
     pub patience: Rc<Patience>,
+    pub turn: &'a Turn,
     profile: Arc<Profile>,
     /// The lowest W of its writes so far.
     pub least_write: Cell<Option<u8>>,
@@ -58,16 +64,17 @@ pub struct Caller<'a> {
 impl<'a> Caller<'a> {
     pub fn new(
         front: &'a Front,
-        consistency: Consistency,
         patience: Rc<Patience>,
+        turn: &'a Turn,
         profile: Arc<Profile>,
     ) -> Caller<'a> {
-        let session = RefCell::new(Session::new(Layout::SERVED, consistency));
+        let session = RefCell::new(Session::new(Layout::SERVED, front.consistency));
         Caller {
             front,
             session,
             database: 0,
             patience,
+            turn,
             profile,
             least_write: Cell::new(None),
             writes: Cell::new(0),
@@ -96,19 +103,16 @@ impl<'a> Caller<'a> {
         {
             return Err(no_room(why));
         }
-        let (bytes, writes) = (action.bytes(), action.writes());
-        if writes && !self.patience.admit(&key, &self.front.last_writes) {
-            return Err(Reply::Error(OVERTAKEN.into()));
-        }
+        let writes = action.writes();
         let request = Box::new(self.session.borrow().request(key, action));
-        if writes {
-            let Consistency { write, quorum, .. } = request.consistency;
-            // A majority is at least two nodes, if there are two.
-            let write = if quorum == Quorum::Linearizable { 2 } else { write };
-            self.least_write.update(|least| Some(least.unwrap_or(write).min(write)));
-        }
         let observed = self.session.borrow().has_guarantee().then(|| request.clone());
-        let answer = match self.ring().call(interface::Call::Execute(request), bytes).await {
+        let response = if writes {
+            let _turn = self.turn.wait().await;
+            self.submit_write(request)?
+        } else {
+            self.submit(request)
+        };
+        let answer = match response.await.unwrap_or(Err(RequestError::Stopping)) {
             Ok(interface::Reply::Outcome(outcome)) => outcome.map_err(explain)?,
             Ok(_) => return Err(unexpected()),
             Err(why) => return Err(explain_refusal(why, writes)),
@@ -179,14 +183,32 @@ impl<'a> Caller<'a> {
     /// Wakes the first clients that wait for a key. A blocked client that moves an element passes
     /// its own pushes on.
     pub fn wake(&self, key: &Key) {
-        for first in self.front.waiting.first_for(key) {
-            let own = self.waiter.borrow().upgrade();
-            let mut pushes = own.map(|own| own.pushes.borrow().clone()).unwrap_or_default();
-            let (push, served) = oneshot::channel();
-            pushes.push(Rc::new(push));
-            self.pushes.borrow_mut().push(served);
-            first.wake(&pushes);
+        let own = self.waiter.borrow().upgrade();
+        let earlier = own.map(|own| lock(&own.pushes).clone()).unwrap_or_default();
+        self.pushes.borrow_mut().extend(self.front.waiting.wake(key, &earlier));
+    }
+
+    /// Submits a write, unless another connection has overtaken this one.
+    fn submit_write(&self, request: Box<Request>) -> Result<Response, Reply> {
+        // The lock is held to the end, so the writes of all threads are queued as they are noted.
+        let mut last_writes = lock(&self.front.last_writes);
+        if !self.patience.admit(&request.key, &mut last_writes) {
+            return Err(Reply::Error(OVERTAKEN.into()));
         }
+        let Consistency { write, quorum, .. } = request.consistency;
+        // A majority is at least two nodes, if there are two.
+        let write = if quorum == Quorum::Linearizable { 2 } else { write };
+        self.least_write.update(|least| Some(least.unwrap_or(write).min(write)));
+        Ok(self.submit(request))
+    }
+
+    fn submit(&self, request: Box<Request>) -> Response {
+        let bytes = request.action.bytes();
+        let (sender, response) = oneshot::channel();
+        // The connection may have ended; ignore the error.
+        let respond = |result| _ = sender.send(result);
+        self.ring().queue().submit(interface::Call::Execute(request), bytes, respond);
+        response
     }
 
     fn ring(&self) -> &Handle<RingNode> {

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use dynamo::request::Consistency;
 use dynamo_consistent::Watch;
 use dynamo_types::Reply;
 use dynamo_types::commands::{error, integer, is, syntax_error};
@@ -12,6 +11,7 @@ use super::access::Flags;
 use super::acl::user::{DEFAULT, User};
 use super::caller::Caller;
 use super::decoder::Words;
+use super::departures::Turn;
 use super::encoder::Version;
 use super::front::Front;
 use super::patience::Patience;
@@ -40,8 +40,6 @@ pub struct Client<'a> {
     pub is_muted: bool,
     pub profile: Arc<Profile>,
     pub flags: &'a Flags,
-    /// The quorums with which it has begun.
-    usual: Consistency,
 }
 
 /// Which of the next commands get a reply.
@@ -63,14 +61,13 @@ pub struct Transaction {
 }
 
 impl<'a> Client<'a> {
-    pub fn new(front: &'a Front, flags: &'a Flags, usual: Consistency, socket: Socket) -> Self {
-        let id = front.number_connection();
-        let user = front.accounts.default_user();
+    pub fn new(front: &'a Front, id: u64, socket: Socket, turn: &'a Turn) -> Self {
+        let flags = &front.access;
+        let profile = front.accounts.register(id, socket);
+        let user = profile.details().user.clone();
         let is_authenticated = user.is_on && needs_no_password(&user, flags);
-        let profile = Arc::new(Profile::new(id, socket, user));
-        front.registry.add(profile.clone());
         Client {
-            caller: Caller::new(front, usual, Patience::new(id).into(), profile.clone()),
+            caller: Caller::new(front, Patience::new(id).into(), turn, profile.clone()),
             version: Version::Resp2,
             is_authenticated,
             overlaps: false,
@@ -80,15 +77,14 @@ impl<'a> Client<'a> {
             is_muted: false,
             profile,
             flags,
-            usual,
         }
     }
 
     pub fn reset(&mut self) -> Reply {
         let front = self.caller.front;
         front.hub.leave(&self.profile);
-        self.caller =
-            Caller::new(front, self.usual, self.caller.patience.clone(), self.profile.clone());
+        let patience = self.caller.patience.clone();
+        self.caller = Caller::new(front, patience, self.caller.turn, self.profile.clone());
         self.version = Version::Resp2;
         self.overlaps = false;
         self.transaction = None;
@@ -97,9 +93,8 @@ impl<'a> Client<'a> {
         self.is_muted = false;
         let user = front.accounts.default_user();
         self.is_authenticated = user.is_on && needs_no_password(&user, self.flags);
-        let mut details = self.profile.details();
-        details.name.clear();
-        details.user = user;
+        self.profile.details().name.clear();
+        front.accounts.assign(&self.profile, &user);
         Reply::Status("RESET".into())
     }
 
@@ -134,7 +129,7 @@ impl<'a> Client<'a> {
             let wrong = "WRONGPASS invalid username-password pair or user is disabled.";
             return Err(Reply::Error(wrong.into()));
         };
-        self.profile.details().user = user;
+        accounts.assign(&self.profile, &user);
         self.is_authenticated = true;
         Ok(Reply::ok())
     }

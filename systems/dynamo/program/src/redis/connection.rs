@@ -14,10 +14,12 @@ use super::batch::Batch;
 use super::blocking::Blocked;
 use super::client::Client;
 use super::decoder::{Decoder, MAX_ANONYMOUS_BYTES, MAX_COMMAND_BYTES, Words};
+use super::departures::Turn;
 use super::dispatch::{Next, dispatch};
 use super::encoder::{Version, encode, encode_push};
 use super::front::Front;
 use super::input::{BATCH_BYTES, Input};
+use super::mailbox::lock;
 use super::pipeline::Pipeline;
 use super::registry::{Blockage, Buffers, Profile};
 use super::series::Shared;
@@ -103,7 +105,7 @@ pub async fn serve(
         }
         let flow = match decoded {
             Ok(Some(words)) => wire.execute(&mut client, words).await?,
-            Ok(None) => wire.wait(&client.profile).await?,
+            Ok(None) => wire.wait(&client.profile, client.caller.turn).await?,
             Err(why) => Flow::Close(Some(error(format!("Protocol error: {why}")))),
         };
         match flow {
@@ -164,17 +166,20 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Wire<'_, R, W> {
     }
 
     /// Writes the output if there is any, and else waits for input or mail.
-    async fn wait(&mut self, profile: &Profile) -> io::Result<Flow> {
+    async fn wait(&mut self, profile: &Profile, turn: &Turn) -> io::Result<Flow> {
         if !self.output.is_empty() {
             return self.flush().await.map(|()| Flow::Continue);
         }
         self.show_buffers(profile);
+        turn.set_awaits_input(true);
         let has_read = tokio::select! {
             biased;
-            has_read = self.input.read() => has_read?,
-            () = profile.mailbox.changed() => return Ok(Flow::Continue),
+            has_read = self.input.read() => Some(has_read),
+            () = profile.mailbox.changed() => None,
         };
-        if !has_read {
+        turn.set_awaits_input(false);
+        let Some(has_read) = has_read else { return Ok(Flow::Continue) };
+        if !has_read? {
             return Ok(Flow::Left);
         }
         // A client that has given up during a pause may have written elsewhere since.
@@ -194,14 +199,15 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Wire<'_, R, W> {
     ) -> io::Result<Option<Reply>> {
         self.flush().await?;
         let words = blocked.words.clone();
-        // The rights may have changed since the command was admitted.
-        if let Err(refusal) = client.admit(&words) {
-            return Ok(Some(client.reject(&words, refusal)));
-        }
         let (unblock, unblocked) = oneshot::channel();
         let has_timeout = blocked.deadline.is_some();
         let blockage = Blockage { words: words.clone(), has_timeout, unblock };
         client.profile.details().blockage = Some(blockage);
+        // The rights may have changed since the command was admitted. A later change unblocks it.
+        if let Err(refusal) = client.admit(&words) {
+            client.profile.details().blockage = None;
+            return Ok(Some(client.reject(&words, refusal)));
+        }
         let interrupt = async {
             tokio::select! {
                 _ = self.listen(client) => None,
@@ -305,7 +311,7 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Wire<'_, R, W> {
                 return Err(ErrorKind::WriteZero.into());
             }
             self.written += count;
-            let mut statistics = self.front.statistics.borrow_mut();
+            let mut statistics = lock(&self.front.statistics);
             statistics.writes += 1;
             statistics.totals.output_bytes += count as u64;
         }

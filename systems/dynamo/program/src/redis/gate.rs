@@ -16,6 +16,7 @@ use super::client::{Client, ReplyMode};
 use super::cluster::Cluster;
 use super::decoder::size;
 use super::encoder::Version;
+use super::mailbox::lock;
 use super::publishing::Change;
 use super::registry::Activity;
 use super::table::{Known, look_up, quote};
@@ -71,7 +72,7 @@ impl Client<'_> {
                 denial.error()
             }
         };
-        self.caller.front.statistics.borrow_mut().count_rejection(catalog::find(words), &error);
+        lock(&self.caller.front.statistics).count_rejection(catalog::find(words), &error);
         error
     }
 
@@ -79,18 +80,25 @@ impl Client<'_> {
     pub fn record(&self, words: &[Bytes], reply: &Reply, time: Duration) {
         let front = self.caller.front;
         let entry = catalog::find(words).expect("The command was admitted.");
-        let settings = front.settings.borrow();
-        let mut statistics = front.statistics.borrow_mut();
         if matches!(reply, Reply::Error(text) if text.starts_with("OOM ")) {
-            return statistics.count_rejection(Some(entry), reply);
+            return lock(&front.statistics).count_rejection(Some(entry), reply);
         }
-        statistics.count_call(entry, reply, time, settings.tracks_latency);
-        let hazard = match entry.meaning_in(front.cluster.is_consistent()) {
-            Some(Known::Keys(command)) => {
-                if command.access == Access::Read {
-                    statistics.count_lookups(command.name, command.keys_of(words).count(), reply);
-                }
-                if front.cluster.is_consistent() { None } else { Hazard::of(command, words) }
+        let settings = lock(&front.settings);
+        let is_tracked = settings.tracks_latency;
+        let is_slow = settings.is_slow(time);
+        drop(settings);
+        let known = entry.meaning_in(front.cluster.is_consistent());
+        let mut statistics = lock(&front.statistics);
+        statistics.count_call(entry, reply, time, is_tracked);
+        if let Some(Known::Keys(command)) = known
+            && command.access == Access::Read
+        {
+            statistics.count_lookups(command.name, command.keys_of(words).count(), reply);
+        }
+        drop(statistics);
+        let hazard = match known {
+            Some(Known::Keys(command)) if !front.cluster.is_consistent() => {
+                Hazard::of(command, words)
             }
             Some(Known::Own("eval" | "evalsha")) => Some(Hazard::Script),
             _ => None,
@@ -105,10 +113,11 @@ impl Client<'_> {
             self.log_incident(reason, "lua", quote(object.as_bytes()), &user.name);
         }
         // The commands of a transaction are logged in its place.
-        if settings.is_slow(time) && entry.command != "exec" {
-            let mut log = front.slow_log.borrow_mut();
+        if is_slow && entry.command != "exec" {
+            let length = lock(&front.settings).slow_log_length;
+            let mut log = lock(&front.slow_log);
             log.add(entry, words, time, &self.profile);
-            log.truncate(settings.slow_log_length);
+            log.truncate(length);
         }
     }
 
@@ -123,7 +132,7 @@ impl Client<'_> {
     pub fn show_activity(&self, words: &[Bytes]) -> Instant {
         let front = self.caller.front;
         let time = Instant::now();
-        front.statistics.borrow_mut().sample(time, front.cluster.status().size());
+        lock(&front.statistics).sample(time, front.cluster.status().size());
         self.profile.details().activity = Activity {
             time,
             command: catalog::find(words).map_or("NULL", |entry| &entry.name),
@@ -155,8 +164,8 @@ impl Client<'_> {
     ) {
         let front = self.caller.front;
         let incident = Incident { reason, context, object, user: quote(user) };
-        let max_length = front.settings.borrow().denial_log_length;
-        front.denials.borrow_mut().add(incident, self.profile.line(), max_length);
+        let max_length = lock(&front.settings).denial_log_length;
+        lock(&front.denials).add(incident, self.profile.line(), max_length);
     }
 }
 

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 
 use super::client::Client;
 use super::front::Front;
+use super::mailbox::lock;
 use super::patience::Patience;
 use super::registry::Profile;
 
@@ -111,9 +112,10 @@ impl<'a, R: AsyncRead + Unpin> Input<'a, R> {
     }
 
     fn note_read(&mut self, result: &io::Result<usize>) {
-        let mut statistics = self.front.statistics.borrow_mut();
+        let mut statistics = lock(&self.front.statistics);
         statistics.reads += 1;
         statistics.totals.input_bytes += *result.as_ref().unwrap_or(&0) as u64;
+        drop(statistics);
         match (self.last_read.take(), result) {
             (Some(_), Ok(1..)) => self.last_read = Some(Instant::now()),
             (Some(sent), _) => self.patience.note_close(sent),

@@ -131,7 +131,7 @@ impl Caller<'_> {
     /// Returns whether a blocked client of this node waits for a key to which a command adds.
     pub fn is_awaited(&self, action: &Action) -> bool {
         self.front.waiting.count() > 0
-            && self.pushed_keys(action).any(|key| !self.front.waiting.first_for(&key).is_empty())
+            && self.pushed_keys(action).any(|key| self.front.waiting.is_awaited(&key))
     }
 
     /// Sends a batch. Returns the replies of the actions that have run, or the one for all of them.

@@ -105,7 +105,7 @@ impl State {
     }
 }
 
-/// Locks a value that connections share with the node's listener and tasks, all on one thread.
+/// Locks a value that connections share with each other, and with the node's listener and tasks.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("No holder of the lock panics.")
 }

@@ -6,6 +6,7 @@ use dynamo_types::Reply;
 use dynamo_types::commands::{DATABASES, arity_error, database};
 
 use super::client::Client;
+use super::mailbox::lock;
 use super::monitoring::{config, info, latency};
 use super::table::Known;
 use super::{acl, clients, extensions, keyspace, publishing, scripts, server};
@@ -59,8 +60,8 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("config", _) => config::execute(caller.front, arguments).await,
         ("info", _) => Ok(info::info(caller.front, client.profile.socket, arguments).await),
         ("role", _) => Ok(info::role(caller.front)),
-        ("slowlog", _) => caller.front.slow_log.borrow_mut().execute(arguments),
-        ("latency", _) => Ok(latency::execute(&caller.front.statistics.borrow(), arguments)),
+        ("slowlog", _) => lock(&caller.front.slow_log).execute(arguments),
+        ("latency", _) => Ok(latency::execute(&lock(&caller.front.statistics), arguments)),
         ("wait", _) => extensions::wait(caller, arguments).await,
         ("dynamo.consistency", _) => extensions::consistency(caller, arguments).await,
         ("dynamo.session", _) => extensions::session(caller, arguments),

@@ -15,7 +15,7 @@ const SHORTEST_TIMEOUT: Duration = Duration::from_millis(25);
 const SLOTS: usize = 1 << 16;
 
 /// The last write of each key at this node.
-pub struct LastWrites(Vec<Cell<Option<LastWrite>>>);
+pub struct LastWrites(Vec<Option<LastWrite>>);
 
 #[derive(Clone, Copy)]
 struct LastWrite {
@@ -40,7 +40,7 @@ enum State {
 
 impl Default for LastWrites {
     fn default() -> LastWrites {
-        LastWrites(vec![Cell::new(None); SLOTS])
+        LastWrites(vec![None; SLOTS])
     }
 }
 
@@ -57,11 +57,11 @@ impl Patience {
     }
 
     /// Notes a write that is about to begin, and returns whether it may.
-    pub fn admit(&self, key: &Key, writes: &LastWrites) -> bool {
-        let slot = &writes.0[key.place() as usize % SLOTS];
-        match (self.state.get(), slot.get()) {
+    pub fn admit(&self, key: &Key, writes: &mut LastWrites) -> bool {
+        let slot = &mut writes.0[key.place() as usize % SLOTS];
+        match (self.state.get(), *slot) {
             (State::Waiting, _) => {
-                slot.set(Some(LastWrite { time: Instant::now(), connection: self.connection }));
+                *slot = Some(LastWrite { time: Instant::now(), connection: self.connection });
                 true
             }
             (State::GivenUp(sent), Some(last))

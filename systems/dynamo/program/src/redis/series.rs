@@ -84,5 +84,5 @@ impl Shared {
 
 fn is_awaited(client: &Client<'_>, series: &Series) -> bool {
     let waiting = &client.caller.front.waiting;
-    waiting.count() > 0 && !waiting.first_for(&client.caller.key(series.key())).is_empty()
+    waiting.count() > 0 && waiting.is_awaited(&client.caller.key(series.key()))
 }

@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use testkit::{Cluster, free_ports};
+use testkit::{Cluster, free_ports, request_json, wait_for};
 
 use crate::connection::Connection;
 use crate::{PROGRAM, Single, run};
@@ -148,4 +148,34 @@ fn an_exec_that_is_refused_ends_its_transaction() {
     client.expect(&[("watch a", "OK"), ("set a 1", "OK"), ("multi", "OK"), ("del a", "QUEUED")]);
     client.expect(&[("exec now", "EXECABORT"), ("get a", "1")]);
     assert_eq!(exec(&mut client), "[PONG]");
+}
+
+/// Returns the members without a vote, if a node knows so many members.
+fn spares(cluster: &Cluster, node: u16, count: usize) -> Option<Vec<u16>> {
+    let admin = format!("127.0.0.1:{}", cluster.base_port() + 10 * node + 2);
+    let status = request_json(&admin, "GET /status", &[], "")?;
+    let members = status["members"].as_array().filter(|all| all.len() == count)?;
+    let spares = (0..).zip(members).filter(|(_, member)| member["role"] == "learner");
+    Some(spares.map(|(node, _)| node).collect())
+}
+
+#[test]
+fn three_of_four_members_vote_and_the_spare_serves_and_replaces_one_that_is_removed() {
+    let cluster = Cluster::prepared(PROGRAM, 4, &["--consistent", "--voters=3"], |_| {});
+    let [spare] = wait_for("a spare", || <[u16; 1]>::try_from(spares(&cluster, 0, 4)?).ok());
+    let mut client = Connection::new(&cluster, spare);
+    client.wait_for("set a 1", "OK");
+    let remove = format!("--remove=n{}", (spare + 1) % 4);
+    wait_for("three voters", || {
+        run(&["members", &cluster.peer_endpoint(spare), &remove]);
+        spares(&cluster, spare, 3).filter(Vec::is_empty)
+    });
+    client.wait_for("get a", "1");
+
+    let data = tempfile::tempdir().unwrap();
+    let port = free_ports(1);
+    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let (code, text) =
+        run(&["serve", "--voters=3", &listen, "--data", data.path().to_str().unwrap()]);
+    assert!(code == 2 && text.contains("Without a leader no node votes"), "{text}");
 }

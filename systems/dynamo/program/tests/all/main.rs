@@ -19,6 +19,7 @@ mod sizes;
 mod stored;
 mod stories;
 mod streams;
+mod threads;
 mod users;
 
 use std::path::Path;

@@ -18,7 +18,7 @@ use super::storage::{self, Fields, Snapshot};
 use super::user::{DEFAULT, User};
 use crate::redis::cluster::Cluster;
 use crate::redis::mailbox::lock;
-use crate::redis::registry::{Profile, Registry};
+use crate::redis::registry::{Profile, Registry, Socket};
 
 /// The time between two reads. With a read that takes as long, a change arrives within a second.
 const PERIOD: Duration = Duration::from_millis(500);
@@ -99,7 +99,25 @@ impl Accounts {
     }
 
     pub fn default_user(&self) -> Arc<User> {
-        self.get(DEFAULT.as_bytes()).expect("No connection is served before the first read.")
+        lock(&self.known).default_user()
+    }
+
+    /// Adds a connection of the user `default` to the registry. No change of the users misses it.
+    pub fn register(&self, id: u64, socket: Socket) -> Arc<Profile> {
+        let known = lock(&self.known);
+        let profile = Arc::new(Profile::new(id, socket, known.default_user()));
+        self.registry.add(profile.clone());
+        profile
+    }
+
+    /// Gives a connection a user, which another thread may have changed or deleted meanwhile.
+    pub fn assign(&self, profile: &Profile, user: &Arc<User>) {
+        let known = lock(&self.known);
+        let latest = known.users.get(&user.name);
+        profile.details().user = user.clone();
+        if !latest.is_some_and(|latest| Arc::ptr_eq(latest, user)) {
+            enforce(profile, latest);
+        }
     }
 
     pub fn all(&self) -> Vec<Arc<User>> {
@@ -199,8 +217,9 @@ impl Accounts {
     async fn fall_back(&self, copied: Option<Fields>) {
         let Some(fields) = copied else { return };
         sleep(COPY_TIMEOUT).await;
+        let mut known = lock(&self.known);
         if !self.has_read.initialized() {
-            self.replace(fields);
+            self.replace(&mut known, fields);
             _ = self.has_read.set(());
         }
     }
@@ -222,13 +241,11 @@ impl Accounts {
             self.registry.open().into_iter().for_each(|profile| profile.mailbox.close());
         }
         known.source = source;
-        drop(known);
-        self.replace(fields);
+        self.replace(&mut known, fields);
         _ = self.has_read.set(());
     }
 
-    fn replace(&self, stored: Fields) {
-        let mut known = lock(&self.known);
+    fn replace(&self, known: &mut Known, stored: Fields) {
         if known.stored == stored && !known.users.is_empty() {
             return;
         }
@@ -240,6 +257,13 @@ impl Accounts {
             let user = known.users.get(&profile.details().user.name);
             enforce(&profile, user);
         }
+    }
+}
+
+impl Known {
+    fn default_user(&self) -> Arc<User> {
+        let user = self.users.get(DEFAULT.as_bytes());
+        user.expect("No connection is served before the first read.").clone()
     }
 }
 

@@ -4,10 +4,12 @@ use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::commands::{error, integer, is, keyword};
 
+use super::denials::Denials;
 use super::user::{DEFAULT, User, random_digits};
 use crate::redis::catalog::{self, misuse};
 use crate::redis::categories::{self, Category};
 use crate::redis::client::Client;
+use crate::redis::mailbox::lock;
 use crate::redis::table::quote;
 
 const SUBCOMMANDS: [&str; 11] = [
@@ -54,12 +56,12 @@ pub async fn execute(client: &Client<'_>, arguments: &[Bytes]) -> Result<Reply, 
         ),
         ("genpass", []) => password(USUAL_PASSWORD_BITS as i64)?,
         ("genpass", [bits]) => password(integer(bits)?)?,
-        ("log", []) => front.denials.borrow().latest(USUAL_LOG_ENTRIES),
+        ("log", []) => lock(&front.denials).latest(USUAL_LOG_ENTRIES),
         ("log", [word]) if is(word, "reset") => {
-            front.denials.take();
+            *lock(&front.denials) = Denials::default();
             Reply::ok()
         }
-        ("log", [count]) => front.denials.borrow().latest(integer(count)?.max(0) as usize),
+        ("log", [count]) => lock(&front.denials).latest(integer(count)?.max(0) as usize),
         _ if is(&arguments[0], "load") || is(&arguments[0], "save") => error(
             "This Redis instance is not configured to use an ACL file: the cluster stores users.",
         ),

@@ -11,6 +11,7 @@ use crate::redis::caller::{explain_refusal, unexpected};
 use crate::redis::catalog::misuse;
 use crate::redis::cluster::Cluster;
 use crate::redis::front::Front;
+use crate::redis::mailbox::lock;
 
 /// Executes `CONFIG`.
 pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply> {
@@ -19,13 +20,13 @@ pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply>
     match (keyword(&arguments[0], &SUBCOMMANDS), &arguments[1..]) {
         ("get", patterns @ [_, ..]) => {
             read_notifications(front).await?;
-            Ok(front.settings.borrow().get(&front.limits, patterns))
+            Ok(lock(&front.settings).get(&front.limits, patterns))
         }
         ("set", [_, ..]) if odd.is_empty() => set(front, pairs).await,
         ("resetstat", []) => {
             let expired = front.cluster.census().await.map_or(0, |census| census.expired);
             let evicted = gauge(front.cluster.report().await.as_ref(), "evicted_keys");
-            let mut statistics = front.statistics.borrow_mut();
+            let mut statistics = lock(&front.statistics);
             *statistics = Statistics::default();
             statistics.earlier_expired = expired;
             statistics.earlier_evicted = evicted;
@@ -41,13 +42,13 @@ pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply>
 async fn set(front: &Front, pairs: &[[Bytes; 2]]) -> Result<Reply, Reply> {
     if pairs.iter().any(|[name, _]| is(name, Notifications::NAME)) {
         read_notifications(front).await?;
-        let mut changed = front.settings.borrow().clone();
+        let mut changed = lock(&front.settings).clone();
         changed.set(&front.limits, pairs)?;
         if let Some(notifications) = changed.notifications {
             write_notifications(&front.cluster, notifications).await?;
         }
     }
-    front.settings.borrow_mut().set(&front.limits, pairs)
+    lock(&front.settings).set(&front.limits, pairs)
 }
 
 /// Copies the setting from this node's replica, which answers also while it is cut off.
@@ -55,7 +56,7 @@ async fn read_notifications(front: &Front) -> Result<(), Reply> {
     let Cluster::Consistent(node) = &front.cluster else { return Ok(()) };
     let response = node.call(Call::Census, 0).await.map_err(|why| explain_refusal(why, false))?;
     let Response::Census(census) = response else { return Err(unexpected()) };
-    front.settings.borrow_mut().notifications = Some(census.notifications);
+    lock(&front.settings).notifications = Some(census.notifications);
     Ok(())
 }
 

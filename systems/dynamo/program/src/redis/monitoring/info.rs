@@ -14,6 +14,7 @@ use super::process;
 use crate::redis::client::REDIS_VERSION;
 use crate::redis::cluster::Census;
 use crate::redis::front::Front;
+use crate::redis::mailbox::lock;
 use crate::redis::registry::Socket;
 
 /// The name of each section, whether it comes without being asked for, and its writer.
@@ -150,8 +151,7 @@ fn memory(Facts { front, report, .. }: &Facts<'_>, lines: &mut Lines) {
         data = gauge(report.as_ref(), "state_bytes");
     }
     let clients: u64 = front.registry.open().iter().map(|it| it.memory() as u64).sum();
-    let peak = front.statistics.borrow().peak_bytes.max(data);
-    front.statistics.borrow_mut().peak_bytes = peak;
+    let peak = lock(&front.statistics).note_size(data);
     let percent =
         |part: u64, whole: u64| format!("{:.2}%", 100.0 * part as f64 / whole.max(1) as f64);
     // As in Redis, `used_memory` is what `maxmemory` limits.
@@ -171,7 +171,7 @@ fn memory(Facts { front, report, .. }: &Facts<'_>, lines: &mut Lines) {
     if front.cluster.is_consistent() {
         lines.add("number_of_cached_scripts", gauge(report.as_ref(), "scripts"));
     } else {
-        lines.add("number_of_cached_scripts", front.scripts.borrow().len());
+        lines.add("number_of_cached_scripts", lock(&front.scripts).len());
     }
     lines.add_size("maxmemory", front.limits.max_bytes);
     lines.add("maxmemory_policy", front.limits.policy);
@@ -192,7 +192,10 @@ fn persistence(Facts { front, .. }: &Facts<'_>, lines: &mut Lines) {
 }
 
 fn stats(Facts { front, census, report, .. }: &Facts<'_>, lines: &mut Lines) {
-    let it = front.statistics.borrow();
+    let topics = [Space::Channel, Space::Pattern, Space::Shard].map(|it| front.hub.count(it));
+    let [channels, patterns, shards] = topics;
+    let overflows = front.hub.overflows();
+    let it = lock(&front.statistics);
     let kilobytes = |rate: f64| format!("{:.2}", rate / 1024.0);
     lines.add("total_connections_received", it.connections);
     lines.add("total_commands_processed", it.totals.commands);
@@ -208,10 +211,10 @@ fn stats(Facts { front, census, report, .. }: &Facts<'_>, lines: &mut Lines) {
     }
     lines.add("keyspace_hits", it.hits);
     lines.add("keyspace_misses", it.misses);
-    lines.add("pubsub_channels", front.hub.count(Space::Channel));
-    lines.add("pubsub_patterns", front.hub.count(Space::Pattern));
-    lines.add("pubsubshard_channels", front.hub.count(Space::Shard));
-    lines.add("client_output_buffer_limit_disconnections", front.hub.overflows());
+    lines.add("pubsub_channels", channels);
+    lines.add("pubsub_patterns", patterns);
+    lines.add("pubsubshard_channels", shards);
+    lines.add("client_output_buffer_limit_disconnections", overflows);
     lines.add("total_error_replies", it.error_replies);
     lines.add("total_reads_processed", it.reads);
     lines.add("total_writes_processed", it.writes);
@@ -241,7 +244,7 @@ fn cpu(_: &Facts<'_>, lines: &mut Lines) {
 }
 
 fn commands(Facts { front, .. }: &Facts<'_>, lines: &mut Lines) {
-    for (entry, calls) in front.statistics.borrow().commands() {
+    for (entry, calls) in lock(&front.statistics).commands() {
         let micros = calls.time.as_micros();
         let value = format!(
             "calls={},usec={micros},usec_per_call={:.2},rejected_calls={},failed_calls={}",
@@ -255,17 +258,17 @@ fn commands(Facts { front, .. }: &Facts<'_>, lines: &mut Lines) {
 }
 
 fn errors(Facts { front, .. }: &Facts<'_>, lines: &mut Lines) {
-    for (code, count) in &front.statistics.borrow().errors {
+    for (code, count) in &lock(&front.statistics).errors {
         lines.add(format_args!("errorstat_{code}"), format_args!("count={count}"));
     }
 }
 
 fn latencies(Facts { front, .. }: &Facts<'_>, lines: &mut Lines) {
-    let settings = front.settings.borrow();
+    let settings = lock(&front.settings);
     if !settings.tracks_latency || settings.percentiles.is_empty() {
         return;
     }
-    for (entry, calls) in front.statistics.borrow().commands() {
+    for (entry, calls) in lock(&front.statistics).commands() {
         let Some(latencies) = &calls.latencies else { continue };
         let values = settings.percentiles.iter().map(|percentile| {
             format!("p{percentile}={:.3}", latencies.value_at_percentile(*percentile) as f64 / 1e3)

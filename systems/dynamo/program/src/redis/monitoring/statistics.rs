@@ -31,7 +31,7 @@ pub struct Statistics {
     pub error_replies: u64,
     pub errors: BTreeMap<String, u64>,
     /// The largest size of the data at any sample.
-    pub peak_bytes: u64,
+    peak_bytes: u64,
     /// The process counts these since its start: its expired and its evicted keys at the reset.
     pub earlier_expired: u64,
     pub earlier_evicted: u64,
@@ -127,9 +127,15 @@ impl Statistics {
         self.misses += keys.saturating_sub(found);
     }
 
+    /// Notes the size of the data, and returns the largest so far.
+    pub fn note_size(&mut self, bytes: u64) -> u64 {
+        self.peak_bytes = self.peak_bytes.max(bytes);
+        self.peak_bytes
+    }
+
     /// Takes a sample if one is due, given the size of the data.
     pub fn sample(&mut self, now: Instant, bytes: u64) {
-        self.peak_bytes = self.peak_bytes.max(bytes);
+        self.note_size(bytes);
         if now - self.samples[1].0 >= SAMPLE_PERIOD {
             self.samples = [self.samples[1], (now, self.totals)];
         }

@@ -68,6 +68,7 @@ impl Changes {
     ) -> Result<(), Reply> {
         let mut topics = Vec::from_iter(names.iter().map(|it| Topic { space, name: it.clone() }));
         let is_too_long = names.iter().any(|it| it.len() > MAX_NAME_BYTES);
+        let _order = hub.exclude_others();
         if is_wanted && (is_too_long || !hub.has_room(&topics)) {
             return Err(too_large(format!(
                 "A channel or a pattern has at most {MAX_NAME_BYTES} bytes, and all those of a \
@@ -75,7 +76,12 @@ impl Changes {
                 MAX_TOPIC_BYTES >> 20
             )));
         }
-        let own = &mut profile.details().topics;
+        let mut details = profile.details();
+        // Another thread may have taken a right away since the command was admitted.
+        if is_wanted && !names.iter().all(|name| details.user.rights.allow_topic(space, name)) {
+            profile.mailbox.close();
+        }
+        let own = &mut details.topics;
         let acknowledge =
             |topic: Reply, count: usize| vec![Reply::Bulk(name.into()), topic, count.into()];
         if names.is_empty() {

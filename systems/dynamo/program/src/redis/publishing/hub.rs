@@ -4,7 +4,7 @@
 //! connection gets exactly the messages between the two acknowledgements.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use dynamo_types::Reply;
@@ -23,6 +23,8 @@ pub struct Hub {
     cluster: Cluster,
     registry: Arc<Registry>,
     state: Mutex<State>,
+    /// It is locked before the state, and before the details of a connection.
+    order: Mutex<()>,
 }
 
 #[derive(Default)]
@@ -39,7 +41,8 @@ struct State {
 impl Hub {
     /// Returns the hub of a node, which listens to its process from now on.
     pub fn start(cluster: Cluster, registry: Arc<Registry>) -> Arc<Hub> {
-        let hub = Arc::new(Hub { cluster, registry, state: Mutex::default() });
+        let hub =
+            Arc::new(Hub { cluster, registry, state: Mutex::default(), order: Mutex::default() });
         let listener = Arc::downgrade(&hub);
         hub.cluster.listen(move |notice| match (listener.upgrade(), notice) {
             (Some(hub), Notice::Published(message)) => lock(&hub.state).deliver(&message),
@@ -47,6 +50,11 @@ impl Hub {
             (None, _) => {}
         });
         hub
+    }
+
+    /// Keeps other threads from adding topics and from sending counts, while the result lives.
+    pub fn exclude_others(&self) -> MutexGuard<'_, ()> {
+        lock(&self.order)
     }
 
     /// Returns whether the node can take these topics too.
@@ -117,6 +125,8 @@ impl Hub {
         topics: Vec<Topic>,
         respond: impl FnOnce(Result<(), RequestError>) + Send + 'static,
     ) {
+        // An older count must not follow a newer one to the process.
+        let _order = self.exclude_others();
         let state = lock(&self.state);
         let count = |topic: &Topic| (topic.clone(), state.counts.get(topic).copied().unwrap_or(0));
         let counts = topics.iter().map(count).collect();

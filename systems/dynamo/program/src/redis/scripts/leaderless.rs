@@ -14,10 +14,11 @@ use super::library::{self, Library};
 use super::syntax::{Command, Run, parse};
 use crate::redis::caller::{Caller, explain_unknown, no_room, unexpected};
 use crate::redis::decoder::Words;
+use crate::redis::mailbox::lock;
 use crate::redis::table::{Known, quote};
 
-/// The limits at the node of a client, whose other connections wait meanwhile. A coordinator sets
-/// its own time. The memory holds the largest key twice.
+/// The limits at the node of a client, where the other connections of its thread wait meanwhile. A
+/// coordinator sets its own time. The memory holds the largest key twice.
 const LIMITS: Limits = Limits { time: Duration::from_millis(100), memory: 64 << 20 };
 
 /// The engine of the leaderless mode.
@@ -82,7 +83,7 @@ impl Caller<'_> {
     /// Returns the command for the coordinator. [`coordinate`] reads it.
     fn pack(&self, key: &Bytes, mut words: Words) -> Result<Words, Reply> {
         let Command::Run(run) = parse(&words)? else { return Err(unexpected()) };
-        let script = library::resolve(&mut *self.front.scripts.borrow_mut(), &run, LIMITS)?;
+        let script = library::resolve(&mut *lock(&self.front.scripts), &run, LIMITS)?;
         let may_write = !run.is_read_only && !script.flags().is_some_and(|flags| flags.no_writes);
         let room = self.front.cluster.status().health().check_room();
         let refusal = room.err().map(|why| no_room(why).to_string()).unwrap_or_default();
@@ -92,11 +93,11 @@ impl Caller<'_> {
     }
 
     fn run_here(&self, words: &[Bytes]) -> Result<Reply, Reply> {
-        let library = &mut *self.front.scripts.borrow_mut();
+        let scripts = &self.front.scripts;
         match parse(words)? {
-            Command::Manage(command) => Ok(library::manage(library, command, LIMITS)),
+            Command::Manage(command) => Ok(library::manage(&mut *lock(scripts), command, LIMITS)),
             Command::Run(run @ Run { keys: [], .. }) => {
-                let script = library::resolve(library, &run, LIMITS)?;
+                let script = library::resolve(&mut *lock(scripts), &run, LIMITS)?;
                 let mut scope = Scope { key: None, refusal: None };
                 guard::run(&script, &run, &self.rights(), LIMITS, &mut scope)
             }

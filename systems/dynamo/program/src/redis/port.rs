@@ -1,0 +1,100 @@
+//! The port for clients: it gives each connection a thread, and lets it through TLS.
+
+use std::io;
+use std::os::fd::AsRawFd;
+use std::path::Path;
+use std::pin::pin;
+use std::sync::Arc;
+
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::client::Client;
+use super::cluster::Cluster;
+use super::connection;
+use super::departures::{Departures, Turn};
+use super::front::{Front, Options};
+use super::registry::Socket;
+use super::threads::Threads;
+
+const UNKNOWN_USERS: &str = "-LOADING This node cannot read the users of its cluster yet. Try \
+    again, or use another node.\r\n";
+
+/// The port of a running node.
+pub struct Port {
+    front: Arc<Front>,
+    threads: Threads,
+    /// A single thread needs none.
+    departures: Option<Arc<Departures>>,
+}
+
+impl Port {
+    /// Returns the port of a node without clients, given its data directory. It needs a current
+    /// runtime.
+    pub fn new(cluster: Cluster, options: Options, data: &Path) -> Port {
+        let mut threads = options.threads;
+        let mut departures = None;
+        if threads > 1 {
+            match Departures::new() {
+                Ok(new) => departures = Some(Arc::new(new)),
+                Err(why) => {
+                    tracing::warn!("clients have only 1 of {threads} threads: {why}");
+                    threads = 1;
+                }
+            }
+        }
+        let front = Arc::new(Front::new(cluster, options, data));
+        Port { front, threads: Threads::start(threads), departures }
+    }
+
+    /// Serves one connection until its client leaves.
+    pub async fn serve(&self, stream: TcpStream) -> io::Result<()> {
+        let front = self.front.clone();
+        let id = front.number_connection();
+        let turn = match &self.departures {
+            Some(departures) => departures.watch(id, stream.as_raw_fd())?,
+            None => Turn::default(),
+        };
+        let serve =
+            move |stream| async move { turn.run(pin!(open(stream, id, &front, &turn))).await };
+        self.threads.run(stream, serve).await
+    }
+}
+
+async fn open(mut stream: TcpStream, id: u64, front: &Front, turn: &Turn) -> io::Result<()> {
+    let remote = stream.peer_addr()?;
+    let socket = Socket { remote, local: stream.local_addr()?, descriptor: stream.as_raw_fd() };
+    let client = || Client::new(front, id, socket, turn);
+    let Some(acceptor) = front.access.acceptor() else {
+        let (reader, writer) = stream.split();
+        return converse(front, client, reader, writer).await;
+    };
+    // The first command may arrive with the end of the handshake.
+    turn.set_awaits_input(true);
+    let accepted = Box::pin(acceptor.accept(stream)).await;
+    turn.set_awaits_input(false);
+    match accepted {
+        Ok(stream) => {
+            let (reader, writer) = tokio::io::split(stream);
+            Box::pin(converse(front, client, reader, writer)).await
+        }
+        Err(why) => {
+            front.log_refusal(remote, &why.to_string());
+            Ok(())
+        }
+    }
+}
+
+/// Serves a client, once the node knows who may connect.
+async fn converse<'a>(
+    front: &Front,
+    client: impl FnOnce() -> Client<'a>,
+    reader: impl AsyncRead + Unpin,
+    mut writer: impl AsyncWrite + Unpin,
+) -> io::Result<()> {
+    if front.accounts.are_known().await {
+        return connection::serve(client(), reader, writer).await;
+    }
+    writer.write_all(UNKNOWN_USERS.as_bytes()).await?;
+    writer.shutdown().await
+}
