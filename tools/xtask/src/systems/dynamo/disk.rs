@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::ops::RangeInclusive;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
@@ -27,6 +27,13 @@ const NAMES_PER_KEY: u64 = 4;
 /// The writes of one run of `redis-benchmark`, which ends at its first error.
 const BATCH_WRITES: RangeInclusive<u64> = 500..=10_000;
 const MAX_FAILED_BATCHES: u64 = 20;
+
+/// The checkpoints over which a cost is averaged, because /proc counts time in steps of 10 ms.
+const IDLE_CHECKPOINTS: u32 = 5;
+
+/// These writes of one key let the log grow by 4 MiB.
+const PADDING: &str = "-t set -c 1 -d 262144";
+const PADDING_WRITES: u64 = 16;
 
 /// The reads for each of --seconds.
 const READS_PER_SECOND: u64 = 5_000;
@@ -58,9 +65,10 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
         samples.add(name, point, "writes/s", rate);
         samples.add(name, point, "failed batches", errors as f64);
         samples.add(name, point, "peak MiB of a node in the load", cluster.take_peak_mib()?);
+        let (bytes, seconds) = idle_checkpoint(&cluster)?;
+        samples.add(name, point, "idle checkpoint, MiB", bytes / MIB);
+        samples.add(name, point, "idle checkpoint, ms of processor time", 1e3 * seconds);
         cluster.nodes[2].kill();
-        let checkpoint = checkpoint_bytes(&cluster.data(2))?;
-        samples.add(name, point, "MiB of the last checkpoint", checkpoint as f64 / MIB);
         let began = Instant::now();
         cluster.restart(&[2])?;
         samples.add(name, point, "restart after kill -9, seconds", began.elapsed().as_secs_f64());
@@ -116,14 +124,32 @@ fn gauges(cluster: &Cluster, name: &str) -> Result<Vec<f64>> {
     }
 }
 
-/// Returns the size of the largest checkpoint in a directory.
-fn checkpoint_bytes(data: &Path) -> Result<u64> {
-    let mut largest = 0;
-    for entry in fs::read_dir(data)? {
-        let entry = entry?;
-        if entry.path().extension().is_some_and(|it| it == "checkpoint") {
-            largest = largest.max(entry.metadata()?.len());
+/// Returns the mean bytes and processor seconds of a node's checkpoint while its data stays as it
+/// is. Only a log that grows causes one, so a client overwrites one key.
+fn idle_checkpoint(cluster: &Cluster) -> Result<(f64, f64)> {
+    let data = cluster.data(2);
+    let write_next = || -> Result<u64> {
+        let began = Instant::now();
+        let earlier = last_checkpoint(&data)?;
+        loop {
+            redis_benchmark(cluster.ports[0], PADDING, PADDING_WRITES)?;
+            if let Some(path) = last_checkpoint(&data)?.filter(|it| Some(it) != earlier.as_ref()) {
+                return Ok(fs::metadata(path)?.len());
+            }
+            ensure!(began.elapsed() < TIMEOUT, "the node writes no checkpoint");
         }
-    }
-    Ok(largest)
+    };
+    let seconds = || anyhow::Ok(cluster.nodes[2].cpu_seconds_by_thread()?["checkpoints"]);
+    // This one may have begun during the load.
+    write_next()?;
+    let before = seconds()?;
+    let bytes = (0..IDLE_CHECKPOINTS).map(|_| write_next()).sum::<Result<u64>>()?;
+    let count = f64::from(IDLE_CHECKPOINTS);
+    Ok((bytes as f64 / count, (seconds()? - before) / count))
+}
+
+/// Returns the latest complete checkpoint in a directory.
+fn last_checkpoint(data: &Path) -> Result<Option<PathBuf>> {
+    let paths = fs::read_dir(data)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    Ok(paths.into_iter().filter(|path| path.extension().is_some_and(|it| it == "checkpoint")).max())
 }

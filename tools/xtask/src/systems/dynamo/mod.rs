@@ -3,6 +3,7 @@
 mod bench;
 mod cassandra;
 mod checks;
+mod cores;
 mod cql;
 mod disk;
 
@@ -24,6 +25,7 @@ pub const SYSTEM: System = System {
         bench::MEMORY,
         bench::GROWTH,
         bench::CASSANDRA,
+        cores::CORES,
         disk::DISK,
     ],
     promises: &[],
