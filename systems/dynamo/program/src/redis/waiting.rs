@@ -1,6 +1,6 @@
 //! Wakes the blocked clients of a node.
 //!
-//! A client is woken only under the lock of the queues. So one that leaves passes all its pushes on.
+//! A client is woken only under the lock of the queues, so one that leaves passes every push on.
 
 use std::sync::{Arc, Mutex};
 

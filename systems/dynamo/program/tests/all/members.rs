@@ -88,7 +88,8 @@ fn hints_and_deletions_reach_a_node_that_returns_and_a_lost_disk_is_filled_again
     client.expect(&[("dynamo.consistency w 3", "OK"), (&format!("mset{old}"), "OK")]);
     cluster.kill(3);
     wait_for_gauges(&ports[..3], &[("suspected_members", 3)]);
-    client.expect(&[("flushall", "OK"), ("set short x px 1", "OK")]);
+    client.wait_for("flushall", "OK");
+    client.expect(&[("set short x px 1", "OK")]);
     fill(&mut client);
     assert!(gauge(&ports[..3], "hints") > 0);
     cluster.restart(3).unwrap();
