@@ -44,7 +44,11 @@ impl Salvage {
         for (index, (id, operation)) in writes.iter().enumerate() {
             progress.show(format_args!("salvaging write {} of {}", index + 1, writes.len()));
             folder.check_room()?;
-            salvaged += u64::from(folder.with(|replica| carry(replica, id, operation))?);
+            if folder.with(|replica| carry(replica, id, operation))? {
+                // The retry of a lost write needs a second carrier.
+                folder.with(|replica| carry(replica, id, operation))?;
+                salvaged += 1;
+            }
         }
         progress.clear();
         let text = format!(

@@ -39,10 +39,11 @@ impl Database {
         if is_known(&salvaged.id)? {
             return Ok(None);
         }
-        // The retry of a lost write is all that remains of that work.
+        // A lost original is listed first, so that it cannot run beside its retry.
         if let Some(original) = &salvaged.original
             && !is_known(original)?
         {
+            salvaged.id = original.clone();
             salvaged.original = None;
         }
         let mut carrier = Document::from_sql(NOTHING).compile()?;

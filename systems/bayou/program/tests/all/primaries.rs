@@ -198,3 +198,23 @@ fn a_salvaged_correction_keeps_the_place_of_its_original() {
     it.ok("p", &["retry", "--all"]);
     assert_eq!(it.rows("p", &[NOTES]), "x twice corrected");
 }
+
+#[test]
+fn a_lost_write_that_arrives_after_its_salvaged_correction_has_no_effect() {
+    let it = Workspace::with_writes(&[SCHEMA, "CREATE UNIQUE INDEX once ON notes (text)"]);
+    it.ok("p", &["backup", "nightly"]);
+    it.write("a", &[&add("twice")]);
+    it.write("p", &[&add("twice")]);
+    it.settle();
+    it.open("a").invite(&it.path("b")).unwrap();
+    fs::remove_dir_all(it.path("p")).unwrap();
+    it.ok("p", &["restore", "nightly"]);
+    let failed = it.ok("a", &["failed"]);
+    it.ok("a", &["retry", failed.split(' ').next().unwrap(), &add("corrected")]);
+    it.ok("a", &["truncate"]);
+    it.write("p", &[&add("x")]);
+    assert!(it.ok("p", &["salvage", "a"]).contains("salvaged writes: 1"));
+    it.ok("p", &["retry", "--all"]);
+    it.send("b", "p");
+    assert_eq!(it.rows("p", &[NOTES]), "x corrected");
+}
