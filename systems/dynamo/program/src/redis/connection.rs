@@ -254,7 +254,9 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Wire<'_, R, W> {
         client.caller.settle().await;
         let mut replies = batch.run(client);
         while let Some(reply) = self.input.watch(replies.next()).await {
+            client.caller.turn.set_awaits_output(true);
             self.reply(&reply, client.version).await?;
+            client.caller.turn.set_awaits_output(false);
         }
         // A large read makes a large batch.
         self.input.buffer.reserve(BATCH_BYTES);

@@ -53,6 +53,7 @@ pub struct Turn {
     watcher: Option<(Arc<Departures>, Token)>,
     progress: Arc<Progress>,
     awaits_input: Cell<bool>,
+    awaits_output: Cell<bool>,
     /// Whether its own thread has polled its socket since the departure.
     has_polled: Cell<bool>,
     /// A write holds it from its wait until it has begun, so concurrent ones keep their order.
@@ -129,7 +130,8 @@ impl Turn {
         let poll = poll_fn(|context| {
             self.progress.is_resting.store(false, SeqCst);
             let result = connection.as_mut().poll(context);
-            if !self.awaits_input.get() && self.order.try_lock().is_ok() {
+            let is_idle = self.awaits_output.get() || self.order.try_lock().is_ok();
+            if is_idle && !self.awaits_input.get() {
                 self.progress.rest();
             }
             result
@@ -141,6 +143,12 @@ impl Turn {
     /// departure of its client ends it.
     pub fn set_awaits_input(&self, awaits_input: bool) {
         self.awaits_input.set(awaits_input);
+    }
+
+    /// Notes whether the connection writes a reply. That is a rest, because it begins no command
+    /// meanwhile, and its client may never read.
+    pub fn set_awaits_output(&self, awaits_output: bool) {
+        self.awaits_output.set(awaits_output);
     }
 
     /// Returns whether the client has left, which its thread may not have read yet.
