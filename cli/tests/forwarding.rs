@@ -73,8 +73,8 @@ fn the_help_and_the_list_show_installed_systems() {
     }
     synod.add_script("bin/synod-nfs", r#"printf '{"name":"%s"}' "$2""#);
     let (code, json) = synod.run(&["list", "--json"]);
-    assert_eq!((code, json.lines().count()), (Some(0), lab::REGISTRY.iter().count() + 1));
-    assert_eq!(json.lines().last(), Some(r#"{"name":"nfs","program":"synod-nfs"}"#));
+    assert_eq!((code, json.lines().count()), (Some(0), lab::REGISTRY.iter().count() + 2));
+    assert_eq!(json.lines().last(), Some(r#"{"name":"nfs-locks","program":"synod-nfs"}"#));
     assert!(!json.contains("synod-toy"));
 }
 

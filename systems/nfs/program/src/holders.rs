@@ -8,6 +8,7 @@ use gfs_beside::{GfsAccount, GfsFlags};
 use gfs_names::Caller;
 use gfs_names::inodes::sharing::{Answer, Request, Summary};
 use gfs_names::inodes::{self, Change, Error, Operation, Outcome, RequestId, Scope};
+use serde_json::json;
 
 use crate::link::{self, Link};
 
@@ -22,6 +23,9 @@ pub enum Command {
         /// client of version 3 does not notice
         #[arg(long, value_name = "ID")]
         revoke: Option<u64>,
+        /// Print each client as JSON, one object per line
+        #[arg(long)]
+        json: bool,
         #[command(flatten)]
         gfs: GfsFlags,
     },
@@ -29,23 +33,25 @@ pub enum Command {
 
 impl OwnCommand for Command {
     fn run(self) -> Result<(), Failure> {
-        let Command::Clients { revoke, gfs } = self;
+        let Command::Clients { revoke, json, gfs } = self;
         let usual = GfsAccount { nodes: vec![USUAL_GFS.into()], user: None };
         let client = gfs.client(usual).map_err(Failure::new)?.expect("It has the usual node.");
         let link = Link::new(link::client(&client).map_err(Failure::new)?);
         if let Some(client) = revoke {
             return ask(&link, Request::Revoke(client)).map(drop);
         }
-        println!(
-            "{:<18} {:<7} {:>6} {:>8}  {:<15} NAME",
-            "ID", "VERSION", "STATES", "SILENT", "ADDRESS"
-        );
+        if !json {
+            println!(
+                "{:<18} {:<7} {:>6} {:>8}  {:<15} NAME",
+                "ID", "VERSION", "STATES", "SILENT", "ADDRESS"
+            );
+        }
         let mut after = 0;
         while let Answer::Clients(batch) = ask(&link, Request::List(after))?
             && let Some(last) = batch.last()
         {
             after = last.client;
-            batch.iter().for_each(print);
+            batch.iter().for_each(|summary| print(summary, json));
         }
         Ok(())
     }
@@ -65,12 +71,19 @@ fn ask(link: &Link, request: Request) -> Result<Answer, Failure> {
     }
 }
 
-fn print(Summary { client, host, states, silence }: &Summary) {
+fn print(Summary { client, host, states, silence }: &Summary, as_json: bool) {
     let address = IpAddr::from(Ipv6Addr::from(host.address)).to_canonical().to_string();
-    let (version, silence) = match silence {
-        Some(millis) => ("4.1", format!("{} s", millis / 1000)),
-        None => ("3", "-".into()),
-    };
-    let name = host.name.escape_ascii();
+    let version = if silence.is_some() { "4.1" } else { "3" };
+    let name = host.name.escape_ascii().to_string();
+    if as_json {
+        // Many readers of JSON round a number above 2^53.
+        let id = client.to_string();
+        let object = json!({
+            "id": id, "version": version, "states": states, "silent_ms": silence,
+            "address": address, "name": name,
+        });
+        return println!("{object}");
+    }
+    let silence = silence.map_or("-".into(), |millis| format!("{} s", millis / 1000));
     println!("{client:<18} {version:<7} {states:>6} {silence:>8}  {address:<15} {name}");
 }
