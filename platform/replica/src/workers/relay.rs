@@ -76,7 +76,7 @@ impl Start {
         (self.turns == TURNS_OF_COPIES).then(|| {
             format!(
                 "two processes run as the worker {worker}, at {} and at {}, and their calls fail. \
-                 Its data directory was copied. Stop the copy, and start it with an empty directory",
+                 One has a copy of the other's data directory: start it with an empty one",
                 other.urls.join(","),
                 self.urls.join(",")
             )
