@@ -71,7 +71,7 @@ pub fn check(seed: u64, mutant: Option<Mutant>) -> Result<(), Error> {
             return Ok(());
         }
     }
-    Err(Error::Disk("a program waits for its lock for ever, or a claim stays".into()))
+    Err(Error::Disk("a program waits for its lock forever, or a claim stays".into()))
 }
 
 impl Run {
@@ -108,7 +108,8 @@ impl Run {
     }
 
     fn exchange(&mut self, index: usize, has_faults: bool) -> Result<(), Error> {
-        let (Machine { client, locks, .. }, now) = (&mut self.machines[index], self.site.time);
+        let now = self.site.time;
+        let Machine { client, locks, .. } = &mut self.machines[index];
         let Some(command) = locks.step(client, now) else { return Ok(()) };
         self.late.push(command.clone());
         let fate = if has_faults { self.site.random.below(8) } else { u64::MAX };
@@ -121,7 +122,8 @@ impl Run {
 
     /// Takes the next step of the program of a client.
     fn run_program(&mut self, index: usize) -> Result<(), Error> {
-        let (Machine { client, locks, program }, now) = (&mut self.machines[index], self.site.time);
+        let now = self.site.time;
+        let Machine { client, locks, program } = &mut self.machines[index];
         match *program {
             Program::Idle => {
                 let mode = if self.site.random.chance(1, 3) {

@@ -156,8 +156,8 @@ impl Exhibit for Node {
 
     /// Returns a node of a volume with the folders d and e, and the file f in every cache.
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let (Tuning { cache, part, retention, grace, slack, tick, small, .. }, mutant) =
-            (lab.own.clone(), lab.mutant);
+        let Tuning { cache, part, retention, grace, slack, tick, small, .. } = lab.own.clone();
+        let mutant = lab.mutant;
         let mut server =
             Server::new(Policy { grace, retention, page_bytes: part, small_layer: small, mutant });
         let settings = Settings {

@@ -118,7 +118,7 @@ impl File {
         } else if self.is_contended || now.abs_diff(self.used_at) >= LINGER {
             self.begin_surrender(self.need());
         }
-        // Two clients that each keep a shared claim while they wait for more would wait for ever.
+        // Two clients that each keep a shared claim while they wait for more would wait forever.
         if self.is_contended && self.refused_at.is_some() {
             self.begin_surrender(self.held.strongest());
         }
@@ -341,7 +341,7 @@ impl Locks {
         if before >= file.granted {
             file.used_at = now;
         }
-        // The programs that wait here must not keep the file from other clients for ever.
+        // The programs that wait here must not keep the file from other clients forever.
         if file.is_contended && file.held.strongest() < before {
             file.begin_surrender(file.held.strongest());
         }
@@ -371,7 +371,7 @@ impl Locks {
 /// Returns the checksum of the path of a file, or else of its id.
 fn name_of<F: Files>(venus: &Venus<F>, id: Id) -> u32 {
     let removed =
-        || venus.open.get(&id).filter(|_| venus.is_replaced(id)).map(|it| it.object.clone());
+        || if venus.is_replaced(id) { Some(venus.open.get(&id)?.object.clone()) } else { None };
     let link = venus.names().get(id).or_else(removed).and_then(|mut it| it.links.pop_first());
     crc32c::crc32c(&link.map_or(id.0.to_be_bytes().into(), |link| venus.names().path(&link)))
 }

@@ -53,7 +53,9 @@ impl Volume {
     /// Returns the next garbage that GFS may delete.
     pub(super) fn garbage(&self) -> Reply {
         let all = self.names.rows.scan::<(u64, Blob)>(Table::Garbage, 0).take(CLEANED_AT_ONCE);
-        let (mut blobs, mut layers, mut last_scope) = (Vec::new(), Vec::new(), None);
+        let mut blobs = Vec::new();
+        let mut layers = Vec::new();
+        let mut last_scope = None;
         for (number, (_, blob)) in all.take_while(|(number, _)| *number <= self.header.released) {
             let Some(scope) = self.scope(number) else {
                 blobs.push((number, blob));

@@ -313,7 +313,9 @@ impl Filesystem for Mount {
         owner: LockOwner,
         reply: ReplyEmpty,
     ) {
-        let (id, thread, writes) = (self.id(ino), request.pid(), Purpose::of(handle).writes());
+        let id = self.id(ino);
+        let thread = request.pid();
+        let writes = Purpose::of(handle).writes();
         let flushed = if writes { self.client.with(|venus| venus.flush(id)) } else { Ok(()) };
         locks::unlock(&self.client, ino, |all, it, now| {
             all.unlock(it, owner.0, [0, u64::MAX], now)

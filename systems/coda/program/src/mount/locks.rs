@@ -91,7 +91,7 @@ pub fn lock(client: &Client, request: Locking) -> Result<(), Errno> {
     let is_stale = shared.locks.stale.contains(&node);
     drop(shared);
     client.notify();
-    if let Some(kernel) = client.kernel.get().filter(|_| is_stale) {
+    if is_stale && let Some(kernel) = client.kernel.get() {
         _ = kernel.inval_inode(node, 0, 0);
         client.lock().locks.stale.remove(&node);
     }
@@ -165,7 +165,7 @@ pub fn keep_claims(client: &Client) {
     loop {
         let Shared { venus, locks, shown, .. } = &mut *shared;
         let command = locks.table.step(venus, clock());
-        let Some(command) = command.filter(|_| !venus.is_disconnected()) else {
+        let (Some(command), false) = (command, venus.is_disconnected()) else {
             let is_busy =
                 !venus.is_disconnected() && (locks.waiters > 0 || !locks.table.is_settled());
             if is_busy && locks.table.awaits_log(*shown) {

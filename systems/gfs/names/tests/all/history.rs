@@ -113,7 +113,9 @@ fn snapshots_equal_copies_and_leave_nothing_behind() {
             let [copied, marked] = both.each_mut().map(|example| {
                 example.time += RETENTION / 50;
                 let reply = example.change(ROOT, &path, change.clone());
-                if let Some(file) = reply.file().filter(|_| change == create()) {
+                if change == create()
+                    && let Some(file) = reply.file()
+                {
                     example.texts.0.insert(file, step.to_string());
                 }
                 if sweeps {
