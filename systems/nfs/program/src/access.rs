@@ -75,7 +75,9 @@ impl Access {
 
     /// Passes each change to a gateway, until that ends. It blocks.
     pub fn follow(&self, driver: &Weak<Driver>) {
-        let (mut tried, mut ids, mut warnings) = (None, None, Vec::new());
+        let mut tried = None;
+        let mut ids = None;
+        let mut warnings = Vec::new();
         while let Some(driver) = driver.upgrade() {
             let (text, current) = (self.exports.read(), (self.users.get(), self.groups.get()));
             let is_new = tried.as_ref() != Some(&text);

@@ -95,8 +95,9 @@ impl Exhibit for Node {
             }
             Some(index) => {
                 let mut client = Client::default();
-                (client.mutant, client.cells, client.gateways) =
-                    (mutant, cells, gateways(lab.nodes));
+                client.mutant = mutant;
+                client.cells = cells;
+                client.gateways = gateways(lab.nodes);
                 client.gateway = index % client.gateways;
                 Role::Client(client.into())
             }

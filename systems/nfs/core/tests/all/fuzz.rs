@@ -7,7 +7,9 @@ fn random_calls_and_lines_cause_no_panic() {
     let words =
         ["/a", " ", "\\", "\n", "*", "[a-", "]", "(", "rw", ",", ")", "@", "-", "\"", "a", "#"];
     for seed in 0..200 {
-        let (mut random, mut calls, mut line) = (Random::new(seed), Vec::new(), String::from("/ "));
+        let mut random = Random::new(seed);
+        let mut calls = Vec::new();
+        let mut line = String::from("/ ");
         for _ in 0..20 {
             calls.extend([254, random.below(254) as u8, random.below(254) as u8]);
             for _ in 0..random.below(24) {

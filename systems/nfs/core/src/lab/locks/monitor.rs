@@ -70,8 +70,9 @@ impl Monitor<Request, Indication> for Exclusion {
             return Err(format!("A call of {node} has failed: {why}."));
         }
         let Some(section) = self.sections.get(&node).cloned() else { return Ok(()) };
-        let (id, cell, floor) =
-            (section.request.id, section.request.lock.span.first, section.floor);
+        let id = section.request.id;
+        let cell = section.request.lock.span.first;
+        let floor = section.floor;
         match *indication {
             Indication::Entered => return self.enter(node, section.request),
             Indication::Read(value) if value < floor => {
