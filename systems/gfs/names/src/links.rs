@@ -3,6 +3,7 @@
 //! Each name of a shared file is a link with a number and a parent of its own. Renames, deletions
 //! and snapshots treat a link as they treat any inode. The file is freed with its last link.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,17 @@ use crate::reply::Reply;
 use crate::resolve::{Purpose, Resolved};
 use crate::store::{Namespace, Table, decode};
 
+/// The number of links after which a page of a listing ends early.
+const MAX_EXAMINED: u32 = 2 * MAX_LINKS;
+
+/// The numbers of names of the files on one page of a listing. In a snapshot, the number for a
+/// shared file costs a look at each of its links.
+#[derive(Default)]
+pub(crate) struct NameCounts {
+    known: BTreeMap<FileId, u32>,
+    examined: u32,
+}
+
 #[derive(Serialize, Deserialize)]
 struct StoredLink {
     file: FileId,
@@ -29,6 +41,24 @@ struct Counts {
     all: u32,
     /// The links that a directory lists, even if that directory is deleted.
     listed: u32,
+}
+
+impl NameCounts {
+    pub fn get(&mut self, names: &Namespace, inode: &Inode) -> u32 {
+        let (true, Some((_, original))) = (inode.unix.is_shared, names.moment_of(inode.id)) else {
+            return names.name_count(inode);
+        };
+        *self.known.entry(inode.id).or_insert_with(|| {
+            let count = names.name_count(inode);
+            self.examined += count.max(names.link_counts(original).all);
+            count
+        })
+    }
+
+    /// Returns whether the page may take another entry.
+    pub fn has_room(&self) -> bool {
+        self.examined < MAX_EXAMINED
+    }
 }
 
 impl Caller {

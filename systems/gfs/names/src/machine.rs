@@ -115,7 +115,10 @@ impl Namespace {
     /// Returns whether a query may take more than about a millisecond.
     pub fn is_long_read(&self, query: &Query) -> bool {
         match query.read {
-            Read::List(_) => self.peek(&query.path).is_some_and(|it| it.children() > FEW),
+            // A listing in a snapshot passes over the later entries of its directory.
+            Read::List(_) => {
+                self.peek(&query.path).is_some_and(|it| it.children() > FEW || it.origin.is_some())
+            }
             Read::Summary => self.is_large(&query.path),
             Read::Snapshots | Read::Snapshottable | Read::Difference(..) | Read::Deleted(_) => true,
             _ => false,

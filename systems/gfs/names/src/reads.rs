@@ -8,6 +8,7 @@ use crate::command::Caller;
 use crate::contents::{FileId, Lengths};
 use crate::inode::Inode;
 use crate::limits::BATCH;
+use crate::links::NameCounts;
 use crate::path::SNAPSHOTS;
 use crate::refusal::{Exception, Result, refuse};
 use crate::reply::{Reply, Status, Summary};
@@ -16,6 +17,16 @@ use crate::store::{Namespace, Table, position};
 
 impl Namespace {
     pub(crate) fn status(&self, name: &str, inode: Inode, contents: &impl Lengths) -> Status {
+        self.status_on_page(name, inode, &mut NameCounts::default(), contents)
+    }
+
+    fn status_on_page(
+        &self,
+        name: &str,
+        inode: Inode,
+        counts: &mut NameCounts,
+        contents: &impl Lengths,
+    ) -> Status {
         Status {
             name: name.into(),
             file: inode.id,
@@ -29,7 +40,7 @@ impl Namespace {
             has_acl: !inode.acl.entries.is_empty(),
             is_snapshottable: inode.is_directory() && self.snapshot_count(inode.id).is_some(),
             special: inode.special().cloned(),
-            other_names: self.name_count(&inode).saturating_sub(1),
+            other_names: counts.get(self, &inode).saturating_sub(1),
             set_id: inode.unix.set_id,
             owner: inode.owner,
             group: inode.group,
@@ -91,8 +102,14 @@ impl Namespace {
         at.check(READ | EXECUTE)?;
         if self.moment_of(inode.id).is_some() {
             let mut entries = self.children(inode.id, after).filter(|(name, _)| *name != after);
-            let batch = entries.by_ref().take(BATCH);
-            let batch = batch.map(|(name, inode)| self.status(name, inode, contents)).collect();
+            let mut batch = Vec::new();
+            let mut counts = NameCounts::default();
+            while batch.len() < BATCH
+                && counts.has_room()
+                && let Some((name, inode)) = entries.next()
+            {
+                batch.push(self.status_on_page(name, inode, &mut counts, contents));
+            }
             // An exact count would merge the whole directory for each batch.
             return Ok(Reply::Listing(batch, entries.take(BATCH).count() as u64));
         }

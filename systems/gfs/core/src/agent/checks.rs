@@ -252,7 +252,7 @@ impl Witness {
                 let result = write.check_command(command, step.cx);
                 result.map_err(|why| format!("logs `{command}`, {why}"))?;
             }
-            Effect::Ask(_, Query::Slot(..)) => {}
+            Effect::Ask(_, Query::Slot(..) | Query::Format) => {}
             Effect::Ask(Asker::Agent(number), _) if self.write(*number).is_some() => {
                 let is_pushed =
                     matches!(step.cause, Cause::Message(_, Message::Agent(_, ToAgent::Pushed)));
@@ -378,7 +378,8 @@ impl Write {
         self.doubts.remove(&chunk);
         let Some(offset) = offset else { return Ok(()) };
         let commits = step.effects().any(|effect| {
-            matches!(effect, Effect::Propose(_, it) if !matches!(it, Command::Prepare { .. }))
+            let Effect::Propose(_, command) = effect else { return false };
+            !matches!(command, Command::Prepare { .. } | Command::PrepareOnce { .. })
         });
         if commits {
             self.part.committing = Some((offset, receipt.map(|it| it.watermark)));

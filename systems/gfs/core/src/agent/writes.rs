@@ -1,5 +1,7 @@
 //! Writes and record appends (§3.1, fig. 2; §3.3). A write across chunks is one mutation for each.
 
+mod preparation;
+
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -15,9 +17,9 @@ use crate::message::{
     Attempt, Bulk, Lease, LeaseRequest, Owner, Position, Purpose, Receipt, Refusal, ToAgent,
     ToChunkserver, ToMaster,
 };
-use crate::metadata::{Applied, Command, Commit, Needs, Query, Slot, WrittenPart};
+use crate::metadata::{Applied, Command, Commit, Needs, Slot, WrittenPart};
 use crate::mutant::Mutant;
-use crate::settings::MAX_RECORD;
+use crate::settings::{MAX_RECORD, Ticks};
 use crate::task::{Failure, Outcome, Target};
 
 /// A write or a record.
@@ -121,6 +123,13 @@ impl Writing {
             return Some(Ok(Outcome::Written(offset)));
         }
         (cx.time_of_day > expires).then(|| Err(Failure::Unknown("this node has stalled".into())))
+    }
+
+    /// Returns the ticks that it gives another copy of its request. Two copies in different chunks
+    /// would end each other's leases forever, so the one that is ahead goes on first.
+    fn deferral(&self, cx: &Context<'_>) -> Ticks {
+        let whole = cx.settings.suspicion.min(cx.settings.step);
+        if self.done == 0 { whole } else { whole / 2 }
     }
 
     /// Returns whether a chunkserver may have checked its replica against a log without the commit.
@@ -234,6 +243,9 @@ impl Agent {
                 self.find_lease(clock, writing, slot, cx);
                 self.resume_queued(file, cx);
             }
+            (Step::Preparing, Event::Applied(Applied::Format(format))) => {
+                self.prepare_once(clock, writing, format, cx);
+            }
             (_, Event::Applied(Applied::Failed(failure))) => finish(clock, Err(failure), cx),
             (Step::Deferring | Step::Concluding, event) => {
                 return self.step_once(clock, writing, event, cx);
@@ -318,7 +330,7 @@ impl Agent {
         event: Event,
         cx: &mut Context<'_>,
     ) -> Option<Writing> {
-        let deferral = cx.settings.suspicion.min(cx.settings.step);
+        let deferral = writing.deferral(cx);
         match (&writing.step, event) {
             (Step::Deferring, Event::Age(age)) => match writing.overtaken(cx) {
                 Some(result) => finish(clock, result, cx),
@@ -466,41 +478,6 @@ impl Agent {
         let table = &cx.metadata.table;
         let restarts = lease.servers.iter().map(|it| (*it, table.restarts(*it))).collect();
         Some(Writing { step: Step::Mutating(slot, lease), restarts, ..writing })
-    }
-
-    /// Asks the log for a chunk. A worker tries a query first, as a seated node tries its copy.
-    fn ask_for_slot(&mut self, clock: Clock, writing: Writing, cx: &mut Context<'_>) {
-        if !cx.is_worker() {
-            return self.prepare(clock, writing, None, cx);
-        }
-        self.slots.remove(writing.file);
-        let query = Query::Slot(writing.file, writing.target());
-        let number = self.enter(clock, writing, Step::Preparing, cx);
-        cx.emit(Effect::Ask(Asker::Agent(number), query));
-    }
-
-    fn prepare(
-        &mut self,
-        clock: Clock,
-        writing: Writing,
-        full: Option<ChunkId>,
-        cx: &mut Context<'_>,
-    ) {
-        // The command could lengthen a file that was truncated after the retry.
-        if let Some(result) = writing.overtaken(cx) {
-            return finish(clock, result, cx);
-        }
-        self.slots.remove(writing.file);
-        let command = Command::Prepare { file: writing.file, target: writing.target(), full };
-        let number = self.enter(clock, writing, Step::Preparing, cx);
-        cx.emit(Effect::Propose(Asker::Agent(number), command));
-    }
-
-    fn resume_queued(&mut self, file: FileId, cx: &mut Context<'_>) {
-        let queued = self.writes().filter(|(_, it)| it.file == file && it.step == Step::Queued);
-        for number in Vec::from_iter(queued.map(|(number, _)| number)) {
-            self.handle(number, Event::Age(0), cx);
-        }
     }
 
     /// Pushes the bytes along the replicas, or first asks the master who they are.

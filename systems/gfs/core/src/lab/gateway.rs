@@ -54,6 +54,8 @@ enum Step {
     /// The upgrade that precedes the creation of a first file.
     Upgrading(u64),
     Creating(u64),
+    /// The upgrade that precedes a write of NFS. Before it, a late copy can lengthen its file.
+    UpgradingToWrite(u64),
     /// The creation of the source of a concat.
     CreatingSource,
     /// A concat, whose source begins with this chunk, to the file with this name.
@@ -97,6 +99,11 @@ impl Gateway {
             // An older primary cannot refuse a stalled attempt, which may then follow its retry.
             Action::Change { change: Change::WriteOnce(_), .. } if !state.table.is_upgraded() => {
                 self.respond(request, Answer::Refused("the cluster is not upgraded".into()))
+            }
+            Action::Change { file, change: Change::WriteOnce(_), .. }
+                if !state.table.has_format_10() =>
+            {
+                self.log(request, Step::UpgradingToWrite(file), Command::UpgradeTo10)
             }
             Action::Change { file, .. }
             | Action::Read { file, .. }
@@ -146,6 +153,7 @@ impl Gateway {
             (Step::Upgrading(name), Applied::Done) => {
                 self.create(request, &path(name), Step::Creating(name))
             }
+            (Step::UpgradingToWrite(name), Applied::Done) => self.find(request, name),
             (Step::Upgrading(name) | Step::Creating(name), _) => self.find(request, name),
             (Step::CreatingSource, Applied::Names(gfs_names::Reply::Created(file), _)) => {
                 self.begin(request, file)

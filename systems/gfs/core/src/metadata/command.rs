@@ -73,6 +73,11 @@ pub enum Command {
     Workers(WorkerChange),
     /// Notes that all members with a seat understand format 9. It includes all upgrades.
     UpgradeTo9,
+    /// Notes that all members with a seat understand the command below. It includes all upgrades.
+    UpgradeTo10,
+    /// Acts as `Prepare` for an NFS write, unless the log has its result. A late one would lengthen
+    /// a file that was truncated since.
+    PrepareOnce { file: FileId, offset: u64, request: inodes::RequestId },
 }
 
 /// The committed bytes of a write in one chunk.
@@ -178,7 +183,9 @@ impl Command {
     /// after its own commands.
     pub(super) fn written_file(&self) -> Option<FileId> {
         match *self {
-            Command::Prepare { file, .. } | Command::Extend { file, .. } => Some(file),
+            Command::Prepare { file, .. }
+            | Command::PrepareOnce { file, .. }
+            | Command::Extend { file, .. } => Some(file),
             Command::Advance(_, _, Some(owner))
             | Command::Commit(Commit { owner, .. })
             | Command::Synced(_, _, Some(Commit { owner, .. }))
@@ -199,13 +206,17 @@ impl Display for Command {
             Command::Drain(server, false) => write!(f, "keep {server}"),
             Command::Open { file, .. } => write!(f, "open f{file}"),
             Command::Prepare { file, target, .. } => write!(f, "prepare f{file} {target}"),
+            Command::PrepareOnce { file, offset, .. } => {
+                write!(f, "prepare f{file} {} once", Target::At(*offset))
+            }
             Command::Restarted(server) => write!(f, "restart of {server}"),
             Command::Upgrade
             | Command::UpgradeTo4
             | Command::UpgradeTo5
             | Command::UpgradeTo6
             | Command::UpgradeTo7
-            | Command::UpgradeTo9 => f.write_str("upgrade"),
+            | Command::UpgradeTo9
+            | Command::UpgradeTo10 => f.write_str("upgrade"),
             Command::BeginRemoval(server) => write!(f, "begin the removal of {server}"),
             Command::AbandonRemoval(server) => write!(f, "abandon the removal of {server}"),
             Command::Purge(ids) => write!(f, "purge {} deletions", ids.len()),

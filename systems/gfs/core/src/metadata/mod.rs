@@ -34,7 +34,7 @@ pub(crate) use table::{Chunk, Table};
 
 /// The version of the commands in the log and of the parts in checkpoints. A cluster has it once
 /// all members with a seat read it.
-pub const FORMAT: u64 = 9;
+pub const FORMAT: u64 = 10;
 
 /// The version to which a cluster without workers upgrades.
 pub const FORMAT_WITHOUT_WORKERS: u64 = FORMAT;
@@ -125,6 +125,11 @@ impl Metadata {
         Applied::Done
     }
 
+    fn begin_format_10(&mut self) -> Applied {
+        self.begin_format_9();
+        self.upgrade(Table::begin_format_10)
+    }
+
     /// Changes the workers. The first one gets its number only when all members can read that.
     fn change_workers(&mut self, change: WorkerChange) -> Applied {
         if change == WorkerChange::Allocate {
@@ -193,16 +198,17 @@ impl Machine for Metadata {
             Command::Drain(server, drains) => Ok(self.drain(server, drains)),
             Command::Open { file, idle } => self.open(file, idle),
             Command::Prepare { file, target, full } => self.prepare(file, target, full),
+            Command::PrepareOnce { file, offset, request } => {
+                self.prepare_once(file, offset, &request)
+            }
             Command::Commit(commit) => self.commit(commit),
             Command::Upgrade => Ok(self.upgrade(Table::upgrade)),
-            Command::UpgradeTo4 => {
-                self.table.upgrade();
-                Ok(self.upgrade(Table::note_old_versions))
-            }
+            Command::UpgradeTo4 => Ok(self.upgrade(Table::begin_format_4)),
             Command::UpgradeTo5 => Ok(self.upgrade(Table::begin_format_5)),
             Command::UpgradeTo6 => Ok(self.upgrade(Table::begin_format_6)),
             Command::UpgradeTo7 => Ok(self.upgrade(Table::begin_format_7)),
             Command::UpgradeTo9 => Ok(self.begin_format_9()),
+            Command::UpgradeTo10 => Ok(self.begin_format_10()),
             Command::Workers(change) => Ok(self.change_workers(change)),
             Command::BeginRemoval(server) => {
                 Ok(Applied::RemovalBegun(self.table.begin_removal(server)))

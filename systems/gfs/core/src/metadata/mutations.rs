@@ -2,6 +2,7 @@
 
 use alloc::format;
 
+use gfs_names::inodes::RequestId;
 use gfs_names::{FileId, Layout, Lengths};
 
 use super::Metadata;
@@ -95,6 +96,18 @@ impl Metadata {
             }
         }
         Ok(self.slot(file, target).map_or(Applied::Changed, Applied::Prepared))
+    }
+
+    pub(super) fn prepare_once(
+        &mut self,
+        file: FileId,
+        offset: u64,
+        request: &RequestId,
+    ) -> Result<Applied, Failure> {
+        if self.names.has_result(request) {
+            return Ok(Applied::Changed);
+        }
+        self.prepare(file, Target::At(offset), None)
     }
 
     /// Commits a write. The log lacks its offset, but no write is larger than a piece.

@@ -18,8 +18,10 @@
 //! | `w`, a chunk | its [`Watermark`] |
 //! | `x`, a chunk whose lease allows overwriting, with a file that reads it as the revision | |
 //! | `y`, once the cluster has format 9 | |
+//! | `z`, once the cluster has format 10 | |
 
 mod exposures;
+mod formats;
 mod partial;
 
 use alloc::collections::BTreeSet;
@@ -46,15 +48,11 @@ const HOLE: u8 = b'h';
 const REMOVALS: u8 = b'l';
 const RESTARTS: u8 = b'n';
 const OLD_VERSION: u8 = b'o';
-const FORMAT_5: u8 = b'p';
-const FORMAT_6: u8 = b'q';
 const REVOKED: u8 = b'r';
 const STREAM: u8 = b's';
 const UPGRADED: u8 = b'u';
-const FORMAT_7: u8 = b'v';
 const WATERMARK: u8 = b'w';
 const EXPOSURE: u8 = b'x';
-const FORMAT_9: u8 = b'y';
 
 /// The size of a block of the map. It holds about sixty entries.
 const BLOCK: usize = 2048;
@@ -373,73 +371,6 @@ impl Table {
 
     pub(super) fn count_restart(&mut self, server: NodeId) {
         self.set(RESTARTS, server.0.into(), 0, Some(self.restarts(server) + 1));
-    }
-
-    pub(super) fn upgrade(&mut self) {
-        self.set(UPGRADED, 0, 0, Some(()));
-    }
-
-    pub fn has_format_5(&self) -> bool {
-        self.get::<()>(FORMAT_5, 0).is_some()
-    }
-
-    pub(super) fn begin_format_5(&mut self) {
-        self.set(FORMAT_5, 0, 0, Some(()));
-    }
-
-    pub(super) fn begin_format_6(&mut self) {
-        self.begin_format_5();
-        self.set(FORMAT_6, 0, 0, Some(()));
-    }
-
-    pub fn has_format_7(&self) -> bool {
-        self.get::<()>(FORMAT_7, 0).is_some()
-    }
-
-    pub(super) fn begin_format_7(&mut self) {
-        self.begin_format_6();
-        self.set(FORMAT_7, 0, 0, Some(()));
-    }
-
-    /// Begins all earlier formats. The registry of workers shows format 8 itself.
-    pub(super) fn begin_format_8(&mut self) {
-        self.upgrade();
-        self.note_old_versions();
-        self.begin_format_7();
-    }
-
-    pub fn has_format_9(&self) -> bool {
-        self.get::<()>(FORMAT_9, 0).is_some()
-    }
-
-    pub(super) fn begin_format_9(&mut self) {
-        if !self.has_format_9() {
-            self.begin_format_8();
-            self.set(FORMAT_9, 0, 0, Some(()));
-            self.note_old_exposures();
-        }
-    }
-
-    /// Returns the format that the table has, or 0 if it is below 5.
-    pub(super) fn format(&self) -> u64 {
-        if self.has_format_9() {
-            9
-        } else if self.has_format_7() {
-            7
-        } else if self.get::<()>(FORMAT_6, 0).is_some() {
-            6
-        } else if self.has_format_5() {
-            5
-        } else {
-            0
-        }
-    }
-
-    pub(super) fn note_old_versions(&mut self) {
-        if self.last_old_version().is_none() {
-            let last = self.chunks(0).map(|(_, chunk)| chunk.version).max();
-            self.set(OLD_VERSION, 0, 0, Some(last.unwrap_or(Version::NONE)));
-        }
     }
 
     pub(super) fn set_revoked(&mut self, id: ChunkId, is_revoked: bool) {

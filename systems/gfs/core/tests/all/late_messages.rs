@@ -132,6 +132,40 @@ fn a_write_of_nfs_that_is_late_at_the_primary_does_not_undo_what_follows_its_ret
 }
 
 #[test]
+fn a_write_of_nfs_that_is_late_at_the_log_does_not_lengthen_a_file_after_its_retry() {
+    let once = Action::Change { file: 0, change: Change::WriteOnce(64), letter: b'b', length: 2 };
+    let mut network = Network::new(None);
+    network.call(2, write(0, b'a'));
+    network.holds = |packet| packet.starts_with("n2>n0") && packet.contains("prepare");
+    let late = network.begin(2, once);
+    network.run_for(20);
+    assert_eq!(network.call(1, once), Answer::Written(64));
+    assert_eq!(network.call(1, Action::Resize { file: 0, length: 1 }), Answer::Done);
+    network.release();
+    network.finish(late);
+    assert_eq!(network.call(0, read(0, 0)), Answer::Read(b"a".into()));
+}
+
+#[test]
+fn two_copies_of_a_write_of_nfs_do_not_chase_each_other_across_chunks() {
+    let once = Action::Change { file: 0, change: Change::WriteOnce(31), letter: b'b', length: 2 };
+    let mut network = Network::new(None);
+    network.call(0, Action::Change { file: 0, change: Change::Write(31), letter: b'a', length: 2 });
+    // The first copy stalls in its second chunk, until the other has taken the first one from it.
+    network.holds = |packet| packet.starts_with("n1>n0 Write") && packet.ends_with(" at 0");
+    let first = network.begin(1, once);
+    network.run_for(20);
+    network.holds = |packet| packet.contains(">n0 Write") && packet.ends_with(" at 0");
+    let second = network.begin(2, once);
+    network.run_for(420);
+    network.release();
+    // Each now finds that the other was there first, and only one waits its whole time.
+    network.run_for(300);
+    assert!(network.is_answered(first) && network.is_answered(second));
+    assert_eq!(network.violation, None);
+}
+
+#[test]
 fn a_copy_of_a_write_of_nfs_that_fails_midway_leaves_the_replicas_alike() {
     let once = Action::Change { file: 0, change: Change::WriteOnce(0), letter: b'b', length: 2 };
     // The second copy meets the same lease, another lease, or another chunk.

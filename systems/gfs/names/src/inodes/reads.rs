@@ -14,6 +14,7 @@ use crate::contents::{FileId, Layout, Lengths};
 use crate::cookies;
 use crate::inode::{Inode, Kind, NANOS, NO_PARENT};
 use crate::limits::{BATCH, MAX_NAME, MAX_SIZE};
+use crate::links::NameCounts;
 use crate::path::SNAPSHOTS;
 use crate::special::Special;
 use crate::store::{Namespace, Table};
@@ -113,8 +114,18 @@ impl Namespace {
 
     pub(super) fn attributes(
         &self,
+        view: View<'_>,
+        inode: Inode,
+        contents: &impl Lengths,
+    ) -> Attributes {
+        self.attributes_on_page(view, inode, &mut NameCounts::default(), contents)
+    }
+
+    fn attributes_on_page(
+        &self,
         View { caller, .. }: View<'_>,
         inode: Inode,
+        counts: &mut NameCounts,
         contents: &impl Lengths,
     ) -> Attributes {
         let contents = &self.with_frozen(contents);
@@ -126,9 +137,9 @@ impl Namespace {
         let nanos =
             |millis: u64, rest: u32| millis.saturating_mul(NANOS).saturating_add(rest.into());
         let (kind, links, length) = match &inode.kind {
-            Kind::File(_) => (Type::File, self.name_count(&inode), contents.length(inode.id)),
+            Kind::File(_) => (Type::File, counts.get(self, &inode), contents.length(inode.id)),
             Kind::Directory(_) => (Type::Directory, 2 + inode.unix.subdirectories, 0),
-            Kind::Special(special) => (Type::Special(special.clone()), self.name_count(&inode), 0),
+            Kind::Special(special) => (Type::Special(special.clone()), counts.get(self, &inode), 0),
         };
         Attributes {
             file: inode.id,
@@ -188,12 +199,17 @@ impl Namespace {
         let tops = tops.map(|(cookie, (name, top))| (cookie, (name, self.inode(top))));
         let entries = self.children_by_cookie(id, after).chain(tops);
         let named = entries.map(|(cookie, (name, inode))| (cookie, name, inode));
-        let mut all = dots.chain(named).map(|(cookie, name, inode)| Entry {
-            cookie,
-            name,
-            attributes: self.attributes(view, inode, contents),
-        });
-        Outcome::Listing(all.by_ref().take(count).collect(), all.next().is_none())
+        let mut all = dots.chain(named);
+        let mut page = Vec::new();
+        let mut counts = NameCounts::default();
+        while page.len() < count
+            && counts.has_room()
+            && let Some((cookie, name, inode)) = all.next()
+        {
+            let attributes = self.attributes_on_page(view, inode, &mut counts, contents);
+            page.push(Entry { cookie, name, attributes });
+        }
+        Outcome::Listing(page, all.next().is_none())
     }
 }
 

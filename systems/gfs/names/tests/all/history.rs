@@ -180,3 +180,29 @@ fn a_snapshot_costs_only_what_changes_in_it() {
     }
     assert_eq!(example.texts.0.len(), 0);
 }
+
+#[test]
+fn a_page_of_a_snapshot_examines_a_limited_number_of_hard_links() {
+    let mut example = example(true);
+    for file in 0..12 {
+        let path = format!("/x/{file:02}");
+        example.put(ROOT, &path, "");
+        for link in 1..BATCH {
+            example.ok(ROOT, &path, Change::LinkTo(format!("/z/{file}-{link}")));
+        }
+        example.ok(ROOT, &path, Change::LinkTo(format!("{path}-twin")));
+    }
+    example.ok(ROOT, "/x", Change::CreateSnapshot("s".into()));
+    let list = |after: &str| {
+        let reply = example.read(ROOT, "/x/.snapshot/s", Read::List(after.into()));
+        let Reply::Listing(page, remaining) = reply else { panic!("{reply}") };
+        assert!(page.iter().all(|it| it.other_names == 1));
+        (page.len(), remaining)
+    };
+    // The second name of a file costs nothing.
+    assert_eq!(list(""), (17, 7));
+    assert_eq!(list("08"), (7, 0));
+    let top = example.status("/x/.snapshot/s").unwrap().file;
+    let reply = by_number(&example, top, inodes::Read::List { after: 2, count: 100 });
+    assert!(matches!(reply.result, Ok(Outcome::Listing(page, false)) if page.len() < 24));
+}

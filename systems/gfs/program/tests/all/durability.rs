@@ -182,10 +182,10 @@ fn the_sample_of_format_1_is_served() {
 
 /// Each sample has the watermark of an overwrite. `v3-restarted` also has restarts, in its
 /// checkpoint and in the log after it. `v4` is that directory after its upgrade, `v5` also has a
-/// purge, `v6` has removals of members, and `v7` has a write of NFS.
+/// purge, `v6` has removals of members, and `v7` and `v10` have a write of NFS.
 #[test]
-fn the_samples_of_formats_3_to_7_are_served() {
-    for version in ["v3", "v3-restarted", "v4", "v5", "v6", "v7"] {
+fn the_samples_of_formats_3_to_7_and_10_are_served() {
+    for version in ["v3", "v3-restarted", "v4", "v5", "v6", "v7", "v10"] {
         let data = tempfile::tempdir().unwrap();
         copy_sample(version, Path::new(""), data.path(), |_| true);
         // A sample lacks the zeros at the end of its segment.
@@ -193,7 +193,9 @@ fn the_samples_of_formats_3_to_7_are_served() {
         fs::File::options().write(true).open(segment).unwrap().set_len(8 << 20).unwrap();
         let (_node, client) = serve(data.path());
         assert_eq!(client.read("/greeting").unwrap(), b"Jello world", "{version}");
-        assert!(version != "v7" || client.read("/nfs").unwrap() == b"written once\n");
+        if ["v7", "v10"].contains(&version) {
+            assert_eq!(client.read("/nfs").unwrap(), b"written once\n");
+        }
     }
 }
 
