@@ -15,6 +15,10 @@ const MAX_STREAMS: usize = 16;
 /// The number of blocks ahead of a reader. A reader of GFS has as many pieces in flight.
 const WINDOW: u64 = 4;
 
+/// The number of reads by which one may arrive early or late. Linux sends them from several
+/// threads, and with `nconnect` over several connections.
+const MAX_DISPLACEMENT: u64 = 8;
+
 /// The readers, from the one that has waited longest.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct ReadAhead(VecDeque<Stream>);
@@ -22,8 +26,11 @@ pub struct ReadAhead(VecDeque<Stream>);
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Stream {
     file: FileId,
-    /// The bytes that the reader has asked for, one read after another.
+    /// The bytes from the reader's first read to its furthest one.
     read: Range<u64>,
+    /// The number of those that it has skipped. Only these can arrive late: any other read among
+    /// them begins a second pass.
+    skipped: u64,
     /// The size of its last read.
     step: u32,
     blocks: VecDeque<Block>,
@@ -36,19 +43,44 @@ pub struct Block {
     pub ticket: u64,
     /// The time of change and the bytes, once they have arrived.
     pub content: Option<(u64, Bytes)>,
+    /// The number of its bytes that the reader has not asked for.
+    unread: u64,
 }
 
 impl ReadAhead {
     /// Notes a read, and returns the block that has all of it.
     pub fn begin(&mut self, file: FileId, offset: u64, count: u32) -> Option<Block> {
         let end = offset.saturating_add(count.into());
-        let known = self.0.iter().position(|it| it.file == file && it.read.end == offset);
-        let new = || Stream { file, read: offset..end, step: count, blocks: VecDeque::new() };
-        let mut stream = known.and_then(|index| self.0.remove(index)).unwrap_or_else(new);
-        (stream.read.end, stream.step) = (end, count);
+        let reach = MAX_DISPLACEMENT * u64::from(count);
+        let of_file = self.0.iter().enumerate().filter(|(_, stream)| stream.file == file);
+        let fitting = of_file.filter(|(_, it)| offset >= it.read.end || it.skipped >= count.into());
+        let nearest = fitting.map(|(index, it)| (it.read.end.abs_diff(offset), index)).min();
+        let known = match nearest {
+            Some((distance, index)) if distance <= reach => self.0.remove(index),
+            _ => None,
+        };
+        let mut stream = known.unwrap_or_else(|| Stream {
+            file,
+            read: offset..offset,
+            skipped: 0,
+            step: count,
+            blocks: VecDeque::new(),
+        });
+        if offset >= stream.read.end {
+            stream.skipped += offset - stream.read.end;
+        } else {
+            stream.skipped -= u64::from(count);
+        }
+        stream.read = stream.read.start.min(offset)..stream.read.end.max(end);
+        stream.step = count;
         let block = stream.blocks.iter().find(|it| it.range.start <= offset && end <= it.range.end);
         let block = block.cloned();
-        stream.blocks.retain(|it| it.range.end > end);
+        for it in &mut stream.blocks {
+            let overlap = end.min(it.range.end).saturating_sub(offset.max(it.range.start));
+            it.unread = it.unread.saturating_sub(overlap);
+        }
+        let oldest = stream.read.end.saturating_sub(reach);
+        stream.blocks.retain(|it| it.unread > 0 && it.range.end > oldest);
         if self.0.len() == MAX_STREAMS {
             self.0.pop_front();
         }
@@ -69,13 +101,14 @@ impl ReadAhead {
         let (step, block_size) = (u64::from(stream.step), u64::from(block_size));
         let earlier = (stream.read.end - stream.read.start).saturating_sub(step);
         let window = WINDOW.min(4 * earlier.min(block_size) / block_size);
-        let start = stream.blocks.back().map_or(stream.read.end, |last| last.range.end);
+        let start = stream.blocks.back().map_or(0, |last| last.range.end).max(stream.read.end);
         if stream.blocks.len() as u64 >= window || start >= length || step == 0 {
             return None;
         }
         // A reader that keeps its step never crosses the end of a block.
         let range = start..start + (block_size / step).max(1) * step;
-        stream.blocks.push_back(Block { range: range.clone(), ticket, content: None });
+        let unread = range.end.min(length) - start;
+        stream.blocks.push_back(Block { range: range.clone(), ticket, content: None, unread });
         Some(range)
     }
 

@@ -140,6 +140,30 @@ fn a_sequential_reader_gets_blocks_that_were_read_ahead_until_the_file_changes()
 }
 
 #[test]
+fn gfs_reads_each_byte_once_although_the_calls_of_a_reader_overtake_each_other() {
+    let data = "abcdefghijklmnopqrstuvwxyz012345".repeat(4).leak();
+    for step in [1, 2, 4] {
+        let (mut it, _, file) = with_file(Settings { block: 4, ..Settings::default() });
+        call::<WriteResult>(&mut it, NFSPROC3_WRITE, &unstable(&file, 0, data));
+        let mut counts = Vec::new();
+        for number in 0..data.len() / step {
+            // After the first eight, each four calls arrive backwards.
+            let offset = step * if number < 8 { number } else { number ^ 3 };
+            it.begin(NFS_PROGRAM, NFSPROC3_READ, encode(&span(&file, offset as u64, step as u32)));
+            while let Some((ticket, request, _)) = it.requests.pop_front() {
+                let (reply, bytes) = it.volume.execute(&request, &bytes::Bytes::new());
+                counts.push(bytes.len());
+                it.respond(ticket, Response::Reply(reply.into(), bytes));
+            }
+            let content = xdr::decode(it.answers.pop_front().unwrap().unwrap());
+            assert!(matches!(content, Ok(ReadResult::Ok(it)) if it.data == data[offset..][..step]));
+        }
+        assert_eq!(counts.iter().sum::<usize>(), data.len(), "in steps of {step}");
+        assert_eq!(it.gateway.counts().read_ahead_bytes, 0);
+    }
+}
+
+#[test]
 fn a_late_copy_of_a_write_that_has_failed_replaces_no_later_write() {
     let (mut it, _, file) = with_file(Settings::default());
     let stranger = Some(User { uid: 1234, gid: 1234, ..User::default() });
