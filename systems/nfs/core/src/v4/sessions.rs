@@ -136,6 +136,8 @@ impl Compound {
     }
 
     pub(super) fn sequence(&mut self, it: &SequenceArguments, cx: &mut Context<'_>) -> Stepped {
+        // Any host can name a session, and its sequence number would refuse those of the owner.
+        self.check_host(cx)?;
         let id = it.session.into();
         if cx.sessions.0.get(&id).is_some_and(|session| cx.now < session.due) {
             return self.take_slot(it, cx);
@@ -220,11 +222,16 @@ impl Compound {
 
     /// Makes a request that is about no file. A host that no export lists gets no state in GFS.
     pub(super) fn share(&self, request: Request, cx: &mut Context<'_>) -> Stepped {
+        self.check_host(cx)?;
+        Ok(Step::Ask(Plan::without_file(self.request_id(), request)))
+    }
+
+    fn check_host(&self, cx: &mut Context<'_>) -> Result<(), Status> {
         if let Err(why) = cx.settings.exports.check_client(self.client) {
             cx.effects.push(Effect::Warn(format!("{} may not mount: {why}", self.client)));
             return Err(Status::Denied);
         }
-        Ok(Step::Ask(Plan::without_file(self.request_id(), request)))
+        Ok(())
     }
 
     fn take_slot(&mut self, it: &SequenceArguments, cx: &mut Context<'_>) -> Stepped {

@@ -130,6 +130,19 @@ fn a_compound_that_is_repeated_at_another_gateway_changes_nothing_twice() {
 }
 
 #[test]
+fn a_host_without_an_export_cannot_disturb_the_session_of_another() {
+    let (mut it, session) = exporting("/ 127.0.0.1(rw)");
+    let owner = it.client;
+    assert_eq!(it.compound(&[sequence(session, 1)]).status, Status::Ok);
+    for stranger in ["10.0.0.1:700", "127.0.0.1:7000"] {
+        it.client = stranger.parse().unwrap();
+        assert_eq!(it.compound(&[sequence(session, 1000)]).status, Status::Denied);
+    }
+    it.client = owner;
+    assert_eq!(it.compound(&[sequence(session, 2)]).status, Status::Ok);
+}
+
+#[test]
 fn operations_out_of_place_get_their_errors() {
     let (mut it, session) = exporting("/ *(rw)");
     let first = || sequence(session, 1);
