@@ -14,6 +14,7 @@ mod bench;
 mod chaos;
 mod chaos_workers;
 mod client;
+mod client_threads;
 mod copies;
 mod definition;
 mod drill;
@@ -45,6 +46,7 @@ mod workers;
 mod workload;
 
 pub use client::{Call, CallError, Client};
+pub use client_threads::ClientThreads;
 pub use definition::{Replication, Surroundings, System};
 pub use drill_profile::{DrillProfile, KeyRecords, SetRecords};
 pub use join::{answer_member_question, change_members};

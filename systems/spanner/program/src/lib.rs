@@ -21,7 +21,6 @@ pub mod scram;
 mod sessions;
 mod system;
 mod temporary_files;
-mod threads;
 mod users;
 
 use std::process::ExitCode;

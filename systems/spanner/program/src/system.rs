@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 
 use commands::failure::Failure;
 use commands::system::{
-    DrillProfile, Logins, OverRaft, Replication, System, answer_member_question,
+    ClientThreads, DrillProfile, Logins, OverRaft, Replication, System, answer_member_question,
 };
 use exhibit::Entry;
 use node::admin::Page;
@@ -21,7 +21,6 @@ use tokio::net::TcpStream;
 use crate::flags::{ClockSource, Spanner, ticks};
 use crate::front::{CANCEL, Front};
 use crate::protocol::backend;
-use crate::threads::Threads;
 use crate::{backup, client, connection, disk, machine_time, map, page};
 
 /// Ranges, each with a consensus group of its own, and SQL over them on every node.
@@ -31,7 +30,7 @@ pub struct Sharding(Arc<Spanner>);
 pub struct Running {
     flags: Arc<Spanner>,
     front: Arc<Front>,
-    threads: Threads,
+    threads: ClientThreads,
 }
 
 impl System for Spanner {
@@ -182,7 +181,8 @@ impl Replication for Sharding {
             tokio::spawn(map::pass_machine_time(node.clone()));
         }
         let front = Arc::new(Front::new(node, config.clone(), flags.limits()));
-        Running { threads: Threads::start(flags.client_threads()), flags, front }
+        let threads = ClientThreads::start(flags.client_threads(), spanner_sql::STACK_BYTES);
+        Running { threads, flags, front }
     }
 
     fn adopt(question: Question, running: &Running) -> Option<Question> {

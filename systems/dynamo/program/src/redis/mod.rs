@@ -1,4 +1,4 @@
-//! Redis' protocol, RESP2 and RESP3. Each connection stays on one of the [`threads`], and all
+//! Redis' protocol, RESP2 and RESP3. Each connection stays on one of the threads, and all
 //! share the [`front`].
 //!
 //! A command passes through [`decoder`], [`connection`] and [`dispatch`], [`batch`] or
@@ -44,7 +44,6 @@ mod server;
 mod streams;
 mod subscribing;
 mod table;
-mod threads;
 mod transaction;
 mod waiting;
 

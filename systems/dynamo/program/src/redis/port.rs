@@ -6,6 +6,7 @@ use std::path::Path;
 use std::pin::pin;
 use std::sync::Arc;
 
+use commands::system::ClientThreads;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -15,7 +16,9 @@ use super::connection;
 use super::departures::{Departures, Turn};
 use super::front::{Front, Options};
 use super::registry::Socket;
-use super::threads::Threads;
+
+/// The usual stack of a main thread, so that a script nests equally deep on every thread.
+const STACK_BYTES: usize = 8 << 20;
 
 const UNKNOWN_USERS: &str = "-LOADING This node cannot read the users of its cluster yet. Try \
     again, or use another node.\r\n";
@@ -23,7 +26,7 @@ const UNKNOWN_USERS: &str = "-LOADING This node cannot read the users of its clu
 /// The port of a running node.
 pub struct Port {
     front: Arc<Front>,
-    threads: Threads,
+    threads: ClientThreads,
     /// A single thread needs none.
     departures: Option<Arc<Departures>>,
 }
@@ -44,7 +47,7 @@ impl Port {
             }
         }
         let front = Arc::new(Front::new(cluster, options, data));
-        Port { front, threads: Threads::start(threads), departures }
+        Port { front, threads: ClientThreads::start(threads, STACK_BYTES), departures }
     }
 
     /// Serves one connection until its client leaves.

@@ -11,14 +11,11 @@ use tokio::runtime;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::{self, LocalSet};
 
-/// The usual stack of a main thread, so that a script nests equally deep on every thread.
-const STACK_BYTES: usize = 8 << 20;
-
 /// Spawns the task of a connection.
 type Spawner = Box<dyn FnOnce() + Send>;
 
 /// The threads of a node. Dropping it ends all but the first.
-pub struct Threads(Vec<Thread>);
+pub struct ClientThreads(Vec<Thread>);
 
 #[derive(Default)]
 struct Thread {
@@ -28,12 +25,12 @@ struct Thread {
     load: Arc<()>,
 }
 
-impl Threads {
+impl ClientThreads {
     /// Adds threads to the current one, up to a total or until the operating system refuses one.
-    pub fn start(count: usize) -> Threads {
+    pub fn start(count: usize, stack_bytes: usize) -> ClientThreads {
         let mut threads = vec![Thread::default()];
         while threads.len() < count {
-            match Thread::start(threads.len()) {
+            match Thread::start(threads.len(), stack_bytes) {
                 Ok(thread) => threads.push(thread),
                 Err(why) => {
                     tracing::warn!("clients have only {} of {count} threads: {why}", threads.len());
@@ -41,7 +38,7 @@ impl Threads {
                 }
             }
         }
-        Threads(threads)
+        ClientThreads(threads)
     }
 
     /// Serves a connection on the thread with the fewest, and waits for its end.
@@ -71,7 +68,7 @@ impl Threads {
 }
 
 impl Thread {
-    fn start(number: usize) -> io::Result<Thread> {
+    fn start(number: usize, stack_bytes: usize) -> io::Result<Thread> {
         let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
         let (queue, mut spawners) = mpsc::unbounded_channel::<Spawner>();
         let work = async move {
@@ -81,7 +78,7 @@ impl Thread {
         };
         thread::Builder::new()
             .name(format!("clients-{number}"))
-            .stack_size(STACK_BYTES)
+            .stack_size(stack_bytes)
             .spawn(move || LocalSet::new().block_on(&runtime, work))?;
         Ok(Thread { queue: Some(queue), load: Arc::default() })
     }
