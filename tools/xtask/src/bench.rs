@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 use clap::Args;
 
-use crate::measure::{Benchmark, Contender, Round, Samples, Size};
+use crate::measure::{Benchmark, Contender, Round, Samples, Size, caption};
 use crate::process::Run;
 use crate::steps::{choose, help_list};
 use crate::system::System;
@@ -67,7 +67,8 @@ impl Bench {
             let contenders = self.contenders(system, benchmarks.iter().any(|it| it.has_peer))?;
             for benchmark in benchmarks {
                 let samples = self.measure(benchmark, &contenders)?;
-                println!("\n{} {}: {}\n\n{samples}", system.name, benchmark.name, benchmark.about);
+                println!("\n{} {}: {}\n", system.name, benchmark.name, benchmark.about);
+                println!("{}\n\n{samples}", caption(self.rounds));
             }
         }
         Ok(())

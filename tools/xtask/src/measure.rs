@@ -7,6 +7,9 @@ use anyhow::Result;
 use clap::Args;
 use regex_lite::Regex;
 
+/// A figure from fewer rounds is rough.
+pub const RELIABLE_ROUNDS: u32 = 3;
+
 /// A benchmark of a system.
 pub struct Benchmark {
     pub name: &'static str,
@@ -127,6 +130,17 @@ impl Display for Samples {
     }
 }
 
+/// Returns the line above a table, which says how far its figures can be trusted.
+pub fn caption(rounds: u16) -> String {
+    let basis = match rounds {
+        1 => "A single round".to_string(),
+        _ => format!("Medians of {rounds} rounds"),
+    };
+    let is_rough = u32::from(rounds) < RELIABLE_ROUNDS;
+    let warning = if is_rough { ", so the figures are rough" } else { "" };
+    format!("*{basis}{warning}.*")
+}
+
 /// Returns the minimum, the median and the maximum.
 fn summarise(values: &[f64]) -> Option<[f64; 3]> {
     let mut sorted = values.to_vec();
@@ -155,6 +169,13 @@ pub fn grouped(number: u64, separator: char) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn fewer_than_three_rounds_are_called_rough() {
+        assert_eq!(caption(1), "*A single round, so the figures are rough.*");
+        assert_eq!(caption(2), "*Medians of 2 rounds, so the figures are rough.*");
+        assert_eq!(caption(3), "*Medians of 3 rounds.*");
+    }
 
     #[test]
     fn the_table_has_medians_spreads_and_ratios() {

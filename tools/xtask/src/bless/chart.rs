@@ -5,13 +5,11 @@
 use anyhow::{Context, Result};
 
 use super::ratios::{self, Comparison, Ratio};
+use crate::measure::RELIABLE_ROUNDS;
 use crate::workspace::{read, write};
 
 const PAGE: &str = "docs/performance.md";
 const CHART: &str = "docs/ratios.svg";
-
-/// A figure from fewer rounds is rough, and gets a pale bar.
-const RELIABLE_ROUNDS: u32 = 3;
 
 // Lengths and positions, in pixels.
 const WIDTH: usize = 960;
