@@ -100,7 +100,7 @@ impl Job<'_> {
             Tool::Sim => vec!["sim", self.protocol, "--seed", &seed, "--runs", &endless],
             Tool::Check => vec!["check", self.protocol, "--memory", CHECK_MEMORY],
         };
-        let folder = self.program.parent().expect("The program is in a folder.");
+        let folder = self.program.parent().expect("The program is in a directory.");
         let mut shell = Command::new("sh");
         // The limit of processor time ends a command that hangs even if this program was killed.
         let time = seconds + PATIENCE.as_secs();

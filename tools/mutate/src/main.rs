@@ -79,11 +79,11 @@ struct Arguments {
     #[arg(long)]
     json: bool,
     /// The project to measure, if not the one that contains this program
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     source: Option<PathBuf>,
 }
 
-/// The folder for the program and the results, from the root of the project.
+/// The directory for the program and the results, from the root of the project.
 const FOLDER: &str = "target/mutate";
 
 /// The shortest time for a mutant. The system counts processor time in steps of 10 ms.
@@ -246,12 +246,13 @@ fn parse_seconds(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| format!("expected a number of seconds, at least {}", MIN_TIME.as_secs_f64()))
 }
 
-/// Returns the folder of this program's source.
+/// Returns the directory of this program's source.
 fn own_folder() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns the folder with the lists of equivalent mutants, of the measured project if it has one.
+/// Returns the directory with the lists of equivalent mutants, of the measured project if it has
+/// one.
 fn equivalent_folder(root: &Path) -> PathBuf {
     let measured = root.join("tools/mutate/equivalent");
     if measured.is_dir() { measured } else { own_folder().join("equivalent") }

@@ -24,7 +24,7 @@ pub struct Program {
     pub source: String,
 }
 
-/// Folders of a project that hold nothing to compile.
+/// Directories of a project that hold nothing to compile.
 const SKIPPED: &[&str] = &["target", ".git", "synod-data"];
 
 /// The crates in which the commands spend their time, beside those with mutants.
@@ -243,8 +243,8 @@ fn between(files: &BTreeMap<String, Switched>, error: &Value) -> Vec<u32> {
     inside.flat_map(|(_, numbers)| numbers.clone()).collect()
 }
 
-/// Copies a folder with other texts for some files. Leaves equal files as they are, so that cargo
-/// compiles only what has changed, and deletes files that no longer exist.
+/// Copies a directory with other texts for some files. Leaves equal files as they are, so that
+/// cargo compiles only what has changed, and deletes files that no longer exist.
 fn mirror(
     root: &Path,
     copy: &Path,
@@ -288,7 +288,7 @@ fn mirror(
     Ok(())
 }
 
-/// Returns a hash of all sources in a folder.
+/// Returns a hash of all sources in a directory.
 fn hash(folder: &Path) -> Result<String, String> {
     use std::hash::{DefaultHasher, Hash, Hasher};
     let mut hasher = DefaultHasher::new();

@@ -72,7 +72,7 @@ impl Results {
     pub fn save(&mut self, results: &BTreeMap<Name, Result>) -> std::result::Result<(), String> {
         self.saved.results = results.iter().map(|(n, r)| (n.clone(), r.clone())).collect();
         let text = serde_json::to_string(&self.saved).expect("Results can be written as JSON.");
-        let folder = self.file.parent().expect("The file is in a folder.");
+        let folder = self.file.parent().expect("The file is in a directory.");
         fs::create_dir_all(folder)
             .and_then(|()| fs::write(&self.file, text))
             .map_err(|error| format!("cannot write {}: {error}", self.file.display()))

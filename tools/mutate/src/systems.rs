@@ -6,7 +6,7 @@ pub struct Core {
     pub name: &'static str,
     /// The system whose program has that protocol.
     pub system: &'static str,
-    /// The folders of its crates, from the root of the project.
+    /// The directories of its crates, from the root of the project.
     pub crates: &'static [&'static str],
 }
 

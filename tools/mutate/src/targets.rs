@@ -22,7 +22,7 @@ pub struct Target {
     pub system: Option<&'static str>,
 }
 
-/// The folders whose files state cards.
+/// The directories whose files state cards.
 const EXHIBITS: &[&str] = &["protocols", "platform/replica/src/lab", "systems/etcd/core/src/lab"];
 
 /// Files that protocols of several families use, each with the path by which they import it.
@@ -125,7 +125,7 @@ pub fn select<'a>(
     names.iter().map(|name| targets.get(name).ok_or_else(|| unknown(name))).collect()
 }
 
-/// Returns the files of a protocol: its own file, or the whole folder if that is a `mod.rs` or a
+/// Returns the files of a protocol: its own file, or the whole directory if that is a `mod.rs` or a
 /// `lib.rs`; and the shared files that it uses.
 fn files_of(root: &Path, file: &str) -> Result<BTreeSet<String>, String> {
     let folder = file.strip_suffix("/mod.rs").or(file.strip_suffix("/lib.rs"));
@@ -142,7 +142,7 @@ fn files_of(root: &Path, file: &str) -> Result<BTreeSet<String>, String> {
     Ok(files)
 }
 
-/// Returns all Rust files in a folder, in order, as paths from the root.
+/// Returns all Rust files in a directory, in order, as paths from the root.
 fn rust_files(root: &Path, folder: &str) -> Result<Vec<String>, String> {
     let mut found = Vec::new();
     let entries = fs::read_dir(root.join(folder));

@@ -68,7 +68,7 @@ pub fn check() -> Result<()> {
     check.arg("--target-dir").arg(target()?).run()
 }
 
-/// Returns the folder of the programs.
+/// Returns the directory of the programs.
 fn build(targets: &[&&str]) -> Result<PathBuf> {
     let coverage = COVERAGE.map(|option| format!("-Cllvm-args=-sanitizer-coverage-{option}"));
     let flags = format!("-Cpasses=sancov-module\x1f{}", coverage.join("\x1f"));

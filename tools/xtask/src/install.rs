@@ -30,7 +30,7 @@ pub fn required(program: &str, package: &str) -> Result<PathBuf> {
 }
 
 /// Returns a program of a Debian package whose installation would start a server. It is unpacked
-/// into a kept folder instead.
+/// into a kept directory instead.
 pub fn unpacked(program: &str, package: &str) -> Result<PathBuf> {
     if let Ok(installed) = find_program(program) {
         return Ok(installed);
@@ -65,12 +65,12 @@ pub fn go() -> Result<PathBuf> {
     find_program("go").context("install Go 1.26 or later")
 }
 
-/// Returns the program of a Python package, which it installs into a kept folder.
+/// Returns the program of a Python package, which it installs into a kept directory.
 pub fn python(package: &str, version: &str) -> Result<PathBuf> {
     Ok(python_with(package, version)?.with_file_name(package))
 }
 
-/// Returns a Python that can import a package, which it installs into a kept folder.
+/// Returns a Python that can import a package, which it installs into a kept directory.
 pub fn python_with(package: &str, version: &str) -> Result<PathBuf> {
     let folder = kept_folder(&format!("{package}-{version}"))?;
     let marker = folder.join("installed");
@@ -84,7 +84,7 @@ pub fn python_with(package: &str, version: &str) -> Result<PathBuf> {
     Ok(folder.join("bin/python"))
 }
 
-/// Installs packages of npm, each as `NAME@VERSION`, into a kept folder. Returns `node_modules`.
+/// Installs packages of npm, each as `NAME@VERSION`, into a kept directory. Returns `node_modules`.
 pub fn npm(packages: &[&str]) -> Result<PathBuf> {
     let folder = kept_folder(&packages.join("+").replace('/', "-"))?;
     // npm writes this file last.

@@ -15,17 +15,17 @@ const CHECKSTYLE: &str = "10.21.4";
 /// The options of a short run, for which the optimising compiler does not pay.
 const QUICK: &str = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dfile.encoding=UTF-8";
 
-/// A folder with `pom.xml` and `src`.
+/// A directory with `pom.xml` and `src`.
 pub struct Project(pub &'static str);
 
 impl Project {
-    /// Returns a kept folder with its libraries.
+    /// Returns a kept directory with its libraries.
     pub fn libraries(&self) -> Result<PathBuf> {
         fetch(&read(format!("{}/pom.xml", self.0))?)
     }
 
-    /// Compiles the sources of projects into a folder, with the libraries of the first one and with
-    /// warnings as errors. Returns the command `java` with that class path.
+    /// Compiles the sources of projects into a directory, with the libraries of the first one and
+    /// with warnings as errors. Returns the command `java` with that class path.
     pub fn build(projects: &[Project], classes: &Path) -> Result<Command> {
         let path = format!("{}:{}/*", classes.display(), projects[0].libraries()?.display());
         let is_own = |file: &String| projects.iter().any(|project| file.starts_with(project.0));
@@ -60,7 +60,7 @@ pub fn lint(files: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Returns a kept folder with the libraries that a `pom.xml` names.
+/// Returns a kept directory with the libraries that a `pom.xml` names.
 fn fetch(pom: &str) -> Result<PathBuf> {
     let mut hash = DefaultHasher::new();
     pom.hash(&mut hash);

@@ -1,4 +1,4 @@
-//! The folders, files and programs of this repository.
+//! The directories, files and programs of this repository.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -14,7 +14,7 @@ pub const AS_JSON: &str = "--message-format=json-render-diagnostics";
 
 /// Returns the root of the repository.
 pub fn root() -> PathBuf {
-    // A build folder may be copied to another checkout, so what Cargo says now comes first.
+    // A build directory may be copied to another checkout, so what Cargo says now comes first.
     let own = env::var_os("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
     Path::new(&own).ancestors().nth(2).expect("This crate is tools/xtask.").into()
 }
@@ -50,12 +50,12 @@ pub fn clippy() -> Result<Vec<Value>> {
     artifacts(clippy.args([AS_JSON, "--", "-D", "warnings"]))
 }
 
-/// Returns Cargo's build folder.
+/// Returns Cargo's build directory.
 pub fn target() -> Result<PathBuf> {
-    Ok(metadata()?["target_directory"].as_str().context("Cargo names no build folder")?.into())
+    Ok(metadata()?["target_directory"].as_str().context("Cargo names no build directory")?.into())
 }
 
-/// Returns a folder outside the repository that is kept between runs, and creates it.
+/// Returns a directory outside the repository that is kept between runs, and creates it.
 pub fn kept_folder(name: &str) -> Result<PathBuf> {
     let cache = env::var_os("XDG_CACHE_HOME").filter(|path| !path.is_empty()).map(PathBuf::from);
     let cache = cache.or_else(|| Some(env::home_dir()?.join(".cache")));
@@ -126,8 +126,8 @@ pub fn read(path: impl AsRef<Path>) -> Result<String> {
     fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))
 }
 
-/// Writes a file and its folders. A file that has this text keeps its time, so that Cargo does not
-/// build it again. A relative path begins at the root.
+/// Writes a file and its directories. A file that has this text keeps its time, so that Cargo does
+/// not build it again. A relative path begins at the root.
 pub fn write(path: impl AsRef<Path>, text: &str) -> Result<()> {
     let path = root().join(path);
     if fs::read(&path).is_ok_and(|old| old == text.as_bytes()) {

@@ -103,7 +103,7 @@ fn code() -> Result<()> {
     manifests.try_for_each(|path| cargo("run --quiet --manifest-path").arg(path).run())
 }
 
-/// Runs the tests of mutants in each package that has a folder `tests/seeds`.
+/// Runs the tests of mutants in each package that has a directory `tests/seeds`.
 fn seeds() -> Result<()> {
     let files = files()?;
     let packages = files.iter().filter_map(|file| Some(file.split_once("/tests/seeds/")?.0));

@@ -30,7 +30,7 @@ const QUIET_COMMANDS: &[(&str, &str)] = &[
 /// The exit code of a violation of safety.
 const VIOLATION: i32 = 1;
 
-/// Runs the campaign, in a folder of its own because failures are saved there.
+/// Runs the campaign, in a directory of its own because failures are saved there.
 pub fn run(synod: &Path, is_long: bool) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let synod = |words| {

@@ -34,7 +34,7 @@ fn python(files: &[&str]) -> Result<()> {
         let ruff = install::python("ruff", RUFF)?;
         in_root(ruff, "check --quiet --no-cache --isolated").args(files).run()?;
     }
-    // Scripts in different folders may have the same name, which one run of mypy refuses.
+    // Scripts in different directories may have the same name, which one run of mypy refuses.
     for file in files.iter().filter(|file| !is_test(file)) {
         in_root(install::python("mypy", MYPY)?, "--disallow-untyped-defs --cache-dir")
             .arg(kept_folder("mypy-cache")?)
@@ -71,7 +71,7 @@ fn is_test(file: &str) -> bool {
         .any(|part| ["tests", "conformance"].contains(&part) || part.starts_with("test_"))
 }
 
-/// Removes the excluded files. Each line of the list is the end of a path, so that a folder can
+/// Removes the excluded files. Each line of the list is the end of a path, so that a directory can
 /// move. It must match exactly one file, so that no new file hides behind an old name.
 fn without_exclusions(mut files: Vec<String>, list: &str) -> Result<Vec<String>> {
     for ending in list.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {

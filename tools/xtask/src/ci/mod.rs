@@ -60,7 +60,7 @@ const STEPS: &[(&str, &str, Action)] = &[
     ),
     (
         "outside",
-        "docs/lab/your-own-protocol.md works in another folder",
+        "docs/lab/your-own-protocol.md works in another directory",
         Action::Background(own_protocol),
     ),
     ("diagrams", "the diagrams in Chromium", Action::Background(diagrams)),
@@ -139,7 +139,7 @@ impl Ci {
                 _ => {}
             }
         }
-        // The program is built first, because Cargo locks its folder while it compiles.
+        // The program is built first, because Cargo locks its directory while it compiles.
         let background = (may_run(&steps) && !deferred.is_empty())
             .then(|| context.synod().and_then(|_| BackgroundSteps::start(&deferred)));
         for (name, _, action) in &chosen {
@@ -218,7 +218,7 @@ fn own_protocol() -> Result<()> {
     outside::check_example()?;
     dev_program(None, "synod")?;
     let example = target()?.join("debug/examples/two_phase_commit");
-    // The simulator saves its failure in the current folder.
+    // The simulator saves its failure in the current directory.
     let folder = tempfile::tempdir()?;
     for words in ["check two-phase-commit --liveness --crashes 1", "sim two-phase-commit"] {
         let found = in_root(&example, words).current_dir(folder.path()).capture()?;

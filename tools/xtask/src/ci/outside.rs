@@ -1,4 +1,4 @@
-//! Follows docs/lab/your-own-protocol.md in a folder outside the repository.
+//! Follows docs/lab/your-own-protocol.md in a directory outside the repository.
 
 use anyhow::{Context, Result};
 
@@ -20,7 +20,7 @@ pub fn check_example() -> Result<()> {
     let folder = kept_folder("outside")?;
     write(folder.join("Cargo.toml"), &format!("{PACKAGE}{manifest}"))?;
     write(folder.join("src/main.rs"), &read(EXAMPLE)?)?;
-    // With the same versions of libraries, the build folder has most of them already.
+    // With the same versions of libraries, the build directory has most of them already.
     write(folder.join("Cargo.lock"), &read("Cargo.lock")?)?;
     command("cargo", "check --quiet --target-dir").arg(target()?).current_dir(folder).run()
 }

@@ -12,9 +12,9 @@ use crate::workspace::{files, read, root, write};
 
 /// Where the files of an installation are.
 pub struct Layout {
-    /// The folder that has `bin`, `lib` and `share`.
+    /// The directory that has `bin`, `lib` and `share`.
     prefix: &'static str,
-    /// The folder in `share/zsh` where zsh looks for completions.
+    /// The directory in `share/zsh` where zsh looks for completions.
     zsh: &'static str,
 }
 
@@ -62,7 +62,7 @@ pub struct Content {
 }
 
 impl Content {
-    /// Takes the programs of a folder. Fails unless all run, and come from one commit.
+    /// Takes the programs of a directory. Fails unless all run, and come from one commit.
     pub fn collect(folder: &Path, library_licences: String) -> Result<Content> {
         let folder = std::path::absolute(folder)?;
         let version_of = |program: &str| -> Result<Vec<String>> {
@@ -80,7 +80,7 @@ impl Content {
         Ok(Content { version, folder, library_licences })
     }
 
-    /// Writes all files to a folder that stands for the prefix of the layout.
+    /// Writes all files to a directory that stands for the prefix of the layout.
     pub fn install(&self, to: &Path, layout: &Layout) -> Result<()> {
         let (synod, pages) = (self.folder.join("synod"), to.join("share/man/man1"));
         for program in programs() {
@@ -123,7 +123,8 @@ impl Content {
     }
 }
 
-/// Lets everybody read the files in a folder and only the owner write them, whatever the umask is.
+/// Lets everybody read the files in a directory and only the owner write them, whatever the umask
+/// is.
 pub fn set_permissions(folder: &Path) -> Result<()> {
     command("chmod", "-R u=rwX,go=rX").arg(folder).read().map(drop)
 }

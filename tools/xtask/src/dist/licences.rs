@@ -39,7 +39,7 @@ pub fn of_libraries(host: &str) -> Result<String> {
     Ok(page)
 }
 
-/// Returns the licence files in a folder and below it, where a crate may keep C code.
+/// Returns the licence files in a directory and below it, where a crate may keep C code.
 fn find_licences(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder)? {

@@ -42,8 +42,8 @@ pub struct Dist {
     /// Use profile-guided optimisation
     #[arg(long)]
     tuned: bool,
-    /// Build nothing, and pack the programs in this folder, which must run on this machine
-    #[arg(long, value_name = "FOLDER", conflicts_with = "tuned")]
+    /// Build nothing, and pack the programs in this directory, which must run on this machine
+    #[arg(long, value_name = "DIR", conflicts_with = "tuned")]
     programs: Option<PathBuf>,
 }
 
@@ -97,7 +97,8 @@ fn host() -> Result<String> {
     Ok(command("rustc", "--print host-tuple").read()?.trim().into())
 }
 
-/// Writes an archive to `folder`. It unpacks to one folder, which has the layout of `/usr/local`.
+/// Writes an archive to `folder`. It unpacks to one directory, which has the layout of
+/// `/usr/local`.
 fn pack_archive(
     content: &content::Content,
     host: &str,

@@ -43,7 +43,7 @@ pub fn tune(folder: &Path, host: &str) -> Result<()> {
     Ok(())
 }
 
-/// Builds the programs with one more flag for the compiler, and returns their folder.
+/// Builds the programs with one more flag for the compiler, and returns their directory.
 ///
 /// Both builds must have the same settings otherwise. A crate's settings enter the symbol names of
 /// all crates that depend on it, and the profile finds functions by these names.

@@ -50,8 +50,8 @@ fn conform(program: &Path) -> Result<()> {
     unshare.env("PATH", path).current_dir(folder.path()).run()
 }
 
-/// Returns the folders of `rpcinfo` and `rpcbind`. Installing their package would start a server,
-/// so CI only unpacks it.
+/// Returns the directories of `rpcinfo` and `rpcbind`. Installing their package would start a
+/// server, so CI only unpacks it.
 fn rpcbind_folders() -> Result<String> {
     let folder = kept_folder("rpcbind")?;
     if find_program("rpcinfo").is_err() && !folder.join("usr").exists() {
@@ -68,7 +68,7 @@ fn install(package: &str) -> Result<()> {
     command("apt-get", "-qq install -y --no-install-recommends").arg(package).read().map(drop)
 }
 
-/// Builds the programs `client` and `server` in a folder, and returns it.
+/// Builds the programs `client` and `server` in a directory, and returns it.
 fn build_c_programs(folder: &Path) -> Result<PathBuf> {
     let rpcgen = debian("rpcgen", "rpcsvc-proto")?;
     if !Path::new("/usr/include/tirpc").exists() {

@@ -16,7 +16,7 @@ pub const SYSTEM: System = System {
     conformance: checks::CHECKS,
     suite: Some(suite::run),
     peer_name: "local",
-    // The peer has no server. The same shell runs the same commands in a plain folder.
+    // The peer has no server. The same shell runs the same commands in a plain directory.
     peer: || crate::workspace::find_program("sh"),
     benchmarks: &[bench::BUILD, bench::TRANSFER],
     promises: &[],

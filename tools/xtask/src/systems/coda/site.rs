@@ -1,4 +1,4 @@
-//! The servers of `up` and their mounts, in a temporary folder.
+//! The servers of `up` and their mounts, in a temporary directory.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -80,7 +80,7 @@ impl Site {
         self.servers.take().context("the servers do not run")?.stop()
     }
 
-    /// Mounts a folder. If it is mounted already, its process is killed first.
+    /// Mounts a directory. If it is mounted already, its process is killed first.
     pub fn mount(&mut self, name: &str, flags: &str) -> Result<()> {
         self.mounts.remove(name).iter_mut().for_each(Background::kill);
         let mut process =

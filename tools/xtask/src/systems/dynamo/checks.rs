@@ -115,7 +115,7 @@ fn script(python: PathBuf, name: &str, program: &Path) -> Result<Command> {
     Ok(script)
 }
 
-/// Returns the folder with the source of Redis, from Debian 12. The machine's own settings and
+/// Returns the directory with the source of Redis, from Debian 12. The machine's own settings and
 /// lists of packages stay as they are.
 fn source() -> Result<PathBuf> {
     let folder = kept_folder("redis-source")?;

@@ -15,7 +15,7 @@ use crate::process::{Run, command};
 use crate::system::Check;
 use crate::workspace::{in_root, kept_folder, read, root};
 
-/// The folder of the foreign clients.
+/// The directory of the foreign clients.
 pub const FOLDER: &str = "systems/etcd/conformance";
 
 pub const CHECKS: &[Check] = &[
@@ -68,7 +68,7 @@ const SESSION: &[(&str, &str)] = &[
 const TRANSACTION: &str = "value(\"key1\") = \"value1\"\n\nput key1 changed\n\nput key1 wrong\n\n";
 
 /// Builds `etcd`, `etcdctl` and `etcdutl` of the version in the Go client's `go.mod`, and returns
-/// their folder. Go leaves a program alone if it is current.
+/// their directory. Go leaves a program alone if it is current.
 pub fn newest_etcd() -> Result<PathBuf> {
     let folder = kept_folder("etcd")?;
     for (program, module) in [("etcd", "server"), ("etcdctl", "etcdctl"), ("etcdutl", "etcdutl")] {

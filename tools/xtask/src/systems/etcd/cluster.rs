@@ -134,7 +134,7 @@ impl Cluster {
         self.nodes[0].wait_for(TIMEOUT, find)
     }
 
-    /// Returns the files in the data folder of a node, with their sizes in bytes.
+    /// Returns the files in the data directory of a node, with their sizes in bytes.
     pub fn files(&self, node: usize) -> Result<Vec<(PathBuf, u64)>> {
         let (mut files, mut folders) =
             (Vec::new(), vec![self.folder.path().join(format!("n{node}"))]);

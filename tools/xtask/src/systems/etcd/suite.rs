@@ -120,7 +120,7 @@ fn prepare(folder: &Path) -> Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;
     }
-    let source = module["Dir"].as_str().context("Go names no folder of the module")?;
+    let source = module["Dir"].as_str().context("Go names no directory of the module")?;
     command("cp", "-R").arg(source).arg(folder).read()?;
     command("chmod", "-R u+w").arg(folder).read()?;
     let local = Regex::new(r"(?s:replace \(.*?\n\)\n)|toolchain .*\n")?;

@@ -14,7 +14,7 @@ use crate::system::Promise;
 pub const PROMISES: &[Promise] = &[
     Promise {
         name: "etcd-data",
-        about: "data folders of the release open with all their content",
+        about: "data directories of the release open with all their content",
         check: data,
     },
     Promise {

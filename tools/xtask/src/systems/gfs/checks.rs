@@ -69,7 +69,7 @@ fn spark(program: &Path) -> Result<()> {
     script(install::python_with("pyspark", PYSPARK)?, "spark", program)?.run()
 }
 
-/// Runs a check with a temporary folder, and with the port of a real HDFS.
+/// Runs a check with a temporary directory, and with the port of a real HDFS.
 fn with_hdfs(check: impl FnOnce(&Path, &str) -> Result<()>) -> Result<()> {
     let (folder, port) = (tempfile::tempdir()?, ports::reserve(1));
     let _hdfs = hdfs::start(folder.path(), port)?;

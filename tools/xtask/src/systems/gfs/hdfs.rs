@@ -15,12 +15,12 @@ const HADOOP: Project = Project("systems/gfs/conformance/hadoop");
 /// The time within which HDFS must serve.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// Returns the folder with Hadoop's libraries.
+/// Returns the directory with Hadoop's libraries.
 pub fn libraries() -> Result<PathBuf> {
     HADOOP.libraries()
 }
 
-/// Compiles the programs into a folder, and returns the command that runs one of them.
+/// Compiles the programs into a directory, and returns the command that runs one of them.
 pub fn java(folder: &Path, class: &str) -> Result<Command> {
     let (classes, libraries) = (folder.join("classes"), libraries()?);
     let mut java = Project::build(&[HADOOP], &classes)?;

@@ -61,7 +61,7 @@ const AWKWARD: &[&str] = &[
      -D|mapreduce.output.textoutputformat.separator=;|-input|odd|-mapper|cat|-reducer|cat",
 ];
 
-/// A folder with inputs, the jobs on them, and Hadoop's outputs.
+/// A directory with inputs, the jobs on them, and Hadoop's outputs.
 struct Comparison {
     folder: TempDir,
     jobs: Vec<Vec<String>>,

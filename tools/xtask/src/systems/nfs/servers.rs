@@ -22,7 +22,7 @@ const GFS_OFFSET: u16 = 5;
 /// The ports in `ganesha.sh`.
 const GANESHA_PORTS: [u16; 2] = [3049, 3050];
 
-/// A server of NFS with a folder for its files.
+/// A server of NFS with a directory for its files.
 pub struct Server {
     pub process: Background,
     pub folder: TempDir,
@@ -45,7 +45,7 @@ pub fn ganesha() -> Result<PathBuf> {
         .context("install nfs-ganesha, nfs-ganesha-vfs and iproute2, and run this as root")
 }
 
-/// Unpacks Debian's packages into a kept folder, and returns that.
+/// Unpacks Debian's packages into a kept directory, and returns that.
 pub fn unpack(name: &str, packages: &str) -> Result<PathBuf> {
     // Two steps must not run the package manager at once.
     let lock = fs::File::create(kept_folder("locks")?.join("debian"))?;
@@ -118,7 +118,7 @@ impl Server {
         Ok(server)
     }
 
-    /// Returns a command that runs in the server's network and folder.
+    /// Returns a command that runs in the server's network and directory.
     pub fn command(&self, program: impl AsRef<OsStr>, words: &str) -> Command {
         let mut command = enter(self.network.as_deref(), program, words);
         command.current_dir(self.folder.path());

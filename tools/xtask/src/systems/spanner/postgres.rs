@@ -1,4 +1,4 @@
-//! The programs of PostgreSQL 15, and its server in a temporary folder.
+//! The programs of PostgreSQL 15, and its server in a temporary directory.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -14,7 +14,7 @@ use super::cluster::TIMEOUT;
 use crate::process::{Background, Run, command};
 use crate::workspace::is_ci;
 
-/// The folder in which Debian keeps the programs.
+/// The directory in which Debian keeps the programs.
 const PROGRAMS: &str = "/usr/lib/postgresql/15/bin";
 
 /// The user and the group `nobody`. The server refuses to run as root.

@@ -132,7 +132,7 @@ fn jdbc(ports: [u16; 2]) -> Result<()> {
     java.arg("Jdbc").args(ports.map(|port| port.to_string())).run()
 }
 
-/// Returns a kept folder with the regression tests in Debian's source package of PostgreSQL. Apt
+/// Returns a kept directory with the regression tests in Debian's source package of PostgreSQL. Apt
 /// gets lists of its own, so the machine's sources stay as they are.
 fn regression_scripts() -> Result<PathBuf> {
     let scripts = kept_folder("postgresql-15-source")?.join("regress");

@@ -53,7 +53,7 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
     })
 }
 
-/// Returns the folder with Apache's server.
+/// Returns the directory with Apache's server.
 pub fn libraries() -> Result<PathBuf> {
     CLIENTS.libraries()
 }

@@ -23,7 +23,7 @@ const SETTINGS: &str = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns
 /// A running cluster.
 pub struct Ensemble {
     pub nodes: Vec<Background>,
-    /// Synod's program, or the folder with Apache's libraries.
+    /// Synod's program, or the directory with Apache's libraries.
     program: PathBuf,
     is_peer: bool,
     profile: Option<PathBuf>,

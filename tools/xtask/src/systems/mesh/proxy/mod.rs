@@ -19,7 +19,7 @@ use crate::process::{Background, Run, command};
 /// The time that a server gets to open its port on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Starts servers on loopback. Their folder has certificates for `front`, `shop` and `stranger`.
+/// Starts servers on loopback. Their directory has certificates for `front`, `shop` and `stranger`.
 struct Servers {
     program: PathBuf,
     folder: TempDir,
