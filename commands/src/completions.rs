@@ -20,8 +20,8 @@ configuration of your shell:
 pub struct Completions {
     /// The shell that reads the script
     shell: Shell,
-    /// The program whose commands and flags are completed. Without it, this one; `synod` also knows
-    /// synod-etcd
+    /// The program whose commands and flags are completed; `synod` also knows synod-etcd [default:
+    /// this one]
     #[arg(long)]
     program: Option<String>,
     /// Print the script as one line of JSON

@@ -35,7 +35,7 @@ pub struct Check {
     /// The configuration file, in TOML or YAML
     #[arg(index = 1)]
     file: Option<PathBuf>,
-    /// The command whose settings these are, such as up. Without it: serve, or Percolator's worker
+    /// The command whose settings these are, such as up [default: serve, or Percolator's worker]
     #[arg(long, value_name = "NAME")]
     command: Option<String>,
     /// Flags of that command. Its variables count, too

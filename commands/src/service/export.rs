@@ -18,8 +18,8 @@ pub struct ExportFlags {
     /// Send spans to this collector by OTLP: http://HOST:4318, or grpc://HOST:4317
     #[arg(long, value_name = "URL")]
     pub otlp_endpoint: Option<Endpoint>,
-    /// Sample one in this many of the requests that have no traceparent; with 0, none of them.
-    /// Without it: 1024
+    /// Sample one in this many of the requests that have no traceparent; with 0, none of them
+    /// [default: 1024]
     #[arg(long, value_name = "REQUESTS", requires = "otlp_endpoint")]
     pub trace_one_in: Option<u32>,
 }

@@ -221,7 +221,10 @@ impl Display for Refusal {
             Refusal::NotAdded(own) => write!(f, "the cluster has no member at {}", own.join(",")),
             Refusal::HasStarted { own, node, .. } => {
                 let url = own.join(",");
-                write!(f, "member {node} at {url} has started before, but the data folder is empty")
+                write!(
+                    f,
+                    "member {node} at {url} has started before, but the data directory is empty"
+                )
             }
             Refusal::NoQuorum(reasons) => {
                 f.write_str("neither the leader nor a majority answers")?;

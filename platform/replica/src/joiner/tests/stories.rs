@@ -104,7 +104,7 @@ fn a_claim_is_refused_after_a_change_in_flight_would_have_arrived() {
     };
     let claim = || without_rejoin(claim(&["a"]));
     let started =
-        "refuse: member n3 at http://d:1 has started before, but the data folder is empty";
+        "refuse: member n3 at http://d:1 has started before, but the data directory is empty";
     assert_eq!(refusal(World::with_started(false).wiped(), claim()), (started.into(), 2));
     let not_added = "refuse: the cluster has no member at http://d:1";
     assert_eq!(refusal(World::new(), claim()), (not_added.into(), 2));
