@@ -1,5 +1,5 @@
 # Alert rules for every system. List this file under `rule_files` in prometheus.yml.
-# They need no particular names of jobs. docs/operations/metrics.md has the metrics.
+# They need no particular names of jobs. See docs/operations/metrics.md.
 groups:
   - name: synod
     rules:

@@ -13,6 +13,8 @@
 //!      monitors check what          clients record a history,
 //!      nodes report                 which is verified
 //! ```
+//!
+//! Invariant: this crate signals only its own children.
 
 mod fault_injector;
 mod link_faults;

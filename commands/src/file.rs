@@ -1,4 +1,11 @@
 //! Files that a command reads or writes.
+//!
+//! Histories, plans and stories may be UTF-8 or UTF-16, with any line ends. `-` is standard input.
+//! An output file such as that of `--diagram` replaces only an empty file, or one whose extension
+//! or first bytes show the same kind.
+//!
+//! A closed pipe does not change a verdict, but ends `--all` early, with the exit code 2 unless it
+//! has found a violation. Output that is lost otherwise, as on a full disk, never gives 0.
 
 mod backup;
 mod output;

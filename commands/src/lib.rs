@@ -12,6 +12,8 @@
 //! | `lab` | `lab` | `check`, `sim`, `trace` and the other commands that work on any protocol |
 //! | `completions`, `manual` | `completions` | the scripts for shells, and the pages for `man` |
 //! | `system` | `system` | a service whose nodes have a log and peers |
+//!
+//! Invariant: without the feature `lab`, this crate compiles no simulator.
 
 #[cfg(feature = "serve")]
 pub mod backup;

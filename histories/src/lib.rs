@@ -9,6 +9,17 @@
 //! [`verify`] does all of this, given a text, the name of a model and a level. A program that
 //! records its own history builds it with a [`Recorder`] and passes it, with a [`Model`], to
 //! [`check`] for linearizability or to [`check_level`] for any level.
+//!
+//! Values and keys are compared as in Clojure: `2` equals `2N`, and `[1 2]` equals `(1 2)`, but
+//! `2`, `2.0`, `"2"` and `:2` all differ.
+//!
+//! - `counter` and `bank` compute, so they need 64-bit integers.
+//! - `kv` stores strings: an integer stands for its digits, and a get of nil for the empty string.
+//! - Only a register of `register`, `cas-register` or `multi-register` can be set to nil. Elsewhere
+//!   nil means that nothing was found.
+//! - `--initial a` means the string or keyword that the history spells so.
+//!
+//! Invariant: this crate depends on no other crate of Synod.
 
 mod breakpoint;
 mod budget;

@@ -32,6 +32,8 @@
 //! - [`order`]: total order of commands: Raft, Zab, Multi-Paxos and its reconfiguration.
 //! - [`viewstamped`]: the same order by Viewstamped Replication, with and without a disk.
 //! - [`blockchain`]: Nakamoto consensus by proof of work; Casper FFG by proof of stake.
+//!
+//! Invariant: a change compiles only its family, and those that build on it.
 #![no_std]
 
 pub use protocols_bft as bft;

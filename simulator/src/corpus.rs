@@ -1,5 +1,8 @@
 //! The corpus of a guided campaign: plans whose runs have reached new situations. Half of the runs
 //! vary one of these plans, as a coverage-guided fuzzer varies its inputs.
+//!
+//! `--guided` is not the default, because its gain is smaller than the variation between campaigns.
+//! Only `--replay` reproduces its failures, and it has no shards.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -5,6 +5,27 @@
 //! occur, and when. While faults occur, safety is checked at every step. Then the faults heal, a
 //! core of nodes stays up, and the core must make progress. A [`campaign`] makes many runs and
 //! shrinks the first one that fails.
+//!
+//! Runs differ as much as possible (swarm testing):
+//!
+//! - Half of them have an unusual number of nodes.
+//! - Half of them draw extreme limits and timeouts, because few runs would reach those of
+//!   production. `--set` fixes a value.
+//! - Some favour rare interleavings: messages held back until an election, a crash right after a
+//!   send, or a power cut of all nodes.
+//! - Half of a system's runs crash, isolate or stall a node just as it reaches a chosen kind of
+//!   event. `--set aimed-faults=true` or `false` decides that for all runs.
+//! - Half of them are *quiet*: clients stop when the faults heal, so no later message hides the
+//!   loss of an earlier one. Every node must still catch up, and then send nothing but heartbeats.
+//!
+//! Invariants are checked at intervals and after every crash. If an idle node crashes, its disk
+//! must recover exactly its state. A run with more than two million events, or a node with 200,000
+//! at one moment, counts as endless.
+//!
+//! A simulated sync usually covers all frames that a node has saved. If nodes recover from crashes,
+//! in one run of sixteen it covers only the oldest ones, so the messages that wait for one frame
+//! leave without those of the next. `--set partial-syncs=true` or `false` decides that for all
+//! runs.
 
 pub mod any;
 mod bandwidth;

@@ -7,6 +7,10 @@
 //! Delaying a step forever is legal only in asynchronous models. In a synchronous model such a
 //! story would prove nothing, so there is none. Nor is there one for runs with Byzantine nodes or
 //! corrupted messages, because those messages do not come from the protocol.
+//!
+//! The story cannot reproduce Byzantine nodes, lost disks, drifting clocks, random choices at a
+//! node's first start, or the requests of etcd's clients. The story of a liveness failure is saved
+//! only if it has at most 20,000 steps.
 
 use std::time::Instant;
 

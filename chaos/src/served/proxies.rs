@@ -2,7 +2,7 @@
 //! block and break its connections.
 //!
 //! A node sends on the connections that it opened and receives on those that it accepted
-//! (docs/internals/peers.md). So a connection carries one direction, and each proxy has faults of
+//! (`node::peers`). So a connection carries one direction, and each proxy has faults of
 //! its own.
 
 use std::io;

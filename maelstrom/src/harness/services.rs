@@ -1,5 +1,11 @@
 //! The services that Maelstrom offers to nodes: key-value stores with different consistency, and a
 //! source of timestamps.
+//!
+//! - `lin-kv`: It is linearizable.
+//! - `seq-kv`: A request that changes nothing runs in any of the last 32 states, but never in an
+//!   older one than its sender has seen.
+//! - `lww-kv`: Each request goes to one of two replicas. It ignores `create_if_not_exists`.
+//! - `lin-tso`: It returns 0, 1, 2 and so on.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -3,6 +3,9 @@
 //! The client sends the first bytes of its [`Service`] and a challenge. Both sides then prove that
 //! they know the [`Token`], by a keyed hash of both challenges. Each message is a frame: its length
 //! in four bytes, and its encoding. Only TLS protects the messages after the login.
+//!
+//! Invariants: the token never leaves a process, and a node reads no frame of a client before its
+//! login.
 
 mod connection;
 mod frame;

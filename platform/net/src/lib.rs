@@ -3,6 +3,9 @@
 //! A connection arrives at a [`LimitedPort`], passes a [`tls::Acceptor`], and is served by an
 //! [`http::Server`] or in a system's own protocol. A [`Token`] decides who may send requests. A
 //! client chooses its endpoint with a [`Failover`], and paces its attempts with a [`Backoff`].
+//!
+//! Invariants: this crate knows no node, and compiles no cipher library. A connection above its
+//! port's limit gets no task.
 
 mod backoff;
 pub mod bind;

@@ -6,6 +6,8 @@
 //!
 //! A finished span goes to the [`recent`] ones, which the console draws. If its trace is sampled
 //! and an [`Exporter`] runs, it also goes to a collector. Neither ever blocks a request.
+//!
+//! Invariant: no core depends on this crate.
 
 mod context;
 mod endpoint;

@@ -17,6 +17,12 @@
 //!
 //! Links must be authenticated. Any number of correct nodes may crash, and recover from their
 //! disks. A node with a [`Lie`] is Byzantine on purpose, in the lab or as a real process.
+//!
+//! Invariants: no Byzantine message makes a correct node panic, and a vote is on disk before it
+//! leaves.
+//!
+//! A *claim* is the time that a node writes into a command. An *accomplice* is a further Byzantine
+//! node that runs as twins, and shows each correct node the same side.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

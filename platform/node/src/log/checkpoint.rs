@@ -3,6 +3,26 @@
 //! A checkpoint has a header and frames like a segment, in a file that grows. Its last frame is
 //! empty, so a file without one is incomplete. It is written under another name and renamed once it
 //! is durable.
+//!
+//! The node clones its state, and another thread writes it:
+//!
+//! 1. `begin_checkpoint` notes the next frame *s* and the current segment *N*. All frames before
+//!    *s* are durable, and the state includes them.
+//! 2. The thread writes `s.incomplete`: a header like that of a segment, then frames with the
+//!    records of the state, then an empty frame. It bypasses the page cache and syncs after every
+//!    256 KiB, so that the syncs of the log do not wait long.
+//! 3. Once the file is durable, it is renamed to `s.checkpoint`, and the directory is synced.
+//! 4. The thread creates `N.first`, syncs the directory, and only then removes the segments before
+//!    *N*. The next start completes an interrupted removal. Older checkpoints are removed last.
+//!    Files are freed in steps, again for the syncs of the log.
+//!
+//! A node writes no checkpoint while it receives a state, because the received parts exist only in
+//! the log.
+//!
+//! Recovery reads the latest checkpoint, then the frames from *s* on. With Raft and Zab, it
+//! executes committed commands as it reads them. A missing first segment is an error unless a
+//! checkpoint replaces it. A log that ends before *s* is damaged, and so is a checkpoint without
+//! any segment.
 
 use std::fs;
 use std::io::Read;

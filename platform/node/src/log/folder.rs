@@ -1,4 +1,36 @@
 //! The folder of a log: its creation, its lock and its owner.
+//!
+//! A node's data directory has these files:
+//!
+//! - `LOCK`: locked (flock) by the process that has opened the log.
+//! - `STALE-n2`: an empty file: member 2 has shown that this log lacks what its node has promised,
+//!   so the node does not start.
+//! - `0000000000000007.log`: segment 7: a file of fixed size, filled with zeros and overwritten
+//!   from the start.
+//! - `0000000000000008.next`: segment 8 in preparation; never contains a frame.
+//! - `0000000000000005.first`: an empty marker: the log starts with segment 5, and earlier segments
+//!   are being removed.
+//! - `0000000000000412.checkpoint`: a checkpoint of all frames before frame 412.
+//! - `0000000000000412.incomplete`: that checkpoint while it is written.
+//! - `wal.json`: names the directory of the segments, and the owner of the log.
+//! - `RESTORING`: marks an unfinished `synod restore`; the node does not start.
+//! - `peers.json`: a copy of the members, with which a node finds them during a repair.
+//! - `founders.json`, `member.json`, `place.json`: the node's number, its cluster ID, and the first
+//!   members that it knew. `synod-etcd` has the first file for a founder and the second for a node
+//!   that has joined; other systems have the third.
+//! - `peer-url`: the peer URL of the last start, at which a copy of the directory looks for its
+//!   original. It may be missing.
+//! - `keys.fingerprint`: identifies the keys of a Byzantine engine.
+//! - `rejoining`, `learner`: empty markers: the node is rejoining as a new member; it was a learner
+//!   before.
+//! - `forced.json`: says that `--force-new-cluster` has taken effect.
+//! - `tls/`: self-signed certificates.
+//! - `damaged-1/`, `old-1/`: the files from before a repair, or from before the node rejoined; the
+//!   node never reads them.
+//!
+//! A node refuses a directory with a higher version in a header or a file in JSON, with an unknown
+//! protocol, or of another system. That directory stays as it is, also with `--join` and
+//! `--rejoin`. The exit code is 2, not the 3 of a damaged log.
 
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};

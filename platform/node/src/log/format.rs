@@ -1,4 +1,49 @@
-//! The byte layout of the log: segment headers and frames. docs/internals/wal.md has diagrams.
+//! The byte layout of the log: segment headers and frames.
+//!
+//! A segment has 8 MiB, or more if a single frame needs it, and a frame at most 64 MiB. All numbers
+//! are little-endian. A sector has 512 bytes.
+//!
+//! ```text
+//! segment header, one sector
+//!  0        8        12     14     16        24       32       40      48      56      508   512
+//! +--------+--------+------+------+---------+--------+--------+-------+-------+-------+-----+
+//! |SYNODWAL|version |node  |engine|cluster  |number  |first   |size   |salt   |zeros  |crc  |
+//! |        |u32 = 2 |u16   |u16   |u64      |u64     |u64     |u64    |u64    |       |u32  |
+//! +--------+--------+------+------+---------+--------+--------+-------+-------+-------+-----+
+//!  first: sequence number of the first frame    size: file size in bytes
+//!  salt: random for each segment
+//!  engine: as in the hello of a peer; see peers/format.rs
+//!  crc: CRC32C of bytes 0..508
+//!
+//! frame, aligned to 32 bytes
+//!  0      4      8        12     16         24        32                              32 + n
+//! +------+------+--------+------+----------+---------+------------------+-------------+
+//! |crc   |body  |length  |FRAM  |sequence  |durable  |payload           |zeros to the |
+//! |u32   |u32   |u32     |      |u64       |u64      |`length` bytes    |next 32      |
+//! +------+------+--------+------+----------+---------+------------------+-------------+
+//!  body: CRC32C of the n bytes after the header, as stored (padded and masked)
+//!  crc: CRC32C of header bytes 4..32, with the segment header's crc as initial value
+//!  durable: frames with lower sequence numbers were durable when this one was appended
+//! ```
+//!
+//! Frames are numbered from 1 across all segments. The rest of the file after the last frame is
+//! zeros.
+//!
+//! Three decisions keep the rules of recovery short:
+//!
+//! - **A frame header never spans two sectors**, because 32 divides 512. After a torn write it is
+//!   complete or all zeros. Any other content is damage. Its own checksum keeps recovery from
+//!   following a corrupted length, and lets it search for later headers at multiples of 32.
+//! - **Bodies are masked**: XORed with 512 bytes that are generated from the segment's salt
+//!   (splitmix64). So a sector that reads as zeros was lost, whatever its payload. The mask is not
+//!   encryption.
+//! - **Every checksum depends on the salt.** A frame of another segment, of another node or of an
+//!   earlier log in the same directory is invalid, and bytes that a client chose cannot pass for a
+//!   header.
+//!
+//! The header's version does not cover the records inside the frames. Records are enums in
+//! postcard's encoding, so a new kind of record or command is a new last variant, and all earlier
+//! bytes keep their meaning. A program that meets an unknown variant refuses to start.
 
 use std::fmt;
 use std::hash::{BuildHasher, Hasher, RandomState};

@@ -3,13 +3,42 @@
 //! damaged.
 //!
 //! The log is a folder of segments of a fixed size, which are filled with zeros before use, so that
-//! a sync writes data but no metadata. The log does not interpret its frames. docs/internals/wal.md
-//! describes the layout, the faults that it tolerates and the rules of recovery.
+//! a sync writes data but no metadata. The log does not interpret its frames. `format.rs` has the
+//! layout, and `recover.rs` the rules of recovery.
 //!
 //! [`Log::append`] fills a buffer, [`Log::write`] passes the buffer to the operating system, and
 //! [`Log::sync`] makes it durable. After a failed write or sync the content of the disk is unknown.
 //! A retry could report success for pages that the system has already dropped (Rebello et al., "Can
 //! Applications Recover from fsync Failures?", 2020), so the log refuses all further operations.
+//!
+//! # Guarantees
+//!
+//! Each fault is followed by its result:
+//!
+//! - the process is killed at any point: all written frames are recovered.
+//! - the machine loses power, also during recovery, and any subset of the sectors written since the
+//!   last sync is lost: all synced frames are recovered, and a prefix of the others.
+//! - any flipped byte, or any lost, duplicated, misplaced or outdated sector, in data that a later
+//!   frame or the next segment proves to be durable; any flipped byte in the last synced batch:
+//!   refused.
+//! - a truncated file: refused if frames are missing, otherwise extended again.
+//! - a missing, renamed or grown segment, or one of another node or cluster: refused by name.
+//! - a failed write or sync: the process stops.
+//!
+//! These gaps remain:
+//!
+//! - If complete sectors of the *last* synced batch turn into zeros and nothing was written later,
+//!   they look exactly like a torn unsynced write, and recovery discards them. A disk that
+//!   acknowledges a flush without performing it can thus lose its last batch unnoticed. Every later
+//!   frame closes this gap for all frames before it.
+//! - The same holds if someone removes the last segment together with its prepared successor, or
+//!   the whole directory.
+//! - A 32-bit checksum misses one in 2^32 random corruptions, and it does not protect against an
+//!   adversary who writes the disk.
+//! - A disk that tears writes *within* 512 bytes causes an error. This is safe, but the node does
+//!   not start without help.
+//!
+//! With direct I/O, each batch rewrites the last page of 4 KiB.
 
 mod checkpoint;
 pub mod damage;

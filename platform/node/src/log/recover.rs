@@ -1,6 +1,67 @@
 //! Recovery: reads and checks every frame, discards the remains of an unfinished write, and refuses
-//! a log whose state no crash can explain. docs/internals/wal.md explains the rules and proves
+//! a log whose state no crash can explain.
+//!
+//! A segment is filled with zeros first, because in a growing file, or in space from `fallocate`, a
+//! sync may have to commit metadata too. It gets its name once its predecessor is synced. Recovery
+//! relies on two consequences:
+//!
+//! - **A.** Only the last segment can contain a torn write.
+//! - **B.** A `.log` file has its full size and a valid header before its first frame.
+//!
+//! # Rules
+//!
+//! Recovery reads the segments in order, from the highest `.first` marker or from 1. No segment may
+//! be missing, and the `first` of each must follow the last frame of the previous one. A `.next`
+//! file beyond the successor of the last segment proves that segments are missing; the successor
+//! keeps its blocks and is zeroed again, and any other `.next` file is removed. In each segment, at
+//! the position where frame *s* is expected:
+//!
+//! 1. The file ends here, although its header says that it is longer: **refused** (B). Only 32 zero
+//!    bytes prove the end of the frames.
+//! 2. There are 32 zero bytes: the frames end here; see below.
+//! 3. The header's checksum, sequence number or length is wrong: **refused**. No crash leaves a
+//!    part of a header.
+//! 4. The body's checksum is right: the frame is valid. Continue after it.
+//! 5. The body's checksum is wrong, this is the last segment, and one of the body's sectors *after
+//!    the header's own* reads as zeros: the frame may be torn; see below. The header's own sector
+//!    did reach the disk, because the header did.
+//! 6. Otherwise **refused**: all sectors reached the disk, so some of them are corrupted.
+//!
+//! If the segment is not the last one, everything after its frames must be zeros (A). In the last
+//! segment, where frame *s* is zeros or torn at offset *e*:
+//!
+//! 7. A later position contains a valid header whose `durable` is above *s*: **refused**. Frame *s*
+//!    had been synced.
+//! 8. The header of *s* is zeros, but the rest of its sector is not: **refused**. A sector is lost
+//!    completely or not at all.
+//! 9. Otherwise the log ends at *e*. Any other bytes after it belong to unsynced writes. Recovery
+//!    overwrites them with zeros, reports them, and syncs the segment before anything is appended.
+//!
+//! Before that sync, recovery rewrites all frames of the last segment. After a failed sync, the
+//! page cache may hold them as clean pages that never reached the disk, and a power cut would lose
 //! them.
+//!
+//! *Recovery discards no synced frame.* Suppose that frame *s* was synced and is found invalid. If
+//! a frame that was appended after this sync reached the disk, its header proves that *s* was
+//! durable (7). If not, *s* belongs to the last synced batch, and its bytes changed after the sync.
+//! A change that leaves its header neither intact nor zeros is refused by rule 3. A header of zeros
+//! with other bytes in its sector is refused by rule 8. A change of the body that leaves no sector
+//! of zeros is refused by rule 6. Only the loss of complete sectors remains, which the log's
+//! guarantees exclude.
+//!
+//! *Recovery accepts every crash.* After a crash, each sector of an unsynced write has its new or
+//! its old content, and the old content after the synced frames is zeros. So every header is
+//! complete or zeros (not 3). A body with a wrong checksum has lost a sector after that of its
+//! header (5, not 6), and because of the mask no written sector reads as zeros. Unsynced frames
+//! have a `durable` of at most the first unsynced frame (not 7). The sector of a lost header is
+//! zeros from that header on (not 8).
+//!
+//! *A crash during recovery is harmless.* Recovery only turns sectors after *e* into zeros, just
+//! like losing them would.
+//!
+//! *Flipped bytes after the end.* In the sector in which the log ends, they are refused (8). Later
+//! ones cannot be distinguished from a torn write. No frame can be lost there, so they are cleared
+//! and reported.
 
 use std::fmt;
 use std::fs::{self, OpenOptions};

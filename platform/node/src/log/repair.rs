@@ -1,5 +1,22 @@
-//! Replaces a damaged log by a checkpoint. docs/internals/wal.md explains why every step survives a
-//! crash.
+//! Replaces a damaged log by a checkpoint.
+//!
+//! With Raft and Zab, a node repairs a damaged log with the help of the others. The last frame of
+//! every sync is a *summary* of about 100 bytes: the node's identity, its term, and the end of its
+//! log. `raft/repair.rs` and `zab/repair.rs` explain why these are enough to keep all promises. A
+//! repair has five steps:
+//!
+//! 1. The node searches the last segment for the frame with the highest sequence number. It must be
+//!    an intact summary with only zeros after it, and no other file may show that the log was
+//!    longer. Otherwise the node refuses to start.
+//! 2. It links all files into a new directory `damaged-N`.
+//! 3. It writes a checkpoint of everything before the damage, and of the summary. It discards a
+//!    damaged checkpoint entirely.
+//! 4. It creates an empty segment after the last one.
+//! 5. It creates that segment's `.first` marker, and removes the older segments.
+//!
+//! *A crash during a repair is harmless.* Until the marker is durable, the summary is still the
+//! last frame, because the search skips empty segments. The next start repeats the repair with the
+//! same summary, unless the new checkpoint has replaced the only damaged file.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,33 @@
 //! The secrets that admit a caller to a peer port, beside the certificates of TLS.
+//!
+//! # Trust between peers
+//!
+//! Without a token or certificates, a node trusts every connection whose hello contains the cluster
+//! ID. That ID is no secret: every response to a client contains it, and an inquiry reveals it with
+//! the members.
+//!
+//! Except with PBFT and HotStuff, a node trusts its peers to follow the protocol and to remember
+//! what they saved. A forged vote or acknowledgement can violate agreement, and a term of 2^64 - 1
+//! makes further elections impossible.
+//!
+//! A peer can also stop a node, by saying that it was removed or has lost its data. But no
+//! malformed message makes a node panic. It ignores an Append that no leader can have sent. It also
+//! ignores one that contradicts a committed entry, which means that a majority has lost data: its
+//! applied slot then no longer advances.
+//!
+//! # Pinned certificates
+//!
+//! A CA proves only that a peer is some member. A Byzantine protocol must know which one, so its
+//! nodes pin one certificate to each number. Every connection then has TLS, whatever its URL says.
+//!
+//! - Each end compares the certificate with the peer's number before it reads any other field. So
+//!   an impostor replaces no connection.
+//! - Any member may send an inquiry. A founder with pins sends none before it starts, because one
+//!   false answer could stop it.
+//!
+//! A frame that is no valid message is dropped, and logged at most once a second. `synod-etcd`'s
+//! commands have a fixed depth of nesting, so that none overflows the stack of the node that
+//! decodes it.
 
 use std::path::PathBuf;
 use std::{fmt, fs};

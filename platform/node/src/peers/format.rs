@@ -1,5 +1,48 @@
-//! The byte layout of the connections between peers: hellos and frames. docs/internals/peers.md has
-//! diagrams.
+//! The byte layout of the connections between peers: hellos and frames.
+//!
+//! All numbers are little-endian.
+//!
+//! ```text
+//! hello, 32 bytes, the first message in each direction
+//!  0        8         12     14     16        24     26     28    32
+//! +--------+---------+------+------+---------+------+------+-----+
+//! |SYNODPER|version  |from  |to    |cluster  |port  |engine|crc  |
+//! |        |u32 = 1  |u16   |u16   |u64      |u16   |u16   |u32  |
+//! +--------+---------+------+------+---------+------+------+-----+
+//!  engine: the system (high byte; 0 is etcd) and its protocol (low byte; 0 is Raft,
+//!          1 is Multi-Paxos, 2 is Zab, 3 is Viewstamped Replication, 4 is PBFT, 5 is HotStuff,
+//!          255 its own)
+//!  crc: CRC32C of bytes 0..28
+//!
+//! frame
+//!  0     4        8                   8 + length
+//! +-----+--------+-------------------+
+//! |crc  |length  |payload            |
+//! |u32  |u32     |                   |
+//! +-----+--------+-------------------+
+//!  crc: CRC32C of length and payload
+//! ```
+//!
+//! Each end checks every field of the other's hello. After that, only the connecting node sends. No
+//! frame precedes the response, so a wrong address never reveals one node's frames to another.
+//! Frames have a checksum because TCP's misses about one in 65,536 corrupted segments.
+//!
+//! A hello names its sender's port, so that a lagging node can connect back to a member that it
+//! does not know yet. A removed member, or a node of another system, gets a response with the
+//! recipient 65535, and so learns why it is refused.
+//!
+//! A node closes a connection at the first invalid byte, and logs why. Buffers grow with the
+//! received bytes, not with an announced length.
+//!
+//! # Trailers
+//!
+//! The payload of a frame is one message in postcard's format. A message that belongs to a trace is
+//! followed by a trailer: the byte 1, and a list of tags in the same format, of at most 64 KiB. A
+//! tag begins an exchange with its context, or ends one with the spans of its sender.
+//!
+//! Every 100 ms, the sender's vitals follow that list, which may be empty: whether its disk is
+//! full, which member's disk stops all writes, whether it doubts its clock, and its time. A node
+//! ignores what it cannot read after a message, so trailers need no new version.
 
 use std::fmt;
 

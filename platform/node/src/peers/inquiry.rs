@@ -7,6 +7,18 @@
 //!
 //! A system can also keep the connection after an empty answer, for bulk data that must not delay
 //! the messages between peers; see [`open_channel`].
+//!
+//! The hello has cluster 0, and 65535 as sender and recipient. With TLS, the caller's certificate
+//! is checked except for its host, because the caller need not be a member.
+//!
+//! These are some of the questions:
+//!
+//! - A node that lacks a connection to a member sends `addresses ` and JSON, to at most four
+//!   addresses a second. The answer says where the members are, in the same form.
+//! - A new worker sends `workers add`, and gets its number. A command sends `workers from N`, and
+//!   gets a page of workers.
+//! - `synod-etcd` sends the empty question for `--initial-cluster-state existing`, `member promote`
+//!   and alarms. The answer is JSON with `cluster`, `node`, `leads`, `applied` and `directory`.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, ToSocketAddrs};

@@ -4,7 +4,7 @@
 //! Every node opens a connection to every other. It sends only on the connections that it opened,
 //! and receives only on those that it accepted. A frame arrives complete, unchanged and in order,
 //! or not at all. Frames are lost when a connection is lost or a queue is full; the protocols
-//! tolerate this. docs/internals/peers.md has the byte layout and the reasons.
+//! tolerate this. `format.rs` has the byte layout, and `access.rs` says whom a node trusts.
 //!
 //! The caller polls, passes every event to [`Peers::process_event`], and sends frames with
 //! [`Peers::send`]. Before it polls again it calls [`Peers::flush`] and [`Peers::tick`], which

@@ -1,5 +1,17 @@
 //! A connection that this node opens to a peer. It sends frames on it, and receives only the peer's
 //! hello.
+//!
+//! Each direction has a connection of its own. A shared connection would need rules for
+//! simultaneous connects and half-open connections. Frames of different connections have no order.
+//! Lost frames are not retransmitted, because only the protocols know which messages are still
+//! worth sending.
+//!
+//! A node reconnects with exponential backoff, and at once when a peer's hello arrives. It tries
+//! the addresses of a peer in turn, and keeps one that has worked. With a certificate and schemes
+//! in its own URLs, it tries an `http://` URL with and without TLS, because a peer that has
+//! restarted with TLS can publish its URL only once it has a leader.
+//!
+//! Each timeout is at least the election timeout plus one second.
 
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;

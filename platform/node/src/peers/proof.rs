@@ -1,9 +1,24 @@
 //! The handshake in which both ends of a connection prove that they share a key. It comes before
-//! the hello, and does no I/O. docs/internals/peers.md has the byte layout.
+//! the hello, and does no I/O.
 //!
 //! The caller proves first, so a stranger who only connects gets nothing to test guesses against.
 //! Each proof covers both challenges and the caller's request, so it is useless on a later
 //! connection or for another request.
+//!
+//! The handshake runs inside TLS if there is any. It has four messages:
+//!
+//! 1. The caller sends the opening: `SYNODKEY` and 24 random bytes.
+//! 2. The listener sends a random challenge of 32 bytes.
+//! 3. The caller sends 128 bytes: the SHA-256 digest of its hello and its question, then a proof
+//!    for each of up to three secrets, then zeros.
+//! 4. The listener sends 32 bytes: its proof with the secret that has matched, or zeros.
+//!
+//! A proof is the HMAC-SHA-256 of the opening, the challenge, the digest, and one byte: 0 for the
+//! caller, 1 for the listener. Later frames are not signed. A listener refuses a request that lacks
+//! a required proof with 32 bytes that begin with `SYNODDEN`. The empty question needs no proof.
+//!
+//! An earlier version closes the connection after the opening. A caller that does not require the
+//! token then connects again without it.
 
 use aws_lc_rs::digest::{self, SHA256};
 use aws_lc_rs::hmac::{self, Key};

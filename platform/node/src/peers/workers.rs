@@ -1,4 +1,6 @@
 //! Connections from and to workers. They exist only while the process lists the other end.
+//!
+//! A connection opens for the first message, and closes after 10 s without one.
 
 use model::NodeId;
 use served::{MAX_WORKERS, is_worker};

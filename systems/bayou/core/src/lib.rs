@@ -11,6 +11,8 @@
 //! The sources are Terry and others, "Managing update conflicts in Bayou", 1995; Petersen and
 //! others, "Flexible update propagation for weakly consistent replication", 1997; and Terry and
 //! others, "Session guarantees for weakly consistent replicated data", 1994.
+//!
+//! Invariants: both databases follow the log, and a batch is accepted whole or not at all.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

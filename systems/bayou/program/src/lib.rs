@@ -1,5 +1,8 @@
 //! Bayou over SQLite: files, SQL, HTTP and commands. Every decision about the order of writes is in
 //! the crate `bayou`.
+//!
+//! Invariants: a write has the same outcome on every replica. A failure of one machine is never an
+//! outcome.
 
 mod api;
 mod cli;

@@ -2,6 +2,8 @@
 //!
 //! The [`Server`] translates calls of gRPC into the requests of `bigtable-rows`, and passes them to
 //! a [`Store`]. The [`Client`] translates the other way, and also works with Google's emulator.
+//!
+//! Invariant: an unknown outcome is a distinct error.
 
 mod budget;
 mod client;

@@ -7,6 +7,8 @@
 //! can log without a read. [`Schema::assemble`] turns the cells that it holds into a [`Row`].
 //! [`Scan`] filters rows and collects them in a [`Page`]. [`Tables`] is the simplest such store,
 //! and the reference for all others. With a [`Selection`], a store can skip cells of a wide row.
+//!
+//! Invariant: no input makes this crate panic.
 #![no_std]
 extern crate alloc;
 

@@ -7,6 +7,12 @@
 //! merges the log in one step, and keeps both sides of each conflict. A callback tells a client
 //! that the volume has changed, and the client then pulls the changes. A [`server::Server`] decides
 //! on callbacks, and on what GFS stores and deletes.
+//!
+//! A *piece* is 4 MiB of a file's version, as one file in GFS. A client *seals* its log to turn it
+//! into a transaction, and *stages* its parts at the servers before the commit.
+//!
+//! Invariants: a merge never fails, and destroys no contents that its author has not seen. A
+//! transaction is on the client's disk before it leaves.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 

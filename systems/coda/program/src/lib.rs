@@ -6,6 +6,8 @@
 //! | `node` | a server: the volume under Raft, and the blobs in GFS |
 //! | `mount` | a client: FUSE, the disk and the threads around the cache manager |
 //! | `cli` | `status`, `hoard`, `repair` and the other commands |
+//!
+//! Invariant: no thread waits for the network while it holds the cache manager.
 
 mod cli;
 pub mod fuzzing;

@@ -1,5 +1,8 @@
 //! Dynamo (DeCandia and others, 2007) as one deterministic node: a ring of partitions, quorums,
 //! hinted handoff, read repair and anti-entropy. [`node`] explains how they work together.
+//!
+//! Invariants: a key reflects every write in its context, and a message with a dot waits for the
+//! disk.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

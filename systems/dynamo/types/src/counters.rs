@@ -9,6 +9,22 @@
 //!
 //! If the versions give another value than the tally, a *view* shows the right one. A view is only
 //! a cache, and no tally counts it.
+//!
+//! # Guarantees
+//!
+//! **A counter ends at the value of a serial order of its writes,** in which each follows those
+//! that it has seen. The order may lack abandoned writes. It can put concurrent increments before a
+//! reset although they are later, if they have added to a `SET` that loses, or if the reset's node
+//! had not noticed the partition and they have reached no majority of the primaries. Increments
+//! that outlast the deletion of their key keep its expiry, unless the key was written again. A
+//! reset that races with a second coordinator's increment can get `UNKNOWN`. So can one that takes
+//! over 0.3 s, within 5 s of a restart or a change of members. A counter that was reset beside
+//! concurrent increments keeps a few hundred bytes of history until its next reset.
+//!
+//! Increments that are older than a reset end if they can be told apart from the later ones. A
+//! value that is no number merges as a string. A counter stays as a sibling unless the context has
+//! seen all its increments. A new counter and a concurrent number can be two siblings, although
+//! `GET` shows their sum.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

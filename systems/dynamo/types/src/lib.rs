@@ -11,6 +11,8 @@
 //! | set | a member | an addition wins over a removal |
 //! | sorted set | a member | the same; the latest score shows |
 //! | list | a position | both insertions stay, in the order of their positions |
+//!
+//! Invariants: a merge is commutative, associative and idempotent. No input makes this crate panic.
 #![no_std]
 extern crate alloc;
 

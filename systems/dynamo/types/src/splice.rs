@@ -1,4 +1,7 @@
 //! The new value of a string, as its difference from the value that it replaces.
+//!
+//! `APPEND`, `SETRANGE`, `SETBIT`, `BITFIELD`, and `PFADD` on a dense sketch log and send only what
+//! they change.
 
 use alloc::vec::Vec;
 use core::ops::Range;

@@ -1,4 +1,6 @@
 //! The state machine of etcd, and the replica that runs it.
+//!
+//! Invariant: no input makes this crate panic.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

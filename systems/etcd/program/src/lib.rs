@@ -1,6 +1,8 @@
 //! The program `synod-etcd`: a store for any etcd v3 client, and the commands that operate it.
 //!
 //! The program `synod` has the same commands through [`StoreCommand`].
+//!
+//! Invariant: without the feature `lab`, this crate compiles no simulator.
 
 mod access;
 mod auth_flags;

@@ -3,6 +3,9 @@
 //! A request passes through [`clients`] (protobuf to a command), [`request_queue`], [`event_loop`]
 //! (consensus), [`log`] and [`peers`] in parallel, and the same way back. All but the first are
 //! those of the crate [`node`], which serves any system.
+//!
+//! Invariant: this crate only translates and authenticates. The crates `store` and `replica`
+//! decide.
 
 mod backup;
 pub mod clients;

@@ -22,6 +22,8 @@
 //!
 //! If a node fails, the client moves on to the next. It repeats a request only if the request has
 //! had no effect, or if repeating it is harmless. Otherwise it returns [`Error::Unknown`].
+//!
+//! Invariant: this crate depends on no other crate of GFS.
 
 mod client;
 mod config;

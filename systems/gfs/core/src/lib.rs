@@ -23,6 +23,9 @@
 //!
 //! A disk can rot or return to an earlier state, and keep its versions. So chunkservers also check
 //! their replicas against the log, and the master has them verified before it relies on them alone.
+//!
+//! A node with a seat has all roles, so it shares joining, TLS, the console and `chaos` with the
+//! other systems. Its chunkserver reads only the table of chunks, never the namespace.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

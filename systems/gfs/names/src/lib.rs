@@ -5,6 +5,10 @@
 //! files belong to [`Contents`]. A command that is refused changes nothing.
 //!
 //! [`inodes`] is a second interface to the same files, by number and with the rules of Unix.
+//!
+//! Invariant: a refused command by inode number records its result, and changes nothing else. NFS's
+//! rules for names and permissions are here, because each of its calls must be one command of the
+//! log.
 #![no_std]
 extern crate alloc;
 

@@ -13,6 +13,9 @@
 //! | [`kdc`] | how one node answers a request |
 //! | [`acceptor`], [`client`] | the other two parties |
 //! | [`keytab`], [`backup`] | files |
+//!
+//! Invariants: the database sees no key in the clear. The log orders a password attempt before its
+//! client learns the result.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

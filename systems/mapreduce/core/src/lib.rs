@@ -8,6 +8,9 @@
 //!
 //! [`shuffle`] decides how a reduce gets its input. [`streaming`] has the rules by which lines
 //! become records, and records are ordered.
+//!
+//! Invariant: only a running attempt commits, although any heartbeat or order may be lost,
+//! duplicated or late.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 

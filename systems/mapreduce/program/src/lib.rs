@@ -12,6 +12,9 @@
 //! | `node` | the master and a worker as a system of the platform |
 //! | `shell` | `hadoop fs` |
 //! | `cli` | `run`, `jobs`, `follow`, `kill` and `hadoop` |
+//!
+//! Invariants: no attempt creates an output directory, and a worker runs only a plan that is signed
+//! with its token.
 
 mod cli;
 mod driver;

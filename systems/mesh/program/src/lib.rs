@@ -1,4 +1,6 @@
 //! Finds services, checks their health, and proxies their calls.
+//!
+//! An agent does not run on the crate `node`, because it has no log and gossips over UDP.
 
 mod agent;
 mod api;

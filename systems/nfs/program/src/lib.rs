@@ -1,4 +1,8 @@
 //! A gateway with its connections to clients and to GFS. Every decision is in the crate `nfs`.
+//!
+//! A gateway's `Served` process only reports.
+//!
+//! Invariant: a change whose result is unknown gets no status, so its client retries the call.
 
 mod access;
 mod client;

@@ -16,6 +16,9 @@
 //! | [`observer`], [`worker`] | observed columns, and the runs of observers |
 //! | [`tables`] | the creation and deletion of tables |
 //! | [`watermark`] | the check that an observed table was not replaced |
+//!
+//! Invariants: this crate uses only Bigtable's public requests, and the primary cell alone decides
+//! a transaction.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 

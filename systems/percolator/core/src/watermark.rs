@@ -15,6 +15,10 @@
 //!   those locks is in another table, if the run writes one, so the copy cannot undo the commit.
 //!
 //! No read or search selects these cells, and the removal of the observer deletes the copies.
+//!
+//! Workers notice every `synod-bigtable restore` and `RestoreTable` of an observed table. They also
+//! notice a whole table that another program has read in the order of its keys and copies back, if
+//! it lacks a run or has new timestamps. The paper's workers check nothing.
 
 use alloc::format;
 use alloc::vec;

@@ -2,6 +2,9 @@
 //!
 //! [`Client`] and [`Server`] use threads, and call at most once. The module [`tasks`] serves
 //! idempotent programs on tokio. The crate `rpc` makes every decision; this one moves the bytes.
+//!
+//! Invariants: this crate parses only its own copy of shared memory, and its unsafe code is in one
+//! file.
 
 // The stubs of the binder name this crate as those of any other program do.
 extern crate self as rpc_runtime;

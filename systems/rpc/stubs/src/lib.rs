@@ -10,6 +10,26 @@
 //! | `parser`, `syntax` | tokens to definitions |
 //! | `scope`, `shape` | names to numbers and types |
 //! | `types`, `stubs`, `names` | definitions to Rust |
+//!
+//! # Types
+//!
+//! - `int`, `unsigned`, `hyper`, `unsigned hyper`, `float`, `double`, `bool`: `i32`, `u32`, `i64`,
+//!   `u64`, `f32`, `f64`, `bool`.
+//! - `opaque x<N>`, `string x<N>`: `xdr::Bytes`, `xdr::Text`: slices of the message. A string may
+//!   hold any bytes.
+//! - `opaque x[N]`, `T x[N]`, `quadruple`: arrays; `Bytes` and `Vec` above 256 elements, or if `T`
+//!   is not a plain value.
+//! - `T x<N>`, `T *x`: `Vec<T>`, `Option<Box<T>>`.
+//! - a struct whose last field points to its own type: the struct without that field; a pointer to
+//!   it is a `Vec`.
+//! - `enum`, `union`: enums. The variant `Default` holds the discriminant.
+//! - several arguments: a tuple.
+//!
+//! Names follow Rust's conventions: `nfs_fh3` becomes `NfsFh3`. The procedures of a version lose
+//! their common prefix. Both sides check the limit `N`. A fixed size must be at least 1. The C
+//! library's common names, such as `AUTH_SYS`, `authsys_parms` and `netbuf`, need no definition.
+//!
+//! The conditions of the preprocessor have the integer operators of C, except `?:`.
 
 mod error;
 mod expression;

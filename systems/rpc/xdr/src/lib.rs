@@ -5,6 +5,8 @@
 //!
 //! Opaque data is never copied: an [`Encoder`] refers to it, and a [`Decoder`] returns slices of
 //! its input.
+//!
+//! Invariant: memory grows with the received bytes, never with an announced length.
 #![no_std]
 extern crate alloc;
 

@@ -1,5 +1,8 @@
 //! A node's table of ranges and their leaders. Leaders announce their ranges, so the table is only
 //! a hint: a range checks every request against its own state.
+//!
+//! The cluster has no metadata range. A range's *generation* grows with each split and merge, and
+//! orders the routes of a key.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

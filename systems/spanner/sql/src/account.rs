@@ -2,6 +2,14 @@
 //!
 //! A user who has never had a role acts as `postgres`. The node has authenticated that user by
 //! other means.
+//!
+//! A login reads the catalog. If that is unreachable, a node that knows only the roles, databases
+//! and schemas of a new cluster, and no type or extension, admits the user after a second, or after
+//! five if it has never read the catalog. The session's first statement then reads it, and fails
+//! with `28000` if the user has a role. Any other node refuses the login with `57P03` after five
+//! seconds.
+//!
+//! A login warns of a stored setting that its node does not accept.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,13 @@
 //! The state that the sessions of one node share.
+//!
+//! Each node caches the catalog. A change of a table or a sequence *fences* its keys: their ranges
+//! refuse callers with an older catalog. Parse, a join and an `INSERT` in a transaction block may
+//! meet no fence in time, so they read the catalog's version unless their node has done so within
+//! 5 ms. In a block, those that have read with locks do so again at their end. So does a statement
+//! without a table, if a new function of a user could take over one of its calls. A change of the
+//! catalog is acknowledged 6 ms after its commit. A statement that has read and written no key of
+//! its tables, such as one with `LIMIT 0`, reads that version and confirms its transaction's locks
+//! before it ends.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;

@@ -1,4 +1,6 @@
 //! The encodings of clients. Text within the server is always UTF-8.
+//!
+//! A character without an equivalent fails with `22P05`, or becomes `?` in an error or a notice.
 
 use std::borrow::Cow;
 

@@ -2,6 +2,44 @@
 //!
 //! A statement is parsed, bound, planned and run. The crate does no I/O and has no runtime: a
 //! [`Session`] waits only for its [`Map`] and its [`Client`].
+//!
+//! Invariants: this crate knows the core only through `spanner-keys`. Apart from the stated
+//! differences, a statement means what it means in PostgreSQL, or is refused.
+//!
+//! # Forms that PostgreSQL rejects
+//!
+//! Spanner accepts these, with the meaning after the colon:
+//!
+//! - `$1a`, `count()`: `$1 AS a`, `count(*)`.
+//! - `DISTINCT` with another `ORDER BY` in an aggregate: each value has the place of its first row.
+//! - a recursion through an outer join: each step joins the rows of the step before.
+//! - a recursive term with another length or precision: the column has none.
+//! - `FROM` of an `UPDATE`, or `USING` of a `DELETE`, that reads the changed table: a lateral
+//!   reference.
+//! - a column named `xmin`, `ctid` or like another system column: an ordinary column.
+//! - `NULL` beside `NOT NULL`, a serial type or an identity: the column is `NOT NULL`.
+//! - `CREATE INDEX IF NOT EXISTS` without a name: always a new index.
+//! - a record as the key of an index; `USING INDEX` of an index with `COLLATE`: an ordinary index.
+//! - a foreign key from a logged table to an `UNLOGGED` one: an ordinary foreign key.
+//! - `COPY ... TO` of a view, a sequence or a generated column: `COPY (SELECT ...) TO`.
+//! - `COPY ... FREEZE` into an older table: the option has no effect.
+//! - `COLLATE` after a value that is no string, or after the name or number of an output in `ORDER
+//!   BY` or `GROUP BY`: it has no effect.
+//! - two different `COLLATE` clauses in one operation: `"default"` wins.
+//! - `CREATE OR REPLACE VIEW` with another collation: the column gets that.
+//!
+//! # Other leniencies
+//!
+//! - An index accepts a `json`, and compares its text.
+//! - Columns with `"C"` and with `"POSIX"` can be compared.
+//! - A row of one column can be compared with a scalar.
+//! - An index can hold `to_char` of a `timestamp`, `json_build_object` of integers, booleans and
+//!   text, a cast from a `date`, a `timestamp` or an `interval` to text, and one from text to an
+//!   `interval`.
+//! - The fields of an interval add up where they overlap, as in `'1 hour 02:00'`.
+//! - Records whose fields differ in number or type can be sorted and grouped. Integers compare by
+//!   value, and so do `text`, `varchar` and `name`. Other types of one category, such as `integer`
+//!   and `numeric`, fail with `42804`, and all others are unequal.
 mod account;
 mod activity;
 mod bind;

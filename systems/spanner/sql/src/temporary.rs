@@ -2,6 +2,9 @@
 //!
 //! A temporary schema is stored like any other. Its node drops it when its session ends, and renews
 //! its lease until then. Any node drops a schema whose lease has ended, because its node is gone.
+//!
+//! A schema is dropped about a second after the end of its session, or after the commit of its
+//! `DISCARD TEMP`. A lease lasts five minutes.
 
 use std::time::Duration;
 

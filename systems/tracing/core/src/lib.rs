@@ -16,6 +16,8 @@
 //! | [`trace`], [`critical_path`] | the tree of one trace |
 //! | [`search`] | the traces of one page of a search |
 //! | [`overview`] | the results of a search, and the map of services |
+//!
+//! Invariants: the index has only what is durable, and no input makes this crate panic.
 
 #![cfg_attr(not(feature = "lab"), no_std)]
 

@@ -8,6 +8,9 @@
 //! | `cluster`, `remote` | questions to all collectors, and a client of one |
 //! | `api`, `page` | the answers as JSON, and the page that draws them |
 //! | `cli` | the commands |
+//!
+//! A collector is no `System`: collectors agree on nothing, and OTLP's second port is where the
+//! peer port would be.
 
 mod api;
 mod cli;

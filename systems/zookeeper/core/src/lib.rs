@@ -5,6 +5,8 @@
 //! runs. It adds what only that node knows: its connections, the order of their requests, and their
 //! watches. Its client port drives a [`window`] for each connection, and a [`carrier`] for each
 //! `reconfig`.
+//!
+//! Invariant: no input makes this crate panic.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

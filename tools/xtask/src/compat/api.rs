@@ -20,7 +20,7 @@ use crate::workspace::{AS_JSON, artifacts, clippy, read, write};
 const PROBES: &str = "api.rs";
 const FEATURES: &str = "features.txt";
 
-/// The uses that contradict a later release. docs/install.md has the upgrade step for each.
+/// The uses that contradict a later release. docs/operations/upgrades.md has the step for each.
 const SUPERSEDED: &str = "superseded.txt";
 
 /// The crates in `systems` that the manual offers as libraries. The types of the others may gain

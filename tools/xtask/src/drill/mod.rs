@@ -18,6 +18,8 @@ use crate::workspace::{dev_program, find_program, in_root, read, root, write};
 
 /// The first release that has all systems.
 const UPGRADE_FROM: Release = Release { commit: "154c67af" };
+/// The name of that release on [`PAGE`].
+const UPGRADE_FROM_IN_MANUAL: &str = "[release 3](upgrades.md#releases)";
 
 /// The page whose last section is the matrix.
 const PAGE: &str = "docs/operations/drill.md";
@@ -100,7 +102,7 @@ impl Drill {
         let page = read(root().join(PAGE))?;
         let (text, _) = page.split_once(HEADING).unwrap_or((&page, ""));
         let commit = in_root("git", "rev-parse --short=8 HEAD").read()?;
-        let old = if self.old.is_some() { "an earlier build" } else { UPGRADE_FROM.commit };
+        let old = if self.old.is_some() { "an earlier build" } else { UPGRADE_FROM_IN_MANUAL };
         let source = format!(
             "`cargo xtask drill --record --writes {}` wrote this at commit {}. \
              The upgrade is from {old}.",

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use node::Engine;
 use node::log::{Identity, Log, LogError, Opened};
 
-/// The size of a sector in bytes (docs/internals/wal.md).
+/// The size of a sector in bytes.
 const SECTOR: usize = 512;
 
 /// A small segment size, so that tests with several segments are fast.

@@ -8,7 +8,7 @@ use node::peers::{CloseReason, MAX_UNIDENTIFIED_CONNECTIONS, PeerEvent};
 
 use super::{CLUSTER, TestCluster};
 
-/// Encodes a hello as docs/internals/peers.md describes it.
+/// Encodes a hello as `peers/format.rs` describes it.
 fn hello(version: u32, cluster_id: u64, from: u16, to: u16) -> Vec<u8> {
     hello_with_port(version, cluster_id, from, to, 0)
 }
@@ -26,7 +26,7 @@ fn hello_with_port(version: u32, cluster_id: u64, from: u16, to: u16, port: u16)
     bytes
 }
 
-/// Encodes a frame as docs/internals/peers.md describes it.
+/// Encodes a frame as `peers/format.rs` describes it.
 fn frame(payload: &[u8]) -> Vec<u8> {
     let length = (payload.len() as u32).to_le_bytes();
     let sum = crc32c::crc32c_append(crc32c::crc32c(&length), payload);

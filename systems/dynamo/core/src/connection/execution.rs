@@ -1,4 +1,27 @@
 //! A command on several keys, whose requests may fail.
+//!
+//! Each takes several steps, and other clients can act between them:
+//!
+//! - `MGET` `EXISTS` `TOUCH` `LCS`, and unions, intersections and differences, read key by key.
+//! - `MSET` `DEL` `UNLINK` write each key. After a failure in between, some keys are written.
+//! - `MSETNX` checks all keys, then sets those that are still absent. Two clients can both succeed.
+//!   After a failure in between, some keys are written.
+//! - `…STORE` `BITOP` `SORT` `COPY` read the sources, then replace the destination at once. After a
+//!   failure in between, the destination is old or new.
+//! - `RENAME` `RENAMENX` `MOVE` copy the key, then delete it if it is unchanged. Otherwise they
+//!   copy it again, while its writes wait for up to 2 s. Two clients can both succeed. After a
+//!   failure in between, both keys exist.
+//! - `SMOVE` adds the member, then removes it unless it was added again. After a failure in
+//!   between, it is in both sets.
+//! - `LMOVE` `RPOPLPUSH` `BLMOVE` `BRPOPLPUSH` claim the element, push it, then remove it. Reads
+//!   show a claimed element, but pops and moves skip it, so no second client gets it while the
+//!   claim lasts. After a failure in between, it is in the source, or in both lists. A claim lasts
+//!   15 s by the coordinator's clock. If another client takes the element after that, the move
+//!   replies `UNKNOWN`.
+//! - `BLPOP` `LMPOP` `ZMPOP` and the like find the keys that have elements, then pop from the first
+//!   one.
+//! - `SCAN` `KEYS` `DBSIZE` `RANDOMKEY` `FLUSHDB` `FLUSHALL` go through the 256 partitions. A flush
+//!   deletes key by key, also with `ASYNC`. After a failure in between, some keys are deleted.
 
 use alloc::collections::VecDeque;
 use alloc::vec;

@@ -1,4 +1,22 @@
 //! Dynamo in the lab: the served node on a machine that can lose its disk, with simulated clients.
+//!
+//! Nodes fail, join, leave and lose disks, and their memory holds a few keys. Their files get
+//! passing and lasting damage, and their disks fill. Clients send every command that writes, except
+//! scripts, `PF…` and `GEO…`, and compare the replies with a model of Redis.
+//!
+//! Only tests cover what stays outside the simulator:
+//!
+//! - In the consistent mode, changes of members and the refusals for lack of memory. Without a
+//!   leader, publishing.
+//! - RESP, Lua, the threads of clients, users, keyspace notifications, and the state of a
+//!   connection: `SELECT`, the queue of `MULTI`, `WAIT`, and the text of contexts and tokens.
+//! - `RANDOMKEY`, the filters of listings, and the loop of `FLUSHALL` over the databases.
+//! - The rest of a pipeline whose client has given up, the timeouts of blocked clients, and the
+//!   wait of a pushing connection for them.
+//! - Keys above 8 MiB beside files, and the return of keys to memory under a policy of eviction.
+//! - The refusals for a full disk, a paused process, and the size limits other than
+//!   `--max-data-bytes`.
+//! - Backups, directories that are older copies, mixed versions, weights, and an N other than 3.
 
 mod applications;
 mod audit;

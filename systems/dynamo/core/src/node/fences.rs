@@ -1,4 +1,23 @@
 //! The writes that an origin has abandoned, until it has caught up with all members.
+//!
+//! The order of a key's writes needs no clocks. A script counts as an increment and as a reset.
+//! Where a fault prevents that order, these writes get `NOREPLICAS`:
+//!
+//! - a write that a later one has passed, or that has waited 0.3 s for an earlier one at another
+//!   coordinator, until it is sent again.
+//! - any write, until the fence is stored.
+//! - any write but an increment, after an abandoned increment, until the node replies `UNKNOWN`,
+//!   which it holds back for 0.8 s so that the coordinator can set that increment apart.
+//! - an increment after an abandoned reset, or an addition such as `SADD` after an abandoned write
+//!   of another type, until it reaches a majority of the primaries, or the outage ends.
+//! - `HINCRBY` of a field that an abandoned write may have reset together with others, as `DEL` and
+//!   scripts do, until the outage ends, or a client resets the field.
+//! - an increment whose coordinator has incremented that counter after each of 128 faults, while
+//!   two members were out of reach, until one of them returns or is removed.
+//!
+//! A move follows the earlier writes of its source, and waits with them for another rename.
+//! `SMOVE`, `LMOVE` and its variants get `UNKNOWN` if an abandoned write of their element appears
+//! between their steps.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

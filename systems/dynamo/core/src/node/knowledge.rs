@@ -3,6 +3,43 @@
 //! A sloppy quorum counts stand-ins, which store writes but know nothing of a key's past. So some
 //! commands also need homes. A renewal is stored on a majority of the homes, and an expired key is
 //! deleted only after one home of every majority has answered. No deletion then misses a renewal.
+//!
+//! # The primaries that a command needs
+//!
+//! With N = 3 and R = W = 2, they are:
+//!
+//! - `SET` with no option but an expiry, `SETEX`, `PSETEX`, `MSET`: none.
+//! - `SADD`, `HSET`, `HMSET`, `LPUSH`, `RPUSH`, `ZADD` without options, `DYNAMO.PUT`: none, unless
+//!   the key seems expired or has an abandoned write of another type. The count in the reply covers
+//!   only what this side has.
+//! - a read of a string that this side has: none.
+//! - any other command on a key and on members that this side has: one.
+//! - a listing, a flush or a script; any other command on a key or a named member that seems
+//!   absent, or on a collection that this side has begun without knowing the key: two, on a side
+//!   with at least half of all members. With R = 1, one on any side.
+//! - a write of a key that seems expired, except those of the first item: two, even with R = 1.
+//! - `EXPIRE` and its variants, `PERSIST`, `GETEX`, a script that may write: two must store it;
+//!   once a member has been removed, one that still fetches counts only beside the other two. With
+//!   W = 1, the other primaries can miss it, and delete the key at its old time.
+//!
+//! A primary that still fetches its partitions does not count, unless all members answer. With N =
+//! 3, one member may be down if three others answer and none can have lost a disk. So each must
+//! have data, or the coordinator must have seen it join. Once any member has been removed, the
+//! coordinator must also be a primary that has synchronised with all members since then, and since
+//! its start.
+//!
+//! A new cluster serves once most founders have started. A founder that starts after another has
+//! stopped looks like a lost disk.
+//!
+//! # How the sides of a partition merge
+//!
+//! - A write that took a value for absent loses to a concurrent `SET`, `HSET` or `ZADD`, whichever
+//!   is later. These writes are `SET NX`, `SETNX`, `MSETNX`, `HSETNX`, `RESTORE` without `REPLACE`,
+//!   `ZADD` with a condition, and changes such as `APPEND` and `ZINCRBY`. A new counter adds to a
+//!   number.
+//! - An addition after the time of an expiry that it has missed begins a new key. An earlier
+//!   addition ends with the key, as in Redis, unless the primaries have deleted the key before the
+//!   addition reaches them.
 
 use alloc::vec::Vec;
 

@@ -2,6 +2,14 @@
 //!
 //! An increment undoes an abandoned reset of its counter, but adds to an acknowledged one. An
 //! acknowledged reset is missed only while the key has two coordinators, so it then says so.
+//!
+//! So after `SET k 10`, an abandoned `SET k 50`, a failover and `INCR k`, the counter ends at 51
+//! or 11. If 4 s pass before the increment, it is 11. A write of several fields of a hash is never
+//! dropped. If it gives the field a value that is no number, or the field's earlier reset was
+//! dropped, the `HINCRBY` then acts like an `HSET` of its reply.
+//!
+//! While a member is down, a counter takes a few hundred bytes more, and about 150 for each fault
+//! that its coordinator notices.
 
 use bytes::Bytes;
 use dynamo_types::{Edit, Field, Kind, Object, Version, commands};

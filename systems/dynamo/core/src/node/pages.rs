@@ -1,4 +1,7 @@
 //! The pages of anti-entropy: how a node makes one of a snapshot, and merges one.
+//!
+//! The Merkle trees have 65,536 leaves in all, and anti-entropy sends each leaf that differs as a
+//! whole. So a missed write costs that share of the cluster's data.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;

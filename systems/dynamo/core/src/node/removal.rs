@@ -3,6 +3,10 @@
 //! That loses the writes which only it has, but it must never lose a whole partition. A reachable
 //! home proves nothing: it may have joined, or lost its disk. So during an outage all nodes report
 //! their *whole copies*: the replicas that are complete, or were so until the ring changed.
+//!
+//! Each partition needs a reachable primary, and a reachable node that has once fetched all of it.
+//! A member that has handed its data over exits once the others know that, and waits 30 s for one
+//! that is down.
 
 use alloc::collections::BTreeSet;
 use alloc::format;

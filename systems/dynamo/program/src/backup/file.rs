@@ -5,6 +5,9 @@
 //! | a database | the time of expiry, the length of the name, the name, and our payload | 1 |
 //! | 255 | a further piece of the last key | 3 |
 //! | 254 | a user, as `ACL LIST` shows it | 3 |
+//!
+//! A leaderless cluster without users and without a collection above 30 MiB writes backup format 2,
+//! and any other format 3.
 
 use std::cell::Cell;
 use std::io;

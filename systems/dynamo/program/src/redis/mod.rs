@@ -4,6 +4,22 @@
 //! A command passes through [`decoder`], [`connection`] and [`dispatch`], [`batch`] or
 //! [`pipeline`]. All three let [`gate`] check and count it. [`caller`] turns it into requests to
 //! the cluster, and [`encoder`] writes the reply.
+//!
+//! # Rare differences from Redis
+//!
+//! - A score of `-0` is `0`, and hexadecimal floats are refused.
+//! - `XTRIM ~` counts its blocks of 100 entries or 4 KiB from the first entry. A group's `lag`
+//!   stays exact where Redis 7.0 miscounts. `PFCOUNT` stores no count, so `EVAL_RO` may call it.
+//! - `WATCH` aborts for a change of a stream's group, and may abort if its key is missing during
+//!   16,384 deletions of others.
+//! - `TIME` within `MULTI` has only milliseconds. Scripts cannot call `COMMAND` or `SLOWLOG`, and
+//!   `COMMAND` has no flag `noscript`.
+//! - In a script, `TIME` is the clock of the node that runs it, and `INFO` has only versions, modes
+//!   and the role. A call passes about 7,900 strings, and replies nest 100 deep.
+//! - In `INFO`, a read that returns nothing counts as a miss. Without a leader, `Keyspace` counts
+//!   the keys of which the node is a primary.
+//! - `CONFIG SET` changes `slowlog-*`, `latency-tracking*` and `acllog-max-len`, and accepts the
+//!   current value of any setting.
 
 mod access;
 mod acl;

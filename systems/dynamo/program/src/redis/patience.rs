@@ -2,6 +2,12 @@
 //!
 //! Such a client waits, closes its connection, and writes on another one. The node cannot tell on
 //! which. So it refuses the remaining writes from the first one whose key another has written.
+//!
+//! The rest of a pipeline or of a command on several keys arrives step by step. If its client waits
+//! 25 ms and closes the connection, the writes get `TRYAGAIN` from the first whose key another has
+//! written since. TCP delivers the close after all data, and a node reads 1 MiB ahead. So **the
+//! writes of a pipeline of more than 1 MiB can still run late.** Redis, too, executes a pipeline
+//! until it notices the close.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};

@@ -2,6 +2,10 @@
 //!
 //! The first is the thread that accepts connections. It also wakes the event loop and hands out its
 //! replies, so its own connections cost the least.
+//!
+//! A script without keys delays the connections of its thread. Commands that arrive on different
+//! open connections can run in either order, but a leaderless write follows those of the
+//! connections that their clients have closed before it.
 
 use std::sync::Arc;
 use std::{io, panic, thread};

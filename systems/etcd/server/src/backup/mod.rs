@@ -1,8 +1,24 @@
 //! Backups: the whole store in a file, from which a new cluster can begin.
 //!
 //! A backup is made while the cluster runs, from a clone of the state. It has etcd's format, so
-//! data moves both ways with all its revisions, leases and users. docs/systems/etcd/backups.md has
-//! the layout.
+//! data moves both ways with all its revisions, leases and users.
+//!
+//! A backup is a bbolt database with 4 KiB pages, followed by its SHA-256. It has these buckets:
+//!
+//! - `key`: every version that a readable revision needs, by revision and index.
+//! - `meta`: `finishedCompactRev` and `scheduledCompactRev`. There is no `storageVersion`, so that
+//!   etcd 3.4 accepts the file as 3.7 does.
+//! - `lease`: the id and the granted TTL of each lease.
+//! - `auth`, `authUsers`, `authRoles`: whether authentication is enabled, its revision, users and
+//!   roles.
+//! - `alarm`, `cluster`, `members`, `members_removed`: none.
+//! - `synod`: `version`, which is 2, and the `secret` of tokens. A restore ignores this bucket once
+//!   etcd has written the file.
+//!
+//! A backup of etcd has no secret, so all nodes derive one from the file's content. Synod has its
+//! own bbolt writer, so that a node can stream a backup without a file. `synod restore` also reads
+//! format 1, which begins with `SYNODBAK`. `--skip-hash-check` accepts a missing or wrong SHA-256,
+//! and one damaged meta page, but never a broken tree.
 
 mod bolt;
 mod export;

@@ -5,6 +5,44 @@
 //!
 //! Each layer uses only those that follow it: `routing`, `monitoring`, `services`, `auth`, `shared`
 //! and `transport`.
+//!
+//! A call ends at its deadline (`grpc-timeout`, also in the JSON API), or when its client gives up.
+//! A waiting Lock or Campaign then deletes its key.
+//!
+//! # Rare differences from etcd
+//!
+//! - In etcd, a restarted member serves serializable reads without a leader. Here it does too,
+//!   unless it stopped before the first heartbeat of its cluster.
+//! - In etcd, `member list` is sorted by id. Here, it is in the order in which members were added.
+//! - In etcd, a compaction ends a `RangeStream` of an older revision. Here, the stream completes.
+//! - In etcd, a transaction can write a key and also delete it, if a nested transaction hides that.
+//!   Watchers get both events. Here, watchers get the last event, and checksums differ until a
+//!   compaction.
+//! - In etcd, `endpoint hashkv --rev` with the last compacted revision shows the checksum from
+//!   before the compaction. Here, it shows that after it. All other checksums are equal.
+//! - In etcd, Lock or Campaign with a lease that has its key already writes nothing. Here, it
+//!   writes the key again, so that a cancelled call cannot delete it afterwards.
+//! - In etcd, every error of Lock and Election has the code `Unknown`, and a refused Observe ends
+//!   silently. Here, `Unavailable` and "too many requests" keep their codes, and Observe returns
+//!   its error.
+//! - In etcd, Proclaim without a lease grants one. Here, the key keeps its lease.
+//! - In etcd, a unary call is executed before the client ends its stream. Here, it waits for the
+//!   end, and a second message is refused.
+//! - In etcd, malformed JSON in a stream is dropped. Here, the stream ends with an error. Errors
+//!   also have the fields of etcd 3.5, and their texts about JSON differ.
+//! - In etcd, name constraints work in every chain. Here, a chain that has them, and ends in a
+//!   certificate of version 1 or of a CA, is refused.
+//! - In etcd, with `--discovery-srv` and no trusted CA, a peer's certificate names the domain.
+//!   Here, it names the peer's host.
+//! - In etcd, `UserAdd` ignores `hashedPassword`, and the user can log in with the empty password.
+//!   Here, it uses the hash.
+//! - In etcd, a password's hash can have any cost. Here, a cost above 16 and above `--bcrypt-cost`
+//!   is refused.
+//! - In etcd, a second grant for a range can leave the first in force, if another range begins at
+//!   the same key. Here, it always replaces the first.
+//! - In etcd, an empty range is sometimes denied although its first key is permitted. Here, the
+//!   permission for its first key decides.
+//! - In etcd, a JWT can have a negative `ttl`. Here, the node does not start.
 
 mod auth;
 mod monitoring;

@@ -1,4 +1,20 @@
-//! The keys of one node, and the format of their file. docs/internals/keys.md has the layout.
+//! The keys of one node, and the format of their file.
+//!
+//! The file has `SYNODKEY`, the version 1 in four bytes, these fields in postcard's format, and the
+//! CRC32C of all earlier bytes in four bytes. Both numbers are little-endian.
+//!
+//! - `node`: the number of this node.
+//! - `scheme`: 0 for Ed25519, 1 for BLS.
+//! - `secret`: 32 random bytes, from which its keys for signatures and MACs follow.
+//! - `tls_key`: the key of its certificate: ECDSA with P-256, in PKCS #8.
+//! - `members`: for each node in order, its public key and its self-signed certificate in DER.
+//!
+//! The *fingerprint* of a set is the first 16 bytes of the SHA-256 of `scheme` and `members`. A
+//! node keeps it in its data directory, as hexadecimal text in `keys.fingerprint`. Once the node
+//! has learned the members from its log, it refuses any other set.
+//!
+//! Every signature and MAC also covers the cluster ID, so it proves nothing in another cluster with
+//! the same keys.
 
 use std::fmt;
 use std::fs::File;

@@ -1,4 +1,7 @@
 //! A removal with its conditions. The log checks them, so no registration comes in between.
+//!
+//! `Server::unregister` sends `UNSET` with the owner `only-this-address`, which makes the binder
+//! compare the address.
 
 use alloc::string::String;
 use alloc::vec::Vec;

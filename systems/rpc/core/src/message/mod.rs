@@ -3,6 +3,16 @@
 //! ONC RPC has no sessions. They are an addition that other servers refuse by the protocol's own
 //! rules: a client opens one by a call of [`SESSION_PROGRAM`], and a [`Stamp`] travels as a
 //! credential of its own flavour.
+//!
+//! Procedure 1 of program `0x2053594e`, version 1, takes a session or zeros, and returns that
+//! session or a new one. A session is two `unsigned hyper`: the incarnation and a number. The
+//! server masks the incarnation with a keyed hash of the number, so a client cannot guess the
+//! session of another. Other servers answer `PROG_UNAVAIL`.
+//!
+//! A call in a session has a credential of flavour `0x53594e`. Its body is the session, an
+//! `unsigned hyper` that counts the calls, a lease in milliseconds, and the caller's own
+//! credential. A server that does not have the session answers `AUTH_REJECTEDCRED`. If a procedure
+//! itself returns that or `AUTH_BADCRED`, a caller in a session gets `AUTH_FAILED`.
 
 mod credential;
 mod refusal;

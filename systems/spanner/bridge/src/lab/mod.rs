@@ -18,6 +18,10 @@
 //! | a block's status, savepoints, cursor and settings follow its statements | `expectation.rs` |
 //! | a cancelled statement ends, and no transaction keeps its locks | `connection/` |
 //! | after the faults, clients read the tables and indexes, and leave no memory | `scripted.rs` |
+//!
+//! These are not simulated: the wire protocol and binary results; databases, roles and statistics;
+//! types other than integers; most functions and aggregates; `UPDATE … FROM`, `DISCARD` and `SPLIT
+//! AT`; restarts of a sequence that no table owns; a full disk, and restores.
 
 mod author;
 mod clients;

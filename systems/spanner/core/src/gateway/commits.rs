@@ -8,6 +8,15 @@
 //! claims. The pieces of each part are prepared before the next one comes, so the gateway holds
 //! only one part, and the piece with the anchor. Once the commit is large, the ranges *stage* its
 //! further pieces, so that those can move to files.
+//!
+//! A piece has at most 256 KiB and lies in one range, so no step of a node takes long. The anchor's
+//! piece carries the greatest prepare timestamp, and its entry is also the decision. The
+//! coordinator logs an abort before it refuses a commit, because another copy of the request may
+//! still arrive. The gateway answers `Unknown` only after 15 s without any answer.
+//!
+//! The lab's `TwoPhaseCommit` has the same durability rules, but is separate code. Its parties are
+//! fixed nodes that keep every decision. Spanner's are replicated key spans that move, vote with
+//! timestamps, and block only without a quorum.
 
 use alloc::format;
 use alloc::sync::Arc;

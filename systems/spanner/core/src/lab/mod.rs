@@ -18,6 +18,9 @@
 //! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
 //! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
+//!
+//! `--set rot=true --set operator=false` damages the files, and `--set jumps=true` lets the time of
+//! day jump. Graceful stops, size limits and jumps of the monotonic clock are not simulated.
 
 mod audit;
 mod calls;

@@ -8,6 +8,13 @@
 //!
 //! Each lock remembers the call that has taken it, so a transaction can return to a savepoint.
 //! Only a leader of an earlier release forgets that number when it inherits the lock.
+//!
+//! Locks cover keys or spans, and are shared or exclusive. A scan locks the part that it has
+//! passed. Above 64 KiB of locks in one range, a transaction's further locks there become one
+//! growing span for each index. So they never cover another table or a sequence.
+//!
+//! A leader ignores the request to return to a savepoint once it has served a later call, which may
+//! count on the same locks.
 
 use alloc::collections::btree_map::{BTreeMap, Entry};
 use alloc::vec::Vec;

@@ -1,5 +1,20 @@
 //! What a leader does by itself: it renews its lease, raises the horizon, splits, merges and
 //! abdicates.
+//!
+//! A range splits above 16 MiB, at the middle of its bytes, or at a hot spot of 10,000 requests a
+//! second for 5 s, at the middle of sampled keys. A split is a log entry, and both halves share the
+//! files.
+//!
+//! A range merges if it is below 512 KiB, has been quiet for a minute, and was not split by a
+//! client. It freezes, and its state becomes one entry of the range before it, so the two need not
+//! be on the same nodes. That entry limits the size. A larger range stays, so quiet data has about
+//! one range for each 512 KiB at worst.
+//!
+//! A version stays readable for a minute after it is overwritten. A successful read at a past time
+//! keeps that time readable for another 30 s on all nodes, so a backup needs nothing else. A node
+//! repeats such a read for its oldest open snapshot. A log entry raises a range's *horizon*, and
+//! each replica then collects the versions before it. Clearing a span writes one mark, and the
+//! collection removes the keys.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;

@@ -3,6 +3,15 @@
 //! Transactions that are not patient follow wound-wait among each other (Rosenkrantz et al., 1978).
 //! A wait of or for a patient one has no limit, so it begins the searches of `gateway/waits.rs`.
 //! So does a read without locks: the prepared commit that it waits for may wait for its session.
+//!
+//! A younger transaction waits for an older one without a limit. An older one waits two ticks, and
+//! then wounds the younger one. Most waits end sooner, so transactions that lock in the same order
+//! rarely abort. A transaction that has shared locks wounds at once, because a deadlock is then
+//! likely. The victim's gateway aborts it, through the coordinator if it has asked that to commit.
+//!
+//! Patient transactions are those at the weaker isolation levels. The victim of a deadlock is not
+//! patient if possible. A transaction that is not patient never overtakes a patient one that waits,
+//! because its retries could starve that one.
 
 use alloc::vec::Vec;
 

@@ -4,6 +4,15 @@
 //!
 //! Localities come before the balance. Each move for them lowers a range's [`Crowding`], and no
 //! move for the balance raises it, so the two never undo each other.
+//!
+//! A replica moves if its node is silent for a minute, is removed, or has two replicas more than
+//! another, or if the replicas could be farther apart. Each leader ignores a random part of a small
+//! difference, or all would correct it at once and overshoot.
+//!
+//! A leader hands its role over if it is outside the preferred region, if its node leads two ranges
+//! more than another or stops, or if another replica's node sends nearly all small requests: 48 a
+//! second, for a second. A leader that mostly serves its own node stays there until half a minute
+//! after that ends.
 
 use alloc::vec::Vec;
 

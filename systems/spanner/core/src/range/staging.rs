@@ -3,6 +3,14 @@
 //! No read sees such a tree, and an abort drops it. A command never reads a file, so after the
 //! decision the leader reads the tree, and logs its writes again with their timestamp; see
 //! `leader/unstaging.rs`.
+//!
+//! A replica stages what a commit has beyond 1/64 of `--data-memory-bytes`, under locks on spans. A
+//! node applies four pieces at a time. If no replica can read the staged writes of a commit, their
+//! rows stay locked, and only a backup helps.
+//!
+//! A takeover and `backup --data` apply the decided writes from file to file, or in memory if the
+//! disk is full. They keep only the distinct integers of the rows of the last moments, to advance
+//! the sequences.
 
 use alloc::vec::Vec;
 use core::ops::ControlFlow;

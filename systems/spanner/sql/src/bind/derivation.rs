@@ -2,6 +2,13 @@
 //!
 //! While the binder is at a node, `Binder::derivation` is the strongest derivation among the inputs
 //! that it has bound. A result that is a string passes that on to the node above.
+//!
+//! `COLLATE` takes `"default"`, `"C"`, `"POSIX"` and `ucs_basic` in expressions, columns, domains
+//! and variables. All four order by code points. The last three, and the type `name`, have only the
+//! letters of ASCII in `lower`, `upper`, `initcap`, `ILIKE` and regular expressions. If some record
+//! of a statement has such a collation, these operations refuse a field of a computed record or of
+//! an assigned `record` variable with `0A000`. Add `COLLATE` to the field. A field of `ROW(...)` or
+//! of a whole row needs none.
 
 use spanner_syntax::ast;
 use spanner_values::{Collation, Error, Expr, Function, Result, Type, overloads};

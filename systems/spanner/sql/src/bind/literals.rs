@@ -3,6 +3,9 @@
 //! `'2024-01-01'` as a `timestamptz` depends on the session's time zone, and `'today'` also on the
 //! clock. `'t'::regclass` depends on the catalog. Only binding shows the type of a string, so the
 //! binder reports each conversion, and the object that each name means.
+//!
+//! A literal in a view, a default, a constraint, an index or a prepared statement is read once, in
+//! the time zone of the session that defines it.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;

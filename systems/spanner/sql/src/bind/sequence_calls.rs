@@ -2,6 +2,9 @@
 //!
 //! Operators work on batches, so `currval` would return the value of a batch's last row. Such a
 //! statement therefore computes one row at a time, as PostgreSQL does.
+//!
+//! An upsert of several rows refuses `currval` and `lastval` of a sequence that it advances in `ON
+//! CONFLICT` and `RETURNING`.
 
 use std::collections::BTreeSet;
 

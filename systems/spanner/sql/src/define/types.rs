@@ -2,6 +2,8 @@
 //!
 //! A change of a type fences the tables that have it. So no node reads a label that it does not
 //! know, or writes a row under the old checks.
+//!
+//! An array of a domain can be a column, but not the target of a cast or a parameter.
 
 use std::sync::Arc;
 

@@ -1,4 +1,8 @@
 //! The output of EXPLAIN.
+//!
+//! `COSTS`, `BUFFERS`, `WAL` and `SETTINGS` can only be off. `VERBOSE` adds the columns that each
+//! scan reads. The formats `XML` and `YAML` have the type `text`. `ANALYZE` counts only the rows
+//! that the replicas return.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -11,6 +11,14 @@
 //!
 //! An estimate can be far off, so no plan relies on one for more than a constant factor: a repeated
 //! read uses an index if there is one, and changes to a hash table once that has become cheaper.
+//!
+//! An index with a cast that depends on `DateStyle` or another style serves only sessions with the
+//! default styles. Statements that differ only in their literals share a plan, unless a table has a
+//! partial index or an expression index.
+//!
+//! Inner and left joins are ordered by cost. An expensive join of up to ten tables gets a wider
+//! search, which also uses `a = c` where the query has `a = b AND b = c`. With up to 4,000 left
+//! rows and an integer key, the replicas of a hash join drop the right rows that have no partner.
 
 mod access;
 mod dependence;

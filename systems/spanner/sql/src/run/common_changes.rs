@@ -4,6 +4,10 @@
 //! are applied at the end. As in PostgreSQL, the parts that are read come first, then the statement
 //! itself, and then the others from the last to the first. Only ON CONFLICT must see the earlier
 //! changes of its table. Those are applied before it, and a later scan of that table is refused.
+//!
+//! A row that one part updates or deletes is skipped by the later ones. `DO UPDATE` fails with
+//! `21000` for a row that an earlier part has written. A query with such changes cannot read system
+//! tables.
 
 use std::collections::HashSet;
 

@@ -7,6 +7,9 @@
 //!
 //! A step takes all rows of a change at once, unless a trigger could tell the difference. Unlike in
 //! PostgreSQL, a check that fails while actions are left gets a second try after them.
+//!
+//! A row that takes the unique key of another row has its cascades and AFTER triggers after those
+//! of that row. Rows that exchange their keys cascade together.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::iter::successors;

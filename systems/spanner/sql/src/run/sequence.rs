@@ -5,6 +5,9 @@
 //! - Each step locks the *gate*, so it waits for a restart that has not ended.
 //! - A transaction that takes values shares the lock of the *guard*, so a restart waits for it. One
 //!   that writes the sequence's own table saves that call, because a restart fences the table.
+//!
+//! A session that holds values under `CACHE` returns those without waiting for a restart. As in
+//! PostgreSQL, `setval` drops only the values of its own session.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

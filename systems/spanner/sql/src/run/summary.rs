@@ -1,4 +1,8 @@
 //! Decides when the replicas aggregate a table in part. `store/summary.rs` does that there.
+//!
+//! The replicas compute `count`, `sum`, `avg`, `min` and `max` of one table, with at most 1,024
+//! groups, for each page after the first. They do not if the query sums floats or intervals, or if
+//! its transaction has written the table or may still write at `SERIALIZABLE`.
 
 use bytes::Bytes;
 use spanner_values::{Expr, Result, Row, Type};

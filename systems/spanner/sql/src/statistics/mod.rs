@@ -3,6 +3,11 @@
 //! Each node keeps its own in memory, and reads them without locks. So they change nothing that a
 //! transaction can see, and no statement but ANALYZE waits for them. A plan that they could improve
 //! asks for them whenever it runs, and a task of the node collects them afterwards.
+//!
+//! The numbers of distinct values and of NULLs come from a sample of up to 8,192 rows. A node scans
+//! a table at most every ten seconds, plus one second for each thousand rows. ANALYZE serves only
+//! its own node, and sees only committed rows. A plan is renewed when a figure has doubled or
+//! halved.
 
 mod sample;
 

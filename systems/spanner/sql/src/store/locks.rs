@@ -1,4 +1,8 @@
 //! The locks that a transaction takes on purpose, and the keys that exist only to be locked.
+//!
+//! A foreign key at a weaker level locks the key that follows its parent row, so the row's other
+//! columns can still change. That key never has a value. An update of the primary key deletes it,
+//! and so tells a statement that has waited for the row that the row has moved.
 
 use std::time::Duration;
 

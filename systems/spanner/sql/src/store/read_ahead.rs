@@ -6,6 +6,9 @@
 //! Only a scan of a fixed time, without locks, reads ahead. Its pages are then right whenever they
 //! are read, and can be dropped. After any failure the scan goes on with ordinary calls, which
 //! handle fences and report errors.
+//!
+//! Four ranges are read at once, and each holds about 1 MiB. A transaction that may still write at
+//! `SERIALIZABLE` does not read ahead.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;

@@ -5,6 +5,21 @@
 //! values come from the table's source, in order. With `NAME:TYPE@FUNCTION` the source gives the
 //! argument of a function, which runs only if a query reads the column. A table without a source is
 //! empty. A column whose true value is unknown is left out, and so refused.
+//!
+//! # Differences from PostgreSQL
+//!
+//! - The tables of policies, publications, foreign data, text search and large objects are empty.
+//! - Settings have no descriptions, and `pg_cursors` lacks the portals of the protocol.
+//! - `pg_table_size` and its relatives count the committed keys and values of one replica, without
+//!   old versions.
+//! - A constraint has the OID of its index or trigger, and a view's rule that of the view. The row
+//!   types of system tables have other OIDs. The OIDs in `pg_attrdef` and `pg_enum` can change with
+//!   the schema.
+//! - A view's definition is its text as written, with `*`, `NATURAL` and the tables of columns
+//!   spelled out.
+//! - `pg_stat_progress_create_index` counts rows, and no blocks, lockers or partitions.
+//!   `tuples_total` is 0 until the table has been scanned once. It shows a new column with the
+//!   command `ALTER TABLE`.
 
 /// Makes a row of values of several Rust types.
 macro_rules! row {

@@ -16,6 +16,21 @@
 //!
 //! The driver of such a node passes each message through [`Node::admit`], and runs the jobs. After
 //! each event it delivers [`Node::next_message`], and calls [`Node::review_memory`].
+//!
+//! A file is synced before the record that names it. It is removed once the record that replaces it
+//! is durable, and no scan or pull reads it. `--data-memory-bytes` has these shares:
+//!
+//! - Dirty keys get 1/4, and as much again during a checkpoint. Beyond that the partition with the
+//!   most is flushed, and at 5/16 writers wait.
+//! - Keys that were read or flushed recently get the rest of 1/2.
+//! - The cache of blocks, indexes and Bloom filters gets 1/4.
+//! - Messages that wait for their keys or for a flush get 1/16. From a quarter of that, or after
+//!   0.3 s, other coordinators hold each write for up to 1 s. Beyond it, messages are dropped, and
+//!   their senders retry.
+//!
+//! A checkpoint has the dirty keys and about 4 KiB for each partition. If files cannot be written,
+//! the node keeps its dirty keys, warns and retries. Unless its disk is merely full, it fails
+//! `/readyz` once writers wait.
 
 mod backlog;
 mod damage;

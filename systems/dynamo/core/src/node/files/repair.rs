@@ -16,6 +16,13 @@
 //! - It asks twice. A hint may move to a home that has answered, but has arrived there before its
 //!   holder drops it.
 //! - It begins again if its replica adopts a vector that the answers may lack.
+//!
+//! Until a repair, a read of a damaged key goes to the next primary, or gets `TRYAGAIN` if there is
+//! none. A write that the node coordinates waits for 3 s, and gets `NOREPLICAS`. Anti-entropy with
+//! that node ends at the damaged keys of a partition meanwhile.
+//!
+//! A session does not notice a lost write. A member of format 8 gives no answer. A damaged key that
+//! has grown beyond 30 MiB on the other nodes stays damaged until it shrinks or is deleted there.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;

@@ -3,6 +3,10 @@
 //! [`accounts`] keeps the users of the cluster, which [`storage`] reads and writes, and of which a
 //! node has a [`copy`]. A [`user`] has passwords and [`rights`]. [`commands`] has `ACL`, and
 //! [`denials`] its log.
+//!
+//! Nodes read the users twice a second, and for a login; without a leader, only for one that would
+//! fail. After a start, a consistent node replies `LOADING` until it has a leader. A leaderless one
+//! uses its file `acl-users` meanwhile.
 
 pub mod accounts;
 pub mod commands;

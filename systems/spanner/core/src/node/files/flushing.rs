@@ -2,6 +2,16 @@
 //!
 //! One flush runs at a time. If flushes fall behind, the node is *congested*: its leaders let
 //! writes wait, its followers drop entries, and transfers to it pause.
+//!
+//! A flush merges the memtable with the files of similar size, or with all if a quarter of the
+//! versions may be garbage. On a full disk, or within a sixteenth of `--max-data-bytes`, any
+//! garbage of a range is enough, once it has had no write for `--version-retention`.
+//!
+//! On a full disk, the node keeps its memtables until there is room, and still removes the files of
+//! a dropped table. Once the memtables have a quarter of the memory, it receives no range and
+//! applies no staged writes from files, so the rows of such a commit may stay locked. After any
+//! other failure to write, it warns and retries. Once writers wait for that, it fails `/readyz` and
+//! hands its leaderships over.
 
 use alloc::boxed::Box;
 use alloc::format;

@@ -10,6 +10,17 @@
 //! - `scrub.rs` finds damage that no read meets.
 //!
 //! A node without a [`Directory`] keeps everything in memory.
+//!
+//! A file is synced before the record that names it, and is removed after the record that replaces
+//! it is durable. SSTables have blocks of 8 KiB. One thread flushes, and up to four read blocks.
+//! `--data-memory-bytes` has these shares:
+//!
+//! - Memtables get 3/16, and as much again during a checkpoint. Beyond that the large ones are
+//!   flushed, and at 1/4 writers and transfers wait.
+//! - The cache of blocks, indexes and Bloom filters gets 3/8. It evicts the oldest block that was
+//!   used only once.
+//! - The applied entries of the ranges' logs get about 1/4. Beyond that they are discarded early,
+//!   and a replica that lags gets the whole range.
 
 mod flushing;
 mod garbage;

@@ -2,6 +2,10 @@
 //!
 //! Files differ between nodes, so the unit of a repair is the range. Until then the replica stays,
 //! because its other blocks may be the last sound ones. It only hands its leadership over.
+//!
+//! While no repair succeeds, the attempts slow down from every 2 s to once a minute. Without a
+//! sound replica, `TRUNCATE` or `DROP TABLE` removes the damaged rows after the retention of old
+//! versions, unless their block also has rows of another table.
 
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};

@@ -1,5 +1,9 @@
 //! Reads the files of all replicas in the background, so that damage shows while other replicas
 //! are still sound. It also finds the garbage that counts of versions miss: a few large rows.
+//!
+//! The scrub reads through the operating system's cache, so it sees a block on the disk only once
+//! that has evicted it. It merges the files of a range if more than a quarter of its bytes are
+//! garbage.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
