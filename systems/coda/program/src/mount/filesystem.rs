@@ -29,7 +29,7 @@ use super::disk::Disk;
 use super::handles::Purpose;
 use super::posix::{self, BLOCK, TTL, errno, stat};
 use super::replies::{confirm, describe, enter, forget_attributes};
-use super::{locks, xattrs};
+use super::{locks, privileges, xattrs};
 use crate::remote::{now, to_time};
 
 impl Filesystem for Mount {
@@ -41,6 +41,7 @@ impl Filesystem for Mount {
             InitFlags::FUSE_PARALLEL_DIROPS,
             InitFlags::FUSE_POSIX_LOCKS,
             InitFlags::FUSE_FLOCK_LOCKS,
+            InitFlags::FUSE_HANDLE_KILLPRIV_V2,
         ] {
             _ = config.add_capabilities(wish);
         }
@@ -76,9 +77,14 @@ impl Filesystem for Mount {
         _: Option<SystemTime>,
         _: Option<SystemTime>,
         _: Option<BsdFileFlags>,
-        _: bool,
+        clears_set_id: bool,
         reply: ReplyAttr,
     ) {
+        if (size.is_some() || owner.is_some() || group.is_some())
+            && let Err(error) = privileges::revoke(&self.client, ino, clears_set_id)
+        {
+            return reply.error(errno(error));
+        }
         let now = now();
         let time =
             |time| if let TimeOrNow::SpecificTime(time) = time { to_time(time) } else { now };
@@ -193,12 +199,24 @@ impl Filesystem for Mount {
         });
     }
 
-    fn open(&self, request: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
+    fn open(
+        &self,
+        request: &Request,
+        ino: INodeNo,
+        flags: OpenFlags,
+        clears_set_id: bool,
+        reply: ReplyOpen,
+    ) {
         let mode = posix::open_mode(flags.0);
         // Without write access, the kernel notices a running program only after the truncation.
         let only_truncates = flags.0 & (libc::O_ACCMODE | libc::O_TRUNC) == libc::O_TRUNC;
         if only_truncates && lock(&self.running).contains(&ino) {
             return reply.error(Errno::ETXTBSY);
+        }
+        if flags.0 & libc::O_TRUNC != 0
+            && let Err(error) = privileges::revoke(&self.client, ino, clears_set_id)
+        {
+            return reply.error(errno(error));
         }
         let running = self.running.clone();
         let purpose = Purpose::of_flags(flags.0);
@@ -284,8 +302,13 @@ impl Filesystem for Mount {
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
+        let is_mapped = how.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let clears_set_id = how.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID);
+        if !is_mapped && let Err(error) = privileges::revoke(&self.client, ino, clears_set_id) {
+            return reply.error(errno(error));
+        }
         // The kernel appends at the size that it remembers, which may be that of an older version.
-        let appends = flags.0 & libc::O_APPEND != 0 && !how.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let appends = flags.0 & libc::O_APPEND != 0 && !is_mapped;
         let (id, at, length) = (self.id(ino), (!appends).then_some(offset), bytes.len() as u32);
         let write = move |venus: &mut Venus<Disk>, bytes: &[u8]| {
             venus
@@ -477,7 +500,7 @@ impl Filesystem for Mount {
     /// Punches holes. It reserves no room, so `posix_fallocate` falls back to writes.
     fn fallocate(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         _: FileHandle,
         offset: u64,
@@ -487,6 +510,10 @@ impl Filesystem for Mount {
     ) {
         if mode != libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE {
             return reply.error(Errno::EOPNOTSUPP);
+        }
+        // This request does not say whether its process may keep the bits.
+        if let Err(error) = privileges::revoke(&self.client, ino, request.uid() != Some(0)) {
+            return reply.error(errno(error));
         }
         let end = offset.saturating_add(length);
         let punch = move |venus: &mut Venus<Disk>, id| venus.punch_hole(id, offset..end, now());

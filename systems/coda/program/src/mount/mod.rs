@@ -12,6 +12,7 @@ mod lock_state;
 mod locks;
 mod nodes;
 mod posix;
+mod privileges;
 mod probes;
 pub mod repairs;
 mod replies;

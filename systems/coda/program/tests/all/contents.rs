@@ -74,3 +74,22 @@ fn a_tree_is_repaired_and_restored_with_one_command_each() {
         "files and directories restored: 4\na\na"
     );
 }
+
+#[test]
+fn a_program_loses_its_privileges_when_its_file_changes() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let _mount = site.mount("a", &[]);
+    // Only root can give capabilities, and it must give up its right to keep the bits.
+    let changes = r#"cd a; test $(id -u) != 0 || as='setpriv --bounding-set=-fsetid'
+        for change in 'echo x >> f' 'truncate -s 1 f' ': > f' "chown $(id -u) f" 'cat f'; do
+            touch f; chmod 6755 f; python3 -Sc 'import os
+value = bytes([0, 0, 0, 2, 1]).ljust(20, bytes(1))
+os.getuid() or os.setxattr("f", "security.capability", value)'
+            $as sh -c "$change"; stat -c %a f
+            test "$change" = 'cat f' || python3 -Sc 'import os; assert not os.listxattr("f")'
+        done"#;
+    assert_eq!(site.shell(changes), "755\n755\n755\n755\n6755");
+}
