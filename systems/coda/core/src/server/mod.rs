@@ -8,6 +8,7 @@ mod callbacks;
 mod collection;
 mod interface;
 mod paths;
+mod peer;
 mod reading;
 mod upload;
 
@@ -19,19 +20,24 @@ use bytes::Bytes;
 use replica::{Machine, Operation};
 
 use crate::Volume;
-use crate::interface::{Command, Query};
-use crate::object::PIECE_BYTES;
+use crate::interface::{Command, Query, Reply};
+use crate::object::{Object, PIECE_BYTES};
 use crate::transaction::PART_BYTES;
 pub use callbacks::Callbacks;
 use collection::Collection;
 pub use interface::{Failure, FailureKind, FileCall, Outcome, Request, Response, Step};
 pub use paths::Paths;
+pub use peer::Peer;
 use reading::Reading;
 use upload::Upload;
 
 /// The size of a part beyond which it is refused: the usual one, and a change of 1,000 long names
 /// before and after, twice over.
 const MAX_PART_BYTES: usize = 6 * PART_BYTES;
+
+/// The response to a backup of format 6 that reaches an extended attribute.
+const OLD_BACKUP: &str = "the volume has extended attributes, which this program would leave out: \
+    take the backup with a newer synod-coda";
 
 /// The state that the jobs of a server share. A crash loses it, which only repeats some steps.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -51,6 +57,8 @@ enum State {
     /// The volume's reply is the response.
     Calling,
     Watching,
+    /// It reads a page of objects for a backup of format 6.
+    Saving,
     Uploading(Upload),
     Downloading(Reading),
     /// It reads a layer of this size.
@@ -65,6 +73,23 @@ impl Server {
     /// Creates a server that keeps contents at these paths.
     pub fn new(paths: Paths) -> Server {
         Server { paths, is_protected: false }
+    }
+
+    /// Begins the next request of a connection, as [`Server::begin`] does. It refuses a backup
+    /// that would be incomplete.
+    pub fn begin_for(&self, peer: &mut Peer, request: Request, nonce: u64) -> (Job, Step) {
+        peer.note(&request);
+        match request {
+            Request::Call(Operation::Read(Query::ChangesFormat6(identity, cursor)))
+                if peer.is_backup() =>
+            {
+                (
+                    Job(State::Saving),
+                    Step::Volume(Operation::Read(Query::Changes(identity, cursor))),
+                )
+            }
+            request => self.begin(request, nonce),
+        }
     }
 
     /// Begins a client's request. `nonce` must be random, because it may name a file.
@@ -154,7 +179,12 @@ impl Server {
                 let whole = bytes.filter(|it| it.len() == *size as usize);
                 whole.map_or(Response::Missing, Response::Piece)
             }
-            (State::Calling, Ok(Outcome::Reply(reply))) => Response::Reply(reply),
+            (State::Saving, Ok(Outcome::Reply(Reply::Page(page))))
+                if page.objects.iter().flat_map(|it| &it.1).any(Object::has_xattrs) =>
+            {
+                return Step::Respond(Err(OLD_BACKUP.into()));
+            }
+            (State::Calling | State::Saving, Ok(Outcome::Reply(reply))) => Response::Reply(reply),
             (state, Ok(outcome)) => panic!("{outcome:?} is no result of a step of {state:?}."),
         };
         Step::Respond(Ok(response))

@@ -1,13 +1,14 @@
 //! Extended attributes, also beside clients that do not know them.
 
 use coda::conflict::Side;
-use coda::interface::{Command, Cursor, Query, Reply};
+use coda::interface::{Command, Cursor, Founding, Query, Reply};
 use coda::object::{MAX_XATTR_BYTES, Object};
+use coda::server::{Outcome, Paths, Peer, Request, Server, Step};
 use coda::transaction::{Change, Transaction};
 use coda::venus::{Error, Keep};
-use replica::Machine;
+use replica::{Machine, Operation};
 
-use crate::support::{Client, id, run, two_clients};
+use crate::support::{ACCESS, Client, id, run, two_clients};
 
 fn tags(client: &Client, path: &str) -> String {
     let object = client.names().get(id(client, path)).unwrap();
@@ -69,4 +70,26 @@ fn an_older_client_sees_no_attributes_and_its_changes_keep_them() {
     servers.volume.apply(Command::Commit(transaction.id), 0);
     servers.sync(&mut client).unwrap();
     assert_eq!((client.attributes(file).unwrap().accessed, tags(&client, "f")), (5, "a=1".into()));
+}
+
+#[test]
+fn an_older_backup_is_refused_once_it_would_lack_attributes_and_an_older_mount_is_not() {
+    let (mut servers, mut client, old) = two_clients();
+    let register = Command::Register(Founding { volume: 7, access: ACCESS, now: 0 });
+    let pull = Query::ChangesFormat6(old.identity().unwrap(), Cursor { after: 0, floor: None });
+    let mount = [Operation::Read(Query::Version), Operation::Update(register)];
+    let backup = &mount[1..];
+    for (script, earlier_requests, is_served) in
+        [("", backup, true), ("tag f a 1", backup, false), ("", &mount[..], true), ("", &[], true)]
+    {
+        run(&mut client, script).and(servers.sync(&mut client)).unwrap();
+        let (mut server, mut peer) = (Server::new(Paths::new("/coda")), Peer::default());
+        for operation in earlier_requests {
+            server.begin_for(&mut peer, Request::Call(operation.clone()), 0);
+        }
+        let begun = server.begin_for(&mut peer, Request::Call(Operation::Read(pull.clone())), 0);
+        let (mut job, Step::Volume(Operation::Read(query))) = begun else { panic!() };
+        let last = server.resume(&mut job, Ok(Outcome::Reply(servers.volume.query(&query))));
+        assert_eq!(matches!(last, Step::Respond(Ok(_))), is_served, "{earlier_requests:?}");
+    }
 }

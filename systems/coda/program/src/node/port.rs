@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use coda::interface::{Command, Query, Reply};
-use coda::server::{Callbacks, Failure, FailureKind, Job, Outcome, Server, Step};
+use coda::server::{Callbacks, Failure, FailureKind, Job, Outcome, Peer, Server, Step};
 use coda::volume::FORMAT;
 use login::Login;
 use node::request_queue::lock;
@@ -65,10 +65,11 @@ impl Port {
                 tracing::info!(event = "refused", "refused the client {client}: {error}");
             }
         })?;
+        let mut peer = Peer::default();
         loop {
             let request = connection.receive()?;
             let mut span = begin_span(&request);
-            let response = span.run(|| self.answer(request));
+            let response = span.run(|| self.answer(&mut peer, request));
             if let Err(why) = &response {
                 span.fail(why);
             }
@@ -76,9 +77,9 @@ impl Port {
         }
     }
 
-    fn answer(&self, request: Request) -> Result<Response, String> {
+    fn answer(&self, peer: &mut Peer, request: Request) -> Result<Response, String> {
         let nonce = u64::from_le_bytes(login::random());
-        let begun = lock(&self.server).begin(request, nonce);
+        let begun = lock(&self.server).begin_for(peer, request, nonce);
         self.run(begun)
     }
 
