@@ -10,6 +10,9 @@ use crate::namespace::Namespace;
 use crate::object::Time;
 use crate::version::Id;
 
+/// The number of objects that one command restores: below 1 MiB, with the longest paths of Linux.
+pub const RESTORED_AT_ONCE: usize = 250;
+
 /// A removed object.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -11,6 +11,7 @@ use files::Files;
 
 use super::{Error, Invalidations, OpenMode, Replacement, Venus};
 use crate::conflict::ConflictKind;
+use crate::namespace::Namespace;
 use crate::object::{Kind, Link, Object, Time};
 use crate::version::Id;
 
@@ -41,9 +42,8 @@ impl<F: Files> Venus<F> {
         let find = |object: Object| {
             let flag = object.conflicts.first().filter(|it| Some(it.later) == own)?;
             let ConflictKind::Displaced(link) = &flag.kind else { return None };
-            let has = |name: &[u8]| names.lookup(&Link::new(link.parent, name)).is_some();
-            let is_repository = link.name == PACKED_REFS && has(b"HEAD") && has(b"objects");
-            if !is_repository || has(b"packed-refs.lock") {
+            let is_locked = names.lookup(&Link::new(link.parent, b"packed-refs.lock")).is_some();
+            if link.name != PACKED_REFS || !is_repository(names, link.parent) || is_locked {
                 return None;
             }
             let copy = flag.name_in(&object)?.clone();
@@ -103,6 +103,11 @@ impl<F: Files> Venus<F> {
         }
         bytes
     }
+}
+
+/// Returns whether a directory is a bare repository, or the `.git` of another one.
+pub(super) fn is_repository(names: &Namespace, folder: Id) -> bool {
+    [&b"HEAD"[..], b"objects"].iter().all(|name| names.lookup(&Link::new(folder, name)).is_some())
 }
 
 /// Returns the references of both versions, and whether one of them has two values.

@@ -27,6 +27,7 @@ mod locks;
 mod names;
 mod open_files;
 mod outdated;
+mod pruning;
 mod ranges;
 mod readers;
 mod recovery;
@@ -90,6 +91,8 @@ pub struct Venus<F> {
     /// The conflict copies of this client that the kernel has not heard of.
     copied: Option<Invalidations>,
     progress: Progress,
+    /// The git repositories whose changes it has sent since the last pull.
+    sent_repositories: BTreeSet<Id>,
     arrivals: Arrivals,
     holds: Holds,
     /// The error of a sync. Nobody knows what the disk has after it, so nothing more is written.

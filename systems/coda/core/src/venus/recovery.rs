@@ -83,6 +83,7 @@ impl<F: Files> Venus<F> {
             readers: Readers::default(),
             copied: None,
             progress: Progress::default(),
+            sent_repositories: BTreeSet::new(),
             arrivals: Arrivals::default(),
             holds,
             failure: None,

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use files::Files;
 use replica::Operation;
 
+use super::pruning::{Course, Guard, Pulled};
 use super::state::{Objects, Record};
 use super::uploads::Uploads;
 use super::{Error, Venus};
@@ -76,6 +77,7 @@ struct Pull {
     /// Whether it has all objects, and not only the changed ones.
     is_complete: bool,
     objects: Objects,
+    guard: Guard,
 }
 
 impl Invalidations {
@@ -116,7 +118,14 @@ impl Progress {
 impl Pull {
     fn after(version: u64) -> Pull {
         let cursor = Cursor { after: version, floor: (version > 0).then_some(version) };
-        Pull { cursor, is_complete: version == 0, objects: Objects::new() }
+        Pull { cursor, is_complete: version == 0, objects: Objects::new(), guard: Guard::default() }
+    }
+
+    fn request(&self, identity: Identity) -> Operation<Command, Query> {
+        match &self.guard.rescue {
+            Some(rescue) => rescue.request(identity),
+            None => Operation::Read(Query::Changes(identity, self.cursor)),
+        }
     }
 }
 
@@ -144,7 +153,7 @@ impl<F: Files> Venus<F> {
             }
         }
         Ok(self.transaction_step().unwrap_or_else(|| match &self.progress.pull {
-            Some(pull) => Step::Call(Operation::Read(Query::Changes(identity, pull.cursor))),
+            Some(pull) => Step::Call(pull.request(identity)),
             None => Step::Wait,
         }))
     }
@@ -176,6 +185,11 @@ impl<F: Files> Venus<F> {
             Reply::Held(blobs) => self.holds.confirm(blobs),
             Reply::Superseded(serial) => self.holds.serial = serial,
             Reply::Committed => self.acknowledge()?,
+            Reply::Upgraded(_) | Reply::Removed(..) | Reply::Undeleted(_) => {
+                if let Some(Pull { guard, .. }) = &mut self.progress.pull {
+                    guard.rescue = guard.rescue.take().and_then(|it| it.receive(reply));
+                }
+            }
             Reply::TooOld => self.progress.pull = self.progress.pull.take().map(|_| Pull::after(0)),
             _ => {}
         }
@@ -249,6 +263,7 @@ impl<F: Files> Venus<F> {
         let committed = Id::new(client, self.state.committed_counter);
         let sealed = Id::new(client, self.state.sealed_counter);
         let blobs = Vec::from_iter(self.cache.entries.range(committed..=sealed).map(|it| *it.0));
+        self.note_sent_repositories();
         self.record(Record::Acknowledged)?;
         assert!(
             self.state
@@ -280,10 +295,22 @@ impl<F: Files> Venus<F> {
         self.conclude(identity, pull)
     }
 
-    /// Installs, holds or drops a pull that has all its pages.
-    fn conclude(&mut self, identity: Identity, pull: Pull) -> Result<Invalidations, Error> {
+    /// Installs, holds, continues or drops a pull that has all its pages.
+    fn conclude(&mut self, identity: Identity, mut pull: Pull) -> Result<Invalidations, Error> {
         let version = pull.cursor.after;
-        let rebased = self.rebase(identity, &pull);
+        let base = self.base_after(&pull);
+        let mut volume = self.names().clone();
+        volume.update(base.iter().map(|(id, object)| (*id, object.as_ref())));
+        let is_complete = pull.is_complete;
+        let pulled = Pulled { objects: &pull.objects, is_complete, base: &base, volume: &volume };
+        let rebased = match self.guard_repositories(identity.client, &pulled, &mut pull.guard)? {
+            Course::Install => self.rebase(identity, base, volume),
+            Course::SendLog => None,
+            Course::Rescue => {
+                self.progress.pull = Some(pull);
+                return Ok(Invalidations::default());
+            }
+        };
         self.progress.is_blocked = rebased.is_none();
         if let Some((objects, log)) = rebased
             && (version != self.state.version || self.state.lacks_xattrs)
@@ -297,18 +324,26 @@ impl<F: Files> Venus<F> {
         Ok(Invalidations::default())
     }
 
-    /// Merges the log into the new state of the volume, as the servers would. Returns the objects
-    /// that may change, and the new log. Only the servers handle conflicts, so with one it returns
-    /// `None`, and the pull is repeated after the log has been sent.
-    fn rebase(&self, identity: Identity, pull: &Pull) -> Option<(Objects, Objects)> {
+    /// Returns the servers' state of every object in which they may differ from this client.
+    fn base_after(&self, pull: &Pull) -> Objects {
         let mut base = self.state.log.clone();
         if pull.is_complete {
             base.values_mut().for_each(|object| *object = None);
             base.extend(self.names().objects().map(|object| (object.id, None)));
         }
         base.extend(pull.objects.iter().map(|(id, object)| (*id, object.clone())));
-        let mut names = self.names().clone();
-        names.update(base.iter().map(|(id, object)| (*id, object.as_ref())));
+        base
+    }
+
+    /// Merges the log into the new state of the volume, as the servers would. Returns the objects
+    /// that may change, and the new log. Only the servers handle conflicts, so with one it returns
+    /// `None`, and the pull is repeated after the log has been sent.
+    fn rebase(
+        &self,
+        identity: Identity,
+        base: Objects,
+        mut names: Namespace,
+    ) -> Option<(Objects, Objects)> {
         let changes = self.state.changes();
         let outcome = merge(
             &mut names,
@@ -334,6 +369,7 @@ impl<F: Files> Venus<F> {
     ) -> Result<Invalidations, Error> {
         let (former, ids) = (self.names().clone(), Vec::from_iter(objects.keys().copied()));
         self.record(Record::Pulled { version, objects, log })?;
+        self.sent_repositories.clear();
         if self.state.lacks_xattrs {
             // If this fails, the next pull brings all objects again.
             _ = self.record(Record::Completed);

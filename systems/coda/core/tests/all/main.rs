@@ -9,6 +9,7 @@ mod handles;
 mod hoard;
 mod locks;
 mod merge_checks;
+mod pruning;
 mod readers;
 mod repairs;
 mod server;

@@ -63,8 +63,8 @@ pub struct Shared {
     /// The latest paths that programs could not open offline.
     pub misses: VecDeque<String>,
     pub locks: LockState,
-    /// The conflict copies whose packed references this process has merged.
-    pub merged_refs: BTreeSet<Id>,
+    /// The objects in git repositories whose conflicts this process has resolved.
+    pub resolved: BTreeSet<Id>,
     downloading: BTreeSet<Id>,
 }
 
@@ -99,7 +99,7 @@ impl Client {
             waiting,
             misses,
             locks: LockState::default(),
-            merged_refs: BTreeSet::new(),
+            resolved: BTreeSet::new(),
             downloading,
         };
         let (news, kernel) = Default::default();

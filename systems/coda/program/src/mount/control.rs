@@ -125,8 +125,8 @@ fn sync(client: &Client, patience: Duration) -> Result<String, String> {
     client.sync_disk().map_err(|error| error.to_string())?;
     let exchange = || client.send_log(patience).and_then(|()| client.catch_up(patience));
     let exchanged = exchange().and_then(|()| {
-        repairs::merge_refs(client);
-        if client.lock().merged_refs.is_empty() { Ok(()) } else { exchange() }
+        repairs::resolve_git(client);
+        if client.lock().resolved.is_empty() { Ok(()) } else { exchange() }
     });
     exchanged.map_err(|why| format!("cannot sync with the servers: {why}"))?;
     locks::settle(client);

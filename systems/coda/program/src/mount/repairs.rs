@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use coda::conflict::{Conflict, Side};
 use coda::interface::{Command, Query, Reply};
-use coda::trash::{self, Removed};
+use coda::trash::{self, RESTORED_AT_ONCE, Removed};
 use coda::venus::{Invalidations, Keep};
 use coda::version::{ClientId, Id};
 use commands::print::print_or_continue;
@@ -18,9 +18,6 @@ use crate::remote::{now, unexpected};
 
 /// The time for which `undelete` waits for servers that fail.
 const PATIENCE: Duration = Duration::from_secs(15);
-
-/// The number of objects in one command: below 1 MiB, with the longest paths of Linux.
-const RESTORED_AT_ONCE: usize = 250;
 
 /// The side of a conflict that a user keeps.
 #[derive(Clone, Copy, Serialize, Deserialize, clap::ValueEnum)]
@@ -153,12 +150,26 @@ pub fn undelete(client: &Client, path: &Bytes, target: &[u8]) -> Result<String, 
     }
 }
 
-/// Merges the packed references of git repositories in which this client has met a conflict. One
-/// that cannot be merged now stays flagged, and is tried again after the next pull.
-pub fn merge_refs(client: &Client) {
+/// Resolves the conflicts that this client has met in the objects and the packed references of git
+/// repositories. One that cannot be resolved now is tried again after the next pull.
+pub fn resolve_git(client: &Client) {
+    let mut shared = client.lock();
+    if let Ok(changed) = shared.venus.keep_git_objects(now())
+        && !changed.objects.is_empty()
+    {
+        shared.resolved.extend(&changed.objects);
+        let version = shared.venus.version();
+        shared.stale.push_back((version, changed));
+        client.notify();
+    }
+    drop(shared);
+    merge_refs(client);
+}
+
+fn merge_refs(client: &Client) {
     for conflict in client.with(|venus| venus.refs_conflicts()) {
         let [_, copy] = conflict.files;
-        if client.lock().merged_refs.contains(&copy) {
+        if client.lock().resolved.contains(&copy) {
             continue;
         }
         for id in conflict.files {
@@ -167,7 +178,7 @@ pub fn merge_refs(client: &Client) {
         }
         let mut shared = client.lock();
         if let Ok(changed) = shared.venus.merge_refs(&conflict, now()) {
-            shared.merged_refs.insert(copy);
+            shared.resolved.insert(copy);
             let version = shared.venus.version();
             shared.stale.push_back((version, changed));
             drop(shared);

@@ -13,7 +13,7 @@ use replica::Operation;
 
 use super::client::{Client, Outage, Shared};
 use super::locks::keep_claims;
-use super::repairs::merge_refs;
+use super::repairs::resolve_git;
 use super::replies::invalidate;
 use crate::remote::in_parallel;
 use crate::wire::Request;
@@ -286,7 +286,7 @@ fn keep_hoard(client: &Client) {
         }
         filled = Some(shared.pulls);
         drop(shared);
-        merge_refs(client);
+        resolve_git(client);
         thread::park_timeout(match client.fill_hoard() {
             Ok((files, _)) => PAUSE_FOR_A_FILE * files as u32,
             Err(_) => {
