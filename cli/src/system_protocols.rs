@@ -102,6 +102,12 @@ pub const PROTOCOLS: &[ExternalProtocol] = &[
     ),
     ExternalProtocol::new(
         "mesh",
+        "mesh-locks",
+        "keys and locks in a store, whose sessions end with their checks, TTL and agents",
+        "HashiCorp's Consul; Burrows 2006",
+    ),
+    ExternalProtocol::new(
+        "mesh",
         "sidecar",
         "the proxy of a service: retries within a budget, circuit breakers and bulkheads",
         "Nygard 2007",

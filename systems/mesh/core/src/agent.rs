@@ -15,6 +15,7 @@ use crate::gossip::{Entry, Gossip, Member, State};
 use crate::instance::{Health, Instance};
 use crate::interface::{Change, Input, Mutant, Output, Reply, StoreRequest, StoreResponse, Timer};
 use crate::registry::Registry;
+use crate::shared::{LIVENESS, Reaper, Replica, Session, Update};
 
 /// The periods that a live agent has to write the instances again that the store has lost: 12 s by
 /// default, for a timeout at each of three nodes, a claim and a write.
@@ -52,18 +53,22 @@ pub struct Agent {
     lost: BTreeMap<(String, String), u64>,
     /// Why the last write has failed, and why the catalogue cannot be followed.
     store_problems: [Option<String>; 2],
+    shared: Replica,
+    pub(crate) reaper: Reaper,
 }
 
 /// An instance as one agent sees it.
 #[derive(Clone, Copy, Debug)]
 pub struct Located<'a> {
-    /// The name of its agent.
+    /// The name of its agent, or of its external node.
     pub agent: &'a str,
-    /// The address of that agent, if it is a member.
+    /// The IP address of that node, if it is known.
     pub host: Option<IpAddr>,
+    /// The address of that external node, which may be the name of a host.
+    pub external: Option<&'a str>,
     /// The instance.
     pub instance: &'a Instance,
-    /// The worst result of its checks. It is critical if its agent is not alive.
+    /// The worst result of its own and its node's checks. It is critical if its agent is not alive.
     pub health: Health,
 }
 
@@ -93,7 +98,9 @@ impl Process for Agent {
             Input::Probed(check, health, why) => self.registry.count_probe(check, health, why, out),
             Input::Store(response) => self.receive(response, out),
             Input::Leave => self.leave(out),
+            Input::Shared(update) => self.update_shared(update, out),
         }
+        self.review_own_checks(out);
         self.publish(out);
     }
 
@@ -104,6 +111,7 @@ impl Process for Agent {
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
         if timer == Timer::Swim(swim::Timer::Period) && self.has_catalog {
             self.clean_up(out);
+            self.reap(|reaper, agent| reaper.review_agents(agent, out));
         }
         match timer {
             Timer::Swim(timer) => self.gossip.timer(timer, out),
@@ -111,7 +119,9 @@ impl Process for Agent {
             Timer::Check(number) => self.registry.run_check(number, out),
             Timer::Deregister(number) => self.registry.expire(number, out),
             Timer::Store => self.registry.publisher.give_up(out),
+            Timer::Chore(number) => self.reap(|reaper, agent| reaper.fire(agent, number, out)),
         }
+        self.review_own_checks(out);
         self.publish(out);
     }
 }
@@ -129,6 +139,8 @@ impl Agent {
             departed: BTreeSet::new(),
             lost: BTreeMap::new(),
             store_problems: [None, None],
+            shared: Replica::default(),
+            reaper: Reaper::default(),
         }
     }
 
@@ -145,6 +157,44 @@ impl Agent {
     /// Returns its copy of the catalogue. Its own instances there are ahead of the store.
     pub fn catalog(&self) -> &Catalog {
         &self.registry.catalog
+    }
+
+    /// Returns its copy of the sessions and the external nodes.
+    pub fn shared(&self) -> &Replica {
+        &self.shared
+    }
+
+    /// Returns whether a name is that of an agent which has not left.
+    pub fn is_agent(&self, name: &str) -> bool {
+        (self.gossip.find(name).is_some() || self.catalog().has_agent(name)) && !self.has_left(name)
+    }
+
+    /// Prepares a new session, and checks what this agent knows of its node's checks.
+    ///
+    /// # Errors
+    /// Returns the check that is missing or critical.
+    pub fn admit(&self, mut session: Session) -> Result<Session, String> {
+        session.is_external = !self.is_agent(&session.node);
+        if session.is_external {
+            return Ok(session);
+        }
+        let node = &session.node;
+        session.check(|id| {
+            if id == LIVENESS {
+                return Some(self.liveness(node));
+            }
+            let mut checks = self.catalog().with_node(node).flat_map(|instance| &instance.checks);
+            checks.find(|check| check.definition.id == id).map(|check| check.health)
+        })?;
+        Ok(session)
+    }
+
+    /// Returns what gossip says about an agent, as the result of a check.
+    pub fn liveness(&self, agent: &str) -> Health {
+        match self.gossip.find(agent) {
+            Some((_, state)) if state.is_live() => Health::Passing,
+            _ => Health::Critical,
+        }
     }
 
     /// Returns why it cannot answer queries yet. An empty answer would be a wrong one.
@@ -190,11 +240,11 @@ impl Agent {
         wanted: Health,
     ) -> Option<String> {
         let mut stranger = None;
-        for Located { agent, instance, health, .. } in instances {
+        for Located { agent, instance, health, external, .. } in instances {
             if health <= wanted && !self.gossip.awaits_list() {
                 return None;
             }
-            if instance.health() <= wanted && self.is_stranger(agent) {
+            if external.is_none() && instance.health() <= wanted && self.is_stranger(agent) {
                 stranger = Some(agent);
             }
         }
@@ -219,19 +269,31 @@ impl Agent {
 
     /// Iterates over the services for which [`Agent::locate`] has instances, in lower case.
     pub fn services(&self) -> impl Iterator<Item = &str> {
-        self.catalog().services().filter(|service| self.locate(service).next().is_some())
+        let all = self.catalog().services().chain(self.shared.catalog().services());
+        BTreeSet::from_iter(all).into_iter().filter(|service| self.locate(service).next().is_some())
     }
 
     /// Iterates over the instances of a service, healthy or not, unless their agents have left.
     pub fn locate(&self, service: &str) -> impl Iterator<Item = Located<'_>> + use<'_> {
         let present = self.catalog().of_service(service).filter(|(agent, _)| !self.has_left(agent));
-        present.map(|(agent, instance)| {
+        let at_agents = present.map(|(agent, instance)| {
             let member = self.gossip.find(agent);
             let is_alive = member.is_some_and(|(_, state)| state.is_live())
                 || self.mutant == Some(Mutant::IgnoresFailures);
-            let health = if is_alive { instance.health() } else { Health::Critical };
-            Located { agent, host: member.map(|(it, _)| it.host()), instance, health }
-        })
+            let of_node = self.catalog().of_node(agent).map(Instance::health);
+            let checked = of_node.fold(instance.health(), Health::max);
+            let health = if is_alive { checked } else { Health::Critical };
+            let host = member.map(|(it, _)| it.host());
+            Located { agent, host, external: None, instance, health }
+        });
+        let external = self.shared.catalog().of_service(service).filter_map(|(agent, instance)| {
+            let node = self.shared.nodes().get(agent)?;
+            let health =
+                node.checks.iter().map(|it| it.health).fold(instance.health(), Health::max);
+            let host = node.address.parse().ok();
+            Some(Located { agent, host, external: Some(&node.address), instance, health })
+        });
+        at_agents.chain(external)
     }
 
     /// Returns the revision that a failed agent's guard must have for its keys to be removed. The
@@ -253,12 +315,52 @@ impl Agent {
         self.gossip.last_state(agent).is_none() && !self.departed.contains(agent)
     }
 
+    pub(crate) fn has_recovered(&self) -> bool {
+        self.files.is_none()
+    }
+
+    pub(crate) fn own_result(&self, check: &str) -> Option<Health> {
+        self.registry.result(check)
+    }
+
+    fn reap(&mut self, review: impl FnOnce(&mut Reaper, &Agent)) {
+        let mut reaper = core::mem::take(&mut self.reaper);
+        review(&mut reaper, self);
+        self.reaper = reaper;
+    }
+
+    fn review_own_checks(&mut self, out: &mut Out<Self>) {
+        if core::mem::take(&mut self.registry.has_news) {
+            self.reap(|reaper, agent| reaper.review_checks(agent, agent.name(), out));
+        }
+    }
+
+    /// Applies one revision after another, so that a check which fails only briefly counts too.
+    fn update_shared(&mut self, update: Update, out: &mut Out<Self>) {
+        let groups = match &update {
+            Update::Snapshot(rows) => {
+                self.shared = Replica::default();
+                out.indicate(Output::Changed(None));
+                Vec::from([&rows[..]])
+            }
+            Update::Changes(rows) => rows.chunk_by(|a, b| a.revision == b.revision).collect(),
+        };
+        for rows in groups {
+            for row in rows {
+                self.shared.apply(row, |news| out.indicate(news));
+            }
+            for row in rows {
+                self.reap(|reaper, agent| reaper.review_row(agent, row, out));
+            }
+        }
+    }
+
     /// Merges a list. It may tell what has become of an agent that is no member any more.
     fn merge(&mut self, list: Vec<Entry>, out: &mut Out<Self>) {
         let is_news = list.iter().any(|Entry { member, state, .. }| {
             self.gossip.find(&member.name).is_none()
                 && self.gossip.last_state(&member.name) != Some(*state)
-                && self.catalog().count(&member.name) > 0
+                && self.catalog().has_agent(&member.name)
         });
         self.gossip.merge(list, out);
         if is_news {
@@ -268,7 +370,7 @@ impl Agent {
 
     fn leave(&mut self, out: &mut Out<Self>) {
         let owns_keys = self.files.is_none() && self.gossip.obstacle().is_none();
-        if owns_keys && self.catalog().count(self.name()) + self.unpublished() > 0 {
+        if owns_keys && (self.catalog().has_agent(self.name()) || self.unpublished() > 0) {
             self.registry.publisher.leave();
         }
         self.gossip.leave(out);
@@ -280,11 +382,11 @@ impl Agent {
         self.lost.retain(|(agent, id), periods| {
             *periods -= 1;
             if *periods == 0 {
-                catalog.set(agent, id, None, |it| out.indicate(Output::Changed(Some(it))));
+                catalog.set(agent, id, None, |it| out.indicate(Output::changed(it)));
             }
             *periods > 0
         });
-        self.gossip.retain_former(|agent| catalog.count(agent) > 0);
+        self.gossip.retain_former(|agent| catalog.has_agent(agent));
     }
 
     /// Replaces the instances of all other agents. If the guard of a live one has gone back, the
@@ -300,7 +402,7 @@ impl Agent {
         for agent in old.agents() {
             let is_live = self.gossip.last_state(agent).is_some_and(State::is_live);
             let will_repair = is_live && self.guards.get(agent) < old_guards.get(agent);
-            for instance in old.of_agent(agent) {
+            for instance in old.with_node(agent) {
                 let key = (agent.into(), instance.id.clone());
                 let is_missing = self.catalog().get(agent, &instance.id).is_none();
                 if is_missing && (will_repair || self.lost.contains_key(&key)) {
@@ -348,7 +450,7 @@ impl Agent {
                 out.indicate(Output::Store(StoreRequest::Follow(Some(revision))));
             }
             StoreResponse::Changes(revision, changes) => {
-                self.apply(changes, |service| out.indicate(Output::Changed(service)));
+                self.apply(changes, |news| out.indicate(news));
                 out.indicate(Output::Store(StoreRequest::Follow(Some(revision))));
             }
             StoreResponse::Interrupted(why) => {
@@ -358,20 +460,20 @@ impl Agent {
         }
     }
 
-    /// Applies changes. `changed` gets the services whose answers may differ, or `None` for all.
-    fn apply(&mut self, changes: Vec<Change>, mut changed: impl FnMut(Option<String>)) {
+    /// Applies changes. `notify` gets the news of the answers that may differ.
+    fn apply(&mut self, changes: Vec<Change>, mut notify: impl FnMut(Output)) {
         for Change { agent, id, instance, revision, has_left } in changes {
             if agent == self.name() {
                 self.registry.publisher.observe(revision);
                 continue;
             }
             if !id.is_empty() {
-                self.registry.catalog.set(&agent, &id, instance, |service| changed(Some(service)));
+                self.registry.catalog.set(&agent, &id, instance, |it| notify(Output::changed(it)));
                 self.lost.remove(&(agent, id));
                 continue;
             }
             if self.departed.remove(&agent) != has_left {
-                changed(None);
+                notify(Output::Changed(None));
             }
             if has_left {
                 self.departed.insert(agent.clone());

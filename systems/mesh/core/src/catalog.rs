@@ -3,9 +3,10 @@
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
 
-use crate::instance::Instance;
+use crate::instance::{CONFIGURED_NODE, Instance, NODE};
 
-/// Instances by service and by agent.
+/// Instances by service and by agent. Those that stand for nodes have the empty name of a service,
+/// and are left out unless a function says otherwise.
 ///
 /// Invariant: both maps have the same instances, and no empty inner map.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -19,7 +20,7 @@ pub struct Catalog {
 impl Catalog {
     /// Iterates over the names of the services, in lower case.
     pub fn services(&self) -> impl ExactSizeIterator<Item = &str> {
-        self.services.keys().map(String::as_str)
+        self.services.keys().skip(self.services.contains_key("").into()).map(String::as_str)
     }
 
     /// Iterates over the agents that have instances.
@@ -29,18 +30,34 @@ impl Catalog {
 
     /// Iterates over the instances of a service, each with its agent.
     pub fn of_service(&self, service: &str) -> impl Iterator<Item = (&str, &Instance)> + use<'_> {
-        let instances = self.services.get(&service.to_ascii_lowercase()).into_iter().flatten();
-        instances.map(|((agent, _), instance)| (agent.as_str(), instance))
+        let name = service.to_ascii_lowercase();
+        let instances = if name.is_empty() { None } else { self.services.get(&name) };
+        instances.into_iter().flatten().map(|((agent, _), instance)| (agent.as_str(), instance))
     }
 
     /// Iterates over the instances of an agent.
     pub fn of_agent<'a>(&'a self, agent: &'a str) -> impl Iterator<Item = &'a Instance> {
+        self.with_node(agent).filter(|instance| !instance.is_node())
+    }
+
+    /// Iterates over the instances that hold the checks and the metadata of an agent's node.
+    pub fn of_node<'a>(&'a self, agent: &'a str) -> impl Iterator<Item = &'a Instance> {
+        [CONFIGURED_NODE, NODE].into_iter().filter_map(|id| self.get(agent, id))
+    }
+
+    /// Iterates over both.
+    pub fn with_node<'a>(&'a self, agent: &'a str) -> impl Iterator<Item = &'a Instance> {
         self.agents.get(agent).into_iter().flatten().filter_map(|(id, _)| self.get(agent, id))
     }
 
     /// Returns the number of an agent's instances.
     pub fn count(&self, agent: &str) -> usize {
-        self.agents.get(agent).map_or(0, BTreeMap::len)
+        self.agents.get(agent).map_or(0, BTreeMap::len) - self.of_node(agent).count()
+    }
+
+    /// Returns whether an agent has an instance, or one that stands for its node.
+    pub(crate) fn has_agent(&self, agent: &str) -> bool {
+        self.agents.contains_key(agent)
     }
 
     /// Returns one instance.

@@ -18,11 +18,21 @@ const MAX_BYTES: usize = 64 << 10;
 /// The maximum number of checks of one instance.
 const MAX_CHECKS: usize = 16;
 
+/// The maximum number of checks of a node. With their outputs, they fit into [`MAX_BYTES`].
+const MAX_NODE_CHECKS: usize = 48;
+
+/// The ID of the instance that holds the checks which clients have registered for a whole node.
+/// It belongs to no service, and no other instance can have such an ID.
+pub const NODE: &str = "\u{1}node";
+
+/// The ID of the instance that holds the node's metadata, and the checks that files define for it.
+pub(crate) const CONFIGURED_NODE: &str = "\u{1}configured";
+
 /// The maximum length of an ID in bytes. The ID of a check usually contains that of its instance.
 const MAX_ID: usize = 512;
 
 /// The maximum length of a check's output in bytes. Longer output is cut.
-pub(crate) const MAX_OUTPUT: usize = 1024;
+const MAX_OUTPUT: usize = 1024;
 
 /// The shortest and the longest time of a check.
 const TIMES: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(365 * 24 * 3600)];
@@ -50,6 +60,9 @@ pub struct Instance {
     pub checks: Vec<Check>,
     /// Whether a file defines it. It then ends with its definition.
     pub is_from_file: bool,
+    /// Whether a client may change its tags, which then outlast a reload of its file.
+    #[serde(default)]
+    pub allows_tag_override: bool,
 }
 
 /// A health check with its last result.
@@ -96,6 +109,8 @@ pub enum Kind {
     Ttl(Duration),
     /// An operator has taken the instance out of service.
     Maintenance,
+    /// A client registers the results of an external node. The text describes the check for it.
+    External(String),
 }
 
 /// What a probe connects to.
@@ -116,7 +131,22 @@ pub enum Target {
         /// Whether a redirect is a failure. Otherwise the probe follows it.
         #[serde(default)]
         refuses_redirects: bool,
+        /// The settings for TLS and gRPC.
+        #[serde(default)]
+        options: HttpOptions,
     },
+}
+
+/// The settings of a probe's request that its URL cannot have.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HttpOptions {
+    /// Whether it is gRPC's health check. Its body is then the name of the service.
+    pub is_grpc: bool,
+    /// Whether any certificate is accepted.
+    pub skips_verification: bool,
+    /// The name that the certificate must have. If it is empty, that is the URL's host.
+    pub server_name: String,
 }
 
 /// The result of a check, from best to worst.
@@ -141,6 +171,17 @@ impl Health {
 }
 
 impl Instance {
+    /// Returns an empty instance that stands for the node: the one of its files, or of its clients.
+    pub fn node(is_from_file: bool) -> Instance {
+        let id = if is_from_file { CONFIGURED_NODE } else { NODE };
+        Instance { id: id.into(), is_from_file, ..Instance::default() }
+    }
+
+    /// Returns whether it stands for the node.
+    pub fn is_node(&self) -> bool {
+        self.service.is_empty() && [NODE, CONFIGURED_NODE].contains(&self.id.as_str())
+    }
+
     /// Returns the worst result of its checks.
     pub fn health(&self) -> Health {
         self.checks.iter().map(|check| check.health).max().unwrap_or(Health::Passing)
@@ -156,21 +197,20 @@ impl Instance {
     /// # Errors
     /// Returns what is wrong, as a sentence.
     pub fn validate(&self) -> Result<(), String> {
-        check_name("the name of a service", &self.service, 128)?;
-        check_id(&self.id)?;
-        if !self.address.is_empty() && self.address.parse::<IpAddr>().is_err() {
-            let host = self.address.strip_suffix('.').unwrap_or(&self.address);
-            let is_number = host.bytes().all(|it| it == b'.' || it.is_ascii_digit());
-            if is_number || check_name("", host, 253).is_err() {
-                return Err(format!("{:?} is neither an IP address nor a host", self.address));
-            }
-        }
+        let (what, max_checks) = if self.is_node() {
+            ("a node", MAX_NODE_CHECKS)
+        } else {
+            check_name("the name of a service", &self.service, 128)?;
+            check_id(&self.id)?;
+            ("an instance", MAX_CHECKS)
+        };
+        check_address(&self.address)?;
         let own = self.checks.iter().filter(|it| it.definition.kind != Kind::Maintenance);
-        if own.count() > MAX_CHECKS {
-            return Err(format!("an instance has at most {MAX_CHECKS} checks"));
+        if own.count() > max_checks {
+            return Err(format!("{what} has at most {max_checks} checks"));
         }
         if self.size() > MAX_BYTES {
-            return Err(format!("the definition of an instance has at most {MAX_BYTES} bytes"));
+            return Err(format!("the definition of {what} has at most {MAX_BYTES} bytes"));
         }
         for (index, Check { definition, .. }) in self.checks.iter().enumerate() {
             definition.validate()?;
@@ -191,6 +231,14 @@ impl Instance {
     }
 }
 
+impl Check {
+    /// Sets its output, cut to the limit.
+    pub fn set_output(&mut self, mut output: String) {
+        output.truncate(output.floor_char_boundary(MAX_OUTPUT));
+        self.output = output;
+    }
+}
+
 impl CheckDefinition {
     /// Returns a check that counts every result at once.
     pub fn new(id: String, kind: Kind) -> CheckDefinition {
@@ -203,7 +251,7 @@ impl CheckDefinition {
         let times = match self.kind {
             Kind::Probe { interval, timeout, .. } => [Some(interval), Some(timeout)],
             Kind::Ttl(time) => [Some(time), None],
-            Kind::Maintenance => [None, None],
+            Kind::Maintenance | Kind::External(_) => [None, None],
         };
         let mut times = times.into_iter().flatten().chain(self.deregister_after);
         match times.find(|time| !(TIMES[0]..=TIMES[1]).contains(time)) {
@@ -215,10 +263,15 @@ impl CheckDefinition {
     fn size(&self) -> usize {
         let target = match &self.kind {
             Kind::Probe { target: Target::Tcp(address), .. } => address.len(),
-            Kind::Probe { target: Target::Http { url, method, headers, body, .. }, .. } => {
+            Kind::Probe {
+                target: Target::Http { url, method, headers, body, options, .. },
+                ..
+            } => {
                 let headers = headers.iter().map(|(name, value)| name.len() + value.len() + 8);
-                url.len() + method.len() + body.len() + headers.sum::<usize>()
+                let texts = [url, method, body, &options.server_name].map(String::len);
+                texts.into_iter().chain(headers).sum()
             }
+            Kind::External(description) => description.len(),
             Kind::Ttl(_) | Kind::Maintenance => 0,
         };
         self.id.len() + self.name.len() + self.notes.len() + target
@@ -235,6 +288,19 @@ pub fn check_label(what: &str, label: &str) -> Result<(), String> {
         true => Ok(()),
         false => Err(format!("{what} has 1 to 63 letters, digits, - or _, unlike {label:?}")),
     }
+}
+
+/// Checks that a text is empty, an IP address or the name of a host.
+pub(crate) fn check_address(address: &str) -> Result<(), String> {
+    if address.is_empty() || address.parse::<IpAddr>().is_ok() {
+        return Ok(());
+    }
+    let host = address.strip_suffix('.').unwrap_or(address);
+    let is_number = host.bytes().all(|it| it == b'.' || it.is_ascii_digit());
+    if is_number || check_name("", host, 253).is_err() {
+        return Err(format!("{address:?} is neither an IP address nor a host"));
+    }
+    Ok(())
 }
 
 fn check_name(what: &str, name: &str, limit: usize) -> Result<(), String> {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::gossip::{Entry, Message, State};
 use crate::instance::{Check, Health, Instance, Target};
+use crate::shared::{Chore, Update};
 
 /// What the environment passes to an agent.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -32,6 +33,8 @@ pub enum Input {
     Store(StoreResponse),
     /// The agent is about to stop, and tells the group and the store so.
     Leave,
+    /// News of the sessions and the external nodes.
+    Shared(Update),
 }
 
 /// What a client asks of an agent.
@@ -46,12 +49,14 @@ pub enum Command {
     },
     /// Removes the instance with this ID.
     Deregister(String),
-    /// Adds a check to the instance with this ID.
+    /// Adds a check to the instance with this ID, or with [`NODE`](crate::NODE) to the node.
     AddCheck(String, Check),
     /// Removes the check with this ID.
     RemoveCheck(String),
     /// Gives the check with this ID a result and its reason, and starts its time to live again.
     Report(String, Health, String),
+    /// Replaces the tags of the instance with this ID, if it allows that.
+    Retag(String, Vec<String>),
 }
 
 /// The reply to a command.
@@ -92,6 +97,10 @@ pub enum Output {
     Checked(String, Health, String),
     /// A line for the operator.
     Warning(String),
+    /// A session has begun or ended.
+    SessionsChanged,
+    /// Runs an [`Operation`](crate::shared::Operation) for a chore, unless one runs for it already.
+    Chore(Chore),
 }
 
 /// A request for the store. Each agent has a *guard* there: a key that each of its writes changes.
@@ -157,6 +166,8 @@ pub enum Timer {
     Deregister(u64),
     /// Commands have waited too long for the store.
     Store,
+    /// The chore with this number is due.
+    Chore(u64),
 }
 
 named! {
@@ -181,6 +192,13 @@ named! {
     }
 }
 
+impl Output {
+    /// Returns the news that an instance of a service has changed. A node concerns all services.
+    pub(crate) fn changed(service: String) -> Output {
+        Output::Changed(Some(service).filter(|service| !service.is_empty()))
+    }
+}
+
 impl Display for Input {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self:?}")
@@ -201,6 +219,7 @@ impl Display for Timer {
             Timer::Check(number) => write!(f, "check {number}"),
             Timer::Deregister(number) => write!(f, "deregister {number}"),
             Timer::Store => f.write_str("store"),
+            Timer::Chore(number) => write!(f, "chore {number}"),
         }
     }
 }

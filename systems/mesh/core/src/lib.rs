@@ -13,7 +13,7 @@
 //! is down, agents answer from their copies, and still notice each other's failures.
 //!
 //! An agent has no disk. It acknowledges a registration once the store has it, and reads its
-//! registrations back after a restart.
+//! registrations back after a restart. Keys, sessions and external nodes are [`shared`].
 #![no_std]
 extern crate alloc;
 #[cfg(feature = "lab")]
@@ -29,12 +29,15 @@ mod interface;
 pub mod lab;
 mod publisher;
 mod registry;
+pub mod shared;
 pub mod store;
 
 pub use agent::{Agent, Located, Settings};
 pub use catalog::Catalog;
-pub use instance::{Check, CheckDefinition, Health, Instance, Kind, Target, check_label};
+pub use instance::{
+    Check, CheckDefinition, Health, HttpOptions, Instance, Kind, NODE, Target, check_label,
+};
 pub use interface::{
     Change, Command, Input, Mutant, Output, Reply, StoreRequest, StoreResponse, Timer,
 };
-pub use registry::{MAINTENANCE, MAX_INSTANCES};
+pub use registry::{MAINTENANCE, MAX_INSTANCES, NODE_MAINTENANCE};

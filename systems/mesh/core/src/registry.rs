@@ -10,7 +10,7 @@ use model::Out;
 
 use crate::agent::Agent;
 use crate::catalog::Catalog;
-use crate::instance::{Check, CheckDefinition, Health, Instance, Kind, MAX_OUTPUT};
+use crate::instance::{CONFIGURED_NODE, Check, CheckDefinition, Health, Instance, Kind, NODE};
 use crate::interface::{Command, Mutant, Output, Reply, Timer};
 use crate::publisher::Publisher;
 
@@ -19,6 +19,9 @@ pub const MAX_INSTANCES: usize = 10_000;
 
 /// The beginning of the ID of the check that takes an instance out of service.
 pub const MAINTENANCE: &str = "_service_maintenance:";
+
+/// The ID of the check that takes all instances of a node out of service.
+pub const NODE_MAINTENANCE: &str = "_node_maintenance";
 
 /// The least time for which a critical instance stays. It is Consul's, so programs name shorter
 /// ones than they need to start.
@@ -37,6 +40,8 @@ pub(crate) struct Registry {
     numbers: BTreeMap<String, u64>,
     running: BTreeMap<u64, RunningCheck>,
     last_number: u64,
+    /// Whether a check has been removed or has changed its result since the agent last asked.
+    pub has_news: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -51,7 +56,16 @@ impl Registry {
     pub fn new(me: String, mutant: Option<Mutant>) -> Registry {
         let (catalog, publisher) = (Catalog::default(), Publisher::new(mutant));
         let (numbers, running) = Default::default();
-        Registry { me, mutant, catalog, publisher, numbers, running, last_number: 0 }
+        Registry {
+            me,
+            mutant,
+            catalog,
+            publisher,
+            numbers,
+            running,
+            last_number: 0,
+            has_news: false,
+        }
     }
 
     /// Executes a command. It replies once the store has what the reply says.
@@ -64,7 +78,8 @@ impl Registry {
             }
             Command::Deregister(id) => (id.clone(), Ok(self.deregister(&id, out))),
             Command::AddCheck(id, check) => {
-                let instance = self.own(&id).map(|it| Instance { checks: [check].into(), ..it });
+                let owner = if id == NODE { Some(Instance::node(false)) } else { self.own(&id) };
+                let instance = owner.map(|it| Instance { checks: [check].into(), ..it });
                 (id, instance.map_or(Ok(false), |it| self.register(it, true, out).map(|()| true)))
             }
             Command::RemoveCheck(check) => match self.remove_check(&check, out) {
@@ -75,6 +90,7 @@ impl Registry {
                 Some(id) => (id, self.report(self.numbers[&check], health, output, out)),
                 None => (String::new(), Ok(false)),
             },
+            Command::Retag(id, tags) => (id.clone(), self.retag(&id, tags, out)),
         };
         match result {
             Ok(true) => self.publisher.reply(&id, call, Reply::Done, out),
@@ -99,7 +115,7 @@ impl Registry {
     /// Marks every instance that the store has otherwise.
     pub fn compare(&mut self, stored: &[Instance]) {
         let stored = BTreeMap::from_iter(stored.iter().map(|it| (it.id.as_str(), it)));
-        let own = self.catalog.of_agent(&self.me).map(|it| it.id.as_str());
+        let own = self.catalog.with_node(&self.me).map(|it| it.id.as_str());
         for id in own.chain(stored.keys().copied()) {
             if self.catalog.get(&self.me, id) != stored.get(id).copied() {
                 self.publisher.mark(id);
@@ -110,15 +126,16 @@ impl Registry {
     /// Checks that files leave the instances of clients their checks, and room.
     pub fn check_files(&self, files: &[Instance]) -> Result<(), String> {
         let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
-        let own = self.catalog.of_agent(&self.me);
+        let own = self.catalog.with_node(&self.me);
         let staying = own.filter(|it| !it.is_from_file && !ids.contains(&it.id));
         let staying = BTreeSet::from_iter(staying.map(|it| &it.id));
-        if staying.len() + ids.len() > MAX_INSTANCES {
+        let is_instance = |id: &&&String| ![NODE, CONFIGURED_NODE].contains(&id.as_str());
+        if staying.iter().chain(&ids).filter(is_instance).count() > MAX_INSTANCES {
             return Err(format!("an agent has at most {MAX_INSTANCES} instances"));
         }
         for id in files.iter().flat_map(|it| &it.checks).map(|it| &it.definition.id) {
             if let Some(owner) = self.owner(id).filter(|owner| staying.contains(owner)) {
-                return Err(format!("the check {id:?} belongs to {owner:?}: choose another ID"));
+                return Err(describe_conflict(id, owner));
             }
         }
         Ok(())
@@ -126,8 +143,9 @@ impl Registry {
 
     /// Replaces the instances that files define.
     pub fn load(&mut self, files: Vec<Instance>, out: &mut Out<Agent>) {
+        self.has_news = true;
         let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
-        let own = self.catalog.of_agent(&self.me);
+        let own = self.catalog.with_node(&self.me);
         let gone = own.filter(|it| it.is_from_file && !ids.contains(&it.id));
         for id in Vec::from_iter(gone.map(|it| it.id.clone())) {
             self.deregister(&id, out);
@@ -140,8 +158,14 @@ impl Registry {
                 }
             }
         }
-        for instance in files {
+        for mut instance in files {
             let id = instance.id.clone();
+            if let Some(old) = self.catalog.get(&self.me, &id)
+                && old.allows_tag_override
+                && instance.allows_tag_override
+            {
+                instance.tags = old.tags.clone();
+            }
             if let Err(why) = self.register(Instance { is_from_file: true, ..instance }, false, out)
             {
                 out.indicate(Output::Warning(format!("cannot register {id}: {why}")));
@@ -153,6 +177,11 @@ impl Registry {
         self.publisher.publish(|id| self.catalog.get(&self.me, id).cloned(), out);
     }
 
+    /// Returns the result of the check with this ID.
+    pub fn result(&self, check: &str) -> Option<Health> {
+        self.check(*self.numbers.get(check)?).map(|it| it.health)
+    }
+
     /// Probes again, or ends a time to live.
     pub fn run_check(&mut self, number: u64, out: &mut Out<Agent>) {
         match self.check(number).map(|check| check.definition.kind.clone()) {
@@ -160,7 +189,7 @@ impl Registry {
                 out.indicate(Output::Probe(number, target, timeout));
             }
             Some(Kind::Ttl(_)) => self.update(number, Health::Critical, "TTL expired".into(), out),
-            Some(Kind::Maintenance) | None => {}
+            Some(Kind::Maintenance | Kind::External(_)) | None => {}
         }
     }
 
@@ -197,7 +226,7 @@ impl Registry {
         out: &mut Out<Agent>,
     ) -> Result<(), String> {
         let old = self.catalog.get(&self.me, &instance.id);
-        if old.is_none() && self.catalog.count(&self.me) >= MAX_INSTANCES {
+        if old.is_none() && !instance.is_node() && self.catalog.count(&self.me) >= MAX_INSTANCES {
             return Err(format!("an agent has at most {MAX_INSTANCES} instances"));
         }
         let has_moved =
@@ -219,13 +248,22 @@ impl Registry {
         instance.validate()?;
         for Check { definition: CheckDefinition { id, .. }, .. } in &instance.checks {
             if let Some(owner) = self.owner(id).filter(|owner| **owner != instance.id) {
-                return Err(format!("the check {id:?} belongs to {owner:?}: choose another ID"));
+                return Err(describe_conflict(id, owner));
             }
         }
         if old != Some(&instance) {
             self.replace(&instance.id.clone(), Some(instance), out);
         }
         Ok(())
+    }
+
+    /// Returns whether the instance exists.
+    fn retag(&mut self, id: &str, tags: Vec<String>, out: &mut Out<Agent>) -> Result<bool, String> {
+        let Some(old) = self.own(id) else { return Ok(false) };
+        if !old.allows_tag_override {
+            return Err(format!("{id:?} is registered without EnableTagOverride"));
+        }
+        self.register(Instance { tags, ..old }, true, out).map(|()| true)
     }
 
     /// Returns whether the instance has existed.
@@ -242,7 +280,8 @@ impl Registry {
         let mut instance = self.own(self.owner(check)?)?;
         instance.checks.retain(|it| it.definition.id != check);
         let id = instance.id.clone();
-        self.replace(&id, Some(instance), out);
+        let is_empty_node = id == NODE && instance.checks.is_empty();
+        self.replace(&id, if is_empty_node { None } else { Some(instance) }, out);
         Some(id)
     }
 
@@ -257,10 +296,11 @@ impl Registry {
         let (old, new) = (checks(self.catalog.get(&self.me, id)), checks(instance.as_ref()));
         let lacks =
             |all: &[Check], one: &Check| all.iter().all(|it| it.definition != one.definition);
-        self.catalog.set(&self.me, id, instance, |it| out.indicate(Output::Changed(Some(it))));
+        self.catalog.set(&self.me, id, instance, |it| out.indicate(Output::changed(it)));
         for check in old.iter().filter(|it| lacks(&new, it)) {
             let Some(number) = self.numbers.remove(&check.definition.id) else { continue };
             self.running.remove(&number);
+            self.has_news = true;
             out.cancel(Timer::Check(number));
             out.cancel(Timer::Deregister(number));
             if self.mutant == Some(Mutant::StaleProbe) && number == self.last_number {
@@ -297,20 +337,19 @@ impl Registry {
     }
 
     /// Gives a check a result. A new output alone is not worth a write.
-    fn update(&mut self, number: u64, health: Health, mut output: String, out: &mut Out<Agent>) {
+    fn update(&mut self, number: u64, health: Health, output: String, out: &mut Out<Agent>) {
         let Some(running) = self.running.get(&number) else { return };
         let instance = self.catalog.get_mut(&self.me, &running.instance);
         let instance = instance.expect("A check stops with its instance.");
         let check = instance.checks.iter_mut().find(|it| it.definition.id == running.check);
         let check = check.expect("A check stops when its instance loses it.");
-        let end = (0..=MAX_OUTPUT.min(output.len())).rfind(|&end| output.is_char_boundary(end));
-        output.truncate(end.unwrap_or_default());
-        check.output = output;
+        check.set_output(output);
         if check.health != health {
             check.health = health;
+            self.has_news = true;
             watch_for_expiry(number, &check.definition, health, out);
             out.indicate(Output::Checked(running.check.clone(), health, check.output.clone()));
-            out.indicate(Output::Changed(Some(instance.service.to_ascii_lowercase())));
+            out.indicate(Output::changed(instance.service.to_ascii_lowercase()));
             self.publisher.mark(&running.instance);
         }
     }
@@ -327,6 +366,13 @@ impl Registry {
     fn check(&self, number: u64) -> Option<&Check> {
         let RunningCheck { instance, check, .. } = self.running.get(&number)?;
         self.catalog.get(&self.me, instance)?.checks.iter().find(|it| it.definition.id == *check)
+    }
+}
+
+fn describe_conflict(check: &str, owner: &str) -> String {
+    match owner {
+        NODE | CONFIGURED_NODE => format!("the node has a check {check:?}: choose another ID"),
+        _ => format!("the check {check:?} belongs to {owner:?}: choose another ID"),
     }
 }
 

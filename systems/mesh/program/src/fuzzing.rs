@@ -10,7 +10,8 @@ use model::{Choices, Out, Process, Random};
 use crate::memberlist::{Exchange, Wire, decode_tags};
 
 /// Reads the bytes as a packet, an exchange, a file of services, a value of the store and a query,
-/// and passes what is valid to an agent. Returns as how many of the first four they are valid.
+/// and passes what is valid to an agent. Also reads them as a row of the shared state, and as the
+/// parts of requests. Returns as how many of these, except the query, they are valid.
 pub fn read(input: &[u8]) -> usize {
     let (address, (meta, versions)) = (([127, 0, 0, 1], 1).into(), Default::default());
     let me = Member { name: "me".into(), address, meta, versions };
@@ -27,12 +28,15 @@ pub fn read(input: &[u8]) -> usize {
     let inputs = [
         wire.decode_packet(input).ok().map(|messages| Input::Packet(address, messages)),
         list,
-        crate::api::files::parse(&String::from_utf8_lossy(input)).ok().map(Input::Files),
+        crate::api::files::parse(&String::from_utf8_lossy(input))
+            .ok()
+            .map(|it| Input::Files(it.instances)),
         crate::decode_instance(input).ok().map(|instance| Input::Files(vec![instance])),
     ];
     let valid = inputs.into_iter().flatten().map(|input| agent.request(input, out)).count();
     decode_tags(input);
     let zone = Zone::new("consul", "dc1").expect("The names are valid.");
     assert!(zone.respond(&agent, input, Transport::Udp, 0).is_none_or(|it| it.len() <= 1232));
-    valid
+    let is_row = crate::decode_shared(&input.to_vec().into()).is_ok();
+    valid + usize::from(is_row) + crate::api::read_all(input)
 }

@@ -22,6 +22,7 @@ use commands::service::program::{self, Service};
 use commands::service::servers::Servers;
 use commands::version::describe_without_log;
 
+pub use agent::shared::decode_shared;
 pub use agent::store::decode_instance;
 
 #[derive(Subcommand)]
@@ -44,7 +45,7 @@ enum Command {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    exhibit::register([vec![mesh::lab::MESH], proxy::entries()].concat());
+    exhibit::register([vec![mesh::lab::MESH, mesh::lab::LOCKS], proxy::entries()].concat());
     let own = [
         ("mesh/late-write", include_str!("../../stories/late-write.story")),
         ("mesh/resurrection", include_str!("../../stories/resurrection.story")),
@@ -58,7 +59,10 @@ impl Service for Command {
     const ABOUT: &'static str = "Finds services, checks their health, and proxies their calls";
 
     fn version() -> String {
-        describe_without_log(&[("catalogue format", agent::store::FORMAT)])
+        describe_without_log(&[
+            ("catalogue format", agent::store::FORMAT),
+            ("format of keys and sessions", agent::shared::FORMAT),
+        ])
     }
 
     fn run(self, _: &ArgMatches) -> Result<(), Failure> {

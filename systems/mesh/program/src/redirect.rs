@@ -18,10 +18,9 @@ pub fn follow(
     location: &[u8],
 ) -> Result<(), String> {
     let location = percent_encode(location, UNSAFE).to_string();
-    let url = resolve(request.uri(), &location).ok_or_else(|| {
-        format!("it redirects to {location}, which is no URL of plain HTTP: check it with TCP")
-    })?;
-    if url.authority() != request.uri().authority() {
+    let url = resolve(request.uri(), &location)
+        .ok_or_else(|| format!("it redirects to {location}, which is no URL of HTTP"))?;
+    if url.authority() != request.uri().authority() || url.scheme() != request.uri().scheme() {
         for name in [HOST, AUTHORIZATION, COOKIE] {
             request.headers_mut().remove(name);
         }
@@ -37,6 +36,10 @@ pub fn follow(
     Ok(())
 }
 
+pub fn has_web_scheme(url: &Uri) -> bool {
+    matches!(url.scheme_str(), Some("http" | "https"))
+}
+
 /// Returns whether a URL has no port, or a valid one. A probe would otherwise check port 80.
 pub fn has_valid_port(url: &Uri) -> bool {
     let authority = url.authority().map_or("", |it| it.as_str());
@@ -47,17 +50,18 @@ pub fn has_valid_port(url: &Uri) -> bool {
 fn resolve(base: &Uri, reference: &str) -> Option<Uri> {
     let reference = reference.split('#').next()?;
     let (path, query) = reference.split_at(reference.find('?').unwrap_or(reference.len()));
+    let scheme = base.scheme()?;
     let host = base.authority()?;
     let text = if path.split('/').next()?.contains(':') {
         reference.into()
     } else if path.starts_with("//") {
-        format!("http:{reference}")
+        format!("{scheme}:{reference}")
     } else if path.is_empty() {
-        format!("http://{host}{}{query}", base.path())
+        format!("{scheme}://{host}{}{query}", base.path())
     } else {
-        format!("http://{host}/{}{query}", merge(base.path(), path))
+        format!("{scheme}://{host}/{}{query}", merge(base.path(), path))
     };
-    text.parse().ok().filter(|url: &Uri| url.scheme_str() == Some("http") && has_valid_port(url))
+    text.parse().ok().filter(|url: &Uri| has_web_scheme(url) && has_valid_port(url))
 }
 
 /// Returns a path relative to the root, without dot segments.

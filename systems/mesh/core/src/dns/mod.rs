@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `[TAG.]SERVICE.service` | A, AAAA and SRV of the instances that are not critical |
 //! | `_SERVICE._TAG[.service]` | the same; the tag `tcp` selects all (RFC 2782) |
-//! | `AGENT.node` | A or AAAA of a member |
+//! | `AGENT.node` | A or AAAA of a member or an external node |
 //! | `HEX.addr` | A or AAAA of that address: the target of an SRV record |
 //!
 //! The name of the datacenter may stand before the domain. Any other domain is refused: the server

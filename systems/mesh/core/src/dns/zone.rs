@@ -147,7 +147,9 @@ impl Zone {
                     return Some(Found::Unknown);
                 }
                 let found = member.map(|member| address(member.host()));
-                found.or_else(|| ancestor(names().map(|it| it.name.as_str()), &name))
+                let external = agent.shared().nodes().keys().map(String::as_str);
+                let all = names().map(|it| it.name.as_str()).chain(external);
+                found.or_else(|| find_external(agent, &name)).or_else(|| ancestor(all, &name))
             }
             [name @ .., "service"] => find_service(agent, name).or_else(|| find_rfc(agent, name)),
             name => find_rfc(agent, name),
@@ -183,6 +185,17 @@ impl Zone {
     }
 }
 
+/// Finds an external node. Its address may be the name of a host.
+fn find_external(agent: &Agent, name: &str) -> Option<Found<'static>> {
+    let (_, node) = agent.shared().nodes().iter().find(|(it, _)| it.eq_ignore_ascii_case(name))?;
+    let record = match node.address.parse() {
+        Ok(address) => Some(Content::Address(address)),
+        Err(_) if node.address.is_empty() => None,
+        Err(_) => Some(Content::Alias(Name { prefix: node.address.clone(), suffix: 0 })),
+    };
+    Some(Found::Records(Vec::from_iter(record)))
+}
+
 /// Finds `[TAG.]SERVICE`. Both may have dots; the longest name of a service wins.
 fn find_service<'a>(agent: &'a Agent, labels: &[&str]) -> Option<Found<'a>> {
     let split = |at: usize| {
@@ -200,7 +213,7 @@ fn find_rfc<'a>(agent: &'a Agent, labels: &[&str]) -> Option<Found<'a>> {
     if !service.is_empty() {
         return select(agent, service.join(".").strip_prefix('_')?, tag);
     }
-    let mut all = agent.catalog().services().flat_map(|it| agent.locate(it));
+    let mut all = agent.services().flat_map(|it| agent.locate(it));
     let exists = tag.is_none_or(|tag| all.any(|it| it.instance.has_tag(tag)));
     exists.then(|| Found::Records(Vec::new()))
 }
@@ -215,7 +228,7 @@ fn select<'a>(agent: &'a Agent, service: &str, tag: Option<&str>) -> Option<Foun
     if agent.doubt(instances.iter().copied(), Health::Warning).is_some() {
         return Some(Found::Unknown);
     }
-    instances.retain(|it| it.health != Health::Critical);
+    instances.retain(|it| it.health != Health::Critical && has_address(it));
     Some(Found::Instances(instances))
 }
 
@@ -247,8 +260,16 @@ fn address_of(located: &Located) -> Option<IpAddr> {
     }
 }
 
+fn has_address(located: &Located) -> bool {
+    located.external != Some("") || !located.instance.address.is_empty()
+}
+
 fn foreign(located: &Located) -> Name {
-    Name { prefix: located.instance.address.clone(), suffix: 0 }
+    let host = match located.instance.address.as_str() {
+        "" => located.external.unwrap_or_default(),
+        own => own,
+    };
+    Name { prefix: host.into(), suffix: 0 }
 }
 
 fn parse_address(hex: &str) -> Option<IpAddr> {

@@ -98,6 +98,11 @@ impl Gossip {
         &self.settings.me
     }
 
+    /// Returns the time between two pings.
+    pub(crate) fn period(&self) -> Duration {
+        self.settings.period
+    }
+
     /// Returns the member with this name, which may be this one.
     pub fn find(&self, name: &str) -> Option<(&Member, State)> {
         let known = &self.directory[self.directory.number(name)?];

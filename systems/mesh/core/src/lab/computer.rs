@@ -27,15 +27,7 @@ pub(super) struct Computer {
 
 impl Computer {
     pub fn new(me: NodeId, nodes: usize, follows: bool, mutant: Option<Mutant>) -> Computer {
-        let (meta, versions) = Default::default();
-        let others = NodeId::first(nodes).filter(|node| ![me, STORE].contains(node));
-        let settings = Settings {
-            me: Member { name: me.to_string(), address: address(me), meta, versions },
-            seeds: others.take(2).map(|seed| address(seed).to_string()).collect(),
-            period: PERIOD,
-            retention: 20,
-        };
-        let agent = Agent::new(settings, mutant);
+        let agent = Agent::new(settings(me, nodes), mutant);
         Computer { agent, starts: 0, links: Links::new(me, follows, mutant) }
     }
 
@@ -156,6 +148,17 @@ impl Computer {
     }
 }
 
+pub(super) fn settings(me: NodeId, nodes: usize) -> Settings {
+    let (meta, versions) = Default::default();
+    let others = NodeId::first(nodes).filter(|node| ![me, STORE].contains(node));
+    Settings {
+        me: Member { name: me.to_string(), address: address(me), meta, versions },
+        seeds: others.take(2).map(|seed| address(seed).to_string()).collect(),
+        period: PERIOD,
+        retention: 20,
+    }
+}
+
 fn instance(id: char, port: u16) -> Instance {
     let (target, interval) = (Target::Tcp(port.to_string()), PROBE_INTERVAL);
     let kind = Kind::Probe { target, interval, timeout: interval };
@@ -165,7 +168,7 @@ fn instance(id: char, port: u16) -> Instance {
     Instance { id: id.into(), service: SERVICE.into(), port, checks, ..Instance::default() }
 }
 
-fn address(node: NodeId) -> SocketAddr {
+pub(super) fn address(node: NodeId) -> SocketAddr {
     (IpAddr::from([10, 0, 0, node.0 as u8]), 8501).into()
 }
 

@@ -11,6 +11,7 @@ mod exhibit;
 mod interface;
 mod jobs;
 mod link;
+mod locks;
 mod monitor;
 mod reference;
 mod store;
@@ -23,6 +24,7 @@ use model::{NodeId, Out, Process};
 
 use computer::Computer;
 use interface::{Indication, Message, Record, Request, Timer};
+pub use locks::LOCKS;
 use store::Store;
 
 /// The entry of `mesh`.

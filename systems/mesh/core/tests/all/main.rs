@@ -7,4 +7,4 @@ mod gossip;
 mod store;
 mod support;
 
-pinned::tests!(&[mesh::lab::MESH]);
+pinned::tests!(&[mesh::lab::MESH, mesh::lab::LOCKS]);

@@ -110,7 +110,7 @@ fn metrics(running: &Running, agent: &Agent) -> String {
     });
     metrics.gauges("mesh_members", "The members of the group.", "state", &members);
     let instances = Health::ALL.map(|health| {
-        let all = agent.catalog().services().flat_map(|service| agent.locate(service));
+        let all = agent.services().flat_map(|service| agent.locate(service));
         let count = all.filter(|it| it.health == health).count();
         (health.name(), count as i64)
     });

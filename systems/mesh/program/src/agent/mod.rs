@@ -3,14 +3,17 @@
 mod admin;
 mod dns;
 mod flags;
+mod follower;
 mod gossip;
 mod probe;
+mod secure_probe;
 mod serve;
+pub mod shared;
 pub mod store;
+mod threads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
-use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
@@ -24,30 +27,45 @@ use tokio::sync::{Notify, broadcast, mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 use tracing::{info, warn};
 
+use crate::api::files::Sources;
 pub use flags::AgentFlags;
+pub use follower::Progress;
 use gossip::Network;
 pub use gossip::join;
 pub use serve::{ADMIN, DNS, PORT, Serve};
+use shared::Shared;
+pub use shared::catch_up;
 use store::Store;
+use threads::Threads;
 
 /// The changes that a blocking query may miss before it must look at the whole catalogue again.
 const CHANGES: usize = 256;
 
-/// An agent with everything that its ports need. All tasks run on one thread.
+/// An agent with everything that its ports need.
 pub struct Running {
     core: Mutex<Core>,
     pub zone: Zone,
     pub store: Store,
-    /// The files and folders that define services.
-    pub files: Vec<PathBuf>,
-    /// The services whose answers may have changed. `None` stands for all.
-    pub changes: broadcast::Sender<Option<String>>,
+    pub shared: Shared,
+    pub threads: Threads,
+    files: Sources,
+    pub changes: broadcast::Sender<Topic>,
+    /// The request of a client that the agent stop.
+    pub stop: Notify,
     /// The numbers of DNS queries, of HTTP requests, and of changes so far.
     pub counts: Counts,
     network: Network,
     /// The queues of the store's writer and of its follower.
     requests: [mpsc::UnboundedSender<(StoreRequest, Option<Context>)>; 2],
     earlier_timer: Notify,
+}
+
+/// The answers that may have changed.
+#[derive(Clone)]
+pub enum Topic {
+    All,
+    Service(String),
+    Sessions,
 }
 
 #[derive(Default)]
@@ -76,17 +94,22 @@ impl Running {
         agent: Agent,
         zone: Zone,
         store: Store,
-        files: Vec<PathBuf>,
+        files: Sources,
         network: Network,
+        threads: Threads,
     ) -> Arc<Running> {
         let out = Out::new(Choices::Seeded(Random::new(RandomState::new().hash_one(0))));
         let (deadlines, queue, calls, traced) = Default::default();
         let [(writes, writer), (reads, follower)] = [(); 2].map(|()| mpsc::unbounded_channel());
+        let first = mesh::store::Client::new(agent.name().into(), store.nodes.len(), None).node();
         let running = Arc::new(Running {
             core: Mutex::new(Core { agent, out, deadlines, queue, calls, last_call: 0, traced }),
             zone,
+            shared: Shared::new(&store, first),
             store,
+            threads,
             files,
+            stop: Notify::new(),
             changes: broadcast::Sender::new(CHANGES),
             counts: Counts::default(),
             network,
@@ -97,6 +120,7 @@ impl Running {
         tokio::spawn(store::serve(running.clone(), follower));
         tokio::spawn(running.clone().fire_timers());
         running.step(|agent, out| agent.start(out));
+        running.threads.api.spawn(shared::follow(running.clone()));
         running
     }
 
@@ -127,7 +151,7 @@ impl Running {
 
     /// Reads the files of services again. An invalid one changes nothing.
     pub fn reload(self: &Arc<Self>) -> Result<(), String> {
-        let files = crate::api::files::read(&self.files)?;
+        let files = self.files.read()?;
         self.read(|agent| agent.check_files(&files))?;
         self.input(Input::Files(files));
         Ok(())
@@ -136,6 +160,20 @@ impl Running {
     fn step(self: &Arc<Self>, handler: impl FnOnce(&mut Agent, &mut Out<Agent>)) {
         let core = &mut *lock(&self.core);
         handler(&mut core.agent, &mut core.out);
+        self.drain(core);
+    }
+
+    /// Fires a timer, unless another thread has just set it again or cancelled it.
+    fn fire(self: &Arc<Self>, due: Instant, timer: Timer) {
+        let core = &mut *lock(&self.core);
+        if core.deadlines.get(&timer) == Some(&due) {
+            core.cancel(timer);
+            core.agent.timer(timer, &mut core.out);
+            self.drain(core);
+        }
+    }
+
+    fn drain(self: &Arc<Self>, core: &mut Core) {
         for effect in Vec::from_iter(core.out.drain()) {
             match effect {
                 Effect::Indicate(output) => self.carry_out(output, core),
@@ -164,7 +202,7 @@ impl Running {
             Output::Exchange(to) => gossip::exchange_later(self.clone(), to),
             Output::Probe(number, target, timeout) => {
                 let running = self.clone();
-                tokio::spawn(async move {
+                self.threads.probes.spawn(async move {
                     let (health, why) = probe::run(&target, timeout).await;
                     running.input(Input::Probed(number, health, why));
                 });
@@ -175,10 +213,9 @@ impl Running {
                 _ = queue.send((request, traced.map(|(_, context)| context)));
             }
             Output::Recovered => {}
-            Output::Changed(service) => {
-                self.counts.changes.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-                _ = self.changes.send(service);
-            }
+            Output::Changed(service) => self.announce(service.map_or(Topic::All, Topic::Service)),
+            Output::SessionsChanged => self.announce(Topic::Sessions),
+            Output::Chore(chore) => shared::do_chore(self, chore),
             Output::Member(name, State::Failed) => warn!(event = "member", "{name} has failed"),
             Output::Member(name, State::Left) => info!(event = "member", "{name} has left"),
             Output::Member(name, state) => info!(event = "member", "{name} is {}", state.name()),
@@ -189,13 +226,17 @@ impl Running {
         }
     }
 
+    fn announce(&self, topic: Topic) {
+        self.counts.changes.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        _ = self.changes.send(topic);
+    }
+
     async fn fire_timers(self: Arc<Self>) {
         loop {
             let next = lock(&self.core).queue.first().copied();
             match next {
                 Some((due, timer)) if due <= Instant::now() => {
-                    lock(&self.core).cancel(timer);
-                    self.step(|agent, out| agent.timer(timer, out));
+                    self.fire(due, timer);
                     tokio::task::consume_budget().await;
                 }
                 Some((due, _)) => tokio::select! {

@@ -1,18 +1,18 @@
 //! The probes of health checks, with Consul's rules: 2xx passes, 429 warns, and all else fails.
 
-use std::error::Error;
 use std::time::Duration;
 
 use commands::service::open_files;
 use http_body_util::BodyExt;
 use hyper::header::{CONNECTION, HOST, LOCATION, USER_AGENT};
 use hyper::{Request, Response, StatusCode};
-use mesh::{Health, Target};
+use mesh::{Health, HttpOptions, Target};
 use net::http::Client;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
+use super::secure_probe::{Outcome, check_grpc, connect};
 use crate::redirect;
 
 /// The probes that may run at a time, so that they leave file descriptors to the ports.
@@ -30,8 +30,6 @@ const MAX_BODY: usize = 1024;
 /// The redirects that one probe follows.
 const MAX_REDIRECTS: usize = 10;
 
-type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
-
 /// Gives the spare file descriptors to probes, so that hung ones delay no others.
 pub fn use_spare_files(max_clients: u32) {
     let spare = open_files::raise().saturating_sub(RESERVED_FILES + u64::from(max_clients));
@@ -47,6 +45,10 @@ pub async fn run(target: &Target, limit: Duration) -> (Health, String) {
     let (health, why) = outcome.unwrap_or_else(|error| (Health::Critical, error.to_string()));
     match target {
         Target::Tcp(address) => (health, format!("TCP connect {address}: {why}")),
+        Target::Http { url, body, options, .. } if options.is_grpc => {
+            let address = url.split('/').nth(2).unwrap_or_default();
+            (health, format!("gRPC check {address}/{body}: {why}"))
+        }
         Target::Http { url, method, .. } => (health, format!("HTTP {method} {url}: {why}")),
     }
 }
@@ -57,12 +59,17 @@ async fn probe(target: &Target, deadline: Instant) -> Outcome<(Health, String)> 
             TcpStream::connect(address).await?;
             Ok((Health::Passing, "Success".into()))
         }
-        Target::Http { url, method, headers, body, refuses_redirects } => {
+        Target::Http { url, body, options, .. } if options.is_grpc => {
+            check_grpc(&url.parse()?, body, options).await?;
+            Ok((Health::Passing, "success".into()))
+        }
+        Target::Http { url, method, headers, body, refuses_redirects, options } => {
             let mut request = Request::builder().method(method.as_str()).uri(url);
             for (name, value) in headers {
                 request = request.header(name, value);
             }
-            let response = fetch(request.body(body.clone())?, *refuses_redirects, deadline).await?;
+            let request = request.body(body.clone())?;
+            let response = fetch(request, *refuses_redirects, options, deadline).await?;
             let health = match response.status() {
                 status if status.is_success() => Health::Passing,
                 StatusCode::TOO_MANY_REQUESTS => Health::Warning,
@@ -77,10 +84,11 @@ async fn probe(target: &Target, deadline: Instant) -> Outcome<(Health, String)> 
 async fn fetch(
     mut request: Request<String>,
     refuses_redirects: bool,
+    options: &HttpOptions,
     deadline: Instant,
 ) -> Outcome<Response<String>> {
     for _ in 0..=MAX_REDIRECTS {
-        let response = send(request.clone(), deadline).await?;
+        let response = send(request.clone(), options, deadline).await?;
         let status = response.status();
         match response.headers().get(LOCATION) {
             Some(location) if redirect::is_redirect(status) && !refuses_redirects => {
@@ -94,7 +102,11 @@ async fn fetch(
 
 /// Returns a response with the beginning of its body. The status counts even if the body breaks
 /// off, or has not ended at the deadline.
-async fn send(mut request: Request<String>, deadline: Instant) -> Outcome<Response<String>> {
+async fn send(
+    mut request: Request<String>,
+    options: &HttpOptions,
+    deadline: Instant,
+) -> Outcome<Response<String>> {
     let url = request.uri().clone();
     let authority = url.authority().ok_or("the URL has no host")?;
     // Only `path` supplies the slash that `http://host?query` lacks.
@@ -104,8 +116,7 @@ async fn send(mut request: Request<String>, deadline: Instant) -> Outcome<Respon
     for (name, value) in usual {
         request.headers_mut().entry(name).or_insert(value.parse()?);
     }
-    let address = format!("{}:{}", authority.host(), authority.port_u16().unwrap_or(80));
-    let mut client = Client::over(TcpStream::connect(address).await?).await?;
+    let mut client = Client::over(connect(&url, options).await?).await?;
     let (head, mut body) = client.send(request).await?.into_parts();
     let mut text = Vec::new();
     while text.len() < MAX_BODY

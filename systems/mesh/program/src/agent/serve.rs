@@ -22,7 +22,9 @@ use tracing::{info, warn};
 
 use super::gossip::{self, Network};
 use super::store::StoreFlags;
+use super::threads::Threads;
 use super::{AgentFlags, Running, admin, dns};
+use crate::api::files::Sources;
 use crate::api::{self, AccessFlags};
 use crate::memberlist::{VERSIONS, encode_tags};
 
@@ -44,6 +46,8 @@ const USUAL_CLIENTS: u32 = 600;
 
 /// The maximum number of seeds.
 const MAX_SEEDS: usize = 64;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 const EXAMPLES: &str = "\
 An agent keeps nothing on its disk. It starts again with the same name.
@@ -74,9 +78,12 @@ pub struct Serve {
     /// The gossip addresses of some other members. They need not run yet
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     join: Vec<Address>,
-    /// A JSON file that defines services, or a directory of such files. Can be repeated
+    /// A JSON file that defines services and checks, or a directory of such files. Can be repeated
     #[arg(long, value_name = "PATH")]
     services: Vec<PathBuf>,
+    /// A label of this node, by which queries select with `node-meta`. Can be repeated
+    #[arg(long, value_name = "KEY:VALUE", value_parser = label)]
+    node_meta: Vec<(String, String)>,
     /// How many clients may be connected to the HTTP API. Further ones are refused
     /// [default: 600; up to 10000 where `ulimit -n` can exceed 1024]
     #[arg(long, value_name = "COUNT",
@@ -122,8 +129,9 @@ impl Serve {
         let log = Log::start(NodeId(self.node.unwrap_or(0)), &self.log, self.log.open()?);
         super::probe::use_spare_files(self.max_clients());
         let runtime = commands::program::runtime()?;
-        let result = runtime.block_on(self.serve());
-        runtime.shutdown_background();
+        let (threads, others) = Threads::start()?;
+        let result = runtime.block_on(self.serve(threads));
+        others.into_iter().chain([runtime]).for_each(|it| it.shutdown_background());
         log.finish();
         result
     }
@@ -134,10 +142,17 @@ impl Serve {
         self.access.load()?;
         self.store.load()?;
         self.agent.wire()?;
-        api::files::read(&self.services).map_err(Failure::new)?;
+        self.sources().read().map_err(Failure::new)?;
         let name = self.settings(self.agent.zone()?.datacenter())?.me.name;
         let (clients, http) = (self.max_clients(), self.listen[0]);
         Ok(format!("The agent {name} takes up to {clients} clients at {http}."))
+    }
+
+    fn sources(&self) -> Sources {
+        Sources {
+            paths: self.services.clone(),
+            node_meta: self.node_meta.iter().cloned().collect(),
+        }
     }
 
     fn max_clients(&self) -> u32 {
@@ -153,13 +168,13 @@ impl Serve {
         Ok([http, peers, names, admin])
     }
 
-    async fn serve(&self) -> Result<(), Failure> {
+    async fn serve(&self, threads: Threads) -> Result<(), Failure> {
         let stop = watch_for_stop(self.with_parent)?;
         let mut hangups =
             signal(SignalKind::hangup()).map_err(|it| Failure::new(it.to_string()))?;
         let [http, peers, names, admin] = self.ports()?;
         let (zone, access, store) = (self.agent.zone()?, self.access.load()?, self.store.load()?);
-        let files = api::files::read(&self.services).map_err(Failure::new)?;
+        let files = self.sources().read().map_err(Failure::new)?;
         let agent = Agent::new(self.settings(zone.datacenter())?, None);
         let _exporter = export::start(self.export.settings("mesh", agent.name()))?;
         let (network, packets) = Network::open(peers, self.agent.wire()?).map_err(busy(peers))?;
@@ -176,7 +191,7 @@ impl Serve {
              for operators on http://{admin}",
             agent.name()
         );
-        let running = Running::start(agent, zone, store, self.services.clone(), network);
+        let running = Running::start(agent, zone, store, self.sources(), network, threads);
         self.agent.warn_of_open_port(self.access.has_logins());
         running.input(Input::Files(files));
         tokio::spawn(gossip::receive_packets(running.clone(), packets));
@@ -197,6 +212,7 @@ impl Serve {
         };
         tokio::select! {
             _ = stop => {}
+            () = running.stop.notified() => {}
             () = reload => {}
         }
         systemd.report_stopping();
@@ -214,7 +230,8 @@ impl Serve {
         if seeds.len() > MAX_SEEDS {
             return Err(Failure::new(format!("--join takes at most {MAX_SEEDS} addresses")));
         }
-        let tags = BTreeMap::from([("role", "mesh".to_string()), ("dc", datacenter.into())]);
+        let tags = [("role", "mesh"), ("dc", datacenter), ("build", VERSION), api::upgrade::TAG];
+        let tags = BTreeMap::from(tags.map(|(name, value)| (name, value.to_string())));
         let me = Member { name, address, meta: encode_tags(&tags), versions: VERSIONS[..].into() };
         let period = Duration::from_millis(self.agent.gossip_interval);
         let retention = (RETENTION.as_millis() / period.as_millis()) as u64;
@@ -259,6 +276,12 @@ fn busy(address: SocketAddr) -> impl Fn(std::io::Error) -> Failure {
         std::io::ErrorKind::AddrInUse => Failure::new(format!("the port {address} is in use")),
         _ => Failure::new(format!("cannot listen on {address}: {error}")),
     }
+}
+
+/// Parses `KEY:VALUE`.
+fn label(text: &str) -> Result<(String, String), String> {
+    let pair = text.split_once(':').filter(|(key, _)| !key.is_empty());
+    pair.map(|(key, value)| (key.into(), value.into())).ok_or("expected KEY:VALUE".into())
 }
 
 /// Parses `HTTP/GOSSIP`.

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `ROOT/AGENT/` | the agent's guard: nothing, or `left` after it has stopped in good order |
 //! | `ROOT/AGENT/ID` | `{"format":1,"instance":{...}}` |
+//!
+//! An instance that stands for the node has format 2, so that an earlier release takes it for none.
 
 use std::path::PathBuf;
 use std::pin::pin;
@@ -15,7 +17,7 @@ use api::etcd::mvccpb::KeyValue;
 use clap::Args;
 use commands::failure::Failure;
 use commands::file;
-use load::{Access, Connection, Stream};
+use load::{Access, Connection};
 use mesh::store::{Answer, Client, Operation, Pair, Removal, Step, Transaction, Value};
 use mesh::{Input, Instance, StoreRequest};
 use net::Backoff;
@@ -27,27 +29,28 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{sleep, timeout};
 
 use super::Running;
+use super::follower::{Follower, Progress};
 
-/// The version of the values.
-pub const FORMAT: u64 = 1;
+/// The newest version of the values.
+pub const FORMAT: u64 = 2;
+
+/// The version of the instances of services.
+const SERVICE_FORMAT: u64 = 1;
 
 /// The value of the guard of an agent that has left.
 const LEFT: &[u8] = b"left";
 
 /// The time limit of a request at one node of the store: a few elections.
-const TIMEOUT: Duration = Duration::from_secs(2);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit of a login, and of a read of many instances.
-const LONG_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The time without a change after which the agent checks that its node still has a quorum.
-const SILENCE: Duration = Duration::from_secs(2);
+pub(super) const LONG_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The pause before a claim, so that no fault becomes a busy loop.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The pauses after failures. All agents lose a node of the store at the same moment.
-const BACKOFF: Backoff = Backoff::new(PAUSE, Duration::from_millis(400));
+pub(super) const BACKOFF: Backoff = Backoff::new(PAUSE, Duration::from_millis(400));
 
 /// The flags that name the store.
 #[derive(Args)]
@@ -59,7 +62,7 @@ pub struct StoreFlags {
     /// The beginning of the keys of this mesh there
     #[arg(long, value_name = "PREFIX", default_value = "/synod/mesh")]
     root: String,
-    /// The user there, who must be allowed to read and write the keys below --root
+    /// The user there, who must be allowed to read and write the keys that begin with --root
     #[arg(long, value_name = "NAME", requires = "store_password_file")]
     store_user: Option<String>,
     /// A file whose only line is the password of that user
@@ -79,9 +82,11 @@ pub struct StoreFlags {
 /// The nodes of the store, and the place of the catalogue there.
 pub struct Store {
     pub nodes: Vec<String>,
-    access: Access,
+    pub(super) access: Access,
     /// It ends with a slash.
-    root: String,
+    pub(super) root: String,
+    /// The progress of the agent's copy of the catalogue.
+    pub(super) progress: Progress,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -95,7 +100,7 @@ struct Link<'a> {
     store: &'a Store,
     node: &'a str,
     connection: Option<Connection>,
-    watch: Option<Stream>,
+    watch: Option<Follower>,
 }
 
 impl StoreFlags {
@@ -108,7 +113,8 @@ impl StoreFlags {
             access = access.with_tls(trusted, own).map_err(Failure::new)?;
         }
         let nodes = self.store.iter().map(ToString::to_string).collect();
-        Ok(Store { nodes, access, root: format!("{}/", self.root.trim_end_matches('/')) })
+        let root = format!("{}/", self.root.trim_end_matches('/'));
+        Ok(Store { nodes, access, root, progress: Progress::default() })
     }
 }
 
@@ -124,6 +130,8 @@ pub async fn serve(
     while let Some((request, context)) = requests.recv().await {
         if request == StoreRequest::Claim {
             sleep(PAUSE).await;
+        } else if request == StoreRequest::Follow(None) {
+            running.shared.loaded().await;
         }
         let mut step = client.begin(request);
         let response = loop {
@@ -178,7 +186,8 @@ impl Store {
         let guard = self.guard(agent);
         match operation {
             Operation::Set(id, Some(instance)) => {
-                let value = serde_json::to_vec(&Stored { format: FORMAT, instance });
+                let format = if instance.is_node() { FORMAT } else { SERVICE_FORMAT };
+                let value = serde_json::to_vec(&Stored { format, instance });
                 put(guard + &id, value.expect("An instance is valid JSON."))
             }
             Operation::Set(id, None) => {
@@ -232,7 +241,7 @@ impl Store {
 pub fn decode_instance(value: &[u8]) -> Result<Instance, String> {
     let stored: Stored<serde_json::Value> =
         serde_json::from_slice(value).map_err(|error| error.to_string())?;
-    if stored.format != FORMAT {
+    if !(SERVICE_FORMAT..=FORMAT).contains(&stored.format) {
         return Err(format!("it has the format {}, and this program {FORMAT}", stored.format));
     }
     let instance = Instance::deserialize(stored.instance).map_err(|error| error.to_string())?;
@@ -245,30 +254,24 @@ impl<'a> Link<'a> {
     }
 
     async fn watch(&mut self, start: u64) -> Result<Answer, String> {
-        let ((key, range_end), start_revision) = (range(&self.store.root), start as i64);
-        let create = pb::WatchCreateRequest { key, range_end, start_revision, ..<_>::default() };
-        let request_union = Some(pb::watch_request::RequestUnion::CreateRequest(create));
-        let (connection, request) = (self.connect().await?, pb::WatchRequest { request_union });
-        let opened = self.limit(TIMEOUT, connection.open_stream("Watch", "Watch", &request));
-        self.watch = Some(opened.await?);
+        let connection = self.connect().await?;
+        let opened = Follower::open(&connection, range(&self.store.root), start);
+        self.watch = Some(limit(self.node, TIMEOUT, opened).await?);
         self.receive().await
     }
 
     async fn receive(&mut self) -> Result<Answer, String> {
         let watch = self.watch.as_mut().expect("The client opens a watch first.");
-        let Ok(response) = timeout(SILENCE, watch.receive::<pb::WatchResponse>()).await else {
-            return Ok(Answer::Silence);
-        };
-        let response = response.map_err(describe)?;
-        if response.canceled {
-            return Err(format!("the store has ended the watch: {}", response.cancel_reason));
-        }
-        let pairs = response.events.iter().filter_map(|event| event.kv.as_ref());
-        Ok(Answer::Events(pairs.map(|it| self.store.decode(it, true)).collect()))
+        Ok(match watch.receive(&self.store.progress).await.map_err(describe)? {
+            Some(pairs) => {
+                Answer::Events(pairs.iter().map(|it| self.store.decode(it, true)).collect())
+            }
+            None => Answer::Silence,
+        })
     }
 
     async fn transact(&mut self, transaction: Transaction) -> Result<Answer, String> {
-        let limit = if transaction.is_long() { LONG_TIMEOUT } else { TIMEOUT };
+        let time = if transaction.is_long() { LONG_TIMEOUT } else { TIMEOUT };
         let Transaction { agent, guard, operations, .. } = transaction;
         // A claim fails at an unreadable value, which the agent then logs.
         let warns = operations.last() == Some(&Operation::ReadCatalog);
@@ -284,7 +287,7 @@ impl<'a> Link<'a> {
         let request = pb::TxnRequest { compare, success, failure: Vec::new() }.encode_to_vec();
         let connection = self.connect().await?;
         let response: pb::TxnResponse =
-            self.limit(limit, connection.request("KV", "Txn", &request)).await?;
+            limit(self.node, time, connection.request("KV", "Txn", &request)).await?;
         if !response.succeeded {
             return Ok(Answer::Refused);
         }
@@ -299,24 +302,22 @@ impl<'a> Link<'a> {
         if let Some(connection) = &self.connection {
             return Ok(connection.clone());
         }
-        let opened = self.limit(2 * TIMEOUT, Connection::open(self.node, &self.store.access));
+        let opened = limit(self.node, 2 * TIMEOUT, Connection::open(self.node, &self.store.access));
         Ok(self.connection.insert(opened.await?).clone())
-    }
-
-    fn limit<T, F: Future<Output = Result<T, load::Failure>>>(
-        &self,
-        time: Duration,
-        request: F,
-    ) -> impl Future<Output = Result<T, String>> + use<'a, T, F> {
-        let node = self.node;
-        async move {
-            let silent = |_| format!("{node} has not answered in {time:?}");
-            timeout(time, request).await.map_err(silent)?.map_err(describe)
-        }
     }
 }
 
-fn describe(failure: load::Failure) -> String {
+/// Gives a request for a node a time limit.
+pub(super) async fn limit<T>(
+    node: &str,
+    time: Duration,
+    request: impl Future<Output = Result<T, load::Failure>>,
+) -> Result<T, String> {
+    let silent = |_| format!("{node} has not answered in {time:?}");
+    timeout(time, request).await.map_err(silent)?.map_err(describe)
+}
+
+pub(super) fn describe(failure: load::Failure) -> String {
     let (load::Failure::Refused(why) | load::Failure::Broken(why)) = failure;
     why
 }

@@ -1,82 +1,129 @@
-//! Queries, which may wait until their answer changes.
+//! Queries of the agent's copies, which may wait until their answer changes.
 //!
 //! Each agent decides for itself who has failed, so no revision of the store names an answer. An
 //! index is therefore a count, followed by 24 bits of the answer's hash. A query waits while the
 //! answer has the hash of its index, so a client can take its index to any agent, also after a
 //! restart. The count makes each new index greater than the one that the client has sent.
+//!
+//! All clients that wait with the same query share one answer, which is drawn once for a change.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
 
-use hyper::Response;
-use net::http::{JSON, response};
+use bytes::Bytes;
+use net::http::{JSON, TEXT};
 use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::TryRecvError;
 use tokio::time::{Instant, timeout_at};
 
-use super::Refusal;
-use super::definition::parse_time;
-use super::parameters::Parameters;
+use super::feeds::Feeds;
+use super::parameters::{Consistency, Parameters};
+use super::reply::{self, Refusal, Reply};
 use super::views::{Selection, View};
-use crate::agent::Running;
+use crate::agent::{Running, Topic, catch_up};
 
 const HASH_BITS: u32 = 24;
 const HASH_MASK: u64 = (1 << HASH_BITS) - 1;
 
-/// The usual and the longest wait. They are Consul's.
-const USUAL_WAIT: Duration = Duration::from_secs(300);
-const MAX_WAIT: Duration = Duration::from_secs(600);
+/// The last answer to a query, and the changes since.
+pub struct Feed(Mutex<(Option<Result<Answer, Refusal>>, Receiver<Topic>)>);
+
+#[derive(Clone)]
+struct Answer {
+    status: u16,
+    kind: &'static str,
+    body: Bytes,
+    hash: u64,
+}
 
 pub async fn query(
-    running: &Arc<Running>,
+    running: &Running,
+    feeds: &Feeds<Feed>,
     view: View<'_>,
     mut parameters: Parameters,
-) -> Result<Response<String>, Refusal> {
-    let index = parameters.take("index")?.filter(|it| !it.is_empty()).map(|it| it.parse::<u64>());
-    let index = index.transpose().map_err(|_| "index is a whole number".to_string())?.unwrap_or(0);
-    let wait = parameters.take("wait")?.map(|it| parse_time(&it)).transpose()?;
-    let wait = wait.filter(|it| !it.is_zero()).unwrap_or(USUAL_WAIT).min(MAX_WAIT);
-    let is_pretty = parameters.switch("pretty")?.unwrap_or(false);
-    // Both allow an answer from a copy, which every answer is.
-    _ = (parameters.switch("stale")?, parameters.switch("cached")?);
+) -> Result<Reply, Refusal> {
+    let options = parameters.read_options()?;
+    let name = format!("{view:?} {parameters:?}");
+    let is_pretty = parameters.is_pretty;
     let selection = Selection::take(view, &mut parameters)?;
     parameters.finish()?;
-    let (mut changes, deadline) = (running.changes.subscribe(), Instant::now() + wait);
-    let render = || running.read(|agent| selection.render(running, agent));
-    let mut answer = render()?;
-    let first = fingerprint(&answer);
-    let mut is_known = index != 0 && (first ^ index) & HASH_MASK == 0;
-    let mut doubt = None;
-    while is_known && let Ok(change) = timeout_at(deadline, changes.recv()).await {
-        let names = change.ok().flatten().zip(view.service());
-        if names.is_none_or(|(changed, own)| changed.eq_ignore_ascii_case(own)) {
-            changes = changes.resubscribe();
-            match render() {
-                // The store may announce a new agent a moment before gossip does.
-                Err(refusal @ Refusal(503, _)) => doubt = Some(refusal),
-                result => {
-                    answer = result?;
-                    doubt = None;
+    let needs_store = match options.consistency {
+        Consistency::Stale => false,
+        Consistency::Default => view.is_of_sessions(),
+        Consistency::Strict => true,
+    };
+    if needs_store {
+        catch_up(running).await.map_err(Refusal::of_store)?;
+    }
+    let draw = || draw(running, &selection, is_pretty);
+    let mut index = options.index;
+    let answer = if index == 0 {
+        draw()?
+    } else {
+        let feed = feeds.join(name, || Feed(Mutex::new((None, running.changes.subscribe()))));
+        let mut changes = running.changes.subscribe();
+        let deadline = Instant::now() + options.wait;
+        let mut answer = Ok(feed.current(view, draw).await?);
+        // A doubt need not end the wait: the store may announce a new agent before gossip does.
+        let goes_on = |answer: &Result<Answer, Refusal>| match answer {
+            Ok(answer) => answer.hash == index & HASH_MASK,
+            Err(refusal) => refusal.0 == 503,
+        };
+        while goes_on(&answer) {
+            let Ok(change) = timeout_at(deadline, changes.recv()).await else {
+                if needs_store {
+                    catch_up(running).await.map_err(Refusal::of_store)?;
+                    answer = feed.current(view, draw).await;
                 }
+                break;
+            };
+            if view.depends_on(&change.unwrap_or(Topic::All)) {
+                changes = changes.resubscribe();
+                answer = feed.current(view, draw).await;
             }
-            is_known = fingerprint(&answer) == first;
         }
+        answer?
+    };
+    if index == 0 || answer.hash != index & HASH_MASK {
+        let count = running.counts.changes.load(Relaxed).max((index >> HASH_BITS) + 1);
+        index = count << HASH_BITS | answer.hash;
     }
-    if let Some(refusal) = doubt {
-        return Err(refusal);
+    Ok(reply::indexed(running, reply::bytes(answer.status, answer.kind, answer.body), index))
+}
+
+impl Feed {
+    /// Returns the present answer. It is drawn only if it may have changed.
+    async fn current(
+        &self,
+        view: View<'_>,
+        draw: impl FnOnce() -> Result<Answer, Refusal>,
+    ) -> Result<Answer, Refusal> {
+        let (answer, changes) = &mut *self.0.lock().await;
+        loop {
+            match changes.try_recv() {
+                Ok(topic) if !view.depends_on(&topic) => {}
+                Ok(_) | Err(TryRecvError::Lagged(_)) => *answer = None,
+                Err(TryRecvError::Empty | TryRecvError::Closed) => break,
+            }
+        }
+        // A doubt can end with time alone, so it is not kept.
+        if answer.as_ref().is_none_or(Result::is_err) {
+            *answer = None;
+        }
+        answer.get_or_insert_with(draw).clone()
     }
-    let count = running.counts.changes.load(Relaxed).max((index >> HASH_BITS) + 1);
-    let index =
-        if is_known { index } else { count << HASH_BITS | fingerprint(&answer) & HASH_MASK };
-    let body = if is_pretty { format!("{answer:#}\n") } else { answer.to_string() };
-    let mut response = response(200, JSON, body);
-    let is_current = running.read(|agent| agent.store_problem().is_none());
-    let headers = response.headers_mut();
-    headers.insert("x-consul-index", index.into());
-    headers.insert("x-consul-lastcontact", 0.into());
-    headers.insert("x-consul-knownleader", is_current.to_string().parse().expect("It is ASCII."));
-    Ok(response)
+}
+
+fn draw(running: &Running, selection: &Selection, is_pretty: bool) -> Result<Answer, Refusal> {
+    let (status, value) = selection.render(running)?;
+    let hash = fingerprint(&value) & HASH_MASK;
+    let (kind, body) = match value {
+        Value::String(text) if selection.is_text => (TEXT, text.into()),
+        value => (JSON, reply::encode(&value, is_pretty)),
+    };
+    Ok(Answer { status, kind, body, hash })
 }
 
 /// Hashes an answer without the outputs of its checks, which differ between agents.

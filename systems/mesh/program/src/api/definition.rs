@@ -10,15 +10,19 @@ use std::time::Duration;
 
 use hyper::Uri;
 use hyper::header::{HeaderName, HeaderValue};
-use mesh::{Check, CheckDefinition, Health, Instance, Kind, Target};
+use mesh::shared::LIVENESS;
+use mesh::{Check, CheckDefinition, Health, HttpOptions, Instance, Kind, Target};
 use serde::de::{self, DeserializeOwned, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
-use crate::redirect::has_valid_port;
+use crate::redirect::{has_valid_port, has_web_scheme};
 
 /// The time limit of a probe whose check names none. It is Consul's.
 const USUAL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The path of gRPC's standard health check.
+const GRPC_CHECK: &str = "/grpc.health.v1.Health/Check";
 
 /// The fields of an object that nothing has taken yet.
 pub(super) struct Fields {
@@ -48,17 +52,22 @@ pub fn parse_time(text: &str) -> Result<Duration, String> {
 pub fn instance(value: Value) -> Result<Instance, String> {
     let mut fields = Fields::new("a service", value)?;
     let service: String = fields.take("Name")?.ok_or("a service needs a Name")?;
-    let id = fields.take("ID")?.unwrap_or_else(|| service.clone());
     let mut values = Vec::from_iter(fields.take::<Value>("Check")?);
     values.extend(fields.take::<Vec<Value>>("Checks")?.into_iter().flatten());
     values.retain(|value| !is_empty(value));
-    let (count, mut checks) = (values.len(), Vec::new());
+    let mut instance = bare_instance(service, fields)?;
+    let count = values.len();
     for (number, value) in (1..).zip(values) {
         let suffix = if count > 1 { format!(":{number}") } else { String::new() };
         let mut fields = Fields::new("a check", value)?;
-        let name = fields.take("Name")?.unwrap_or(format!("Service '{service}' check"));
-        checks.push(check(fields, format!("service:{id}{suffix}"), name)?);
+        let name = fields.take("Name")?.unwrap_or(format!("Service '{}' check", instance.service));
+        instance.checks.push(check(fields, format!("service:{}{suffix}", instance.id), name)?);
     }
+    instance.validate().map(|()| instance)
+}
+
+/// Returns an instance of a service without checks, from all remaining fields.
+pub(super) fn bare_instance(service: String, mut fields: Fields) -> Result<Instance, String> {
     let mut weights = [1, 1];
     if let Some(value) = fields.take("Weights")? {
         let mut fields = Fields::new("Weights", value)?;
@@ -71,30 +80,36 @@ pub fn instance(value: Value) -> Result<Instance, String> {
         tagged_addresses.insert(name, (fields.usual("Address")?, fields.usual("Port")?));
         fields.finish()?;
     }
-    let (address, port) = (fields.usual("Address")?, fields.usual("Port")?);
-    let (tags, meta, is_from_file) = (fields.usual("Tags")?, fields.usual("Meta")?, false);
-    fields.finish()?;
     let instance = Instance {
-        id,
+        id: fields.take("ID")?.unwrap_or_else(|| service.clone()),
         service,
-        address,
-        port,
-        tags,
-        meta,
+        address: fields.usual("Address")?,
+        port: fields.usual("Port")?,
+        tags: fields.usual("Tags")?,
+        meta: fields.usual("Meta")?,
         tagged_addresses,
         weights,
-        checks,
-        is_from_file,
+        checks: Vec::new(),
+        is_from_file: false,
+        allows_tag_override: fields.usual("EnableTagOverride")?,
     };
-    instance.validate().map(|()| instance)
+    fields.finish().map(|()| instance)
 }
 
-/// Returns a check that is defined apart from its instance, and the ID of that instance.
-pub fn further_check(value: Value) -> Result<(String, Check), String> {
+/// Returns a check that is defined by itself, and the ID of its instance unless it is the node's.
+pub fn further_check(value: Value) -> Result<(Option<String>, Check), String> {
     let mut fields = Fields::new("a check", value)?;
-    let instance = fields.take("ServiceID")?.ok_or("a check needs a ServiceID")?;
+    let instance: Option<String> = fields.take("ServiceID")?;
+    if instance.as_ref().is_some_and(|id| id.contains(char::is_control)) {
+        return Err("an ID has no control character".into());
+    }
     let name: String = fields.take("Name")?.ok_or("a check needs a Name")?;
-    Ok((instance, check(fields, name.clone(), name)?))
+    let mut check = check(fields, name.clone(), name)?;
+    if instance.is_none() {
+        // A node has nothing to deregister.
+        check.definition.deregister_after = None;
+    }
+    Ok((instance, check))
 }
 
 /// Returns the result and the output that an instance reports.
@@ -110,18 +125,10 @@ fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, St
     let thresholds =
         [fields.usual("SuccessBeforePassing")?, fields.usual("FailuresBeforeCritical")?];
     let deregister_after = fields.time("DeregisterCriticalServiceAfter")?;
-    // A probe has no TLS.
-    fields.take::<bool>("TLSSkipVerify")?;
-    let refuses_redirects = fields.usual("DisableRedirects")?;
-    let target = match (fields.take("HTTP")?, fields.take::<String>("TCP")?) {
-        (Some(url), None) => Some(http(url, refuses_redirects, &mut fields)?),
-        (None, Some(address)) if address.parse::<node::Address>().is_ok() => {
-            Some(Target::Tcp(address))
-        }
-        (None, Some(address)) => return Err(format!("TCP is HOST:PORT, not {address:?}")),
-        (None, None) => None,
-        (Some(_), Some(_)) => return Err("a check has either HTTP or TCP".into()),
-    };
+    if id == LIVENESS {
+        return Err(format!("the ID {LIVENESS} is that of the agent's own check"));
+    }
+    let target = target(&mut fields)?;
     let (interval, timeout) = (fields.time("Interval")?, fields.time("Timeout")?);
     let kind = match (target, interval, fields.time("TTL")?) {
         (Some(target), Some(interval), None) => {
@@ -130,21 +137,58 @@ fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, St
         (None, None, Some(time)) if thresholds.iter().all(|it| *it <= 1) => Some(Kind::Ttl(time)),
         _ => None,
     };
-    fields.finish().map_err(|why| format!("{why}. A check uses HTTP, TCP or TTL"))?;
-    let kind = kind.ok_or("a check has HTTP or TCP with an Interval, or else only a TTL")?;
+    fields.finish().map_err(|why| format!("{why}. A check uses HTTP, TCP, GRPC or TTL"))?;
+    let kind = kind.ok_or("a check has HTTP, TCP or GRPC with an Interval, or else only a TTL")?;
     let definition = CheckDefinition { id, name, notes, kind, thresholds, deregister_after };
     Ok(Check { definition, health, output: String::new() })
 }
 
-fn http(url: String, refuses_redirects: bool, fields: &mut Fields) -> Result<Target, String> {
+fn target(fields: &mut Fields) -> Result<Option<Target>, String> {
+    let mut options = HttpOptions::default();
+    options.skips_verification = fields.usual("TLSSkipVerify")?;
+    options.server_name = fields.usual("TLSServerName")?;
+    let refuses_redirects = fields.usual("DisableRedirects")?;
+    let scheme = if fields.usual("GRPCUseTLS")? { "https" } else { "http" };
+    let check_address = |name: &str, address: &str| match address.parse::<node::Address>() {
+        Ok(_) => Ok(()),
+        Err(_) => Err(format!("{name} is HOST:PORT, not {address:?}")),
+    };
+    match (fields.take("HTTP")?, fields.take::<String>("TCP")?, fields.take::<String>("GRPC")?) {
+        (None, None, None) => Ok(None),
+        (Some(url), None, None) => http(url, refuses_redirects, options, fields).map(Some),
+        (None, Some(address), None) => {
+            check_address("TCP", &address).map(|()| Some(Target::Tcp(address)))
+        }
+        (None, None, Some(text)) => {
+            let (address, service) = text.split_once('/').unwrap_or((&text, ""));
+            check_address("GRPC", address)?;
+            options.is_grpc = true;
+            Ok(Some(Target::Http {
+                url: format!("{scheme}://{address}{GRPC_CHECK}"),
+                method: "POST".into(),
+                headers: Vec::new(),
+                body: service.into(),
+                refuses_redirects: true,
+                options,
+            }))
+        }
+        _ => Err("a check has only one of HTTP, TCP and GRPC".into()),
+    }
+}
+
+fn http(
+    url: String,
+    refuses_redirects: bool,
+    options: HttpOptions,
+    fields: &mut Fields,
+) -> Result<Target, String> {
     let is_plain = |it: Uri| {
         let has_host = |it: &str| !it.contains('@') && !it.starts_with(':');
-        it.scheme_str() == Some("http") && it.authority().is_some_and(|it| has_host(it.as_str()))
+        has_web_scheme(&it) && it.authority().is_some_and(|it| has_host(it.as_str()))
     };
     if !url.parse().is_ok_and(is_plain) {
         return Err(format!(
-            "HTTP is a URL that begins with http:// and has no user, unlike {url:?}. Check a port \
-             of HTTPS with TCP"
+            "HTTP is a URL that begins with http:// or https:// and has no user, unlike {url:?}"
         ));
     }
     if !url.parse().is_ok_and(|url| has_valid_port(&url)) {
@@ -161,7 +205,14 @@ fn http(url: String, refuses_redirects: bool, fields: &mut Fields) -> Result<Tar
             headers.push((name.clone(), value));
         }
     }
-    Ok(Target::Http { url, method, headers, body: fields.usual("Body")?, refuses_redirects })
+    Ok(Target::Http {
+        url,
+        method,
+        headers,
+        body: fields.usual("Body")?,
+        refuses_redirects,
+        options,
+    })
 }
 
 impl Fields {
@@ -192,7 +243,12 @@ impl Fields {
         }
     }
 
-    fn usual<T: DeserializeOwned + Default>(&mut self, name: &str) -> Result<T, String> {
+    /// Takes fields that have no effect.
+    pub fn ignore(&mut self, names: &[&str]) -> Result<(), String> {
+        names.iter().try_for_each(|name| self.take::<Value>(name).map(drop))
+    }
+
+    pub fn usual<T: DeserializeOwned + Default>(&mut self, name: &str) -> Result<T, String> {
         self.take(name).map(Option::unwrap_or_default)
     }
 
@@ -208,14 +264,14 @@ impl Fields {
         Ok(Some(time).filter(|time| !time.is_zero()))
     }
 
-    fn health(&mut self) -> Result<Option<Health>, String> {
+    pub fn health(&mut self) -> Result<Option<Health>, String> {
         let find = |name: String| Health::ALL.into_iter().find(|it| it.name() == name);
         let rule = || "Status is passing, warning or critical".to_string();
         self.take("Status")?.map(|name| find(name).ok_or_else(rule)).transpose()
     }
 }
 
-fn is_empty(value: &Value) -> bool {
+pub(super) fn is_empty(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.is_empty(),
         Value::Object(fields) => fields.values().all(Value::is_null),

@@ -1,10 +1,20 @@
-//! The HTTP API: the part of Consul's that registers and finds services.
+//! The HTTP API: the parts of Consul's for services, health, keys and sessions.
 
 mod blocking;
 mod changes;
 pub mod definition;
+mod excerpt;
+mod external;
+mod feeds;
 pub mod files;
+mod filter;
+mod key_queries;
+mod keys;
+mod members;
 mod parameters;
+mod reply;
+mod sessions;
+pub mod upgrade;
 mod views;
 
 use std::path::PathBuf;
@@ -13,15 +23,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use bytes::Bytes;
 use clap::Args;
 use commands::failure::Failure;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{ALLOW, HeaderValue};
 use hyper::http::request::Parts;
-use hyper::{Method, Request, Response};
+use hyper::{Method, Request};
+use net::http::Server;
 use net::http::access::{bearer, is_from_page};
-use net::http::{Server, TEXT, response};
 use net::tls::Acceptor;
 use net::{LimitedPort, Token};
 use node::tls::Credentials;
@@ -30,9 +41,11 @@ use spans::Span;
 use tokio::time::timeout;
 
 use crate::agent::Running;
+use feeds::Feeds;
 use parameters::Parameters;
+use reply::{Refusal, Reply};
 
-/// The maximum size of a request's body in bytes: the largest instance, with escapes.
+/// The maximum size of a request's body in bytes: Consul's largest value of a key.
 pub const MAX_BODY: usize = 512 << 10;
 
 /// The time that a client has for a body.
@@ -45,7 +58,7 @@ const REFUSAL: &[u8] = b"HTTP/1.1 429 Too Many Requests\r\nconnection: close\r\n
 #[derive(Args)]
 #[command(next_help_heading = "The HTTP API")]
 pub struct AccessFlags {
-    /// A file with a token that every change must carry. Queries need none, as in DNS
+    /// A file with a token for every change, and for keys and sessions. Other queries need none
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
     /// Serve HTTPS with this certificate
@@ -65,13 +78,13 @@ pub struct Access {
     tls: Option<Acceptor>,
 }
 
-/// The status of a response that is no success, and a sentence that says why.
-pub struct Refusal(u16, String);
-
-impl From<String> for Refusal {
-    fn from(why: String) -> Refusal {
-        Refusal(400, why)
-    }
+/// The state that all requests share.
+struct Context {
+    running: Arc<Running>,
+    access: Access,
+    views: Feeds<blocking::Feed>,
+    keys: Feeds<key_queries::Feed>,
+    writes: keys::Queues,
 }
 
 impl AccessFlags {
@@ -88,62 +101,98 @@ impl AccessFlags {
     }
 }
 
-/// Serves clients, forever.
+/// Begins to serve clients, on the threads of the API.
 pub async fn serve(running: Arc<Running>, port: LimitedPort, access: Access) {
     let mut server = Server::api().with_tls(access.tls.clone());
     // A blocking query must free its place when its client leaves.
     server.allows_half_close = false;
     server.has_title_case = true;
     server.refusal = REFUSAL;
-    let access = Arc::new(access);
-    server.serve(port, move |request, _| answer(running.clone(), access.clone(), request)).await;
+    let threads = running.threads.api.clone();
+    let context = Arc::new(Context {
+        running,
+        access,
+        views: Feeds::new(),
+        keys: Feeds::new(),
+        writes: keys::Queues::new(),
+    });
+    threads.spawn(server.serve(port, move |request, _| answer(context.clone(), request)));
 }
 
-async fn answer(
-    running: Arc<Running>,
-    access: Arc<Access>,
-    request: Request<Incoming>,
-) -> Response<String> {
-    running.counts.requests.fetch_add(1, Relaxed);
-    let refuse = |Refusal(status, why)| response(status, TEXT, why + "\n");
+/// Reads bytes as the bodies and the filter of some requests. Returns as how many they are valid.
+pub fn read_all(input: &[u8]) -> usize {
+    let sample = excerpt::Excerpt::sample();
+    let row = sample.entry(&sample.instances[0]);
+    let filter = filter::Filter::parse(&String::from_utf8_lossy(input), &row);
+    let results = [
+        filter.map(|filter| filter.admits(&row)).is_ok(),
+        sessions::read(input).is_ok(),
+        external::registration(input, "dc1").is_ok(),
+        definition::parse(input).and_then(keys::operation).is_ok(),
+    ];
+    results.into_iter().filter(|is_valid| *is_valid).count()
+}
+
+async fn answer(context: Arc<Context>, request: Request<Incoming>) -> Reply {
+    let counts = &context.running.counts;
+    counts.requests.fetch_add(1, Relaxed);
     let began = std::time::Instant::now();
-    let is_change = request.method() == Method::PUT;
+    let is_change = matches!(*request.method(), Method::PUT | Method::DELETE);
     let name = if is_change { "change" } else { "query" };
     let caller = request.headers().get(spans::HEADER).map(HeaderValue::as_bytes);
     let mut span = Span::server(name, caller);
-    let response = span.around(pin!(respond(&running, &access, request))).await;
-    let response = response.unwrap_or_else(refuse);
+    let response = span.around(pin!(respond(&context, request))).await;
+    let response = response.unwrap_or_else(Refusal::into_reply);
     if is_change {
-        running.counts.durations.add(began.elapsed());
+        counts.durations.add(began.elapsed());
     }
     span.answer(response.status().as_u16());
     response
 }
 
-async fn respond(
-    running: &Arc<Running>,
-    access: &Access,
-    request: Request<Incoming>,
-) -> Result<Response<String>, Refusal> {
+async fn respond(context: &Context, request: Request<Incoming>) -> Result<Reply, Refusal> {
+    let Context { running, access, .. } = context;
     let (head, body) = request.into_parts();
     let path = percent_decode_str(head.uri.path()).decode_utf8();
     let path = path.map_err(|_| "the path is not UTF-8".to_string())?;
-    let mut parameters = Parameters::parse(head.uri.query().unwrap_or_default());
+    let mut parameters = Parameters::parse(head.uri.query().unwrap_or_default())?;
     let token = parameters.take("token")?;
     parameters.check_scope(running.zone.datacenter())?;
+    let is_pretty = parameters.is_pretty;
     let path = path.strip_prefix("/v1/").unwrap_or_default();
-    let (view, change) = (views::route(path), changes::route(path));
-    match (&head.method, view, change) {
-        (&Method::GET | &Method::HEAD, Some(view), None) => {
-            blocking::query(running, view, parameters).await
+    let (area, key) = path.split_once('/').unwrap_or((path, ""));
+    let is_read = matches!(head.method, Method::GET | Method::HEAD);
+    let change = changes::route(path);
+    // Values may be secrets, and the ID of a session releases its locks.
+    if ["kv", "txn", "session"].contains(&area) || head.method == Method::PUT && change.is_some() {
+        authorize(access, &head, token)?;
+    }
+    match (&head.method, views::route(path), change) {
+        (&Method::PUT, ..) if area == "kv" => {
+            keys::write(running, &context.writes, key, Some(read(body).await?), parameters).await
+        }
+        (&Method::DELETE, ..) if area == "kv" => {
+            keys::write(running, &context.writes, key, None, parameters).await
+        }
+        _ if area == "kv" && is_read => {
+            key_queries::query(running, &context.keys, key, parameters).await
+        }
+        _ if area == "kv" => Ok(refuse_method("GET, HEAD, PUT, DELETE")),
+        (&Method::PUT, ..) if path == "txn" => {
+            keys::transact(running, &context.writes, &read(body).await?, parameters).await
+        }
+        _ if path == "txn" => Ok(refuse_method("PUT")),
+        _ if path == "operator/raft/configuration" && is_read => {
+            parameters.read_options()?;
+            parameters.finish()?;
+            Ok(reply::json(200, &members::raft_configuration(running).await?, is_pretty))
+        }
+        (_, Some(view), None) if is_read => {
+            blocking::query(running, &context.views, view, parameters).await
         }
         (&Method::PUT, _, Some(change)) => {
-            authorize(access, &head, token)?;
-            let body = timeout(TIMEOUT, Limited::new(body, MAX_BODY).collect()).await;
-            let body = body.map_err(|_| Refusal(408, "the body has not arrived in time".into()))?;
-            let long = |_| Refusal(413, format!("a body has at most {MAX_BODY} bytes"));
-            changes::execute(running, change, parameters, &body.map_err(long)?.to_bytes()).await?;
-            Ok(response(200, TEXT, String::new()))
+            let value = changes::execute(running, change, parameters, &read(body).await?).await?;
+            Ok(value.map_or_else(reply::empty, |value| reply::json(200, &value, is_pretty)))
         }
         (_, _, Some(_)) => Ok(refuse_method("PUT")),
         (_, Some(_), _) => Ok(refuse_method("GET, HEAD")),
@@ -152,20 +201,27 @@ async fn respond(
     }
 }
 
-fn refuse_method(allowed: &'static str) -> Response<String> {
-    let mut response = response(405, TEXT, format!("this path takes {allowed}\n"));
+async fn read(body: Incoming) -> Result<Bytes, Refusal> {
+    let body = timeout(TIMEOUT, Limited::new(body, MAX_BODY).collect()).await;
+    let body = body.map_err(|_| Refusal(408, "the body has not arrived in time".into()))?;
+    let long = |_| Refusal(413, format!("a body has at most {MAX_BODY} bytes"));
+    Ok(body.map_err(long)?.to_bytes())
+}
+
+fn refuse_method(allowed: &'static str) -> Reply {
+    let mut response = Refusal(405, format!("this path takes {allowed}")).into_reply();
     response.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
     response
 }
 
-const UNSUPPORTED: &str = "This path is not supported. An agent has the parts of Consul's API for \
-    services, checks and members, below /v1/agent, /v1/catalog, /v1/health and /v1/status. Try \
-    /v1/catalog/services. Keys, sessions and locks are in the store, with etcd's API.";
+const UNSUPPORTED: &str = "This path is not supported. An agent has the parts of Consul's API \
+    below /v1/agent, /v1/catalog, /v1/health, /v1/kv, /v1/session, /v1/status and /v1/txn. Try \
+    /v1/catalog/services. It has no ACLs, Connect, events, prepared queries or snapshots.";
 
 fn authorize(access: &Access, head: &Parts, parameter: Option<String>) -> Result<(), Refusal> {
     // A foreign site can point its own name at this machine, and then call it from a browser.
     if is_from_page(&head.headers) {
-        return Err(Refusal(403, "a page in a browser cannot change services".into()));
+        return Err(Refusal(403, "a page in a browser cannot use this path".into()));
     }
     let Some(token) = &access.token else { return Ok(()) };
     let header = head.headers.get("x-consul-token").and_then(|it| it.to_str().ok());

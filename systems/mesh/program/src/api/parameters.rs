@@ -1,21 +1,57 @@
 //! The parameters of a URL. One that nothing takes is refused.
 
+use std::time::Duration;
+
 use percent_encoding::percent_decode_str;
 
+use super::definition::parse_time;
+
+/// The usual and the longest wait. They are Consul's.
+const USUAL_WAIT: Duration = Duration::from_secs(300);
+const MAX_WAIT: Duration = Duration::from_secs(600);
+
 /// The parameters that nothing has taken yet.
-pub struct Parameters(Vec<(String, String)>);
+#[derive(Debug)]
+pub struct Parameters {
+    pairs: Vec<(String, String)>,
+    /// Whether JSON is indented. Every path takes that.
+    pub is_pretty: bool,
+}
+
+/// The parameters that every query has.
+pub struct ReadOptions {
+    /// The index of the client's last answer, or 0.
+    pub index: u64,
+    /// The time for which the query waits for another answer.
+    pub wait: Duration,
+    pub consistency: Consistency,
+}
+
+/// The changes that an answer must have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Consistency {
+    /// It may lack some, and needs no quorum.
+    Stale,
+    /// Keys and sessions are strict, and the catalogue is stale.
+    Default,
+    /// It has all that the store has acknowledged before the query.
+    Strict,
+}
 
 impl Parameters {
-    pub fn parse(query: &str) -> Parameters {
+    pub fn parse(query: &str) -> Result<Parameters, String> {
         let decode =
             |it: &str| percent_decode_str(&it.replace('+', " ")).decode_utf8_lossy().into();
         let pairs = query.split('&').filter(|pair| !pair.is_empty());
         let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-        Parameters(pairs.map(|(name, value)| (decode(name), decode(value))).collect())
+        let pairs = pairs.map(|(name, value)| (decode(name), decode(value))).collect();
+        let mut parameters = Parameters { pairs, is_pretty: false };
+        parameters.is_pretty = parameters.is_set("pretty")?;
+        Ok(parameters)
     }
 
     pub fn take_all(&mut self, name: &str) -> Vec<String> {
-        self.0.extract_if(.., |(own, _)| own == name).map(|(_, value)| value).collect()
+        self.pairs.extract_if(.., |(own, _)| own == name).map(|(_, value)| value).collect()
     }
 
     pub fn take(&mut self, name: &str) -> Result<Option<String>, String> {
@@ -37,6 +73,34 @@ impl Parameters {
         self.take(name)?.map(parse).transpose()
     }
 
+    /// Takes a switch that is false by default.
+    pub fn is_set(&mut self, name: &str) -> Result<bool, String> {
+        Ok(self.switch(name)? == Some(true))
+    }
+
+    pub fn number(&mut self, name: &str) -> Result<Option<u64>, String> {
+        let number = self.take(name)?.map(|text| text.parse()).transpose();
+        number.map_err(|_| format!("the parameter {name} is a whole number"))
+    }
+
+    pub fn read_options(&mut self) -> Result<ReadOptions, String> {
+        self.pairs.retain(|(name, value)| name != "index" || !value.is_empty());
+        let index = self.number("index")?.unwrap_or(0);
+        let wait = self.take("wait")?.map(|it| parse_time(&it)).transpose()?;
+        let wait = wait.filter(|it| !it.is_zero()).unwrap_or(USUAL_WAIT).min(MAX_WAIT);
+        let allows_copy = self.is_set("stale")? | self.is_set("cached")?;
+        // No answer knows its age, so one that must not be too old is not stale at all.
+        let limits_age = self.take("max_stale")?.is_some();
+        let consistency = match (self.is_set("consistent")?, allows_copy) {
+            (true, true) => return Err("consistent contradicts stale and cached".into()),
+            (true, false) => Consistency::Strict,
+            _ if limits_age => Consistency::Strict,
+            (false, true) => Consistency::Stale,
+            (false, false) => Consistency::Default,
+        };
+        Ok(ReadOptions { index, wait, consistency })
+    }
+
     /// Takes the parameters that name a datacenter, a namespace or a partition.
     pub fn check_scope(&mut self, datacenter: &str) -> Result<(), String> {
         for (name, only) in [("dc", datacenter), ("ns", "default"), ("partition", "default")] {
@@ -49,13 +113,10 @@ impl Parameters {
 
     /// Refuses any parameter that is left.
     pub fn finish(mut self) -> Result<(), String> {
-        self.0.retain(|(name, value)| !(value.is_empty() && ["filter", "near"].contains(&&**name)));
-        match self.0.first().map(|(name, _)| name.as_str()) {
+        self.pairs
+            .retain(|(name, value)| !(value.is_empty() && ["filter", "near"].contains(&&**name)));
+        match self.pairs.first().map(|(name, _)| name.as_str()) {
             None => Ok(()),
-            Some("consistent") => {
-                Err("an agent answers from its copy: leave out consistent".into())
-            }
-            Some("filter") => Err("filter is not supported: select with tag and passing".into()),
             Some(name) => Err(format!("the parameter {name:?} is not supported at this path")),
         }
     }

@@ -1,18 +1,20 @@
-//! The answers to queries, with Consul's names.
+//! The queries of the agent's copies: their paths, and the rows that each selects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesh::gossip::{Member, State};
-use mesh::{Agent, Check, Health, Instance, Kind, Target};
-use serde_json::{Map, Value, json};
+use mesh::shared::LIVENESS;
+use mesh::{Agent, Health, Instance, Located};
+use serde_json::{Value, json};
 
-use super::Refusal;
+use super::excerpt::Excerpt;
+use super::filter::Filter;
 use super::parameters::Parameters;
-use crate::agent::Running;
-use crate::memberlist::decode_tags;
+use super::reply::Refusal;
+use super::{members, sessions};
+use crate::agent::{Running, Topic};
 
 /// What a path asks for.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub enum View<'a> {
     Leader,
     Peers,
@@ -21,28 +23,45 @@ pub enum View<'a> {
     OwnServices,
     OwnService(&'a str),
     OwnChecks,
+    OwnHealthById(&'a str),
+    OwnHealthByName(&'a str),
     Datacenters,
     Nodes,
+    /// A node with a map of its instances.
     Node(&'a str),
+    /// The same with a list.
+    NodeServices(&'a str),
     Services,
     Service(&'a str),
     Health(&'a str),
     ServiceChecks(&'a str),
     NodeChecks(&'a str),
     State(Option<Health>),
+    Sessions,
+    Session(&'a str),
+    NodeSessions(&'a str),
+    /// A list of things that no agent has: coordinates, and the proxies of Consul Connect.
+    Nothing,
 }
 
-/// A view with the instances that it keeps.
+/// A view with the rows that it keeps.
 pub struct Selection<'a> {
     view: View<'a>,
     tags: Vec<String>,
     is_passing: bool,
+    node_meta: Vec<(String, String)>,
+    filter: Option<Filter>,
+    /// The node whose rows come first.
+    near: Option<String>,
+    names_segment: bool,
+    /// Whether the answer is a word, and no JSON.
+    pub is_text: bool,
 }
 
-/// One agent's state, as the API shows it.
-struct Renderer<'a> {
-    agent: &'a Agent,
-    datacenter: &'a str,
+/// The part of the agent's state that a query has taken.
+enum Taken<'a> {
+    Answer(Value),
+    Excerpts(Vec<Excerpt<'a>>),
 }
 
 /// Returns the view of a path after `/v1/`.
@@ -55,9 +74,15 @@ pub fn route(path: &str) -> Option<View<'_>> {
         ["agent", "services"] => View::OwnServices,
         ["agent", "service", id] => View::OwnService(id),
         ["agent", "checks"] => View::OwnChecks,
+        ["agent", "health", rest] => match rest.strip_prefix("service/")?.split_once('/')? {
+            ("id", id) => View::OwnHealthById(id),
+            ("name", name) => View::OwnHealthByName(name),
+            _ => return None,
+        },
         ["catalog", "datacenters"] => View::Datacenters,
         ["catalog", "nodes"] => View::Nodes,
         ["catalog", "node", name] => View::Node(name),
+        ["catalog", "node-services", name] => View::NodeServices(name),
         ["catalog", "services"] => View::Services,
         ["catalog", "service", name] => View::Service(name),
         ["health", "service", name] => View::Health(name),
@@ -67,15 +92,46 @@ pub fn route(path: &str) -> Option<View<'_>> {
         ["health", "state", name] => {
             View::State(Some(Health::ALL.into_iter().find(|it| it.name() == name)?))
         }
+        ["session", "list"] => View::Sessions,
+        ["session", "info", id] => View::Session(id),
+        ["session", "node", name] => View::NodeSessions(name),
+        ["catalog" | "health", "connect", _] | ["coordinate", "nodes"] => View::Nothing,
         _ => return None,
     })
 }
 
-impl<'a> View<'a> {
-    /// Returns the only service on which it depends, if there is one.
-    pub fn service(self) -> Option<&'a str> {
+impl View<'_> {
+    pub fn is_of_sessions(self) -> bool {
+        matches!(self, View::Sessions | View::Session(_) | View::NodeSessions(_))
+    }
+
+    /// Returns whether a change may alter its answer.
+    pub fn depends_on(self, topic: &Topic) -> bool {
+        match (topic, self) {
+            (Topic::All, _) => true,
+            (Topic::Sessions, _) => self.is_of_sessions(),
+            (
+                Topic::Service(name),
+                View::Service(it) | View::Health(it) | View::ServiceChecks(it),
+            ) => name.eq_ignore_ascii_case(it),
+            (Topic::Service(_), _) => !self.is_of_sessions(),
+        }
+    }
+
+    /// Returns a row with all the fields that a filter may name, if it takes one.
+    fn sample(self) -> Option<Value> {
+        let sample = Excerpt::sample();
+        let instance = &sample.instances[0];
         match self {
-            View::Service(name) | View::Health(name) | View::ServiceChecks(name) => Some(name),
+            View::Nodes => Some(sample.node()),
+            View::OwnServices | View::Node(_) | View::NodeServices(_) => {
+                Some(sample.service(instance))
+            }
+            View::Services | View::Service(_) => Some(sample.flat(instance)),
+            View::Health(_) | View::Nothing => Some(sample.entry(instance)),
+            View::OwnChecks | View::ServiceChecks(_) | View::NodeChecks(_) | View::State(_) => {
+                sample.checks(instance).next()
+            }
             _ => None,
         }
     }
@@ -83,68 +139,214 @@ impl<'a> View<'a> {
 
 impl<'a> Selection<'a> {
     pub fn take(view: View<'a>, parameters: &mut Parameters) -> Result<Selection<'a>, String> {
-        let has_tags = matches!(view, View::Service(_) | View::Health(_));
-        let mut tags = if has_tags { parameters.take_all("tag") } else { Vec::new() };
-        tags.retain(|tag| !tag.is_empty());
-        let is_passing =
-            matches!(view, View::Health(_)) && parameters.switch("passing")? == Some(true);
-        Ok(Selection { view, tags, is_passing })
+        let mut selection = Selection {
+            view,
+            tags: Vec::new(),
+            is_passing: false,
+            node_meta: Vec::new(),
+            filter: None,
+            near: None,
+            names_segment: false,
+            is_text: false,
+        };
+        if let Some(sample) = view.sample() {
+            let filter = parameters.take("filter")?.filter(|text| !text.trim().is_empty());
+            selection.filter = filter.map(|text| Filter::parse(&text, &sample)).transpose()?;
+            selection.near = parameters.take("near")?;
+            for pair in parameters.take_all("node-meta") {
+                let (key, value) = pair.split_once(':').unwrap_or((&pair, ""));
+                selection.node_meta.push((key.into(), value.into()));
+            }
+        }
+        match view {
+            View::Service(_) | View::Health(_) | View::Nothing => {
+                selection.tags = parameters.take_all("tag");
+                selection.tags.retain(|tag| !tag.is_empty());
+                if !matches!(view, View::Service(_)) {
+                    selection.is_passing = parameters.is_set("passing")?;
+                }
+            }
+            View::Members => {
+                let segment = parameters.take("segment")?;
+                if segment.as_deref().is_some_and(|it| !["", "_all"].contains(&it)) {
+                    return Err("the group has no segments".into());
+                }
+                selection.names_segment = segment.is_some();
+            }
+            View::OwnHealthById(_) | View::OwnHealthByName(_) => {
+                selection.is_text = parameters.take("format")?.is_some_and(|it| it == "text");
+            }
+            _ => {}
+        }
+        Ok(selection)
     }
 
-    pub fn render(&self, running: &Running, agent: &Agent) -> Result<Value, Refusal> {
+    /// Returns the status and the body of the answer.
+    pub fn render(&self, running: &Running) -> Result<(u16, Value), Refusal> {
+        let mut excerpts = match running.read(|agent| self.copy(running, agent))? {
+            Taken::Answer(value) => return Ok((200, value)),
+            Taken::Excerpts(excerpts) => excerpts,
+        };
+        let has = |it: &Excerpt, (key, value): &(String, _)| it.node.meta.get(key) == Some(value);
+        excerpts.retain(|excerpt| self.node_meta.iter().all(|pair| has(excerpt, pair)));
+        let near = match self.near.as_deref() {
+            Some("_agent") => running.read(|agent| agent.name().into()),
+            name => name.unwrap_or_default().to_string(),
+        };
+        excerpts.sort_by(|a, b| (a.name != near, &a.name).cmp(&(b.name != near, &b.name)));
+        match (self.view, excerpts.first()) {
+            (View::OwnHealthById(_) | View::OwnHealthByName(_), Some(own)) => {
+                Ok(self.own_health(own))
+            }
+            (View::OwnService(id), own) => {
+                let found = own.and_then(|own| Some((200, own.service(own.instances.first()?))));
+                found.ok_or_else(|| Refusal(404, format!("unknown service ID: {id}")))
+            }
+            _ => Ok((200, self.draw(&excerpts))),
+        }
+    }
+
+    /// Takes what the answer needs. The agent is locked meanwhile.
+    fn copy<'r>(&self, running: &'r Running, agent: &Agent) -> Result<Taken<'r>, Refusal> {
         let needs_catalog = !matches!(self.view, View::Leader | View::Agent | View::Members);
-        if let Some(obstacle) = agent.obstacle().filter(|_| needs_catalog) {
+        if needs_catalog && let Some(obstacle) = agent.obstacle() {
             return Err(Refusal(503, obstacle.into()));
         }
         if let Some(doubt) = self.doubt(agent) {
             return Err(Refusal(503, doubt));
         }
-        let (catalog, me) = (agent.catalog(), agent.name());
-        let it = Renderer { agent, datacenter: running.zone.datacenter() };
-        let selected = |service| {
-            let tagged = agent.locate(service).filter(|found| self.has_tags(found.instance));
-            tagged.filter(|found| !self.is_passing || found.health == Health::Passing)
-        };
-        Ok(match self.view {
+        let live = agent.shared().sessions();
+        let describe = |(id, revision, session)| sessions::describe(id, revision, session);
+        Ok(Taken::Answer(match self.view {
             // Clients only ask whether there is one.
             View::Leader if agent.obstacle().or(agent.store_problem()).is_some() => json!(""),
             View::Leader => json!(running.store.nodes[0]),
             View::Peers => json!(running.store.nodes),
-            View::Agent => it.own(),
-            View::Members => agent.gossip().members().map(member).collect(),
-            View::OwnServices => it.services(me),
-            View::OwnService(id) => {
-                let missing = || Refusal(404, format!("unknown service ID: {id}"));
-                it.service(catalog.get(me, id).ok_or_else(missing)?)
+            View::Agent => members::own(agent, running),
+            View::Members => members::list(agent, self.names_segment).into(),
+            View::Datacenters => json!([running.zone.datacenter()]),
+            View::Nothing => json!([]),
+            View::Sessions => live.map(describe).collect(),
+            View::NodeSessions(name) => live.filter(|it| it.2.node == name).map(describe).collect(),
+            View::Session(id) => {
+                let id = id.to_lowercase();
+                let found = agent.shared().session(&id).into_iter();
+                found.map(|(revision, it)| sessions::describe(&id, revision, it)).collect()
             }
-            View::OwnChecks => {
-                let checks = catalog.of_agent(me).flat_map(|instance| checks(me, instance));
-                checks
-                    .map(|it| (it["CheckID"].as_str().unwrap_or_default().to_string(), it))
-                    .collect()
+            View::Services if self.filter.is_none() && self.node_meta.is_empty() => {
+                let all = agent.services().flat_map(|service| agent.locate(service));
+                tags_by_service(all.map(|found| found.instance))
             }
-            View::Datacenters => json!([it.datacenter]),
-            View::Nodes => it.nodes().into_iter().map(|name| it.node(name)).collect(),
-            View::Node(name) | View::NodeChecks(name) if !it.nodes().contains(name) => {
-                if matches!(self.view, View::Node(_)) { Value::Null } else { json!([]) }
+            _ => return Ok(Taken::Excerpts(self.excerpts(agent, running.zone.datacenter()))),
+        }))
+    }
+
+    fn excerpts<'r>(&self, agent: &Agent, datacenter: &'r str) -> Vec<Excerpt<'r>> {
+        let node = |name: &str, is_wanted: &dyn Fn(&Instance) -> bool| {
+            let is_external = name != agent.name() && !agent.is_agent(name);
+            let catalog = if is_external { agent.shared().catalog() } else { agent.catalog() };
+            let mut excerpt = Excerpt::of(agent, name, is_external, datacenter);
+            excerpt.instances.extend(catalog.of_agent(name).filter(|it| is_wanted(it)).cloned());
+            excerpt
+        };
+        let exists =
+            |name: &&str| agent.is_agent(name) || agent.shared().nodes().contains_key(*name);
+        match self.view {
+            View::OwnServices | View::OwnChecks => vec![node(agent.name(), &|_| true)],
+            View::OwnService(id) | View::OwnHealthById(id) => {
+                vec![node(agent.name(), &|it| it.id == id)]
             }
-            View::Node(name) => json!({ "Node": it.node(name), "Services": it.services(name) }),
-            View::Services => it.tags(),
-            View::Service(name) => {
-                selected(name).map(|at| it.flat(at.agent, at.instance)).collect()
+            View::OwnHealthByName(name) => {
+                vec![node(agent.name(), &|it| it.service.eq_ignore_ascii_case(name))]
             }
-            View::Health(name) => {
-                selected(name).map(|at| it.entry(at.agent, at.instance)).collect()
+            View::Node(name) | View::NodeServices(name) | View::NodeChecks(name) => {
+                [name].into_iter().filter(exists).map(|name| node(name, &|_| true)).collect()
             }
-            View::ServiceChecks(name) => {
-                selected(name).flat_map(|at| checks(at.agent, at.instance)).collect()
+            View::Service(name) | View::Health(name) | View::ServiceChecks(name) => {
+                let found = Vec::from_iter(agent.locate(name).filter(|it| self.selects(it)));
+                let is_same =
+                    |a: &Located, b: &Located| (a.agent, a.external) == (b.agent, b.external);
+                let of_node = |found: &[Located]| {
+                    let is_external = found[0].external.is_some();
+                    let mut excerpt = Excerpt::of(agent, found[0].agent, is_external, datacenter);
+                    excerpt.instances.extend(found.iter().map(|it| it.instance.clone()));
+                    excerpt
+                };
+                found.chunk_by(is_same).map(of_node).collect()
             }
-            View::NodeChecks(name) => it.node_checks(name).collect(),
-            View::State(health) => {
-                let all = it.nodes().into_iter().flat_map(|name| it.node_checks(name));
-                all.filter(|check| health.is_none_or(|it| check["Status"] == it.name())).collect()
+            view => {
+                let members = agent.gossip().members().map(|(it, _)| it.name.as_str());
+                let external = agent.shared().nodes().keys().map(String::as_str);
+                let names = members.chain(agent.catalog().agents()).chain(external);
+                let is_wanted = |it: &Instance| match view {
+                    View::Nodes => false,
+                    View::State(Some(state)) => it.checks.iter().any(|check| check.health == state),
+                    _ => true,
+                };
+                let names = BTreeSet::from_iter(names.filter(exists));
+                names.into_iter().map(|name| node(name, &is_wanted)).collect()
             }
-        })
+        }
+    }
+
+    fn draw(&self, excerpts: &[Excerpt]) -> Value {
+        let admits = |row: &Value| self.filter.as_ref().is_none_or(|filter| filter.admits(row));
+        let instances =
+            || excerpts.iter().flat_map(|at| at.instances.iter().map(move |it| (at, it)));
+        let services = instances().map(|(at, it)| at.service(it)).filter(admits);
+        let checks = excerpts.iter().flat_map(|at| at.all_checks()).filter(admits);
+        match (self.view, excerpts.first()) {
+            (View::OwnServices, _) => by_field("ID", services),
+            (View::OwnChecks, _) => {
+                by_field("CheckID", checks.filter(|it| it["CheckID"] != LIVENESS))
+            }
+            (View::Nodes, _) => excerpts.iter().map(Excerpt::node).filter(admits).collect(),
+            (View::Node(_) | View::NodeServices(_), None) => Value::Null,
+            (View::Node(_), Some(at)) => {
+                json!({ "Node": at.node(), "Services": by_field("ID", services) })
+            }
+            (View::NodeServices(_), Some(at)) => {
+                json!({ "Node": at.node(), "Services": Value::from_iter(services) })
+            }
+            (View::Services, _) => {
+                tags_by_service(instances().filter(|(at, it)| admits(&at.flat(it))).map(|it| it.1))
+            }
+            (View::Service(_), _) => {
+                instances().map(|(at, it)| at.flat(it)).filter(admits).collect()
+            }
+            (View::Health(_), _) => {
+                instances().map(|(at, it)| at.entry(it)).filter(admits).collect()
+            }
+            (View::ServiceChecks(_), _) => {
+                instances().flat_map(|(at, it)| at.checks(it)).filter(admits).collect()
+            }
+            (View::State(Some(state)), _) => {
+                checks.filter(|it| it["Status"] == state.name()).collect()
+            }
+            _ => checks.collect(),
+        }
+    }
+
+    /// Returns the worst result of some own instances, also as a status for load balancers.
+    fn own_health(&self, own: &Excerpt) -> (u16, Value) {
+        let mut entries = Vec::new();
+        let mut worst = None;
+        for instance in &own.instances {
+            let of_node = own.node_checks().filter(|check| check["CheckID"] != LIVENESS);
+            let checks = Vec::from_iter(of_node.chain(own.checks(instance)));
+            let grade = checks.iter().map(grade).max().unwrap_or(PASSING);
+            worst = worst.max(Some(grade));
+            entries.push(json!({
+                "AggregatedStatus": grade.2, "Service": own.service(instance), "Checks": checks,
+            }));
+        }
+        let (_, status, word) = worst.unwrap_or((0, 404, "critical"));
+        let missing = json!({ "AggregatedStatus": word, "Service": null, "Checks": null });
+        match self.view {
+            _ if self.is_text => (status, word.into()),
+            View::OwnHealthById(_) => (status, entries.pop().unwrap_or(missing)),
+            _ => (status, entries.into()),
+        }
     }
 
     /// Returns why the answer depends on an agent whose state and address are unknown.
@@ -155,7 +357,9 @@ impl<'a> Selection<'a> {
             View::Service(name) | View::Health(name) => {
                 agent.doubt(agent.locate(name).filter(|it| self.has_tags(it.instance)), wanted)
             }
-            View::Node(name) | View::NodeChecks(name) if agent.gossip().find(name).is_none() => {
+            View::Node(name) | View::NodeServices(name) | View::NodeChecks(name)
+                if agent.gossip().find(name).is_none() =>
+            {
                 agent.doubt(all.filter(|it| it.agent == name), wanted)
             }
             View::State(_) => agent.doubt(all, wanted),
@@ -163,130 +367,39 @@ impl<'a> Selection<'a> {
         }
     }
 
+    fn selects(&self, found: &Located) -> bool {
+        self.has_tags(found.instance) && (!self.is_passing || found.health == Health::Passing)
+    }
+
     fn has_tags(&self, instance: &Instance) -> bool {
         self.tags.iter().all(|tag| instance.has_tag(tag))
     }
 }
 
-impl<'a> Renderer<'a> {
-    fn own(&self) -> Value {
-        let config = json!({
-            "Datacenter": self.datacenter, "NodeName": self.agent.name(), "NodeID": "",
-            "Server": false, "Version": env!("CARGO_PKG_VERSION"),
-        });
-        let me = member((self.agent.gossip().me(), State::Alive));
-        json!({ "Config": config, "Member": me, "Meta": {} })
-    }
+/// A result in `agent/health`: its rank from best to worst, its status in HTTP, and its name.
+type Grade = (u8, u16, &'static str);
 
-    /// Returns the members and the agents that have instances, unless they have left.
-    fn nodes(&self) -> BTreeSet<&'a str> {
-        let members = self.agent.gossip().members().map(|(it, _)| it.name.as_str());
-        members.chain(self.agent.catalog().agents()).filter(|it| !self.agent.has_left(it)).collect()
-    }
+const PASSING: Grade = (0, 200, "passing");
 
-    fn node(&self, name: &str) -> Value {
-        let address =
-            self.agent.gossip().find(name).map(|(it, _)| it.host().to_string()).unwrap_or_default();
-        json!({
-            "ID": "", "Node": name, "Address": address, "Datacenter": self.datacenter,
-            "TaggedAddresses": {}, "Meta": {},
-        })
-    }
-
-    /// Returns the tags of each service. Its name has the case of its first instance.
-    fn tags(&self) -> Value {
-        let mut services = Map::new();
-        for service in self.agent.catalog().services() {
-            let instances = || self.agent.locate(service).map(|it| it.instance);
-            let tags = BTreeSet::from_iter(instances().flat_map(|it| &it.tags));
-            services.extend(instances().next().map(|it| (it.service.clone(), json!(tags))));
-        }
-        services.into()
-    }
-
-    fn services(&self, agent: &str) -> Value {
-        self.agent.catalog().of_agent(agent).map(|it| (it.id.clone(), self.service(it))).collect()
-    }
-
-    fn service(&self, it: &Instance) -> Value {
-        let tagged = it.tagged_addresses.iter();
-        let tagged = tagged.map(|(name, it)| (name, json!({ "Address": it.0, "Port": it.1 })));
-        json!({
-            "ID": it.id, "Service": it.service, "Tags": it.tags, "Address": it.address,
-            "Port": it.port, "Meta": it.meta, "TaggedAddresses": BTreeMap::from_iter(tagged),
-            "Weights": { "Passing": it.weights[0], "Warning": it.weights[1] },
-            "EnableTagOverride": false, "Datacenter": self.datacenter,
-        })
-    }
-
-    /// Returns a node and an instance in one object.
-    fn flat(&self, agent: &str, instance: &Instance) -> Value {
-        let mut flat = self.node(agent);
-        flat["NodeMeta"] = flat.as_object_mut().and_then(|it| it.remove("Meta")).into();
-        for (name, value) in self.service(instance).as_object().into_iter().flatten() {
-            match name.as_str() {
-                "Datacenter" => {}
-                "Service" => flat["ServiceName"] = value.clone(),
-                _ => flat[format!("Service{name}")] = value.clone(),
-            }
-        }
-        flat
-    }
-
-    fn entry(&self, agent: &str, instance: &Instance) -> Value {
-        let checks =
-            Vec::from_iter([self.liveness(agent)].into_iter().chain(checks(agent, instance)));
-        json!({ "Node": self.node(agent), "Service": self.service(instance), "Checks": checks })
-    }
-
-    fn node_checks(&self, agent: &'a str) -> impl Iterator<Item = Value> + use<'a> {
-        let instances = self.agent.catalog().of_agent(agent);
-        [self.liveness(agent)].into_iter().chain(instances.flat_map(move |it| checks(agent, it)))
-    }
-
-    /// Returns what gossip says about an agent, as a check.
-    fn liveness(&self, agent: &str) -> Value {
-        let (health, output) = match self.agent.gossip().find(agent) {
-            Some((_, state)) if state.is_live() => (Health::Passing, "Agent alive and reachable"),
-            _ => (Health::Critical, "Agent not live or unreachable"),
-        };
-        json!({
-            "Node": agent, "CheckID": "serfHealth", "Name": "Serf Health Status",
-            "Status": health.name(), "Notes": "", "Output": output, "ServiceID": "",
-            "ServiceName": "", "ServiceTags": [], "Type": "",
-        })
+fn grade(check: &Value) -> Grade {
+    match check["Status"].as_str() {
+        _ if check["Type"] == "maintenance" => (3, 503, "maintenance"),
+        Some("critical") => (2, 503, "critical"),
+        Some("warning") => (1, 429, "warning"),
+        _ => PASSING,
     }
 }
 
-fn checks<'a>(agent: &'a str, instance: &'a Instance) -> impl Iterator<Item = Value> + 'a {
-    instance.checks.iter().map(move |Check { definition, health, output }| {
-        let kind = match definition.kind {
-            Kind::Probe { target: Target::Http { .. }, .. } => "http",
-            Kind::Probe { target: Target::Tcp(_), .. } => "tcp",
-            Kind::Ttl(_) => "ttl",
-            Kind::Maintenance => "maintenance",
-        };
-        json!({
-            "Node": agent, "CheckID": definition.id, "Name": definition.name,
-            "Status": health.name(), "Notes": definition.notes, "Output": output,
-            "ServiceID": instance.id, "ServiceName": instance.service,
-            "ServiceTags": instance.tags, "Type": kind,
-        })
-    })
+/// Returns the tags of each service. Its name has the case of its first instance.
+fn tags_by_service<'a>(instances: impl Iterator<Item = &'a Instance>) -> Value {
+    let mut services = BTreeMap::new();
+    for instance in instances {
+        let entry = services.entry(instance.service.to_ascii_lowercase());
+        entry.or_insert((&instance.service, BTreeSet::new())).1.extend(&instance.tags);
+    }
+    services.into_values().map(|(name, tags)| (name.clone(), json!(tags))).collect()
 }
 
-fn member((member, state): (&Member, State)) -> Value {
-    // These are Serf's numbers.
-    let status = match state {
-        State::Alive | State::Suspected => 1,
-        State::Left => 3,
-        State::Failed => 4,
-    };
-    let version = |index: usize| member.versions.get(index).copied().unwrap_or(0);
-    json!({
-        "Name": member.name, "Addr": member.host(), "Port": member.address.port(),
-        "Tags": decode_tags(&member.meta), "Status": status,
-        "ProtocolMin": version(0), "ProtocolMax": version(1), "ProtocolCur": version(2),
-        "DelegateMin": version(3), "DelegateMax": version(4), "DelegateCur": version(5),
-    })
+fn by_field(field: &str, rows: impl Iterator<Item = Value>) -> Value {
+    rows.map(|row| (row[field].as_str().unwrap_or_default().to_string(), row)).collect()
 }

@@ -8,13 +8,13 @@ use std::process::Command;
 use serde_json::{Value, json};
 use testkit::{Cluster, Collector, Running, free_ports, wait_for};
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
 
 const TOKEN: &str = "0123456789abcdef";
 
-struct Agent {
+pub struct Agent {
     process: Running,
-    port: u16,
+    pub port: u16,
 }
 
 fn store_program() -> PathBuf {
@@ -22,12 +22,12 @@ fn store_program() -> PathBuf {
     if beside.exists() { beside } else { "synod-etcd".into() }
 }
 
-fn store() -> Cluster {
+pub fn store() -> Cluster {
     Cluster::new(store_program(), 1)
 }
 
 impl Agent {
-    fn start(store: &Cluster, name: &str, flags: &str) -> Agent {
+    pub fn start(store: &Cluster, name: &str, flags: &str) -> Agent {
         let (port, store) = (free_ports(1), store.endpoint(0));
         let words = format!(
             "serve --with-parent --name={name} --store={store} --gossip-interval=40 \
@@ -40,12 +40,12 @@ impl Agent {
         Agent { process, port }
     }
 
-    fn join(&self) -> String {
+    pub fn join(&self) -> String {
         format!("--join=127.0.0.1:{}", self.port + 1)
     }
 
     /// Returns the status, the index and the body.
-    fn send(&self, line: &str, headers: &str, body: &str) -> (u16, String, String) {
+    pub fn send(&self, line: &str, headers: &str, body: &str) -> (u16, String, String) {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
         let (length, mut response) = (body.len(), String::new());
         write!(stream, "{line} HTTP/1.0\r\n{headers}content-length: {length}\r\n\r\n{body}")
@@ -57,13 +57,13 @@ impl Agent {
     }
 
     /// Sends a change until the store has confirmed it, and returns the status.
-    fn put(&self, path: &str, body: Value) -> u16 {
+    pub fn put(&self, path: &str, body: Value) -> u16 {
         let send = || self.send(&format!("PUT /v1/agent/{path}"), "", &body.to_string()).0;
         wait_for(path, || Some(send()).filter(|status| *status != 503))
     }
 
     /// Waits until the instances of `web` are exactly these.
-    fn expect(&self, query: &str, ids: &[&str]) {
+    pub fn expect(&self, query: &str, ids: &[&str]) {
         wait_for(&format!("{ids:?} at {query}"), || {
             let (_, _, body) = self.send(&format!("GET /v1/health/service/web?{query}"), "", "");
             let entries: Vec<Value> = serde_json::from_str(&body).ok()?;
@@ -188,7 +188,14 @@ fn a_request_that_is_not_obeyed_is_refused_with_its_reason() {
         ("GET /v1/agent/service/register", "", "", 405, "PUT"),
         ("GET /v1/health/service/a?filter=x", "", "", 400, "filter"),
         ("GET /v1/health/service/a?dc=dc2", "", "", 400, "dc1"),
-        ("GET /v1/kv/a", "", "", 501, "not supported"),
+        ("GET /v1/health/service/a?stale&consistent", "", "", 400, "contradicts"),
+        ("GET /v1/kv/a", "", "", 403, "Permission denied"),
+        ("GET /v1/session/list", "", "", 403, "Permission denied"),
+        ("PUT /v1/txn", &token, r#"[{"Node":{"Verb":"get"}}]"#, 400, "only operations on keys"),
+        ("PUT /v1/kv/a?cas=1&acquire=b", &token, "", 400, "Conflicting"),
+        ("PUT /v1/session/create", &token, r#"{"TTL":"1s"}"#, 500, "Invalid Session TTL"),
+        ("PUT /v1/catalog/register", &token, r#"{"Node":"a","Address":"b"}"#, 400, "is an agent"),
+        ("GET /v1/query", "", "", 501, "not supported"),
     ] {
         let (found, _, text) = agent.send(line, headers, body);
         assert!(found == status && text.contains(reason), "{line} {body}: {found} {text}");

@@ -1,12 +1,16 @@
 //! The formats of gossip and of the catalogue.
 
 use mesh::gossip::{Accusation, Entry, Member, Message, State};
+use mesh::shared::Value;
 use model::Random;
 use synod_mesh::memberlist::{Exchange, Keys, Plaintext, VERSIONS, Wire};
-use synod_mesh::{decode_instance, fuzzing};
+use synod_mesh::{decode_instance, decode_shared, fuzzing};
 
 /// A value of the store in format 1.
 const STORED: &[u8] = include_bytes!("../samples/instance-1.json");
+
+/// A key of a client in format 1.
+const ENTRY: &[u8] = include_bytes!("../samples/entry-1.txt");
 
 const KEYS: [&str; 2] =
     ["AAAAAAAAAAAAAAAAAAAAAA==", "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE="];
@@ -81,8 +85,20 @@ fn agents_one_step_apart_in_a_switch_to_keys_understand_each_other() {
 fn a_value_of_format_1_is_read_and_a_later_one_is_refused() {
     let instance = decode_instance(STORED).unwrap();
     assert_eq!((&*instance.id, instance.port, instance.checks.len()), ("web-1", 8080, 4));
-    let later = str::from_utf8(STORED).unwrap().replace("\"format\":1", "\"format\":2");
-    assert!(decode_instance(later.as_bytes()).unwrap_err().contains("format 2"));
+    let later = str::from_utf8(STORED).unwrap().replace("\"format\":1", "\"format\":3");
+    assert!(decode_instance(later.as_bytes()).unwrap_err().contains("format 3"));
+}
+
+#[test]
+fn the_samples_of_nodes_keys_and_sessions_are_read() {
+    assert!(decode_instance(include_bytes!("../samples/node-2.json")).unwrap().is_node());
+    let Ok(Value::Entry(entry)) = decode_shared(&ENTRY.into()) else { panic!("it is no entry") };
+    assert_eq!((&entry.value[..], entry.flags, entry.created), (&b"two\nlines"[..], 7, 3));
+    for line in include_str!("../samples/shared-1.txt").split_inclusive('\n') {
+        decode_shared(&line.into()).unwrap();
+        let later = line.replace("\"format\":1", "\"format\":2");
+        assert!(decode_shared(&later.into()).unwrap_err().contains("format 2"));
+    }
 }
 
 #[test]
@@ -92,6 +108,12 @@ fn damaged_input_never_panics() {
         wire.encode_packets(&messages(3)).remove(0).split_off(5),
         wire.encode_exchange(&list(3)),
         STORED.into(),
+        ENTRY.into(),
+        br#"not (Service.Meta["a"] matches `^b+` or "\n" in Service.Tags) and Node.ID is empty"#
+            .into(),
+        br#"{"KV": {"Verb": "cas", "Key": "a", "Value": "AP8=", "Index": 3}}"#.into(),
+        br#"{"TTL": "10s", "LockDelay": 5, "ServiceChecks": [{"ID": "a"}]}"#.into(),
+        br#"{"Node": "a", "Address": "b", "Check": {"Name": "c", "Status": "passing"}}"#.into(),
         include_bytes!("../../../../../deploy/mesh-services.json").into(),
     ];
     for sample in samples {

@@ -3,4 +3,5 @@
 
 mod agent;
 mod formats;
+mod keys;
 mod proxy;

@@ -13,6 +13,7 @@ pub const SYSTEM: System = System {
     generators: &[],
     conformance: &[
         discovery::clients::CLIENTS,
+        discovery::consul::CONSUL,
         discovery::serf::SERF,
         discovery::clients::CHAOS,
         proxy::checks::CURL,

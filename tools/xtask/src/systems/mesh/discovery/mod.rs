@@ -2,6 +2,7 @@
 
 pub mod bench;
 pub mod clients;
+pub mod consul;
 pub mod serf;
 
 use std::path::Path;
@@ -25,11 +26,15 @@ struct Mesh {
 
 impl Mesh {
     /// Runs a command that has `up` and its flags, and waits until three agents serve.
-    fn start(mut up: Command, data: &Path) -> Result<Mesh> {
+    fn start(up: Command, data: &Path) -> Result<Mesh> {
+        Mesh::with_agents(up, data, 3)
+    }
+
+    fn with_agents(mut up: Command, data: &Path, agents: u16) -> Result<Mesh> {
         let port = ports::reserve(30);
         up.arg(format!("--base-port={port}")).arg("--data").arg(data).stdout(Stdio::null());
         let mut mesh = Mesh { process: up.start()?, port };
-        for agent in 0..3 {
+        for agent in 0..agents {
             mesh.expect(curl(port + 10 * agent + 2, "/readyz")?, "ok")?;
         }
         Ok(mesh)

@@ -1,0 +1,158 @@
+//! The rows of the shared state as keys of the store, and its calls as transactions.
+//!
+//! The keys begin with `ROOT.shared/`. They lie outside `ROOT/`, of which every agent has a copy.
+//! A value is one line, `{"format":1,"value":...}`. The bytes of an entry follow that line.
+
+use api::etcd::etcdserverpb as pb;
+use api::etcd::mvccpb::KeyValue;
+use bytes::Bytes;
+use mesh::shared::{Condition, Row, Select, Span, Value, Write};
+use pb::compare::{CompareResult, CompareTarget, TargetUnion};
+use pb::request_op::Request;
+use pb::response_op::Response;
+use serde::{Deserialize, Serialize};
+
+/// The version of the values.
+pub const FORMAT: u64 = 1;
+
+/// The operations that the store allows in a transaction.
+const MAX_OPERATIONS: usize = 128;
+
+/// The operations in each part of a larger one. A nested transaction may have as many as its parent
+/// leaves, so 28 such parts are allowed.
+const NESTED_OPERATIONS: usize = 100;
+
+/// The beginning of all keys.
+pub struct Layout(pub String);
+
+#[derive(Serialize, Deserialize)]
+struct Stored<T> {
+    format: u64,
+    value: T,
+}
+
+impl Layout {
+    pub fn range(&self, span: &Span) -> (Bytes, Bytes) {
+        (self.key(&span.start), self.key(&span.end))
+    }
+
+    pub fn read(&self, selects: &[Select], is_stale: bool) -> pb::TxnRequest {
+        let ranges = selects.iter().map(|Select { span, limit, has_values }| {
+            let (key, range_end) = self.range(span);
+            Request::RequestRange(pb::RangeRequest {
+                key,
+                range_end,
+                limit: limit.unwrap_or(0) as i64,
+                keys_only: !has_values,
+                serializable: is_stale,
+                ..Default::default()
+            })
+        });
+        transaction(Vec::new(), ranges.collect())
+    }
+
+    pub fn commit(&self, conditions: &[Condition], writes: Vec<Write>) -> pb::TxnRequest {
+        let requests = writes.into_iter().map(|write| match write {
+            Write::Put(key, value, lease) => Request::RequestPut(pb::PutRequest {
+                key: self.key(key.as_bytes()),
+                value: encode(value).into(),
+                lease: lease.unwrap_or(0) as i64,
+                ..Default::default()
+            }),
+            Write::Delete(span) => {
+                let (key, range_end) = self.range(&span);
+                Request::RequestDeleteRange(pb::DeleteRangeRequest {
+                    key,
+                    range_end,
+                    prev_kv: false,
+                })
+            }
+        });
+        transaction(conditions.iter().map(|it| self.compare(it)).collect(), requests.collect())
+    }
+
+    /// Returns the rows that a transaction has read.
+    pub fn rows(&self, response: pb::TxnResponse) -> Vec<Row> {
+        let mut rows = Vec::new();
+        for part in response.responses.into_iter().filter_map(|part| part.response) {
+            match part {
+                Response::ResponseRange(it) => rows.extend(it.kvs.iter().map(|it| self.row(it))),
+                Response::ResponseTxn(nested) => rows.extend(self.rows(nested)),
+                _ => {}
+            }
+        }
+        rows
+    }
+
+    pub fn row(&self, pair: &KeyValue) -> Row {
+        let whole = String::from_utf8_lossy(&pair.key);
+        let value = if pair.version == 0 {
+            Value::Removed
+        } else if pair.value.is_empty() {
+            Value::Mark
+        } else {
+            let unreadable = |why| format!("the key {whole:?} of the store cannot be read: {why}");
+            decode_shared(&pair.value).unwrap_or_else(|why| Value::Unreadable(unreadable(why)))
+        };
+        let key = whole.strip_prefix(&self.0).unwrap_or_default().into();
+        Row { key, revision: pair.mod_revision as u64, value }
+    }
+
+    fn key(&self, own: &[u8]) -> Bytes {
+        [self.0.as_bytes(), own].concat().into()
+    }
+
+    fn compare(&self, condition: &Condition) -> pb::Compare {
+        let ((key, range_end), result, revision) = match condition {
+            Condition::Revision(key, revision) => {
+                ((self.key(key.as_bytes()), Bytes::new()), CompareResult::Equal, *revision)
+            }
+            Condition::NoneAfter(span, last) => (self.range(span), CompareResult::Less, last + 1),
+        };
+        pb::Compare {
+            key,
+            range_end,
+            result: result.into(),
+            target: CompareTarget::Mod.into(),
+            target_union: Some(TargetUnion::ModRevision(revision as i64)),
+        }
+    }
+}
+
+/// Reads a value of the shared state.
+///
+/// # Errors
+/// Fails if it is invalid, or has another format.
+pub fn decode_shared(bytes: &Bytes) -> Result<Value, String> {
+    let end = bytes.iter().position(|byte| *byte == b'\n').ok_or("it has no first line")?;
+    let stored: Stored<serde_json::Value> =
+        serde_json::from_slice(&bytes[..end]).map_err(|error| error.to_string())?;
+    if stored.format != FORMAT {
+        return Err(format!("it has the format {}, and this program {FORMAT}", stored.format));
+    }
+    let mut value = Value::deserialize(stored.value).map_err(|error| error.to_string())?;
+    match &mut value {
+        Value::Entry(content) => content.value = bytes.slice(end + 1..),
+        Value::Instance(instance) => instance.validate()?,
+        _ => {}
+    }
+    Ok(value)
+}
+
+fn encode(mut value: Value) -> Vec<u8> {
+    let tail = match &mut value {
+        Value::Entry(content) => std::mem::take(&mut content.value),
+        _ => Bytes::new(),
+    };
+    let line = serde_json::to_vec(&Stored { format: FORMAT, value });
+    [&line.expect("A row is valid JSON.")[..], b"\n", &tail].concat()
+}
+
+fn transaction(compare: Vec<pb::Compare>, mut requests: Vec<Request>) -> pb::TxnRequest {
+    if requests.len() > MAX_OPERATIONS {
+        let nest = |part: &[Request]| Request::RequestTxn(transaction(Vec::new(), part.into()));
+        requests = requests.chunks(NESTED_OPERATIONS).map(nest).collect();
+    }
+    let success = requests.into_iter().map(|it| pb::RequestOp { request: Some(it) }).collect();
+    pb::TxnRequest { compare, success, failure: Vec::new() }
+}

@@ -1,0 +1,155 @@
+//! The one connection over which an agent makes all calls for the shared state. Its first failure
+//! moves all of them to the next node of the store.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::etcd::etcdserverpb as pb;
+use load::{Access, Connection};
+use mesh::shared::{Answer, Call, Span};
+use prost::Message;
+use tokio::sync::{OnceCell, watch};
+
+use super::format::Layout;
+use crate::agent::follower::Follower;
+use crate::agent::store::{LONG_TIMEOUT, Store, TIMEOUT, limit};
+
+/// The time limit of a commit. It is long, because one that times out has an unknown outcome.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// The nodes of the store, and the one in use.
+pub struct Pool {
+    pub layout: Layout,
+    nodes: Vec<String>,
+    access: Access,
+    current: watch::Sender<Arc<Turn>>,
+}
+
+/// The time for which one node is in use.
+pub struct Turn {
+    node: usize,
+    connection: OnceCell<Result<Connection, String>>,
+}
+
+impl Pool {
+    /// Returns a pool that begins at the node with this index.
+    pub fn new(store: &Store, node: usize) -> Pool {
+        Pool {
+            layout: Layout(format!("{}.shared/", store.root.trim_end_matches('/'))),
+            nodes: store.nodes.clone(),
+            access: store.access.clone(),
+            current: watch::Sender::new(Arc::new(Turn { node, connection: OnceCell::new() })),
+        }
+    }
+
+    pub fn turn(&self) -> Arc<Turn> {
+        self.current.borrow().clone()
+    }
+
+    /// Moves on to the next node, unless another call has done so.
+    pub fn end(&self, turn: &Arc<Turn>) {
+        self.current.send_if_modified(|current| {
+            let is_current = Arc::ptr_eq(current, turn);
+            if is_current {
+                let node = (turn.node + 1) % self.nodes.len();
+                *current = Arc::new(Turn { node, connection: OnceCell::new() });
+            }
+            is_current
+        });
+    }
+
+    /// Waits until a turn has ended.
+    pub async fn ended(&self, turn: &Arc<Turn>) {
+        _ = self.current.subscribe().wait_for(|current| !Arc::ptr_eq(current, turn)).await;
+    }
+
+    /// Makes a call, and ends the turn if that fails. A call that `is_long` may read many rows.
+    pub async fn call(&self, turn: &Arc<Turn>, call: Call, is_long: bool) -> Answer {
+        self.try_call(turn, call, is_long).await.unwrap_or_else(|why| {
+            self.end(turn);
+            Answer::Failed(why)
+        })
+    }
+
+    pub async fn watch(&self, turn: &Turn, span: &Span, start: u64) -> Result<Follower, String> {
+        let opened = Follower::open(self.connect(turn).await?, self.layout.range(span), start);
+        limit(&self.nodes[turn.node], TIMEOUT, opened).await
+    }
+
+    /// Returns the members of the store, and the ID of its leader, which may be 0.
+    pub async fn members(&self) -> Result<(Vec<pb::Member>, u64), String> {
+        let mut result = Err(String::new());
+        for _ in 0..=self.nodes.len() {
+            let turn = self.turn();
+            result = self.try_members(&turn).await;
+            if result.is_ok() {
+                break;
+            }
+            self.end(&turn);
+        }
+        result
+    }
+
+    async fn try_members(&self, turn: &Turn) -> Result<(Vec<pb::Member>, u64), String> {
+        let list: pb::MemberListResponse =
+            self.request(turn, ("Cluster", "MemberList"), (), TIMEOUT).await?;
+        let status: pb::StatusResponse =
+            self.request(turn, ("Maintenance", "Status"), (), TIMEOUT).await?;
+        Ok((list.members, status.leader))
+    }
+
+    async fn try_call(&self, turn: &Turn, call: Call, is_long: bool) -> Result<Answer, String> {
+        let revision = |it: &pb::TxnResponse| it.header.as_ref().map_or(0, |it| it.revision as u64);
+        Ok(match call {
+            Call::Read { selects, is_stale } => {
+                let request = self.layout.read(&selects, is_stale);
+                let time = if is_long { LONG_TIMEOUT } else { TIMEOUT };
+                let response = self.request(turn, ("KV", "Txn"), request, time).await?;
+                Answer::Rows(revision(&response), self.layout.rows(response))
+            }
+            Call::Commit(conditions, writes) => {
+                let request = self.layout.commit(&conditions, writes);
+                let response = self.request(turn, ("KV", "Txn"), request, COMMIT_TIMEOUT).await?;
+                let revision = revision(&response);
+                if response.succeeded { Answer::Committed(revision) } else { Answer::Conflict }
+            }
+            Call::Grant(time) => {
+                let request =
+                    pb::LeaseGrantRequest { ttl: time.as_secs_f64().ceil() as i64, id: 0 };
+                let response: pb::LeaseGrantResponse =
+                    self.request(turn, ("Lease", "LeaseGrant"), request, TIMEOUT).await?;
+                Answer::Leased(response.id as u64)
+            }
+            Call::Renew(lease) => {
+                let request = pb::LeaseKeepAliveRequest { id: lease as i64 };
+                let response: pb::LeaseKeepAliveResponse =
+                    self.request(turn, ("Lease", "LeaseKeepAlive"), request, TIMEOUT).await?;
+                if response.ttl > 0 { Answer::Leased(lease) } else { Answer::NoLease }
+            }
+            Call::Revoke(lease) => {
+                let request = pb::LeaseRevokeRequest { id: lease as i64 };
+                // A lease that has run out is refused, and one that stays runs out.
+                _ = self.request::<()>(turn, ("Lease", "LeaseRevoke"), request, TIMEOUT).await;
+                Answer::NoLease
+            }
+        })
+    }
+
+    async fn request<R: Message + Default>(
+        &self,
+        turn: &Turn,
+        (service, method): (&str, &str),
+        request: impl Message,
+        time: Duration,
+    ) -> Result<R, String> {
+        let request = request.encode_to_vec();
+        let connection = self.connect(turn).await?;
+        limit(&self.nodes[turn.node], time, connection.request(service, method, &request)).await
+    }
+
+    async fn connect<'a>(&self, turn: &'a Turn) -> Result<&'a Connection, String> {
+        let node = &self.nodes[turn.node];
+        let open = || limit(node, 2 * TIMEOUT, Connection::open(node, &self.access));
+        turn.connection.get_or_init(open).await.as_ref().map_err(String::clone)
+    }
+}

@@ -1,0 +1,140 @@
+//! Nodes with some of their instances, and their JSON with Consul's names.
+//!
+//! A query copies its excerpt out of the agent, and draws it afterwards. So DNS and gossip wait
+//! only for the copy.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use mesh::shared::{LIVENESS, Node};
+use mesh::{Agent, Check, CheckDefinition, Health, Instance, Kind, Target};
+use serde_json::{Value, json};
+
+/// A node with some of its instances.
+pub struct Excerpt<'a> {
+    pub name: String,
+    /// The node. The checks of an agent begin with what gossip says about it.
+    pub node: Node,
+    pub instances: Vec<Instance>,
+    datacenter: &'a str,
+}
+
+impl<'a> Excerpt<'a> {
+    /// Copies an agent or an external node, without instances.
+    pub fn of(agent: &Agent, name: &str, is_external: bool, datacenter: &'a str) -> Excerpt<'a> {
+        let external = if is_external { agent.shared().nodes().get(name) } else { None };
+        let node = external.cloned().unwrap_or_else(|| {
+            let address = agent.gossip().find(name).map(|(member, _)| member.host().to_string());
+            let mut node = Node { address: address.unwrap_or_default(), ..Node::default() };
+            node.checks.push(liveness(agent.liveness(name)));
+            for part in agent.catalog().of_node(name) {
+                node.meta.extend(part.meta.clone());
+                node.checks.extend(part.checks.iter().cloned());
+            }
+            node
+        });
+        Excerpt { name: name.into(), node, instances: Vec::new(), datacenter }
+    }
+
+    /// Returns an excerpt whose JSON has every field, for [`Filter`](super::filter::Filter).
+    pub fn sample() -> Excerpt<'static> {
+        let map = BTreeMap::from([("*".to_string(), String::new())]);
+        let checks = vec![liveness(Health::Passing)];
+        let instance = Instance {
+            meta: map.clone(),
+            tagged_addresses: BTreeMap::from([("*".into(), Default::default())]),
+            checks: checks.clone(),
+            ..Instance::default()
+        };
+        let node = Node { meta: map.clone(), tagged_addresses: map, checks, ..Node::default() };
+        Excerpt { name: String::new(), node, instances: vec![instance], datacenter: "" }
+    }
+
+    pub fn node(&self) -> Value {
+        let Node { id, address, tagged_addresses, meta, .. } = &self.node;
+        json!({
+            "ID": id, "Node": self.name, "Address": address, "Datacenter": self.datacenter,
+            "TaggedAddresses": tagged_addresses, "Meta": meta,
+        })
+    }
+
+    pub fn service(&self, it: &Instance) -> Value {
+        let tagged = it.tagged_addresses.iter();
+        let tagged = tagged.map(|(name, it)| (name, json!({ "Address": it.0, "Port": it.1 })));
+        json!({
+            "ID": it.id, "Service": it.service, "Tags": it.tags, "Address": it.address,
+            "Port": it.port, "Meta": it.meta, "TaggedAddresses": BTreeMap::from_iter(tagged),
+            "Weights": { "Passing": it.weights[0], "Warning": it.weights[1] }, "Kind": "",
+            "EnableTagOverride": it.allows_tag_override, "Datacenter": self.datacenter,
+        })
+    }
+
+    /// Returns the node and an instance in one object.
+    pub fn flat(&self, instance: &Instance) -> Value {
+        let mut flat = self.node();
+        flat["NodeMeta"] = flat.as_object_mut().and_then(|it| it.remove("Meta")).into();
+        for (name, value) in self.service(instance).as_object().into_iter().flatten() {
+            match name.as_str() {
+                "Datacenter" => {}
+                "Service" => flat["ServiceName"] = value.clone(),
+                _ => flat[format!("Service{name}")] = value.clone(),
+            }
+        }
+        flat
+    }
+
+    /// Returns the node, an instance, and the checks of both.
+    pub fn entry(&self, instance: &Instance) -> Value {
+        let mut entry = json!({});
+        entry["Node"] = self.node();
+        entry["Service"] = self.service(instance);
+        entry["Checks"] = self.node_checks().chain(self.checks(instance)).collect();
+        entry
+    }
+
+    pub fn node_checks(&self) -> impl Iterator<Item = Value> {
+        self.node.checks.iter().map(|check| self.check(check, &Instance::default()))
+    }
+
+    pub fn checks(&self, instance: &Instance) -> impl Iterator<Item = Value> {
+        instance.checks.iter().map(move |check| self.check(check, instance))
+    }
+
+    /// Returns the checks of the node and of all its instances here.
+    pub fn all_checks(&self) -> impl Iterator<Item = Value> {
+        self.node_checks().chain(self.instances.iter().flat_map(|it| self.checks(it)))
+    }
+
+    fn check(&self, Check { definition, health, output }: &Check, instance: &Instance) -> Value {
+        let mut description = json!({});
+        let kind = match &definition.kind {
+            _ if definition.id == LIVENESS => "",
+            Kind::Probe { target: Target::Http { options, .. }, .. } if options.is_grpc => "grpc",
+            Kind::Probe { target: Target::Http { .. }, .. } => "http",
+            Kind::Probe { target: Target::Tcp(_), .. } => "tcp",
+            Kind::Ttl(_) => "ttl",
+            Kind::Maintenance => "maintenance",
+            Kind::External(text) => {
+                description = serde_json::from_str(text).unwrap_or(description);
+                let has = |kind: &&str| description.get(kind.to_uppercase()).is_some();
+                ["http", "tcp", "grpc"].into_iter().find(has).unwrap_or_default()
+            }
+        };
+        json!({
+            "Node": self.name, "CheckID": definition.id, "Name": definition.name,
+            "Status": health.name(), "Notes": definition.notes, "Output": output,
+            "ServiceID": instance.id, "ServiceName": instance.service,
+            "ServiceTags": instance.tags, "Type": kind, "Definition": description,
+        })
+    }
+}
+
+fn liveness(health: Health) -> Check {
+    let output = match health {
+        Health::Passing => "Agent alive and reachable",
+        _ => "Agent not live or unreachable",
+    };
+    let usual = CheckDefinition::new(LIVENESS.into(), Kind::Ttl(Duration::ZERO));
+    let definition = CheckDefinition { name: "Serf Health Status".into(), ..usual };
+    Check { definition, health, output: output.into() }
+}

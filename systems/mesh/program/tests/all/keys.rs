@@ -1,0 +1,197 @@
+//! Keys, sessions, external nodes and checks of nodes, with agents as processes and a real store.
+
+use std::io::Write;
+use std::net::TcpStream;
+
+use serde_json::{Value, json};
+use testkit::wait_for;
+
+use crate::agent::{Agent, store};
+
+impl Agent {
+    /// Sends a request until the store has answered it, and returns the status and the JSON.
+    fn ask(&self, line: &str, body: impl ToString) -> (u16, Value) {
+        let (verb, path) = line.split_once(' ').unwrap();
+        wait_for(line, || {
+            let (status, _, text) = self.send(&format!("{verb} /v1/{path}"), "", &body.to_string());
+            let is_late = status == 503 || text.contains("the store") || text.contains("may not");
+            (!is_late).then(|| (status, serde_json::from_str(&text).unwrap_or(text.into())))
+        })
+    }
+
+    fn get(&self, path: &str) -> Value {
+        self.ask(&format!("GET {path}"), "").1
+    }
+
+    fn session(&self, definition: Value) -> String {
+        let (_, answer) = self.ask("PUT session/create", definition);
+        answer["ID"].as_str().unwrap_or_else(|| panic!("{answer}")).into()
+    }
+
+    fn lock(&self, key: &str, session: &str) -> Value {
+        self.ask(&format!("PUT kv/{key}?acquire={session}"), "v").1
+    }
+
+    fn await_release(&self, key: &str) {
+        wait_for("the release", || {
+            self.get(&format!("kv/{key}"))[0]["Session"].is_null().then_some(())
+        });
+    }
+}
+
+#[test]
+fn a_lock_ends_with_the_check_of_its_session_and_with_its_agent() {
+    let store = store();
+    let a = Agent::start(&store, "a", "");
+    let b = Agent::start(&store, "b", &a.join());
+    a.put("check/register", json!({ "Name": "disk", "TTL": "1h", "Status": "passing" }));
+    let checked = a.session(json!({ "Checks": ["disk"], "LockDelay": "1ms" }));
+    let waiting = b.session(json!({ "Checks": [] }));
+    assert_eq!(a.lock("leader", &checked), true);
+    assert_eq!(b.lock("leader", &waiting), false);
+    a.put("check/fail/disk", Value::Null);
+    a.put("check/pass/disk", Value::Null);
+    b.await_release("leader");
+    assert_eq!(b.lock("leader", &waiting), true);
+    assert_eq!(b.ask(&format!("PUT session/renew/{checked}"), "").0, 404);
+    assert_eq!(b.get(&format!("session/info/{waiting}"))[0]["Node"], "b");
+
+    // A starved agent may be taken for failed, and so lose the session before it is killed.
+    wait_for("a lock", || {
+        (a.lock("other", &a.session(json!({ "LockDelay": "100ms" }))) == true).then_some(())
+    });
+    drop(a);
+    wait_for("the end of the delay", || (b.lock("other", &waiting) == true).then_some(()));
+}
+
+#[test]
+fn a_session_with_more_locks_than_a_commit_holds_releases_all() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let session = agent.session(json!({ "Behavior": "delete", "TTL": "1h", "LockDelay": 0 }));
+    let lock =
+        |key| json!({ "KV": { "Verb": "lock", "Key": format!("k/{key}"), "Session": session } });
+    assert_eq!(agent.ask("PUT txn", Value::from_iter((0..64).map(lock))).0, 200);
+    assert_eq!(agent.get("kv/k/?keys").as_array().unwrap().len(), 64);
+    assert_eq!(agent.ask(&format!("PUT session/renew/{session}"), "").1[0]["TTL"], "1h");
+    assert_eq!(agent.ask(&format!("PUT session/destroy/{session}"), "").1, true);
+    assert_eq!(agent.ask("GET kv/k/?keys", "").0, 404);
+}
+
+#[test]
+fn a_transaction_replaces_a_tree_and_wakes_the_watchers_at_another_agent() {
+    let store = store();
+    let a = Agent::start(&store, "a", "");
+    let b = Agent::start(&store, "b", &a.join());
+    a.ask("PUT kv/app/old", "1");
+    let watch = |path: &str| {
+        let index = wait_for("the index", || {
+            Some(b.send(&format!("GET /v1/kv/{path}"), "", "").1).filter(|it| !it.is_empty())
+        });
+        let mut stream = TcpStream::connect(("127.0.0.1", b.port)).unwrap();
+        write!(stream, "GET /v1/kv/{path}&index={index} HTTP/1.0\r\n\r\n").unwrap();
+        stream
+    };
+    let watchers = [watch("app/?keys"), watch("app/?keys"), watch("app/old?raw")];
+    let set = json!({ "Verb": "set", "Key": "app/new", "Value": "AP8=" });
+    let steps = json!([{ "KV": { "Verb": "delete-tree", "Key": "app/" } }, { "KV": set }]);
+    assert_eq!(a.ask("PUT txn", steps).0, 200);
+    let [first, second, single] = watchers.map(|stream| std::io::read_to_string(stream).unwrap());
+    for (answer, expected) in
+        [(first, "[\"app/new\"]"), (second, "[\"app/new\"]"), (single, " 404 ")]
+    {
+        assert!(answer.contains(expected) || answer.contains("does not answer"), "{answer}");
+    }
+    assert_eq!(b.get("kv/app/new")[0]["Value"], "AP8=");
+}
+
+#[test]
+fn checks_of_nodes_and_external_instances_reach_a_consistent_query() {
+    let store = store();
+    let a = Agent::start(&store, "a", "--node-meta=rack:r1");
+    let b = Agent::start(&store, "b", &a.join());
+    a.put("service/register", json!({ "Name": "web", "ID": "own", "EnableTagOverride": true }));
+    let service = json!({ "Service": "web", "ID": "far", "Port": 80 });
+    a.ask(
+        "PUT catalog/register",
+        json!({ "Node": "db", "Address": "db.test", "Service": service }),
+    );
+    let found = b.get("catalog/service/web?consistent&filter=ServicePort==80");
+    assert_eq!((&found[0]["Address"], &found[1]), (&json!("db.test"), &Value::Null));
+    b.expect("node-meta=rack:r1", &["own"]);
+    let tagged = json!({ "Service": "web", "ID": "own", "Tags": ["primary"] });
+    a.ask(
+        "PUT catalog/register",
+        json!({ "Node": "a", "SkipNodeUpdate": true, "Service": tagged }),
+    );
+    b.expect("tag=primary", &["own"]);
+
+    a.put("maintenance?enable=true", Value::Null);
+    b.expect("passing", &["far"]);
+    assert_eq!(b.get("catalog/services"), json!({ "web": ["primary"] }));
+    drop(a);
+    let a = Agent::start(&store, "a", &b.join());
+    assert_eq!(a.get("agent/checks")["_node_maintenance"]["Status"], "critical");
+    a.put("maintenance?enable=false", Value::Null);
+    b.ask("PUT catalog/deregister", json!({ "Node": "db" }));
+    a.expect("passing", &["own"]);
+}
+
+#[test]
+fn probes_speak_https_and_grpc() {
+    let store = store();
+    let folder = tempfile::tempdir().unwrap();
+    let mut certify = std::process::Command::new(crate::agent::PROGRAM);
+    assert!(
+        certify
+            .args(["certify", "web", "--authority"])
+            .arg(folder.path())
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+    let files = folder.path().join("web").display().to_string();
+    let flags = format!("--cert-file={files}/cert.pem --key-file={files}/key.pem");
+    let secure = Agent::start(&store, "secure", &flags);
+    let agent = Agent::start(&store, "a", "");
+    let url = format!("https://127.0.0.1:{}/v1/status/leader", secure.port);
+    for (name, mut check, status, reason) in [
+        ("trusting", json!({ "HTTP": url, "TLSSkipVerify": true }), "passing", "200 OK"),
+        ("wary", json!({ "HTTP": url }), "critical", "certificate"),
+        ("serving", json!({ "GRPC": store.endpoint(0) }), "passing", "success"),
+        (
+            "unknown",
+            json!({ "GRPC": format!("{}/none", store.endpoint(0)) }),
+            "critical",
+            "error 5",
+        ),
+    ] {
+        check["Name"] = name.into();
+        check["Interval"] = "100ms".into();
+        assert_eq!(agent.put("check/register", check), 200);
+        wait_for(name, || {
+            let check = &agent.get("agent/checks")[name];
+            (check["Status"] == status && check["Output"].to_string().contains(reason))
+                .then_some(())
+        });
+    }
+}
+
+#[test]
+fn files_define_checks_of_the_node_and_of_services_in_other_files() {
+    let store = store();
+    let folder = tempfile::tempdir().unwrap();
+    let write = |name: &str, value: Value| {
+        std::fs::write(folder.path().join(name), value.to_string()).unwrap();
+    };
+    let bound = json!({ "name": "bound", "service_id": "web", "ttl": "1h", "status": "passing" });
+    write("a.json", json!({ "checks": [{ "name": "disk", "ttl": "1h" }, bound] }));
+    write("b.json", json!({ "service": { "name": "web" } }));
+    let agent = Agent::start(&store, "a", &format!("--services={}", folder.path().display()));
+    assert_eq!(agent.get("health/checks/web")[0]["CheckID"], "bound");
+    agent.expect("passing", &[]);
+    write("a.json", json!({ "check": bound }));
+    assert_eq!(agent.put("reload", Value::Null), 200);
+    agent.expect("passing", &["web"]);
+}
