@@ -41,4 +41,17 @@ await_healthy(["a"])
 assert service.deregister("a")
 assert service.maintenance("b", "false")
 await_healthy(["b"])
-print("py-consul registers, reports, follows and deregisters")
+
+sessions = [it.session.create(ttl=600, lock_delay=0, checks=[]) for it in (first, second)]
+assert first.kv.put("leader", "first", acquire=sessions[0])
+assert not second.kv.put("leader", "second", acquire=sessions[1])
+index, entry = second.kv.get("leader")
+assert (entry["Value"], entry["Session"]) == (b"first", sessions[0]), entry
+assert first.session.renew(sessions[0])["TTL"] == "600s"
+assert first.session.destroy(sessions[0])
+assert "Session" not in second.kv.get("leader", index=index)[1]
+assert second.kv.put("leader", "second", acquire=sessions[1])
+
+assert first.catalog.register("far", "192.0.2.1", service={"Service": "api", "ID": "c", "Port": 3})
+await_healthy(["c", "b"])
+print("py-consul registers, reports, follows, deregisters and locks")

@@ -34,7 +34,7 @@ FIELDS = {
 }  # fmt: skip
 
 # Each path with tests that its filter may have.
-OF_CHECKS = ["Status == passing", "Status != critical", "ServiceID is empty", "v1 in ServiceTags"]
+OF_CHECKS = ["Status == passing", "Status != critical", "ServiceID == ``", "v1 in ServiceTags"]
 OF_SERVICES = ['Service matches "^w"', "Port == 81", "Meta.zone != `a`", "Tags is not empty"]
 OF_ENTRIES = [
     "Checks.Status == warning", "Checks.Status != passing", '"v2" not in Service.Tags',
@@ -60,21 +60,19 @@ class Server:
     """One of the two, with the IDs that it has given to the sessions s0, s1 and so on."""
 
     def __init__(self, port: str) -> None:
-        self.port = int(port)
+        self.connection = http.client.HTTPConnection("127.0.0.1", int(port), timeout=120)
         self.sessions: dict[str, str] = {}
         self.indexes: dict[str, int] = {}
 
     def raw(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)
         text = body if body is None or isinstance(body, str) else json.dumps(body)
-        connection.request(method, "/v1/" + urllib.parse.quote(path, "/?&=%+"), text)
-        response = connection.getresponse()
+        self.connection.request(method, "/v1/" + urllib.parse.quote(path, "/?&=%+"), text)
+        response = self.connection.getresponse()
         answer = response.read()
-        connection.close()
         try:
             return response.status, json.loads(answer)
         except ValueError:
-            return response.status, answer.decode() if response.status == 200 else ""
+            return response.status, answer.hex() if response.status == 200 else ""
 
     def send(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
         status, answer = self.raw(method, path, body)
@@ -102,9 +100,8 @@ class Server:
         return {name: it for name, it in reduced.items() if not is_record or it not in (None, [], {})}
 
     def index(self, key: str, choice: str) -> int:
-        """Returns the present index of a key, 0, or one that it does not have."""
-        status, found = self.raw("GET", f"kv/{key}")
-        present = found[0]["ModifyIndex"] if status == 200 else 0
+        """Returns the index that `changed_keys` has seen, 0, or one that the key does not have."""
+        present = self.indexes.get(key, 0)
         return {"present": present, "zero": 0, "wrong": present + 1000}[choice]
 
     def session(self, name: str) -> str:
@@ -139,16 +136,17 @@ def write_key(draw: random.Random, created: int) -> Request:
     choice, prefix = draw.choice(["present", "zero", "wrong"]), draw.choice(PREFIXES[1:])
 
     def request(server: Server) -> Any:
+        server.changed_keys()
+        index = server.index(key, choice)
         method, path = {
             "": ("PUT", f"{key}?flags={flags}"),
-            "cas": ("PUT", f"{key}?cas={server.index(key, choice)}"),
+            "cas": ("PUT", f"{key}?cas={index}"),
             "acquire": ("PUT", f"{key}?acquire={server.session(session)}&flags={flags}"),
             "release": ("PUT", f"{key}?release={server.session(session)}"),
             "delete": ("DELETE", key),
-            "delete-cas": ("DELETE", f"{key}?cas={server.index(key, choice)}"),
+            "delete-cas": ("DELETE", f"{key}?cas={index}"),
             "tree": ("DELETE", f"{prefix}?recurse"),
         }[kind]
-        server.changed_keys()
         return kind, key, server.send(method, f"kv/{path}", value), server.changed_keys()
 
     return request
@@ -169,6 +167,7 @@ def transact(draw: random.Random, created: int) -> Request:
     session, value = pick_session(draw, created), base64.b64encode(draw.randbytes(9)).decode()
 
     def request(server: Server) -> Any:
+        server.changed_keys()
         common = {"Value": value, "Session": server.session(session)}
         body = [
             {"KV": {"Verb": verb, "Key": key, "Index": server.index(key, choice), **common}}
@@ -311,6 +310,8 @@ def main() -> None:
         assert own == other, describe(step, own, other)
         if kind in (change_external, change_agent):
             settle(step, ours, theirs)
+        if step % 200 == 0:
+            print(f"{step} of {count} requests", flush=True)
     print(f"{count} random requests give the same answers as in Consul")
 
 

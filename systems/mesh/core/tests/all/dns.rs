@@ -1,7 +1,8 @@
 //! Responses to queries, as another library reads them.
 
 use mesh::dns::{Transport, Zone};
-use mesh::{Check, CheckDefinition, Health, Instance, Kind};
+use mesh::shared::{Node, Row, Update, Value};
+use mesh::{Check, CheckDefinition, Command, Health, Input, Instance, Kind, NODE};
 use model::Random;
 use simple_dns::rdata::RData;
 use simple_dns::{Packet, PacketFlag, RCODE};
@@ -144,4 +145,23 @@ fn a_damaged_query_gets_a_response_of_limited_size_or_none() {
         let response = respond(&driven, &query, Transport::Udp);
         assert!(response.is_none_or(|it| it.len() <= 1232 && it[..2] == query[..2]));
     }
+}
+
+#[test]
+fn an_external_node_lends_its_name_and_a_critical_node_hides_its_instances() {
+    let mut driven = Driven::started(&[]);
+    driven.register(instance("own", "", 80));
+    let node = Node { address: "db.example".into(), ..Node::default() };
+    let rows =
+        [("", Value::Node(node.into())), ("far", Value::Instance(instance("far", "", 81).into()))];
+    let rows =
+        rows.map(|(id, value)| Row { key: format!("copied/node/db/{id}"), revision: 1, value });
+    driven.input(Input::Shared(Update::Changes(rows.into())));
+    assert_eq!(ask(&driven, "DB.node.consul", A), "NoError alias db.example");
+    assert_eq!(ask(&driven, "web.service.consul", A), "NoError 10.0.0.1");
+    let definition = CheckDefinition::new("down".into(), Kind::Maintenance);
+    let check = Check { definition, health: Health::Critical, output: String::new() };
+    driven.call(Command::AddCheck(NODE.into(), check));
+    assert_eq!(ask(&driven, "web.service.consul", SRV), "NoError db.example:81");
+    assert!(driven.agent.services().eq(["web"]));
 }

@@ -9,7 +9,7 @@ use model::{Event, Mark, Moment, NodeId, Protocol, Random};
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
 
-use super::interface::{Action, Message, Origin, Request, Verb};
+use super::interface::{Action, Isolation, Message, Origin, Request, Verb};
 use super::machine::Machine;
 use super::monitor::Guarantees;
 use super::{CHECK, Node};
@@ -96,7 +96,7 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned =
-        Pinned { runs: &[("*", 200)], sizes: &[4], sound: 30, marks_from: 4, ..Pinned::USUAL };
+        Pinned { runs: &[("*", 200)], sizes: &[4], sound: 20, marks_from: 4, ..Pinned::USUAL };
     const EXPLORED: bool = false;
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Node {
@@ -119,6 +119,11 @@ impl Exhibit for Node {
     fn request(_: &Lab<Self>, node: NodeId, count: u64, random: &mut Random) -> Option<Request> {
         if node == STORE {
             return None;
+        }
+        if random.chance(1, 40) {
+            let is_total = random.chance(2, 3);
+            let isolation = if is_total { Isolation::FromAll } else { Isolation::FromAgents };
+            return Some(Request::Isolate(isolation));
         }
         let action = match random.below(20) {
             0 => return Some(Request::Report { fails: random.chance(1, 2) }),

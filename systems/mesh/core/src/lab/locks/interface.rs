@@ -18,6 +18,14 @@ pub(super) enum Request {
     Call(u16, Action),
     /// The check of the agent fails, or passes again.
     Report { fails: bool },
+    /// The agent receives nothing from some nodes for a while, so that the others accuse it.
+    Isolate(Isolation),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(super) enum Isolation {
+    FromAgents,
+    FromAll,
 }
 
 /// A call. A number picks one of the sessions that the agent knows.
@@ -98,6 +106,7 @@ pub(super) enum Timer {
     /// The call with this count has had its pause, or has no answer.
     Call(u32),
     Follow,
+    Isolation,
     Lease(u64),
 }
 
@@ -119,6 +128,7 @@ impl Display for Request {
             Request::Call(call, action) => write!(f, "#{call} {action:?}"),
             Request::Report { fails: true } => f.write_str("check fails"),
             Request::Report { fails: false } => f.write_str("check passes"),
+            Request::Isolate(isolation) => write!(f, "isolate {isolation:?}"),
         }
     }
 }
@@ -176,6 +186,7 @@ impl Display for Timer {
             Timer::Agent(timer) => timer.fmt(f),
             Timer::Call(count) => write!(f, "call {count}"),
             Timer::Follow => f.write_str("follow"),
+            Timer::Isolation => f.write_str("isolation"),
             Timer::Lease(lease) => write!(f, "lease {lease}"),
         }
     }

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use model::{Never, NodeId, Out, Process};
 
-use super::interface::{Action, Indication, Message, Origin, Record, Request, Timer, Verb};
+use super::interface::{
+    Action, Indication, Isolation, Message, Origin, Record, Request, Timer, Verb,
+};
 use super::{CHECK, Node};
 use crate::lab::STORE;
 use crate::lab::computer::{address, node, settings};
@@ -17,6 +19,9 @@ use crate::{Agent, Check, CheckDefinition, Command, Health, Input, Instance, Kin
 use crate::{StoreRequest, StoreResponse};
 
 const TIMEOUT: Duration = Duration::from_millis(150);
+
+/// The length of an isolation: enough for a failure, an accusation and its grace.
+const ISOLATION: Duration = Duration::from_millis(800);
 
 /// The time to live of the agent's check. It outlasts a run.
 const CHECK_TTL: Duration = Duration::from_secs(24 * 3600);
@@ -28,6 +33,7 @@ pub(super) struct Machine {
     /// The sessions that the agent has known when their check failed.
     pub doomed: BTreeSet<String>,
     mutant: Option<Mutant>,
+    isolation: Option<Isolation>,
     /// The operations in progress, by the count of their current call.
     tasks: BTreeMap<u32, Task>,
     last_count: u32,
@@ -55,6 +61,7 @@ impl Machine {
             starts: 0,
             doomed: BTreeSet::new(),
             mutant,
+            isolation: None,
             tasks: BTreeMap::new(),
             last_count: 0,
             follow: (0, None),
@@ -83,6 +90,10 @@ impl Machine {
                 out.indicate(Indication::Began(call, request.clone()));
                 self.begin(request, Origin::Client(call), out);
             }
+            Request::Isolate(isolation) => {
+                self.isolation = Some(isolation);
+                out.set(Timer::Isolation, ISOLATION..ISOLATION);
+            }
             Request::Report { fails } => {
                 for (id, _, session) in self.agent.shared().sessions() {
                     let is_own = session.node == self.agent.name();
@@ -99,6 +110,7 @@ impl Machine {
 
     pub fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Node>) {
         match message {
+            _ if self.isolation.is_some_and(|it| it == Isolation::FromAll || from != STORE) => {}
             Message::Packet(messages) => self.input(Input::Packet(address(from), messages), out),
             Message::Push(list) => {
                 self.input(Input::List(list), out);
@@ -128,6 +140,7 @@ impl Machine {
                 }
                 self.follow(out);
             }
+            Timer::Isolation => self.isolation = None,
             Timer::Lease(_) => {}
         }
     }
