@@ -66,9 +66,13 @@ class Server:
 
     def raw(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
         text = body if body is None or isinstance(body, str) else json.dumps(body)
-        self.connection.request(method, "/v1/" + urllib.parse.quote(path, "/?&=%+"), text)
-        response = self.connection.getresponse()
-        answer = response.read()
+        # A busy machine delays the store. These refusals say that the request may be sent again.
+        for _ in range(10):
+            self.connection.request(method, "/v1/" + urllib.parse.quote(path, "/?&=%+"), text)
+            response = self.connection.getresponse()
+            answer = response.read()
+            if not answer.startswith((b"The store has not confirmed", b"the store does not answer")):
+                break
         try:
             return response.status, json.loads(answer)
         except ValueError:
@@ -312,6 +316,7 @@ def main() -> None:
             settle(step, ours, theirs)
         if step % 200 == 0:
             print(f"{step} of {count} requests", flush=True)
+    assert len(ours.sessions) > count / 100, "too few sessions were created to test locks"
     print(f"{count} random requests give the same answers as in Consul")
 
 

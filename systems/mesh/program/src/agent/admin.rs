@@ -96,6 +96,7 @@ fn metrics(running: &Running, agent: &Agent) -> String {
         "The requests of the API.",
         counts.requests.load(Relaxed),
     );
+    metrics.counter("mesh_answers", "The answers drawn for queries.", counts.drawn.load(Relaxed));
     for (name, help, value) in [
         ("ready", "Whether the agent answers queries.", is_ready.into()),
         ("store_up", "Whether the store answers.", agent.store_problem().is_none().into()),

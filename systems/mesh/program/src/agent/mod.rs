@@ -73,6 +73,8 @@ pub struct Counts {
     pub queries: AtomicU64,
     pub requests: AtomicU64,
     pub changes: AtomicU64,
+    /// The answers that were drawn from the copies. Watchers of one query share each.
+    pub drawn: AtomicU64,
     /// The latencies of the API's changes. A query may block for as long as its client asks.
     pub durations: node::Histogram,
 }

@@ -28,7 +28,7 @@ const HASH_BITS: u32 = 24;
 const HASH_MASK: u64 = (1 << HASH_BITS) - 1;
 
 /// The last answer to a query, and the changes since.
-pub struct Feed(Mutex<(Option<Result<Answer, Refusal>>, Receiver<Topic>)>);
+pub struct Feed(Mutex<(Option<Answer>, Receiver<Topic>)>);
 
 #[derive(Clone)]
 struct Answer {
@@ -108,15 +108,16 @@ impl Feed {
                 Err(TryRecvError::Empty | TryRecvError::Closed) => break,
             }
         }
-        // A doubt can end with time alone, so it is not kept.
-        if answer.as_ref().is_none_or(Result::is_err) {
-            *answer = None;
+        match answer {
+            Some(answer) => Ok(answer.clone()),
+            // A doubt can end with time alone, so a refusal is not kept.
+            None => Ok(answer.insert(draw()?).clone()),
         }
-        answer.get_or_insert_with(draw).clone()
     }
 }
 
 fn draw(running: &Running, selection: &Selection, is_pretty: bool) -> Result<Answer, Refusal> {
+    running.counts.drawn.fetch_add(1, Relaxed);
     let (status, value) = selection.render(running)?;
     let hash = fingerprint(&value) & HASH_MASK;
     let (kind, body) = match value {

@@ -71,8 +71,10 @@ fn a_session_with_more_locks_than_a_commit_holds_releases_all() {
     let session = agent.session(json!({ "Behavior": "delete", "TTL": "1h", "LockDelay": 0 }));
     let lock =
         |key| json!({ "KV": { "Verb": "lock", "Key": format!("k/{key}"), "Session": session } });
-    assert_eq!(agent.ask("PUT txn", Value::from_iter((0..64).map(lock))).0, 200);
-    assert_eq!(agent.get("kv/k/?keys").as_array().unwrap().len(), 64);
+    let clear = json!({ "KV": { "Verb": "delete-tree", "Key": "k/" } });
+    let steps = Value::from_iter([clear].into_iter().chain((0..63).map(lock)));
+    assert_eq!(agent.ask("PUT txn", steps).0, 200);
+    assert_eq!(agent.get("kv/k/?keys").as_array().unwrap().len(), 63);
     assert_eq!(agent.ask(&format!("PUT session/renew/{session}"), "").1[0]["TTL"], "1h");
     assert_eq!(agent.ask(&format!("PUT session/destroy/{session}"), "").1, true);
     assert_eq!(agent.ask("GET kv/k/?keys", "").0, 404);
@@ -135,6 +137,32 @@ fn checks_of_nodes_and_external_instances_reach_a_consistent_query() {
     a.put("maintenance?enable=false", Value::Null);
     b.ask("PUT catalog/deregister", json!({ "Node": "db" }));
     a.expect("passing", &["own"]);
+}
+
+#[test]
+fn the_watchers_of_one_query_share_each_answer() {
+    const WATCHERS: u64 = 60;
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let send = |port, path: &str| {
+        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        write!(stream, "GET {path} HTTP/1.0\r\n\r\n").unwrap();
+        stream
+    };
+    let count = |name: &str| -> u64 {
+        let metrics = std::io::read_to_string(send(agent.port + 2, "/metrics")).unwrap();
+        let line = metrics.lines().find(|line| line.starts_with(name)).unwrap();
+        line.rsplit(' ').next().unwrap().parse().unwrap()
+    };
+    let index = agent.send("GET /v1/health/service/web", "", "").1;
+    let path = format!("/v1/health/service/web?index={index}");
+    let watchers = Vec::from_iter((0..WATCHERS).map(|_| send(agent.port, &path)));
+    wait_for("the watchers", || (count("synod_mesh_http_requests") > WATCHERS).then_some(()));
+    agent.put("service/register", json!({ "Name": "web", "Port": 81 }));
+    for watcher in watchers {
+        assert!(std::io::read_to_string(watcher).unwrap().contains(r#""Port":81"#));
+    }
+    assert!(count("synod_mesh_answers") < WATCHERS / 2);
 }
 
 #[test]

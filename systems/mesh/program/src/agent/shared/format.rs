@@ -18,9 +18,9 @@ pub const FORMAT: u64 = 1;
 /// The operations that the store allows in a transaction.
 const MAX_OPERATIONS: usize = 128;
 
-/// The operations in each part of a larger one. A nested transaction may have as many as its parent
-/// leaves, so 28 such parts are allowed.
-const NESTED_OPERATIONS: usize = 100;
+/// The parts into which a larger one is split. Each may have as many operations as the parts or the
+/// conditions of its parent leave: with 66 conditions, five parts hold the 260 of 64 locks.
+const MAX_PARTS: usize = 8;
 
 /// The beginning of all keys.
 pub struct Layout(pub String);
@@ -151,7 +151,8 @@ fn encode(mut value: Value) -> Vec<u8> {
 fn transaction(compare: Vec<pb::Compare>, mut requests: Vec<Request>) -> pb::TxnRequest {
     if requests.len() > MAX_OPERATIONS {
         let nest = |part: &[Request]| Request::RequestTxn(transaction(Vec::new(), part.into()));
-        requests = requests.chunks(NESTED_OPERATIONS).map(nest).collect();
+        let room = MAX_OPERATIONS.saturating_sub(compare.len().max(MAX_PARTS)).max(1);
+        requests = requests.chunks(room).map(nest).collect();
     }
     let success = requests.into_iter().map(|it| pb::RequestOp { request: Some(it) }).collect();
     pb::TxnRequest { compare, success, failure: Vec::new() }
