@@ -12,6 +12,9 @@ import time
 
 SERVICE = 'service { name = "cli" port = 81 tags = ["v1"] check { ttl = "1h" status = "passing" } }'
 
+# The handler of a watch makes the change that the watch must then report.
+HANDLER = "grep -q Mg== && { echo seen; kill $PPID; } || consul kv put cli/a 2"
+
 # Each line of the shell must print the same for both, or else match a pattern for both. Those that
 # begin with `until` are repeated, because Consul's agent publishes a change after its response.
 LINES = [
@@ -40,9 +43,7 @@ LINES = [
     ("consul kv delete -recurse cli/ && ! consul kv get cli/a", None),
     ("consul kv import @export.json && consul kv export cli/", None),
     ("consul watch -type=keyprefix -prefix=cli/ | grep -e Key -e Value", None),
-    # The handler of a watch makes the change that the watch must then report.
-    ("consul watch -type=key -key=cli/a 'grep -q Mg== && { echo seen; kill $PPID; } "
-     "|| consul kv put cli/a 2' | grep seen", None),
+    (f"consul watch -type=key -key=cli/a '{HANDLER}' | grep seen", None),
     ("consul lock cli/lock '! consul lock -timeout=100ms cli/lock echo second && echo first'", None),
     ("consul lock -n=2 cli/two 'consul lock -n=2 cli/two echo both'", None),
     ("consul lock -child-exit-code cli/lock false; echo $?", None),

@@ -71,7 +71,9 @@ class Server:
             self.connection.request(method, "/v1/" + urllib.parse.quote(path, "/?&=%+"), text)
             response = self.connection.getresponse()
             answer = response.read()
-            if not answer.startswith((b"The store has not confirmed", b"the store does not answer")):
+            if not answer.startswith(
+                (b"The store has not confirmed", b"the store does not answer")
+            ):
                 break
         try:
             return response.status, json.loads(answer)
@@ -87,11 +89,16 @@ class Server:
         if isinstance(value, list):
             items = [self.reduce(item) for item in value if not is_consul(value=item)]
             has_order = any(isinstance(it, str) or "Key" in it or "KV" in it for it in items)
-            return items if has_order else sorted(items, key=lambda it: json.dumps(it, sort_keys=True))
+            return (
+                items if has_order else sorted(items, key=lambda it: json.dumps(it, sort_keys=True))
+            )
         if not isinstance(value, dict):
             return next((name for name, own in self.sessions.items() if own == value), value)
         is_record = any(name[:1].isupper() for name in value)
-        names = (FIELDS & set(value) if is_record else set(value)) - {"consul-network-segment", "consul"}
+        names = (FIELDS & set(value) if is_record else set(value)) - {
+            "consul-network-segment",
+            "consul",
+        }
         if "Datacenter" in value and "Node" in value:
             names.discard("ID")
         if "Behavior" in value:
@@ -101,7 +108,9 @@ class Server:
         reduced = {name: self.reduce(value[name]) for name in names}
         if "Key" in value:
             reduced["is new"] = value["CreateIndex"] == value["ModifyIndex"]
-        return {name: it for name, it in reduced.items() if not is_record or it not in (None, [], {})}
+        return {
+            name: it for name, it in reduced.items() if not is_record or it not in (None, [], {})
+        }
 
     def index(self, key: str, choice: str) -> int:
         """Returns the index that `changed_keys` has seen, 0, or one that the key does not have."""
@@ -119,7 +128,9 @@ class Server:
 
     def state(self) -> Any:
         paths = ["health/state/any", "session/list", "kv/?recurse"]
-        return [self.send("GET", path) for path in paths + [f"catalog/service/{it}" for it in SERVICES]]
+        return [
+            self.send("GET", path) for path in paths + [f"catalog/service/{it}" for it in SERVICES]
+        ]
 
 
 Request = Callable[[Server], Any]
@@ -158,14 +169,24 @@ def write_key(draw: random.Random, created: int) -> Request:
 
 def read_keys(draw: random.Random, _: int) -> Request:
     key, prefix = draw.choice(KEYS), draw.choice(PREFIXES)
-    paths = [f"{key}?", f"{key}?raw", f"{prefix}?recurse", f"{prefix}?keys", f"{prefix}?keys&separator=/"]
+    paths = [
+        f"{key}?",
+        f"{key}?raw",
+        f"{prefix}?recurse",
+        f"{prefix}?keys",
+        f"{prefix}?keys&separator=/",
+    ]
     path = f"kv/{draw.choice(paths)}&{draw.choice(['', 'consistent'])}"
     return lambda server: (path, server.send("GET", path))
 
 
 def transact(draw: random.Random, created: int) -> Request:
     steps = [
-        (draw.choice(VERBS), draw.choice(KEYS), draw.choice(["present", "present", "zero", "wrong"]))
+        (
+            draw.choice(VERBS),
+            draw.choice(KEYS),
+            draw.choice(["present", "present", "zero", "wrong"]),
+        )
         for _ in range(draw.randint(1, 3))
     ]
     session, value = pick_session(draw, created), base64.b64encode(draw.randbytes(9)).decode()
@@ -183,7 +204,11 @@ def transact(draw: random.Random, created: int) -> Request:
 
 
 def create_session(draw: random.Random, created: int) -> Request:
-    body = {"LockDelay": "0s", "Behavior": draw.choice(["release", "delete"]), "TTL": draw.choice(["", "1h"])}
+    body = {
+        "LockDelay": "0s",
+        "Behavior": draw.choice(["release", "delete"]),
+        "TTL": draw.choice(["", "1h"]),
+    }
     binding: dict[str, Any] = draw.choice([
         {}, {}, {"NodeChecks": []}, {"NodeChecks": ["serfHealth", "disk"]},
         {"ServiceChecks": [{"ID": "service:web1"}]}, {"Node": "db1", "NodeChecks": []},
@@ -218,6 +243,8 @@ def draw_service(draw: random.Random) -> tuple[str, dict[str, Any]]:
 
 def change_external(draw: random.Random, _: int) -> Request:
     name, service = draw_service(draw)
+    # Consul leaves outdated tags in the checks of an external instance, so these never change.
+    service["Tags"] = ["v1"] if name == "web" else []
     node, check = draw.choice(NODES), f"c{draw.randint(1, 3)}"
     body: dict[str, Any] = {"Node": node}
     if draw.random() < 0.25:
@@ -269,7 +296,10 @@ def query(draw: random.Random, _: int) -> Request:
     if tests and draw.random() < 0.7:
         shape = draw.choice(["{}", "not {}", "{} and {}", "{} or {} and {}", "not ({} or {})"])
         parameters["filter"] = shape.format(*draw.choices(tests, k=3))
-    if form.startswith(("health/s", "health/c", "catalog/s", "catalog/nodes")) and draw.random() < 0.2:
+    if (
+        form.startswith(("health/s", "health/c", "catalog/s", "catalog/nodes"))
+        and draw.random() < 0.2
+    ):
         parameters["node-meta"] = "rack:r1"
     if form.startswith("health/service"):
         parameters |= draw.choice([{}, {"passing": ""}, {"tag": "v1"}, {"consistent": ""}])
