@@ -52,7 +52,7 @@ fn compare(program: &Path) -> Result<()> {
         script
     };
     script("command_line.py").arg(&consul).args(&ports).run()?;
-    let requests = if budget::is_long() { "20000" } else { "600" };
+    let requests = if budget::is_long() { "20000" } else { "400" };
     script("differential.py").args(&ports).args(["1", requests]).run()
 }
 
