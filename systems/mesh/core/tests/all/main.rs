@@ -4,7 +4,8 @@ mod catalog;
 mod checks;
 mod dns;
 mod gossip;
+mod sessions;
 mod store;
 mod support;
 
-pinned::tests!(&[mesh::lab::MESH]);
+pinned::tests!(&[mesh::lab::MESH, mesh::lab::LOCKS]);

@@ -96,6 +96,7 @@ fn metrics(running: &Running, agent: &Agent) -> String {
         "The requests of the API.",
         counts.requests.load(Relaxed),
     );
+    metrics.counter("mesh_answers", "The answers drawn for queries.", counts.drawn.load(Relaxed));
     for (name, help, value) in [
         ("ready", "Whether the agent answers queries.", is_ready.into()),
         ("store_up", "Whether the store answers.", agent.store_problem().is_none().into()),
@@ -110,7 +111,7 @@ fn metrics(running: &Running, agent: &Agent) -> String {
     });
     metrics.gauges("mesh_members", "The members of the group.", "state", &members);
     let instances = Health::ALL.map(|health| {
-        let all = agent.catalog().services().flat_map(|service| agent.locate(service));
+        let all = agent.services().flat_map(|service| agent.locate(service));
         let count = all.filter(|it| it.health == health).count();
         (health.name(), count as i64)
     });
