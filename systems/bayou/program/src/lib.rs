@@ -13,6 +13,7 @@ mod http;
 mod log;
 mod peers;
 mod room;
+mod salvage;
 mod simulation;
 mod sql;
 #[doc(hidden)]

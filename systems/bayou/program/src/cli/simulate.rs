@@ -9,7 +9,7 @@ use commands::watch::ProgressLine;
 use model::Named;
 use serde_json::json;
 
-use crate::simulation::{self, Mark};
+use crate::simulation::{self, Mark, Workload};
 
 #[derive(Args)]
 pub struct Simulate {
@@ -19,6 +19,9 @@ pub struct Simulate {
     /// The number of runs. Their files are in TMPDIR, so a directory in memory makes them faster
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..))]
     runs: u64,
+    /// The workloads of each run
+    #[arg(long, value_enum, value_delimiter = ',', default_value = "keys,takeovers")]
+    workload: Vec<Workload>,
     /// Print every step
     #[arg(long, conflicts_with = "json")]
     trace: bool,
@@ -35,7 +38,7 @@ impl Simulate {
         for number in 0..self.runs {
             let seed = self.seed.wrapping_add(number);
             line.show(format_args!("run {} of {}", number + 1, self.runs));
-            let report = simulation::run(seed)?;
+            let report = simulation::run(seed, &self.workload)?;
             line.clear();
             for mark in report.marks {
                 *marks.entry(mark.to_string()).or_default() += 1;

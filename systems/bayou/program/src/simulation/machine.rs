@@ -10,6 +10,7 @@ use crate::error::Result;
 use crate::folder::Folder;
 use crate::log::Identity;
 use crate::sql::connection;
+use crate::transfer::{self, Counts, Extent};
 
 pub struct Machine {
     pub folder: Folder,
@@ -29,6 +30,17 @@ impl Machine {
     /// Opens a database as an application does.
     pub fn open(&self, view: View) -> Result<Connection> {
         connection::open_existing(&self.file(view, "db"), OpenFlags::SQLITE_OPEN_READ_ONLY)
+    }
+
+    /// Sends another replica what it lacks.
+    pub fn send(&self, receiver: &Machine, extent: Extent) -> Result<Counts> {
+        let mut bytes = Vec::new();
+        transfer::export(&self.folder, receiver.state()?.known, None, extent, &mut bytes)?;
+        let mut input = &bytes[..];
+        let header = transfer::read_header(&mut input)?;
+        let mut counts = Counts::default();
+        transfer::import(&receiver.folder, &header, &mut input, &mut counts)?;
+        Ok(counts)
     }
 
     /// Remembers a database as the one that is on the disk.

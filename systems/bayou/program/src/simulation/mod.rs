@@ -12,6 +12,8 @@
 //! | a session is refused a key that has passed to another row, until it reads that | the tags |
 //! | no write fails in a run without conflicts | |
 //! | in the end, all writes are committed, and all databases are equal | |
+//!
+//! [`takeovers`] is a second workload.
 
 mod client;
 mod joins;
@@ -19,12 +21,14 @@ mod machine;
 mod reference;
 mod schema;
 mod script;
+mod takeovers;
 mod traveller;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use bayou::{ReplicaId, State, Storage, View, Write, WriteId};
+use clap::ValueEnum;
 use model::{Random, named};
 use tempfile::TempDir;
 
@@ -36,7 +40,7 @@ use crate::sql::database::Database;
 use crate::sql::history;
 use crate::sql::operation::{Document, Operation};
 use crate::sql::value::Parameters;
-use crate::transfer::{self, Counts, Extent};
+use crate::transfer::Extent;
 use client::Client;
 use machine::Machine;
 use reference::{Reference, Sight, dump};
@@ -66,6 +70,10 @@ named! {
         LostState,
         /// A replica refuses a session a key that has passed to another row.
         StaleKey,
+        /// A replica salvages the writes of another.
+        Salvaged,
+        /// A client retries a failed retry.
+        SecondRetry,
     }
 }
 
@@ -91,31 +99,52 @@ struct Run<'a> {
     report: &'a mut Report,
 }
 
-/// Runs one seed. Fails only if there is no temporary directory.
-pub fn run(seed: u64) -> Result<Report> {
-    let directory = TempDir::with_prefix("synod-bayou-sim-")?;
+/// What the clients and operators of a run do.
+#[derive(Clone, Copy, ValueEnum)]
+pub enum Workload {
+    /// Write to random tables by their keys, through crashes
+    Keys,
+    /// Retry failed writes, force promotions, and salvage replicas
+    Takeovers,
+}
+
+/// Runs one seed of some workloads. Fails only if there is no temporary directory.
+pub fn run(seed: u64, workloads: &[Workload]) -> Result<Report> {
     let mut report = Report::default();
+    for workload in workloads {
+        let directory = TempDir::with_prefix("synod-bayou-sim-")?;
+        let result = match workload {
+            Workload::Keys => run_keys(seed, directory.path(), &mut report),
+            Workload::Takeovers => takeovers::run(seed, directory.path(), &mut report),
+        };
+        if let Err(error) = result {
+            report.violation = Some(error.to_string());
+            break;
+        }
+    }
+    Ok(report)
+}
+
+fn run_keys(seed: u64, directory: &Path, report: &mut Report) -> Result<()> {
     let mut random = Random::child(seed, "bayou-sql");
     let mut run = Run {
         is_calm: random.chance(1, 4),
         random,
-        directory: directory.path(),
+        directory,
         machines: Vec::new(),
         traveller: Traveller::new(seed as usize % REPLICAS),
         log: BTreeMap::new(),
         scripts: BTreeMap::new(),
-        report: &mut report,
+        report,
     };
-    let result = run.found().and_then(|()| (0..STEPS).try_for_each(|step| run.step(step)));
-    let result = result.and_then(|()| run.finish());
-    report.violation = result.err().map(|error| error.to_string());
-    Ok(report)
+    run.found()?;
+    (0..STEPS).try_for_each(|step| run.step(step))?;
+    run.finish()
 }
 
 impl Run<'_> {
     fn found(&mut self) -> Result<()> {
-        let sqlite = rusqlite::version().into();
-        let identity = Identity { database: 1, max_steps: MAX_STEPS, sqlite };
+        let identity = identity();
         let path = |index| self.directory.join(format!("n{index}"));
         self.machines.push(Machine::create(&path(0), &identity, ReplicaId::PRIMARY)?);
         let schema = schema::draw(&mut self.random).into_iter().map(Statement::plain).collect();
@@ -295,13 +324,7 @@ impl Run<'_> {
     }
 
     fn send(&mut self, from: usize, to: usize, extent: Extent) -> Result<()> {
-        let (sender, receiver) = (&self.machines[from], &self.machines[to]);
-        let mut bytes = Vec::new();
-        transfer::export(&sender.folder, receiver.state()?.known, None, extent, &mut bytes)?;
-        let mut input = &bytes[..];
-        let header = transfer::read_header(&mut input)?;
-        let mut counts = Counts::default();
-        transfer::import(&receiver.folder, &header, &mut input, &mut counts)?;
+        let counts = self.machines[from].send(&self.machines[to], extent)?;
         self.report.trace.push(format!("n{from} sends n{to} {counts}"));
         if counts.snapshots > 0 {
             self.report.marks.push(Mark::Snapshot);
@@ -382,6 +405,10 @@ impl Run<'_> {
         order.extend(self.log.keys().filter(is_tentative).cloned());
         Ok(order)
     }
+}
+
+fn identity() -> Identity {
+    Identity { database: 1, max_steps: MAX_STEPS, sqlite: rusqlite::version().into() }
 }
 
 fn require(holds: bool, violation: &str) -> Result<()> {

@@ -64,6 +64,7 @@ pub fn check(file: &Path) -> Result<Vec<String>> {
             database.execute_batch(&format!("DROP TABLE {}", quote(&name)))?;
         }
     }
+    notices.extend(drop_index_triggers(&database)?);
     let entries = Features::entries_after(&database, 0)?;
     if entries.is_empty() {
         return Err(invalid("it has no tables: the command create founds an empty database"));
@@ -133,6 +134,22 @@ fn open(file: &Path) -> Result<Connection> {
     math::add(&database)?;
     database.execute_batch("PRAGMA synchronous = OFF; PRAGMA ignore_check_constraints = ON")?;
     Ok(database)
+}
+
+/// Drops the triggers on the tables in which FTS5 stores an index, and returns a notice of each. No
+/// replica could load them, because only FTS5 may change those tables.
+fn drop_index_triggers(database: &Connection) -> Result<Vec<String>> {
+    let query = "SELECT t.name, t.tbl_name FROM sqlite_schema t JOIN pragma_table_list l
+        ON l.name = t.tbl_name COLLATE NOCASE WHERE t.type = 'trigger' AND l.type = 'shadow'";
+    let mut query = database.prepare(query)?;
+    let triggers = query.query_map([], |row| row.try_into())?;
+    let mut notices = Vec::new();
+    for (name, table) in triggers.collect::<rusqlite::Result<Vec<(String, String)>>>()? {
+        database.execute_batch(&format!("DROP TRIGGER {}", quote(&name)))?;
+        notices
+            .push(format!("the trigger {name:.60} is not kept: {table:.60} belongs to an index"));
+    }
+    Ok(notices)
 }
 
 /// Returns the names of the application's tables that are not virtual.

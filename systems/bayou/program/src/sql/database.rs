@@ -20,7 +20,7 @@ use super::key_changes::KeyChanges;
 use super::operation::{Operation, changes_schema};
 use super::outcome::Outcome;
 use super::runner::Runner;
-use super::sandbox::{Sandbox, Stop};
+use super::sandbox::{MAX_VIEW_ALLOWANCE, Sandbox, Stop};
 use super::tentative::{self, TentativeIndex};
 use super::trial::Trial;
 use super::undo::{self, Tracker, Triggers};
@@ -308,6 +308,12 @@ impl Database {
         }
         self.enter(environment.cloned(), false)?;
         self.sandbox.allowance = self.allowances.get(id).copied().unwrap_or(1);
+        if self.sandbox.allowance >= MAX_VIEW_ALLOWANCE {
+            // An interruption may now fail the write. This discards the statements and the caches
+            // of FTS5, so that it comes at the same step on every replica.
+            self.tracker.unwatch(&self.connection)?;
+            connection::reload_schema(&self.connection)?;
+        }
         let outcome =
             self.attempt(operation, intent.map_or(Mode::Format1, |it| Mode::Checked(id, it)));
         self.sandbox.leave();
@@ -492,4 +498,39 @@ fn triggers_for(intent: &Intent) -> Triggers {
 pub fn position(connection: &Connection) -> Result<u64> {
     let query = "SELECT coalesce(max(number), 0) FROM bayou_committed";
     Ok(own(connection, query)?.query_row([], |row| row.get::<_, i64>(0))? as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use bayou::ReplicaId;
+
+    use super::*;
+    use crate::sql::operation::Document;
+
+    const INDEXED_VIEW: &str = "CREATE VIEW numbers AS WITH RECURSIVE c (i) AS (
+            SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 77) SELECT i AS id, i AS text FROM c;
+        CREATE VIRTUAL TABLE search USING fts5 (text, content = numbers, content_rowid = id)";
+
+    #[test]
+    fn the_last_allowance_of_a_write_lasts_equally_long_whatever_has_run_before() -> Result<()> {
+        let directory = tempfile::tempdir()?;
+        let mut database = Database::open(&directory.path().join("db"), 1_000_000)?;
+        let mut execute = |stamp: u64, sql: &str, allowance: i64| -> Result<i64> {
+            let id = WriteId { stamp, replica: ReplicaId::PRIMARY };
+            let operation = Document::from_sql(sql).compile()?;
+            database.allowances.insert(id.clone(), allowance);
+            database.begin()?;
+            assert_eq!(database.run(&id, &operation, None)?, Some(Outcome::of(Some(0))));
+            Ok(database.sandbox.ticks_left())
+        };
+        execute(1, INDEXED_VIEW, 1)?;
+        let rebuild = "INSERT INTO search (search) VALUES ('rebuild')";
+        // From here on, each rebuild finds the same rows.
+        execute(2, rebuild, 1)?;
+        let first = execute(3, rebuild, MAX_VIEW_ALLOWANCE)?;
+        for stamp in 4..12 {
+            assert_eq!(execute(stamp, rebuild, MAX_VIEW_ALLOWANCE)?, first);
+        }
+        Ok(())
+    }
 }

@@ -3,6 +3,8 @@
 //! A retry takes the place of a failed write, whatever its own outcome is. So the work is listed
 //! once, and takes effect once, even if several replicas retry it while they are apart.
 
+use std::collections::BTreeMap;
+
 use bayou::WriteId;
 use rusqlite::{Connection, OptionalExtension, Result};
 
@@ -10,6 +12,7 @@ use super::connection::own;
 use super::history;
 use super::undo::Tracker;
 use super::value::Value;
+use crate::error::Error;
 
 /// The first retry creates the table.
 pub const SCHEMA: &str =
@@ -40,6 +43,34 @@ pub fn replacement(connection: &Connection, id: &WriteId) -> Result<Option<Strin
     }
     let mut query = own(connection, "SELECT retry FROM bayou_retries WHERE write = ?")?;
     query.query_row([id.to_string()], |row| row.get(0)).optional()
+}
+
+/// Returns an earlier attempt of each retry: the write whose place it has taken, or would have.
+pub fn originals(connection: &Connection) -> crate::error::Result<BTreeMap<WriteId, WriteId>> {
+    let mut originals = BTreeMap::new();
+    if !exists(connection)? {
+        return Ok(originals);
+    }
+    let mut replacements = BTreeMap::<WriteId, WriteId>::new();
+    let mut query = own(connection, "SELECT write, retry FROM bayou_retries")?;
+    for row in query.query_map([], |row| row.try_into())? {
+        let (write, retry): (String, String) = row?;
+        let parse = |name: String| name.parse().map_err(Error::Damaged);
+        replacements.insert(parse(write)?, parse(retry)?);
+    }
+    // The retries that have met an obstacle lead to the same write as its original, and follow that.
+    for (write, replacement) in &replacements {
+        if write < replacement {
+            originals.entry(replacement.clone()).or_insert_with(|| write.clone());
+        }
+    }
+    for (write, replacement) in &replacements {
+        let original = originals.get(replacement).unwrap_or(replacement).clone();
+        if original < *write {
+            originals.entry(write.clone()).or_insert(original);
+        }
+    }
+    Ok(originals)
 }
 
 /// Returns why a retry of a write must not run, if it must not.

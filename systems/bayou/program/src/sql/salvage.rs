@@ -3,13 +3,17 @@
 //! Such writes follow commits that no log has, so anti-entropy cannot deliver them, and their
 //! premises mean nothing in another history. A new write, the *carrier*, adds each to the failed
 //! writes under its own name. So the work takes effect once, even if several replicas salvage and
-//! retry it, or if a replica with a longer log delivers it after all.
+//! retry it, or if a replica with a longer log delivers it after all. The earlier attempts of a
+//! retry get carriers too, so that none of them can run beside it.
+
+use std::collections::BTreeMap;
 
 use bayou::{VersionVector, WriteId};
 
 use super::acceptance::Acceptance;
 use super::database::{self, Database, KEPT_OUTCOMES};
-use super::intent::{Intent, Note, Premise, Salvaged};
+pub use super::intent::Salvaged;
+use super::intent::{Intent, Note, Premise};
 use super::operation::{Document, Operation};
 use super::outcome::Outcome;
 use super::{history, retries};
@@ -23,35 +27,38 @@ const SALVAGED: &str = "it follows commits that were lost with a primary";
 const NOTHING: &str = "SELECT 'salvaged'";
 
 impl Database {
-    /// Returns the carrier of a write, unless the database lists that as failed already. `known`
-    /// has the writes of this replica.
-    pub fn carrier(
-        &mut self,
+    /// Returns the attempts of a write's work that the database lacks, the earliest first. `known`
+    /// has the writes of this replica, and `originals` are those of the write's own database.
+    pub fn missing_attempts(
+        &self,
         id: &WriteId,
         operation: &Operation,
         known: &VersionVector,
-        how: Acceptance<'_>,
-    ) -> Result<Option<Operation>> {
-        let is_known = |id: &WriteId| -> Result<bool> {
-            Ok(known.contains(id) || history::deviation(&self.connection, id)?.is_some())
-        };
-        let mut salvaged = unpack(id, operation)?;
-        if is_known(&salvaged.id)? {
-            return Ok(None);
-        }
-        // A lost original is listed first, so that it cannot run beside its retry.
-        if let Some(original) = &salvaged.original
-            && !is_known(original)?
+        originals: &BTreeMap<WriteId, WriteId>,
+    ) -> Result<Vec<Salvaged>> {
+        let Salvaged { id, content, mut original } = unpack(id, operation)?;
+        let mut attempts = Vec::new();
+        let mut next = Some(id);
+        while let Some(id) = next
+            && !known.contains(&id)
+            && history::deviation(&self.connection, &id)?.is_none()
         {
-            salvaged.id = original.clone();
-            salvaged.original = None;
+            // A write that has left the log has lost its intent.
+            next = original.take().or_else(|| originals.get(&id).cloned());
+            attempts.push(Salvaged { id, content: content.clone(), original: next.clone() });
         }
+        attempts.reverse();
+        Ok(attempts)
+    }
+
+    /// Returns the carrier of a write.
+    pub fn carrier(&mut self, salvaged: Salvaged, how: Acceptance<'_>) -> Result<Operation> {
         let mut carrier = Document::from_sql(NOTHING).compile()?;
         self.try_out(&mut carrier, how)?;
         let mut intent = Intent::of(&carrier)?.expect("A trial adds an intent.");
         intent.premises.insert(Premise::Note(Note::Salvages(salvaged)));
         intent.attach(&mut carrier)?;
-        Ok(Some(carrier))
+        Ok(carrier)
     }
 
     /// Adds a salvaged write to the failed ones, unless it is listed or executed already.

@@ -48,8 +48,8 @@ const FULL_TEXT_FACTOR: i64 = 10;
 const ALLOWANCE_GROWTH: i64 = 8;
 
 /// The largest allowance if FTS5 reads a view, which may never end. The trial has had 1, so only a
-/// write whose work has grown 64 times since then gets here.
-const MAX_VIEW_ALLOWANCE: i64 = 64;
+/// write whose work has grown more than 8 times since then gets here. It runs without caches.
+pub const MAX_VIEW_ALLOWANCE: i64 = 64;
 
 /// Whose statement runs.
 const REPLICA: u8 = 0;
@@ -240,6 +240,12 @@ impl Sandbox {
             Err(stop) if self.shared.has_interrupted.load(Relaxed) => Err(self.interrupted(stop)),
             result => result,
         }
+    }
+
+    /// Returns the ticks that the last statement has left.
+    #[cfg(test)]
+    pub fn ticks_left(&self) -> i64 {
+        self.shared.ticks_left.load(Relaxed)
     }
 
     /// Notes an interruption that the write's own steps have not caused, and returns its error.

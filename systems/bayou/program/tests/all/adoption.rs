@@ -124,3 +124,14 @@ fn a_row_is_adopted_only_if_a_write_can_update_it() {
     it.settle();
     assert_eq!(it.rows("p", &["SELECT b FROM t WHERE id = 7"]), "1");
 }
+
+#[test]
+fn triggers_on_the_tables_of_a_full_text_index_are_dropped_with_a_warning() {
+    // `sqlite-utils enable-counts` creates such a trigger for every table.
+    let counts = "CREATE TABLE counts (n); CREATE TRIGGER counted AFTER INSERT ON Search_data
+        BEGIN INSERT INTO counts VALUES (1); END";
+    let it = Workspace::empty();
+    fs::write(it.path("old.sql"), format!("{OLD} {counts}")).unwrap();
+    assert!(it.ok("p", &["adopt", "old.sql"]).contains("trigger counted is not kept"));
+    check_adopted(&it);
+}

@@ -218,3 +218,29 @@ fn a_lost_write_that_arrives_after_its_salvaged_correction_has_no_effect() {
     it.send("b", "p");
     assert_eq!(it.rows("p", &[NOTES]), "x corrected");
 }
+
+#[test]
+fn a_lost_write_does_not_run_beside_a_salvaged_retry_of_its_retry() {
+    // The last retry is tentative, or it too has failed and left the log.
+    for taken in [&["first", "second"][..], &["first", "second", "third"]] {
+        let it = Workspace::with_writes(&[SCHEMA, "CREATE UNIQUE INDEX once ON notes (text)"]);
+        it.ok("p", &["backup", "nightly"]);
+        it.write("a", &[&add("first")]);
+        it.open("a").invite(&it.path("b")).unwrap();
+        for (text, correction) in taken.iter().zip([Some("second"), Some("third"), None]) {
+            it.write("p", &[&add(text)]);
+            it.settle();
+            let Some(correction) = correction else { break };
+            let failed = it.ok("a", &["failed"]);
+            it.ok("a", &["retry", failed.split(' ').next().unwrap(), &add(correction)]);
+        }
+        it.ok("a", &["truncate"]);
+        fs::remove_dir_all(it.path("p")).unwrap();
+        it.ok("p", &["restore", "nightly"]);
+        it.write("p", &[&add("x")]);
+        assert!(it.ok("p", &["salvage", "a"]).contains("salvaged writes: 1"));
+        it.ok("p", &["retry", "--all"]);
+        it.send("b", "p");
+        assert_eq!(it.rows("p", &[NOTES]), "x third");
+    }
+}
