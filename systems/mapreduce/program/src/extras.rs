@@ -1,4 +1,4 @@
-//! The settings of a job that only a plan of format 2 has.
+//! The settings of a job that a plan of format 1 lacks.
 
 use mapreduce::streaming::selection::Selection;
 use serde::{Deserialize, Serialize};
@@ -62,4 +62,6 @@ pub enum Container {
     Sequence(Packing),
     /// Records are counted, and dropped.
     Nothing,
+    /// In format 3: a sequence file whose keys are the offsets of lines, as `LongWritable`.
+    NumberedSequence(Packing),
 }

@@ -10,8 +10,9 @@ use replica::{Machine, Operation};
 use crate::formats::Pair;
 use crate::formats::codec::Codec;
 use crate::formats::input::Framing;
+use crate::job::Settings;
+use crate::job::configuration::Configuration;
 use crate::job::options::Options;
-use crate::job::{Settings, configuration};
 use crate::net::wire::{GfsAccount, Request, SERVICE};
 use crate::pattern;
 use crate::shell::Call;
@@ -35,7 +36,7 @@ pub fn decode(input: &[u8]) {
     let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
     _ = Tracker::default().note(first);
     _ = pattern::expand_braces(first);
-    _ = configuration::parse(input);
+    _ = Configuration::default().read(input);
     _ = Call::parse(&Vec::from_iter(text.split(' ').map(String::from)));
     _ = Selection::parse(first, b"\t").map(|selection| selection.select(rest.as_bytes()));
     read_in_all_formats(input);
@@ -56,6 +57,7 @@ fn read_in_all_formats(file: &[u8]) {
         Framing::Delimited(b"\n\n".into()),
         Framing::Elements { begin: b"{".into(), end: b"}".into() },
         Framing::Sequence { is_hex: true },
+        Framing::Objects { may_be_text: false },
     ];
     let compressed = Codec::ALL.map(|codec| (Framing::Lines, Some(codec)));
     for (framing, codec) in framings.map(|it| (it, None)).into_iter().chain(compressed) {

@@ -10,13 +10,17 @@ use mapreduce::streaming::keys::{KeyParts, Partitioner};
 use mapreduce::streaming::lines::{Fields, SplitLines};
 use serde::{Deserialize, Serialize};
 
-use crate::extras::Extras;
+use crate::extras::{Container, Extras};
 use crate::formats::codec::Codec;
 use crate::formats::input::Framing;
 use crate::storage::{Identity, Location, Storage};
 
 /// The version of the encoding of a [`Plan`] and its splits. A worker refuses a later one.
-pub const FORMAT: u8 = 2;
+/// Format 3 has the encoding of format 2, with further variants. Its nodes publish side files.
+pub const FORMAT: u8 = 3;
+
+/// The version that has added the [`Extras`].
+const EXTRAS_FORMAT: u8 = 2;
 
 /// The version of a plan that needs nothing of a later one, so that every worker can run it.
 pub const FIRST_FORMAT: u8 = 1;
@@ -148,17 +152,22 @@ impl Fingerprint {
 impl Plan {
     /// Returns the lowest format in which no worker would ignore one of its settings.
     pub fn format(&self) -> u8 {
+        if matches!(self.extras.input.framing, Framing::Objects { .. })
+            || matches!(self.extras.output.container, Container::NumberedSequence(_))
+        {
+            return FORMAT;
+        }
         let is_first = self.extras == Extras::default()
             && self.codec.is_none_or(Codec::is_in_first_format)
             && !matches!(self.partitioner, Partitioner::StringHash | Partitioner::NumberHash);
-        if is_first { FIRST_FORMAT } else { FORMAT }
+        if is_first { FIRST_FORMAT } else { EXTRAS_FORMAT }
     }
 
     /// Encodes it in that format.
     pub fn encode(&self) -> Vec<u8> {
         let bytes = match self.format() {
             FIRST_FORMAT => postcard::to_allocvec(&(FIRST_FORMAT, self, &self.snapshots)),
-            _ => postcard::to_allocvec(&(FORMAT, self, &self.snapshots, &self.extras)),
+            format => postcard::to_allocvec(&(format, self, &self.snapshots, &self.extras)),
         };
         bytes.expect("Every plan has an encoding.")
     }
@@ -171,7 +180,7 @@ impl Plan {
                     if trailer.is_empty() { None } else { postcard::from_bytes(trailer)? };
                 Ok(Plan { snapshots, ..plan })
             }),
-            [FORMAT, bytes @ ..] => postcard::from_bytes::<(Plan, _, _)>(bytes)
+            [EXTRAS_FORMAT | FORMAT, bytes @ ..] => postcard::from_bytes::<(Plan, _, _)>(bytes)
                 .map(|(plan, snapshots, extras)| Plan { snapshots, extras, ..plan }),
             _ => return Err("the job comes from a later version: upgrade this worker".into()),
         };

@@ -9,6 +9,7 @@ use super::codec::Codec;
 use super::records::Records;
 use super::sequence::{MAGIC, SequenceReader};
 use super::text::{Elements, KeyedLines, Lines};
+use super::writable::Form;
 
 /// The input format of a job. The default is plain lines.
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -37,6 +38,9 @@ pub enum Framing {
     Sequence { is_hex: bool },
     /// A sequence file if it begins like one, and else lines.
     Detected,
+    /// In format 3: one of the last two, for a job that only copies records. The objects of a
+    /// sequence file stay serialised.
+    Objects { may_be_text: bool },
 }
 
 /// The parts of a record that a mapper reads.
@@ -73,11 +77,18 @@ impl Framing {
         codec: Option<Codec>,
         range: Range<u64>,
     ) -> io::Result<Box<dyn Records + 'a>> {
-        if let Framing::Sequence { is_hex } = *self {
-            return Ok(Box::new(SequenceReader::new(source, is_hex)?));
-        }
-        if *self == Framing::Detected && source.fill_buf()?.starts_with(MAGIC) {
-            return Ok(Box::new(SequenceReader::new(source, false)?));
+        let is_sequence = source.fill_buf()?.starts_with(MAGIC);
+        let form = match *self {
+            Framing::Sequence { is_hex: true } => Some(Form::Printed),
+            Framing::Sequence { is_hex: false } => Some(Form::Piped),
+            Framing::Detected if is_sequence => Some(Form::Piped),
+            Framing::Objects { may_be_text } if is_sequence || !may_be_text => {
+                Some(Form::Serialised)
+            }
+            _ => None,
+        };
+        if let Some(form) = form {
+            return Ok(Box::new(SequenceReader::new(source, form)?));
         }
         if let Some(codec) = codec {
             source = Box::new(BufReader::new(codec.decoder(source)?));

@@ -6,11 +6,18 @@ use std::io::{self, ErrorKind};
 /// of a line that a program prints.
 pub const MAX_RECORD: usize = 64 << 20;
 
-/// A key with its value, as text.
+/// A key with its value.
 #[derive(Default)]
 pub struct Pair {
     pub key: Vec<u8>,
     pub value: Vec<u8>,
+}
+
+impl Pair {
+    pub fn clear(&mut self) {
+        self.key.clear();
+        self.value.clear();
+    }
 }
 
 /// The records of a split.

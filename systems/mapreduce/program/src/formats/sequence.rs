@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use super::codec::Codec;
 use super::records::{MAX_RECORD, Pair, Records, check_length, invalid};
 use super::writable::{
-    Writable, read_array, read_bytes, read_number, read_text, take, write_length, write_text,
+    Form, Types, Writable, read_array, read_bytes, read_number, read_text, take, write_length,
+    write_text,
 };
 
 /// The first bytes of a file. Its version follows.
@@ -49,10 +50,8 @@ struct Column {
 
 pub struct SequenceReader<R> {
     source: R,
-    key_type: Writable,
-    value_type: Writable,
-    /// Whether a `BytesWritable` is printed in hexadecimal.
-    is_hex: bool,
+    pub types: Types,
+    form: Form,
     packing: Packing,
     marker: [u8; 16],
     /// The bytes that were last read from the source.
@@ -63,11 +62,9 @@ pub struct SequenceReader<R> {
     left: usize,
 }
 
-/// Encodes records whose keys are `Text`. It appends to the buffer of its caller.
+/// Encodes records. It appends to the buffer of its caller.
 pub struct SequenceWriter {
     packing: Packing,
-    /// `Text` or `Null`.
-    value_type: Writable,
     marker: [u8; 16],
     keys: Column,
     values: Column,
@@ -78,7 +75,7 @@ pub struct SequenceWriter {
 
 impl<R: BufRead> SequenceReader<R> {
     /// Reads the header.
-    pub fn new(mut source: R, is_hex: bool) -> io::Result<SequenceReader<R>> {
+    pub fn new(mut source: R, form: Form) -> io::Result<SequenceReader<R>> {
         let mut stored = Vec::new();
         source.by_ref().take(MAGIC.len() as u64 + 1).read_to_end(&mut stored)?;
         match stored.strip_prefix(MAGIC) {
@@ -88,8 +85,8 @@ impl<R: BufRead> SequenceReader<R> {
             }
             _ => return Err(invalid("it is not a sequence file")),
         }
-        let key_type = Writable::of_class(&read_name(&mut source)?)?;
-        let value_type = Writable::of_class(&read_name(&mut source)?)?;
+        let key = Writable::of_class(&read_name(&mut source)?)?;
+        let value = Writable::of_class(&read_name(&mut source)?)?;
         let [is_compressed, has_blocks] = read_array(&mut source)?.map(|byte: u8| byte != 0);
         let mut packing = Packing::Plain;
         if is_compressed {
@@ -104,9 +101,8 @@ impl<R: BufRead> SequenceReader<R> {
         let (keys, values) = Default::default();
         Ok(SequenceReader {
             source,
-            key_type,
-            value_type,
-            is_hex,
+            types: Types { key, value },
+            form,
             packing,
             marker,
             stored,
@@ -132,12 +128,12 @@ impl<R: BufRead> SequenceReader<R> {
         let key_length = check_length(i32::from_be_bytes(read_array(&mut self.source)?))?;
         read_bytes(&mut self.source, length, &mut self.stored)?;
         let mut value = &self.stored[..];
-        self.key_type.print(take(&mut value, key_length)?, self.is_hex, &mut pair.key)?;
+        self.types.key.print(take(&mut value, key_length)?, self.form, &mut pair.key)?;
         if let Packing::Records(codec) = self.packing {
             decompress(codec, value, &mut self.values.bytes)?;
             value = &self.values.bytes;
         }
-        self.value_type.print(value, self.is_hex, &mut pair.value)
+        self.types.value.print(value, self.form, &mut pair.value)
     }
 
     /// Reads what follows the marker of a block.
@@ -171,8 +167,8 @@ impl<R: BufRead> Records for SequenceReader<R> {
             }
         }
         self.left -= 1;
-        self.key_type.print(self.keys.take_next()?, self.is_hex, &mut pair.key)?;
-        self.value_type.print(self.values.take_next()?, self.is_hex, &mut pair.value)?;
+        self.types.key.print(self.keys.take_next()?, self.form, &mut pair.key)?;
+        self.types.value.print(self.values.take_next()?, self.form, &mut pair.value)?;
         Ok(true)
     }
 }
@@ -181,14 +177,14 @@ impl SequenceWriter {
     /// Appends the header. The marker must be random, so that no record contains it.
     pub fn new(
         packing: Packing,
-        value_type: Writable,
+        types: Types,
         marker: [u8; 16],
         out: &mut Vec<u8>,
     ) -> SequenceWriter {
         out.extend_from_slice(MAGIC);
         out.push(VERSION);
-        write_text(Writable::Text.class().as_bytes(), out);
-        write_text(value_type.class().as_bytes(), out);
+        write_text(types.key.class().as_bytes(), out);
+        write_text(types.value.class().as_bytes(), out);
         out.push(u8::from(packing != Packing::Plain));
         out.push(u8::from(matches!(packing, Packing::Blocks(_))));
         if let Packing::Records(codec) | Packing::Blocks(codec) = packing {
@@ -197,12 +193,13 @@ impl SequenceWriter {
         out.extend(0_i32.to_be_bytes()); // It has no metadata.
         out.extend(marker);
         let (keys, values) = Default::default();
-        SequenceWriter { packing, value_type, marker, keys, values, count: 0, since_marker: 0 }
+        SequenceWriter { packing, marker, keys, values, count: 0, since_marker: 0 }
     }
 
+    /// Writes a serialised key and value.
     pub fn write(&mut self, (key, value): (&[u8], &[u8]), out: &mut Vec<u8>) -> io::Result<()> {
-        self.keys.push(Some(key));
-        self.values.push(if self.value_type == Writable::Null { None } else { Some(value) });
+        self.keys.push(key);
+        self.values.push(value);
         self.count += 1;
         let is_full = self.keys.bytes.len() + self.values.bytes.len() >= BLOCK;
         if is_full || !matches!(self.packing, Packing::Blocks(_)) {
@@ -244,13 +241,9 @@ impl SequenceWriter {
 }
 
 impl Column {
-    /// Adds a `Text`, or a `NullWritable`, which has no bytes.
-    fn push(&mut self, text: Option<&[u8]>) {
-        let start = self.bytes.len();
-        if let Some(text) = text {
-            write_text(text, &mut self.bytes);
-        }
-        write_length(self.bytes.len() - start, &mut self.lengths);
+    fn push(&mut self, object: &[u8]) {
+        self.bytes.extend_from_slice(object);
+        write_length(object.len(), &mut self.lengths);
     }
 
     fn take_next(&mut self) -> io::Result<&[u8]> {

@@ -30,8 +30,26 @@ pub enum Writable {
     Int,
     Long,
     VariableInt,
+    VariableLong,
     Float,
     Double,
+}
+
+/// The types of the keys and the values of a file.
+#[derive(Clone, Copy)]
+pub struct Types {
+    pub key: Writable,
+    pub value: Writable,
+}
+
+/// The form in which a reader returns an object.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    /// Its text, with plain bytes as they are.
+    Piped,
+    /// Its text, with plain bytes in hexadecimal.
+    Printed,
+    Serialised,
 }
 
 const CLASSES: [(&str, Writable); 12] = [
@@ -44,7 +62,7 @@ const CLASSES: [(&str, Writable); 12] = [
     ("IntWritable", Writable::Int),
     ("LongWritable", Writable::Long),
     ("VIntWritable", Writable::VariableInt),
-    ("VLongWritable", Writable::VariableInt),
+    ("VLongWritable", Writable::VariableLong),
     ("FloatWritable", Writable::Float),
     ("DoubleWritable", Writable::Double),
 ];
@@ -62,8 +80,11 @@ impl Writable {
         format!("{PACKAGE}{}", known.expect("Every type has a class.").0)
     }
 
-    /// Appends the text of a serialised object. `is_hex` chooses the form of plain bytes.
-    pub fn print(self, mut bytes: &[u8], is_hex: bool, text: &mut Vec<u8>) -> io::Result<()> {
+    /// Appends a serialised object in a form.
+    pub fn print(self, mut bytes: &[u8], form: Form, text: &mut Vec<u8>) -> io::Result<()> {
+        if form == Form::Serialised {
+            return text.write_all(bytes);
+        }
         let source = &mut bytes;
         match self {
             Writable::Text => {
@@ -73,7 +94,7 @@ impl Writable {
             Writable::Bytes => {
                 let length = check_length(i32::from_be_bytes(read_array(source)?))?;
                 let content = take(source, length)?;
-                if is_hex {
+                if form == Form::Printed {
                     for (index, byte) in content.iter().enumerate() {
                         write!(text, "{}{byte:02x}", if index == 0 { "" } else { " " })?;
                     }
@@ -87,7 +108,9 @@ impl Writable {
             Writable::Short => write!(text, "{}", i16::from_be_bytes(read_array(source)?))?,
             Writable::Int => write!(text, "{}", i32::from_be_bytes(read_array(source)?))?,
             Writable::Long => write!(text, "{}", i64::from_be_bytes(read_array(source)?))?,
-            Writable::VariableInt => write!(text, "{}", read_number(source)?)?,
+            Writable::VariableInt | Writable::VariableLong => {
+                write!(text, "{}", read_number(source)?)?
+            }
             Writable::Float => {
                 text.extend(java_float(f32::from_be_bytes(read_array(source)?)).bytes());
             }
@@ -96,6 +119,20 @@ impl Writable {
             }
         }
         if bytes.is_empty() { Ok(()) } else { Err(invalid("a record is damaged")) }
+    }
+
+    /// Appends the object with a text. It is a `Text`, a `NullWritable`, or the offset of a line.
+    pub fn serialise(self, text: &[u8], bytes: &mut Vec<u8>) -> io::Result<()> {
+        match self {
+            Writable::Text => write_text(text, bytes),
+            Writable::Null => {}
+            Writable::Long => {
+                let offset = str::from_utf8(text).ok().and_then(|it| it.parse::<i64>().ok());
+                bytes.extend(offset.ok_or_else(|| invalid("a key is no offset"))?.to_be_bytes());
+            }
+            _ => unreachable!("No other object is made from text."),
+        }
+        Ok(())
     }
 }
 

@@ -85,6 +85,10 @@ mod tests {
         -D mapred.output.compress=true -D dfs.replication=2 -D mapreduce.map.env=A=b \
         -D mapred.output.compression.codec=org.apache.hadoop.io.compress.SnappyCodec";
 
+    /// A job that has both variants that format 3 has added.
+    const COPYING_JOB: &str = "-input /in -output /out -inputformat AutoInputFormat -reducer NONE \
+        -outputformat SequenceFileOutputFormat";
+
     #[test]
     fn a_plan_has_format_1_unless_a_worker_of_that_format_would_misread_it() {
         let folder = tempfile::tempdir().unwrap();
@@ -118,16 +122,23 @@ mod tests {
         ] {
             assert_eq!(format(&format!("-mapper cat {more}")), 2, "{more}");
         }
+        assert_eq!(format("-outputformat SequenceFileOutputFormat"), 3);
+        assert_eq!(format("-inputformat SequenceFileInputFormat -reducer NONE"), 3);
     }
 
     #[test]
-    fn the_kept_plan_of_format_2_has_its_settings() {
-        let options = Options::parse(&Vec::from_iter(LATER_JOB.split(' '))).unwrap();
-        let plan = Settings::new(&options, 7).unwrap().plan;
-        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/plan-2");
-        let kept = Plan::decode(&std::fs::read(sample).unwrap()).unwrap();
-        assert_eq!(kept.extras, plan.extras);
-        assert_eq!((kept.mapper, kept.partitioner), (plan.mapper, plan.partitioner));
+    fn the_kept_plans_have_their_settings() {
+        for (name, job) in [("plan-2", LATER_JOB), ("plan-3", COPYING_JOB)] {
+            let options = Options::parse(&Vec::from_iter(job.split(' '))).unwrap();
+            let plan = Settings::new(&options, 7).unwrap().plan;
+            let sample = format!("{}/tests/samples/{name}", env!("CARGO_MANIFEST_DIR"));
+            if std::env::var_os("SYNOD_BLESS").is_some() && !std::fs::exists(&sample).unwrap() {
+                std::fs::write(&sample, plan.encode()).unwrap();
+            }
+            let kept = Plan::decode(&std::fs::read(sample).unwrap()).unwrap();
+            assert_eq!(kept.extras, plan.extras);
+            assert_eq!((kept.mapper, kept.partitioner), (plan.mapper, plan.partitioner));
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use clap::{Args, Command, ValueEnum};
 
-use super::configuration;
+use super::configuration::{self, Configuration};
 use super::properties::Properties;
 use crate::pattern::split_at_commas;
 use crate::storage::{DefaultFs, Storage};
@@ -132,12 +132,13 @@ impl Options {
     /// Reads the files of `--conf`, expands references between properties, and brings settings
     /// that have two spellings into one.
     pub fn load(&mut self) -> Result<(), String> {
-        let mut properties = Vec::new();
+        let mut files = Configuration::default();
         for file in &self.conf {
             let bytes = fs::read(file).map_err(|error| error.to_string());
-            let parsed = bytes.and_then(|bytes| configuration::parse(&bytes));
-            properties.extend(parsed.map_err(|why| format!("{}: {why}", file.display()))?);
+            let read = bytes.and_then(|bytes| files.read(&bytes));
+            read.map_err(|why| format!("{}: {why}", file.display()))?;
         }
+        let mut properties = files.properties;
         properties.extend(self.fs.take().map(|uri| (DEFAULT_FS.into(), uri)));
         self.properties.splice(..0, properties);
         self.properties = configuration::expand(&self.properties)?;

@@ -109,6 +109,6 @@ impl Properties {
     }
 }
 
-fn present_name(name: &str) -> &str {
+pub fn present_name(name: &str) -> &str {
     RENAMED.iter().find(|(_, former)| *former == name).map_or(name, |(present, _)| present)
 }

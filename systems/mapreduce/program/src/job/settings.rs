@@ -8,10 +8,11 @@ use mapreduce::streaming::keys::{KeyParts, Partitioner};
 
 use super::formats;
 use super::inputs::{Division, Subdirectories};
-use super::options::{CACHE_ARCHIVES, CACHE_FILES, DEFAULT_FS, Options, Partitioning};
+use super::options::{CACHE_ARCHIVES, CACHE_FILES, DEFAULT_FS, Options, Partitioning, simple_name};
 use super::programs::{Programs, variables};
 use super::properties::Properties;
-use crate::extras::{BuiltInMapper, Extras};
+use crate::extras::{BuiltInMapper, Container, Extras};
+use crate::formats::input::Framing;
 use crate::pattern::split_at_commas;
 use crate::plan::Plan;
 use crate::storage::Location;
@@ -55,6 +56,7 @@ impl Settings {
         } else if partitioning != Partitioning::Hash {
             given.ignore("--partitioner");
         }
+        keep_types(&mut plan, options, given);
         let name = given.text("mapreduce.job.name").unwrap_or(plan.output.name().into());
         let name = String::from_iter(name.chars().take(MAX_NAME));
         let (policy, division) = (policy(given)?, division(given)?);
@@ -146,6 +148,27 @@ fn sort_offsets(plan: &mut Plan, partitioning: Partitioning) -> Result<(), Strin
         return Err("the keys of this input would be sorted as text: add --mapper cat".into());
     }
     Ok(())
+}
+
+/// Lets the records of a job that only copies them keep their types, as in Hadoop.
+fn keep_types(plan: &mut Plan, options: &Options, given: &Properties) {
+    let Extras { input, output, mapper, reducer, .. } = &mut plan.extras;
+    let has_program = plan.combiner.is_some() || plan.reducer.is_some();
+    if *mapper != Some(BuiltInMapper::Identity) || reducer.is_some() || has_program {
+        return;
+    }
+    let may_be_text = input.framing == Framing::Detected;
+    let class = options.inputformat.as_deref().map(simple_name);
+    if may_be_text || class == Some("SequenceFileInputFormat") {
+        input.framing = Framing::Objects { may_be_text };
+    }
+    // That property can only name `Text`.
+    if (may_be_text || input.framing.has_offsets())
+        && given.peek("mapreduce.job.output.key.class").is_none()
+        && let Container::Sequence(packing) = output.container
+    {
+        output.container = Container::NumberedSequence(packing);
+    }
 }
 
 fn key_parts(given: &mut Properties, options: &str) -> Result<KeyParts, String> {

@@ -6,6 +6,7 @@ use super::files;
 use super::session::{Item, Session, refusal};
 use crate::formats::codec::Codec;
 use crate::formats::sequence::{MAGIC, SequenceReader};
+use crate::formats::writable::Form;
 use crate::formats::{Pair, Records};
 
 /// The bytes that `-head` and `-tail` print.
@@ -46,7 +47,7 @@ pub fn text(session: &Session) -> io::Result<()> {
                 None => io::copy(&mut source, out).map(drop),
             };
         }
-        let mut records = SequenceReader::new(source, true)?;
+        let mut records = SequenceReader::new(source, Form::Printed)?;
         loop {
             let mut pair = Pair::default();
             if !records.next(&mut pair)? {

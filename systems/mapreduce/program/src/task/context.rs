@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::{env, fs, io};
 
@@ -16,6 +17,9 @@ use super::tracker::Tracker;
 use crate::plan::{FileSplit, Plan};
 use crate::storage::Storage;
 
+/// The name of the folder for side files, in that of an attempt.
+const SIDE_FOLDER: &str = "output";
+
 /// What a worker has of one job. Its files are deleted with it.
 pub struct LocalJob {
     pub plan: Plan,
@@ -23,6 +27,8 @@ pub struct LocalJob {
     pub outputs: Mutex<BTreeMap<AttemptId, Arc<MapOutput>>>,
     /// Whether the error output of programs is copied to that of this process.
     pub is_verbose: bool,
+    /// Whether all nodes have confirmed that they publish side files.
+    pub may_have_side_files: AtomicBool,
     folder: TempDir,
     has_shipped_files: Mutex<bool>,
 }
@@ -40,8 +46,15 @@ pub struct Context<'a> {
 impl LocalJob {
     pub fn new(plan: Plan, storage: Storage, scratch: &Path) -> io::Result<LocalJob> {
         let folder = private_folder("job-", scratch)?;
-        let (outputs, has_shipped_files) = Default::default();
-        Ok(LocalJob { plan, storage, outputs, is_verbose: false, folder, has_shipped_files })
+        Ok(LocalJob {
+            plan,
+            storage,
+            outputs: Mutex::default(),
+            is_verbose: false,
+            may_have_side_files: AtomicBool::new(false),
+            folder,
+            has_shipped_files: Mutex::default(),
+        })
     }
 
     pub fn folder(&self) -> &Path {
@@ -80,7 +93,9 @@ impl<'a> Context<'a> {
         });
         let folder = private_folder("attempt-", job.folder())?;
         let (shipped, path) = (job.shipped_files(tracker)?, folder.path());
-        ["work", "tmp"].into_iter().try_for_each(|name| fs::create_dir(path.join(name)))?;
+        ["work", "tmp", SIDE_FOLDER]
+            .into_iter()
+            .try_for_each(|name| fs::create_dir(path.join(name)))?;
         let mut names =
             Vec::from_iter(job.plan.files.iter().flat_map(|it| it.name.split('/').next()));
         names.dedup();
@@ -88,7 +103,10 @@ impl<'a> Context<'a> {
             symlink(shipped.join(name), path.join("work").join(name))?;
         }
         let mut environment = vec![("TMPDIR".to_string(), path.join("tmp").display().to_string())];
-        for (names, value) in variables(id, splits) {
+        let mut all = variables(id, splits);
+        let side_url = format!("file:{}", path.join(SIDE_FOLDER).display());
+        all.push((["mapreduce_task_output_dir", "mapred_work_output_dir"], side_url));
+        for (names, value) in all {
             environment.extend(names.map(|name| (name.to_string(), value.clone())));
         }
         let extras = &job.plan.extras;
@@ -104,6 +122,11 @@ impl<'a> Context<'a> {
     /// Returns the working folder of its programs.
     pub fn working_folder(&self) -> PathBuf {
         self.folder.path().join("work")
+    }
+
+    /// Returns the folder in which its programs leave side files.
+    pub fn side_folder(&self) -> PathBuf {
+        self.folder.path().join(SIDE_FOLDER)
     }
 }
 

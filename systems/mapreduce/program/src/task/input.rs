@@ -11,6 +11,8 @@ use super::program::Feed;
 use crate::formats::Pair;
 use crate::formats::codec::Codec;
 use crate::formats::input::{Framing, Shown};
+use crate::formats::sequence::{MAGIC, SequenceReader};
+use crate::formats::writable::{Form, Types};
 use crate::plan::{FileSplit, Fingerprint};
 use crate::storage::{Entry, Location};
 
@@ -98,6 +100,26 @@ pub fn read_split(
     take: impl FnMut((&[u8], &[u8])) -> io::Result<()>,
 ) -> io::Result<()> {
     read_checked(context, split, |file| read_records(context, split, file, take))
+}
+
+/// Returns the types of a map's records, if they stay serialised.
+pub fn read_types(context: &Context<'_>, splits: &[FileSplit]) -> io::Result<Option<Types>> {
+    let (Framing::Objects { .. }, [split]) = (&context.plan.extras.input.framing, splits) else {
+        return Ok(None);
+    };
+    let snapshot = context.plan.snapshot(&split.file, split.identity);
+    if snapshot.is_none() {
+        check_unchanged(context, split)?;
+    }
+    let length = split.file_length;
+    let reader = context.job.storage.open(snapshot.as_ref().unwrap_or(&split.file), 0..length)?;
+    let tally = &Tally::default();
+    let mut source = BufReader::new(Source { reader, length, tally, coverage: Coverage::Nothing });
+    let explain = |error: io::Error| split.file.explain(error);
+    if !source.fill_buf().map_err(explain)?.starts_with(MAGIC) {
+        return Ok(None);
+    }
+    Ok(Some(SequenceReader::new(source, Form::Serialised).map_err(explain)?.types))
 }
 
 /// Calls `read` with the file or its snapshot. That returns [a checksum](FileSplit::read_checksum).
@@ -224,8 +246,7 @@ fn read_records(
     while allowance > 0 && records.next(&mut pair).map_err(explain)? {
         take((&pair.key, &pair.value))?;
         allowance = allowance.saturating_sub((pair.key.len() + pair.value.len()) as u64);
-        pair.key.clear();
-        pair.value.clear();
+        pair.clear();
         if count % REPORT_INTERVAL == 0 {
             context.tracker.advance_to(tally.bytes.get(), split.bytes().end - span.start)?;
         }

@@ -8,7 +8,7 @@ use node::request_queue::lock;
 
 use super::aggregate::Aggregator;
 use super::context::Context;
-use super::input::{feed_split, read_split};
+use super::input::{feed_split, read_split, read_types};
 use super::output::Output;
 use super::program::{self, Feed};
 use super::runs::{Extent, MapOutput, RunWriter};
@@ -35,8 +35,12 @@ struct Spills {
 pub fn run(context: &Context<'_>, splits: &[FileSplit]) -> io::Result<()> {
     let plan = context.plan;
     if plan.reduces == 0 {
-        let mut output = Output::new(context);
-        run_mapper(context, splits, |pair| output.write(pair))?;
+        let copied = read_types(context, splits)?;
+        let mut output = Output::new(context, copied);
+        run_mapper(context, splits, |pair| match copied {
+            Some(types) => output.copy(types, pair),
+            None => output.write(pair),
+        })?;
         return output.close(OUTPUT_RECORDS);
     }
     let mut spills = Spills { writer: RunWriter::new(context.job.folder())?, extents: Vec::new() };

@@ -10,13 +10,14 @@ mod reduce;
 mod runs;
 pub mod shipped;
 pub mod shuffle;
+mod side_files;
 pub mod tracker;
 
 use std::io;
 
 use mapreduce::interface::{Report, Work};
 use mapreduce::names::AttemptId;
-use mapreduce::publication::{Folders, Obstacle, Place, Publisher, Step};
+use mapreduce::publication::{Folders, Place, Publisher, Step};
 use spans::Span;
 
 use crate::plan::MARKER;
@@ -32,11 +33,14 @@ pub fn run(job: &LocalJob, id: AttemptId, work: &Work, peers: &Peers, tracker: &
     let mut attempt = || match work {
         Work::Map(place) => {
             let splits = peers.dialer.token.open_split(&job.plan, id.task.index, place)?;
-            map::run(&Context::new(job, id, &splits, tracker)?, &splits)
+            let context = Context::new(job, id, &splits, tracker)?;
+            map::run(&context, &splits)?;
+            side_files::stage(&context, peers)
         }
         Work::Reduce(sources) => {
             let context = Context::new(job, id, &[], tracker)?;
-            reduce::run(&context, shuffle::fetch(&context, sources, peers)?)
+            reduce::run(&context, shuffle::fetch(&context, sources, peers)?)?;
+            side_files::stage(&context, peers)
         }
         Work::Publish(parts) => publish(job, parts, tracker).map(|found| obstacle = found),
         Work::Clean => clean_up(job),
@@ -57,11 +61,15 @@ pub fn run(job: &LocalJob, id: AttemptId, work: &Work, peers: &Peers, tracker: &
     }
 }
 
+/// Lets the output appear. Returns why it cannot, if it cannot.
 fn publish(
     mut job: &LocalJob,
     parts: &[AttemptId],
     tracker: &Tracker,
-) -> io::Result<Option<Obstacle>> {
+) -> io::Result<Option<String>> {
+    if let Some(name) = side_files::gather(job, parts, tracker)? {
+        return Ok(Some(format!("two tasks have written {name} in mapreduce_task_output_dir")));
+    }
     let (plan, storage) = (&job.plan, &job.storage);
     let mut publisher = Publisher::new(wanted_parts(job, parts, tracker)?, None);
     loop {
@@ -70,7 +78,7 @@ fn publish(
             Step::SyncStaged => storage.sync_folder(&plan.locate(Place::Staged)).map(|()| true)?,
             Step::SyncParent => storage.sync_folder(&plan.output.parent()).map(|()| true)?,
             Step::Published => return Ok(None),
-            Step::Obstructed(obstacle) => return Ok(Some(obstacle)),
+            Step::Obstructed(obstacle) => return Ok(Some(obstacle.to_string())),
         };
         publisher.returned(answer);
     }

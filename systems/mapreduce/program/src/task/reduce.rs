@@ -16,7 +16,7 @@ const REPORT_INTERVAL: u64 = 256 << 10;
 
 /// Writes the part of a partition whose runs are on this worker's disk.
 pub fn run(context: &Context<'_>, mut runs: Vec<Run>) -> io::Result<()> {
-    let (plan, mut output) = (context.plan, Output::new(context));
+    let (plan, mut output) = (context.plan, Output::new(context, None));
     while runs.len() > plan.fan_in {
         runs = merge_once(context, &runs)?;
     }

@@ -36,7 +36,7 @@ impl Site {
     }
 
     /// Returns a cluster that gives up no worker of a slow machine.
-    fn steady(nodes: u16) -> Site {
+    pub fn steady(nodes: u16) -> Site {
         Site::start(nodes, &["--slots=1", "--worker-timeout=30000"], |_| {})
     }
 

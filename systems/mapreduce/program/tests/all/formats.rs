@@ -271,3 +271,51 @@ fn an_archive_writes_nothing_outside_its_directory() {
     assert_eq!(folder.list("outside"), ["kept"]);
     assert_eq!(folder.read("outside"), "kept");
 }
+
+/// Returns a sequence file without compression. Each class comes with its object in one record.
+fn sequence_file(objects: [(&str, &[u8]); 2], marker: &[u8]) -> Vec<u8> {
+    let mut file = b"SEQ\x06".to_vec();
+    for (class, _) in objects {
+        let class = format!("org.apache.hadoop.io.{class}");
+        file.push(class.len() as u8);
+        file.extend(class.bytes());
+    }
+    let [key, value] = objects.map(|(_, object)| object);
+    let lengths = [key.len() + value.len(), key.len()].map(|it| (it as u32).to_be_bytes());
+    [&file, &[0; 6][..], marker, &lengths.concat(), key, value].concat()
+}
+
+#[test]
+fn without_a_mapper_the_objects_of_a_sequence_file_keep_their_classes() {
+    let folder = Folder::new();
+    let null = ("NullWritable", &b""[..]);
+    let text = ("Text", &b"\x06(null)"[..]);
+    let copy = |job: &str, objects: [(&str, &[u8]); 2]| {
+        folder.run(&format!("{job}|-output|out|-outputformat|SequenceFileOutputFormat"));
+        let part = fs::read(folder.path("out/part-00000")).unwrap();
+        fs::remove_dir_all(folder.path("out")).unwrap();
+        let record = 8 + objects[0].1.len() + objects[1].1.len();
+        assert_eq!(part, sequence_file(objects, &part[part.len() - record - 16..][..16]), "{job}");
+    };
+    for (objects, printed) in [
+        ([null, text], "(null)\n"),
+        ([text, null], "(null)\n"),
+        ([null, null], ""),
+        ([("VLongWritable", b"\x07"), ("BytesWritable", b"\0\0\0\x02hi")], "7\t68 69\n"),
+    ] {
+        folder.write("in", sequence_file(objects, &[7; 16]));
+        for format in ["SequenceFileInputFormat", "AutoInputFormat"] {
+            let job = format!("-input|in|-reducer|NONE|-inputformat|{format}");
+            assert_eq!(folder.output(&job), printed, "{job}");
+            copy(&job, objects);
+        }
+    }
+    folder.write("in", sequence_file([null, null], &[7; 16]));
+    let as_text = "-input|in|-reducer|NONE|-inputformat|SequenceFileAsTextInputFormat";
+    assert_eq!(folder.output(as_text), "(null)\t(null)\n");
+    // The offset of a line is a number.
+    folder.write("in", "(null)\n");
+    for job in ["-input|in", "-input|in|-reducer|NONE|-inputformat|AutoInputFormat"] {
+        copy(job, [("LongWritable", &[0; 8]), text]);
+    }
+}

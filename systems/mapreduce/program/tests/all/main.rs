@@ -6,6 +6,7 @@ mod formats;
 mod hadoop;
 mod jobs;
 mod properties;
+mod side_files;
 mod stored;
 mod support;
 mod traces;

@@ -148,3 +148,44 @@ fn plain_bytes_are_hexadecimal_unless_a_program_reads_them() {
     assert_eq!(folder.output(job), "k\t41 42\n");
     assert_eq!(folder.output(&format!("{job}|-mapper|cat")), "k\tAB\n");
 }
+
+#[test]
+fn a_final_property_holds_against_later_files_but_not_against_a_flag() {
+    let folder = Folder::new();
+    folder.write("in", "\n");
+    let property = |name: &str, value: &str, more: &str| {
+        format!("<property><name>{name}</name><value>{value}</value>{more}</property>")
+    };
+    let file =
+        |properties: &[String]| format!("<configuration>{}</configuration>", properties.concat());
+    let last = "<final>true</final>";
+    folder.write(
+        "site.xml",
+        file(&[
+            property("a", "site", last),
+            property("a", "again", ""),
+            property("b", "site", "<final>false</final>"),
+            "<property name='c' value='site' final='true'/>".into(),
+            property("d", "", last),
+            property("e", "site", last),
+            property("mapred.job.name", "site", last),
+        ]),
+    );
+    let names = ["a", "b", "c", "d", "e", "mapreduce.job.name"];
+    folder.write("job.xml", file(&names.map(|name| property(name, "job", ""))));
+    let job = "-input|in|-conf|site.xml|-conf|job.xml|-D|e=flag|\
+               -mapper|sh -c 'echo $a,$b,$c,$d,$e,$mapred_job_name'";
+    assert_eq!(folder.output(job), "site,job,site,,flag,site\t\n");
+}
+
+#[test]
+fn a_value_can_refer_to_the_environment() {
+    let folder = Folder::new();
+    folder.write("in", "\n");
+    let mut job = folder.command(
+        "run|-input|in|-output|out|-mapper|sh -c 'echo $a'|\
+         -D|a=${env.SET},${env.UNSET},${env.UNSET-1},${env.EMPTY-2},${env.EMPTY:-3},${env.SET:-4}",
+    );
+    crate::support::result(job.env("SET", "set").env("EMPTY", "").env_remove("UNSET"));
+    assert_eq!(folder.read("out"), "set,${env.UNSET},1,,3,set\t\n");
+}
