@@ -41,7 +41,8 @@ pub enum Administration {
     UpdateBackup { expires_at: i64 },
     /// Deletes the backup, also before it is complete.
     DeleteBackup,
-    /// Creates the table from a backup, without protection. Returns `Response::Table`.
+    /// Creates the table from a backup, without protection and without limits of age. Returns
+    /// `Response::Table`.
     RestoreTable { backup: Name },
     /// Gives each first table the second name, all or none. With `may_replace`, it deletes the
     /// tables that have those names. The request's own name is empty.

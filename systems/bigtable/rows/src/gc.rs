@@ -38,6 +38,23 @@ impl GcRule {
         }
     }
 
+    /// Returns the rule that collects what this one does if no version is ever too old.
+    pub(crate) fn without_age(&self) -> GcRule {
+        let (GcRule::Intersection(rules) | GcRule::Union(rules)) = self else {
+            return if matches!(self, GcRule::MaxAge(_)) { GcRule::Never } else { self.clone() };
+        };
+        let mut rest = Vec::from_iter(rules.iter().map(GcRule::without_age));
+        if rest == *rules {
+            return self.clone();
+        }
+        if matches!(self, GcRule::Intersection(_)) {
+            let has_never = rest.contains(&GcRule::Never);
+            return if has_never { GcRule::Never } else { GcRule::Intersection(rest) };
+        }
+        rest.retain(|rule| *rule != GcRule::Never);
+        if rest.len() > 1 { GcRule::Union(rest) } else { rest.pop().unwrap_or_default() }
+    }
+
     /// Refuses a rule that is too large, or that keeps nothing.
     pub fn validate(&self) -> Result<(), Error> {
         limits::check(self.count_parts(1)?, limits::GC_PARTS, "parts in a GC rule")

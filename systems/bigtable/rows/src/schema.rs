@@ -172,6 +172,13 @@ impl Schema {
         Ok(schema)
     }
 
+    /// Removes the limits of age from all rules of garbage collection. Those of versions stay.
+    pub fn keep_expired_cells(&mut self) {
+        for family in self.families.values_mut() {
+            family.gc = family.gc.without_age();
+        }
+    }
+
     /// Refuses the deletion of a protected table, or of a part of it.
     pub fn check_unprotected(&self) -> Result<(), Error> {
         let message = "The table is protected against deletion. Turn deletion_protection off.";

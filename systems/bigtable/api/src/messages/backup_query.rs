@@ -1,6 +1,6 @@
 //! The filter, the order and the page of `ListBackups`.
 //!
-//! A filter compares fields with values, and joins the comparisons with AND, OR, NOT and
+//! A filter compares fields with values, and joins the comparisons with AND, OR, NOT or `-`, and
 //! parentheses. As in all of Google's APIs, OR binds more tightly than AND. Case does not matter.
 
 use std::cmp::Ordering;
@@ -11,15 +11,24 @@ use bigtable_rows::{Backup, Error, limits};
 /// The bytes of a filter, or of an order: about twenty whole names.
 const TEXT_BYTES: usize = 4 << 10;
 
+/// The fields of an order: each of the seven twice.
+const MAX_SORT_FIELDS: usize = 14;
+
 const COMPARATORS: [&str; 7] = ["<=", ">=", "!=", "<", ">", "=", ":"];
 
 pub struct BackupQuery {
     filter: Condition,
     /// The fields to sort by, each with whether it descends.
     order: Vec<(Attribute, bool)>,
-    /// The page, as positions in the sorted list.
-    skipped: usize,
+    /// The place of the last backup of the previous page, which may be gone.
+    after: Option<Place>,
     size: usize,
+}
+
+/// The place of a backup in an order. Its text is the token of a page.
+struct Place {
+    values: Vec<Value>,
+    name: String,
 }
 
 enum Condition {
@@ -67,29 +76,68 @@ impl BackupQuery {
             return Err(Error::invalid("The filter closes a parenthesis that is not open."));
         }
         let order = if order.trim().is_empty() { "start_time desc" } else { order };
-        let order = order.split(',').map(read_order).collect::<Result<_, _>>()?;
-        let skipped = if token.is_empty() { Ok(0) } else { token.parse() };
-        let skipped = skipped.map_err(|_| Error::invalid("The page_token is not from a list."))?;
+        let order: Vec<_> = order.split(',').map(read_order).collect::<Result<_, _>>()?;
+        limits::check(order.len(), MAX_SORT_FIELDS, "fields in order_by")?;
+        let mut after = None;
+        if !token.is_empty() {
+            let foreign = || Error::invalid("The page_token is not from a list with this order.");
+            after = Some(Place::parse(token, &order).ok_or_else(foreign)?);
+        }
         let size = if size > 0 { size as usize } else { usize::MAX };
-        Ok(BackupQuery { filter, order, skipped, size })
+        Ok(BackupQuery { filter, order, after, size })
     }
 
     /// Keeps the backups of the page, in order. Returns the token of the next page, or nothing.
     pub fn select(&self, backups: &mut Vec<Backup>) -> String {
         backups.retain(|backup| self.filter.holds(backup));
-        backups.sort_by(|a, b| {
-            let mut orderings = self.order.iter().map(|(attribute, descends)| {
-                let ordering = attribute.of(a).cmp(&attribute.of(b));
-                if *descends { ordering.reverse() } else { ordering }
-            });
-            orderings.find(|it| it.is_ne()).unwrap_or(Ordering::Equal)
-        });
-        backups.drain(..self.skipped.min(backups.len()));
+        if let Some(after) = &self.after {
+            backups.retain(|backup| self.compare(&self.place(backup), after).is_gt());
+        }
+        backups.sort_by(|a, b| self.compare(&self.place(a), &self.place(b)));
         if backups.len() <= self.size {
             return String::new();
         }
         backups.truncate(self.size);
-        (self.skipped + self.size).to_string()
+        self.place(&backups[self.size - 1]).to_token()
+    }
+
+    fn place(&self, backup: &Backup) -> Place {
+        let values = self.order.iter().map(|(attribute, _)| attribute.of(backup)).collect();
+        Place { values, name: backup.name.to_string() }
+    }
+
+    fn compare(&self, a: &Place, b: &Place) -> Ordering {
+        let pairs = a.values.iter().zip(&b.values).zip(&self.order);
+        let mut orderings =
+            pairs.map(|((a, b), (_, descends))| if *descends { b.cmp(a) } else { a.cmp(b) });
+        orderings.find(|it| it.is_ne()).unwrap_or_else(|| a.name.cmp(&b.name))
+    }
+}
+
+impl Place {
+    /// Joins the values and the name with spaces, which no name has.
+    fn to_token(&self) -> String {
+        let words = self.values.iter().map(|value| match value {
+            Value::Text(text) => text.clone(),
+            Value::Number(number) => number.to_string(),
+        });
+        Vec::from_iter(words.chain([self.name.clone()])).join(" ")
+    }
+
+    fn parse(token: &str, order: &[(Attribute, bool)]) -> Option<Place> {
+        let mut words = token.split(' ');
+        let mut values = Vec::new();
+        for (attribute, _) in order {
+            let word = words.next()?;
+            values.push(match attribute {
+                Attribute::Name | Attribute::SourceTable | Attribute::State => {
+                    Value::Text(word.into())
+                }
+                _ => Value::Number(word.parse().ok()?),
+            });
+        }
+        let name = words.next()?.into();
+        words.next().is_none().then_some(Place { values, name })
     }
 }
 
@@ -149,6 +197,7 @@ impl Attribute {
     fn parse(self, text: &str) -> Result<Value, Error> {
         let wrong = |form: &str| Error::invalid(format!("{text:?} in the filter must be {form}."));
         match self {
+            _ if text.contains('*') => Err(wrong("without *. Search for a part with name:PART")),
             Attribute::Name | Attribute::SourceTable | Attribute::State => {
                 Ok(Value::Text(text.into()))
             }
@@ -213,18 +262,20 @@ fn tokenize(text: &str) -> Result<VecDeque<Token<'_>>, Error> {
     let mut rest = text.trim();
     while !rest.is_empty() {
         let comparator = COMPARATORS.into_iter().find(|it| rest.starts_with(it));
+        let is_value = matches!(tokens.back(), Some(Token::Comparator(_)));
         let (token, after) = match (rest.as_bytes()[0], comparator) {
             (b'(', _) => (Token::Open, &rest[1..]),
             (b')', _) => (Token::Close, &rest[1..]),
-            (b'"', _) => {
+            (b'-', _) if !is_value => (Token::Word("not"), &rest[1..]),
+            (mark @ (b'"' | b'\''), _) => {
                 let unclosed = || Error::invalid("The filter does not close a quotation mark.");
-                let (quoted, after) = rest[1..].split_once('"').ok_or_else(unclosed)?;
+                let (quoted, after) =
+                    rest[1..].split_once(char::from(mark)).ok_or_else(unclosed)?;
                 (Token::Quoted(quoted), after)
             }
             (_, Some(comparator)) => (Token::Comparator(comparator), &rest[comparator.len()..]),
             (_, None) => {
                 // A value may have colons, as a time and some projects do.
-                let is_value = matches!(tokens.back(), Some(Token::Comparator(_)));
                 let ends = if is_value { "()" } else { "()<>!=:" };
                 let end = rest
                     .char_indices()

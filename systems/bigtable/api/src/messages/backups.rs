@@ -2,7 +2,7 @@
 
 use bigtable_rows::{Administration, Backup, Error, Name, Schema, limits};
 
-use super::admin::read_mask;
+use super::admin::{one_instance, read_mask};
 use super::backup_query::BackupQuery;
 use super::calls::{Call, check_name, only_fields, resource, text_at};
 use super::operations::{Typed, read_micros, write_operation};
@@ -59,6 +59,7 @@ pub fn get_backup(message: Reader) -> Result<Call, Error> {
 pub fn list_backups(message: Reader) -> Result<Call, Error> {
     only_fields(message, "ListBackupsRequest", 5)?;
     let cluster = check_name(text_at(message, 1)?, CLUSTER)?;
+    one_instance(cluster.rsplit_once("/clusters/").unwrap_or_default().0.into())?;
     let prefix = cluster.strip_suffix("/-").map(|clusters| format!("{clusters}/"));
     let prefix = prefix.unwrap_or_else(|| format!("{cluster}/"));
     let size = message.find(4)?.map_or(Ok(0), Field::int)?;
@@ -87,7 +88,7 @@ pub fn delete_backup(message: Reader) -> Result<Call, Error> {
 
 pub fn restore_table(message: Reader) -> Result<Call, Error> {
     only_fields(message, "RestoreTableRequest", 6)?;
-    let instance = super::admin::one_instance(resource(message, false)?)?;
+    let instance = one_instance(resource(message, false)?)?;
     let table = check_name(&format!("{instance}/tables/{}", text_at(message, 2)?), TABLE)?;
     let backup = check_name(text_at(message, 3)?, BACKUP)?;
     Administration::RestoreTable { backup: backup.clone() }.on(table.clone()).validate()?;
@@ -98,6 +99,8 @@ pub fn restore_table(message: Reader) -> Result<Call, Error> {
                 let flag = message.required(5, "table")?.find(9)?;
                 is_protected = flag.map_or(Ok(false), Field::flag)?;
             }
+            // These are only for output.
+            "cluster_states" | "restore_info" | "effective_automated_backup_policy" => {}
             name @ "automated_backup_policy" => return Err(no_setting(name)),
             _ => return Err(Error::invalid("A restore can only set deletion_protection.")),
         }
@@ -176,16 +179,27 @@ pub fn write_creation(backup: &Backup) -> Vec<u8> {
     write_operation(&backup.name, "create", metadata, backup.ended_at.and(Some(response)))
 }
 
-/// Returns the operation that has restored a table.
-pub fn write_restoration(table: &str, schema: &Schema, backup: &Backup) -> Vec<u8> {
+/// Returns the operation that has restored a table. Only its call knows the backup.
+pub fn write_restoration(table: &str, schema: &Schema, backup: Option<&Backup>) -> Vec<u8> {
+    // The type of the source is BACKUP, and the next field describes that.
+    let write_source = |out: &mut Writer, number: u64| {
+        out.int(number, 1);
+        if let Some(backup) = backup {
+            out.message(number + 1, |out| {
+                write_origin(out, &backup.name, backup);
+                out.text(10, backup.source.as_deref().unwrap_or_default());
+            });
+        }
+    };
     let metadata = |out: &mut Writer| {
         out.text(1, table);
-        // The source type BACKUP.
-        out.int(2, 1);
-        out.message(3, |out| write_origin(out, &backup.name, backup));
+        write_source(out, 2);
         out.message(5, |out| out.int(1, 100));
     };
-    let response = |out: &mut Writer| write_named(out, table, schema, View::SCHEMA, &[]);
+    let response = |out: &mut Writer| {
+        write_named(out, table, schema, View::SCHEMA, &[]);
+        out.message(6, |out| write_source(out, 1));
+    };
     write_operation(
         table,
         "restore",

@@ -61,6 +61,7 @@ pub const METHODS: &[(&str, &str, Decoder)] = &[
     (INSTANCES, "PartialUpdateCluster", instances::partial_update_cluster),
     (INSTANCES, "DeleteCluster", instances::delete_cluster),
     (OPERATIONS, "GetOperation", operations::get_operation),
+    (OPERATIONS, "WaitOperation", operations::wait_operation),
     (OWN, "RenameTables", backups::rename_tables),
 ];
 

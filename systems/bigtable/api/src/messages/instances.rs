@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::admin::{one_instance, read_mask};
 use super::backups::write_time;
 use super::calls::{Call, check_name, only_fields, resource, text_at};
-use super::operations::write_operation;
+use super::operations::{Typed, write_operation};
 use super::responses::Shape;
 use crate::wire::{Field, Reader, Writer, encode};
 
@@ -189,13 +189,15 @@ impl Edit {
             }
             Edit::Create { settings, clusters } => {
                 instance.settings = settings.clone();
-                instance.clusters = clusters.clone();
+                // The clusters of an implicit instance have backups.
+                instance.clusters.extend(clusters.clone());
             }
             Edit::Update { settings, paths, .. } => {
                 instance.settings = update(&instance.settings, settings, paths)?;
             }
             Edit::CreateCluster { id, settings } => {
-                if instance.clusters.insert(id.clone(), settings.clone()).is_some() {
+                let replaced = instance.clusters.insert(id.clone(), settings.clone());
+                if replaced.is_some() && instance.state == InstanceState::Created {
                     return Err(exists(format!("cluster {id}")));
                 }
                 limits::check(instance.clusters.len(), MAX_CLUSTERS, "clusters")?;
@@ -222,25 +224,32 @@ impl Edit {
 
     /// Returns the response, given the instance after the change.
     pub fn respond(&self, instance: &Instance) -> Vec<u8> {
-        let (metadata, cluster) = match self {
-            Edit::Create { .. } => ("CreateInstanceMetadata", None),
-            Edit::Update { is_partial: true, .. } => ("UpdateInstanceMetadata", None),
+        let (method, cluster) = match self {
+            Edit::Create { .. } => ("CreateInstance", None),
+            Edit::Update { is_partial: true, .. } => ("UpdateInstance", None),
             Edit::Update { .. } => return encode(|out| write_instance(out, instance)),
-            Edit::CreateCluster { id, .. } => ("CreateClusterMetadata", Some(id)),
+            Edit::CreateCluster { id, .. } => ("CreateCluster", Some(&**id)),
             Edit::UpdateCluster { id, is_partial: true, .. } => {
-                ("PartialUpdateClusterMetadata", Some(id))
+                ("PartialUpdateCluster", Some(&**id))
             }
-            Edit::UpdateCluster { id, .. } => ("UpdateClusterMetadata", Some(id)),
+            Edit::UpdateCluster { id, .. } => ("UpdateCluster", Some(&**id)),
             Edit::DeleteCluster { .. } => return encode(|_| {}),
         };
-        let write = |out: &mut Writer| match cluster {
-            Some(id) => write_cluster(out, instance, id),
-            None => write_instance(out, instance),
-        };
-        let kind = if cluster.is_some() { "Cluster" } else { "Instance" };
-        let verb = format!("change-{}", instance.version);
-        write_operation(&instance.name, &verb, (metadata, &|_| {}), Some((kind, &write)))
+        write_change(instance, cluster, &format!("{method}-{}", instance.version))
     }
+}
+
+/// Returns the operation that has changed an instance or a cluster. Its verb has the name of its
+/// metadata, a hyphen, and a number.
+pub fn write_change(instance: &Instance, cluster: Option<&str>, verb: &str) -> Vec<u8> {
+    let metadata = format!("{}Metadata", verb.split('-').next().unwrap_or_default());
+    let metadata: Typed = (&metadata, &|_| {});
+    let Some(id) = cluster else {
+        let response: Typed = ("Instance", &|out| write_instance(out, instance));
+        return write_operation(&instance.name, verb, metadata, Some(response));
+    };
+    let response: Typed = ("Cluster", &|out| write_cluster(out, instance, id));
+    write_operation(&format!("{}/clusters/{id}", instance.name), verb, metadata, Some(response))
 }
 
 pub fn check_exists(instance: &Instance) -> Result<(), Error> {

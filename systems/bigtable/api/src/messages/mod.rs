@@ -49,6 +49,7 @@ pub fn fuzz(bytes: &[u8]) {
     }
     if let Ok(text) = str::from_utf8(&bytes) {
         _ = backup_query::BackupQuery::new(text, "", 0, "");
+        _ = backup_query::BackupQuery::new("", "", 0, text);
     }
     let read = Read::row(table(), b"a", Filter::ValueRegex(bytes.clone()));
     _ = tables.execute(&Request::ReadRows(read), 0);

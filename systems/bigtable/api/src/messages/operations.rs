@@ -1,6 +1,8 @@
 //! Long-running operations. Only that of a backup is not done when its call returns.
+//!
+//! None is stored. Its name has a resource and a verb, and its response is that resource.
 
-use bigtable_rows::{Administration, Code, Error};
+use bigtable_rows::{Administration, Code, Error, Request};
 
 use super::calls::{Call, only_fields, text_at};
 use super::responses::Shape;
@@ -13,15 +15,37 @@ pub type Typed<'a> = (&'a str, &'a dyn Fn(&mut Writer));
 
 pub fn get_operation(message: Reader) -> Result<Call, Error> {
     only_fields(message, "GetOperationRequest", 1)?;
-    let path = text_at(message, 1)?.strip_prefix("operations/").unwrap_or_default();
-    match path.rsplit_once('/') {
-        Some((backup, "create")) if backup.contains("/backups/") => {
-            Call::new(Administration::GetBackup.on(backup), Shape::BackupOperation)
+    look_up(text_at(message, 1)?)
+}
+
+/// Answers at once, which the API allows whatever the timeout is.
+pub fn wait_operation(message: Reader) -> Result<Call, Error> {
+    only_fields(message, "WaitOperationRequest", 2)?;
+    look_up(text_at(message, 1)?)
+}
+
+fn look_up(name: &str) -> Result<Call, Error> {
+    let path = name.strip_prefix("operations/").unwrap_or_default();
+    let (resource, verb) = path.rsplit_once('/').unwrap_or_default();
+    let parts = Vec::from_iter(resource.split('/').take(9));
+    let get_instance = |cluster: Option<&str>| {
+        let shape = Shape::Change { cluster: cluster.map(Into::into), verb: verb.into() };
+        Call::new(Administration::GetInstance.on(parts[..4].join("/")), shape)
+    };
+    let get_table = |shape| Call::new(Request::GetTable { table: resource.into() }, shape);
+    let method = verb.split('-').next().unwrap_or_default();
+    match (parts.get(2..).unwrap_or_default(), method) {
+        (["instances", _], "CreateInstance" | "UpdateInstance") => get_instance(None),
+        (
+            ["instances", _, "clusters", id],
+            "CreateCluster" | "UpdateCluster" | "PartialUpdateCluster",
+        ) => get_instance(Some(id)),
+        (["instances", _, "clusters", _, "backups", _], "create") => {
+            Call::new(Administration::GetBackup.on(resource), Shape::BackupOperation)
         }
-        _ => Err(Error::new(
-            Code::NotFound,
-            "Only the operations of backups are kept. All others are done when they are returned.",
-        )),
+        (["instances", _, "tables", _], "update") => get_table(Shape::Operation),
+        (["instances", _, "tables", _], "restore") => get_table(Shape::Restored),
+        _ => Err(Error::new(Code::NotFound, "No call has returned an operation with that name.")),
     }
 }
 

@@ -4,10 +4,10 @@ use bigtable_rows::{Code, Error, Instance, Name, Request, Response, Sample, Sche
 use bytes::Bytes;
 
 use super::backup_query::BackupQuery;
-use super::backups::{Restoration, write_backup, write_backups, write_creation};
+use super::backups::{Restoration, write_backup, write_backups, write_creation, write_restoration};
 use super::chunks::{bytes_at, read_row, write_row};
 use super::instances::{
-    Edit, check_exists, cluster_ids, find_cluster, write_cluster, write_instance,
+    Edit, check_exists, cluster_ids, find_cluster, write_change, write_cluster, write_instance,
 };
 use super::operations::write_operation;
 use super::schemas::{View, read_table, write_table};
@@ -51,12 +51,19 @@ pub enum Shape {
     Clusters,
     /// The instance is changed and stored first.
     Edit(Edit),
+    /// The operation that has changed the instance, or the cluster with this ID.
+    Change {
+        cluster: Option<Name>,
+        verb: Name,
+    },
     Backup,
     Backups(BackupQuery),
     /// The operation that creates the backup.
     BackupOperation,
     /// The backup is restored first.
     Restoration(Restoration),
+    /// The operation that has restored the table.
+    Restored,
 }
 
 impl Shape {
@@ -93,6 +100,7 @@ impl Shape {
                 }
             }),
             (Shape::Operation, Response::Table(schema)) => write_update(table, &schema),
+            (Shape::Restored, Response::Table(schema)) => write_restoration(table, &schema, None),
             (_, Response::Instances(instances)) => self.encode_instances(instances)?,
             (Shape::Backup, Response::Backups(found)) => {
                 let backup = only(found)?;
@@ -123,6 +131,12 @@ impl Shape {
             (Shape::Cluster(id), [instance]) => {
                 find_cluster(instance, id)?;
                 encode(|out| write_cluster(out, instance, id))
+            }
+            (Shape::Change { cluster, verb }, [instance]) => {
+                if let Some(id) = cluster {
+                    find_cluster(instance, id)?;
+                }
+                write_change(instance, cluster.as_deref(), verb)
             }
             (Shape::Clusters, all) => encode(|out| {
                 for instance in all {

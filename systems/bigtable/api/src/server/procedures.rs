@@ -110,7 +110,7 @@ async fn restore(
         })?;
         schema.is_protected = true;
     }
-    Ok(write_restoration(&table, &schema, &backup))
+    Ok(write_restoration(&table, &schema, Some(&backup)))
 }
 
 /// Searches all rows, because a client may keep such a cell in any of them.

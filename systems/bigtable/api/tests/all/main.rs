@@ -1,5 +1,6 @@
 //! The tests of the server and the client, on loopback.
 
+mod administration;
 mod client;
 mod protocol;
 mod round_trip;

@@ -18,7 +18,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use crate::{TABLE, create, fill, start};
 
 /// Returns a field with fewer than 128 bytes.
-fn field(number: u8, content: impl AsRef<[u8]>) -> Vec<u8> {
+pub fn field(number: u8, content: impl AsRef<[u8]>) -> Vec<u8> {
     [&[number << 3 | 2, content.as_ref().len() as u8], content.as_ref()].concat()
 }
 
@@ -27,10 +27,10 @@ fn for_table(rest: impl AsRef<[u8]>) -> Vec<u8> {
 }
 
 #[derive(Clone)]
-struct Raw(SendRequest<Bytes>);
+pub struct Raw(SendRequest<Bytes>);
 
 impl Raw {
-    async fn to(store: impl Store, options: Options) -> Raw {
+    pub async fn to(store: impl Store, options: Options) -> Raw {
         let tcp = TcpStream::connect(start(store, options).await).await.unwrap();
         tcp.set_nodelay(true).unwrap();
         let mut builder = h2::client::Builder::new();
@@ -47,9 +47,17 @@ impl Raw {
     }
 
     async fn send(&self, method: &str, message: &[u8], header: [&str; 2]) -> ResponseFuture {
-        let is_admin = method.contains("Table") || method.contains("Famil");
-        let service = if is_admin { "admin.v2.BigtableTableAdmin" } else { "v2.Bigtable" };
-        let request = http::Request::post(format!("http://h/google.bigtable.{service}/{method}"));
+        let service = match method {
+            _ if method.ends_with("Operation") => "longrunning.Operations",
+            _ if ["Instance", "Cluster"].iter().any(|it| method.contains(it)) => {
+                "bigtable.admin.v2.BigtableInstanceAdmin"
+            }
+            _ if ["Table", "Famil", "Backup"].iter().any(|it| method.contains(it)) => {
+                "bigtable.admin.v2.BigtableTableAdmin"
+            }
+            _ => "bigtable.v2.Bigtable",
+        };
+        let request = http::Request::post(format!("http://h/google.{service}/{method}"));
         let request = request.header("content-type", "application/grpc");
         let request = request.header(header[0], header[1]).body(()).unwrap();
         let mut sender = self.0.clone().ready().await.unwrap();
@@ -59,7 +67,7 @@ impl Raw {
         response
     }
 
-    async fn call(&self, method: &str, message: &[u8]) -> Result<Vec<u8>, Code> {
+    pub async fn call(&self, method: &str, message: &[u8]) -> Result<Vec<u8>, Code> {
         finish(self.send(method, message, NO_HEADER).await).await
     }
 }

@@ -126,6 +126,8 @@ impl Master {
         let id = self.catalog.version + 1;
         let mut schema = saved.schema.clone();
         schema.is_protected = false;
+        // A backup may be older than such a limit, which would then empty the table.
+        schema.keep_expired_cells();
         let tablets = saved.tablets.iter().map(|it| Descriptor { table: id, ..it.clone() });
         let mut rows = Vec::from_iter(tablets.map(Row::tablet));
         rows.push(Row::Table(id, Some(Table { name, schema: schema.clone(), version: id })));

@@ -18,6 +18,12 @@ impl Master {
         if instance.state == InstanceState::Deleted && has_table() {
             instance.state = InstanceState::Implicit;
         }
+        // An implicit instance takes a backup in any cluster, which from then on exists.
+        let prefix = format!("{name}/clusters/");
+        for backup in self.catalog.backups_in(&prefix) {
+            let id = backup.name[prefix.len()..].split('/').next().unwrap_or_default();
+            instance.clusters.entry(id.into()).or_default();
+        }
         instance
     }
 

@@ -5,7 +5,8 @@ use std::path::Path;
 use bigtable::{Call, Description, Done, Job, METADATA_FORMAT, Settings};
 use bigtable_rows::Administration::{self, *};
 use bigtable_rows::{
-    Code, Error, Instance, InstanceState, Mutation, Read, Request, Response, RowSet, Schema,
+    Code, Error, FamilyChange, GcRule, Instance, InstanceState, Mutation, Read, Request, Response,
+    RowSet, Schema,
 };
 use model::{Moment, NodeId};
 
@@ -112,6 +113,33 @@ fn a_backup_and_its_files_are_deleted_when_it_expires() {
     cluster.pass(1);
     assert_eq!(code(cluster.request(GetBackup.on("b"))), Code::NotFound);
     assert_eq!(cluster.count_files("sstables/"), 0);
+}
+
+#[test]
+fn a_restored_table_has_the_cells_that_have_expired_since_its_backup() {
+    let mut cluster = Cluster::with_table(1, Settings::default());
+    let gc = GcRule::Union(vec![GcRule::MaxAge(HOUR), GcRule::MaxVersions(1)]);
+    let changes = vec![FamilyChange::Update { name: "f".into(), gc }];
+    cluster.request(Request::ModifyFamilies { table: "t".into(), changes }).unwrap();
+    fill(&mut cluster, 1);
+    back_up(&mut cluster);
+    cluster.time_of_day = Moment(2 * HOUR as u64 * 1_000);
+    assert!(values(&mut cluster, "t").is_empty());
+    let Ok(Response::Table(schema)) = restore(&mut cluster, "copy") else { panic!() };
+    assert_eq!(values(&mut cluster, "copy"), [1; 30]);
+    assert_eq!(schema.families()["f"].gc, GcRule::MaxVersions(1));
+}
+
+#[test]
+fn an_instance_has_each_cluster_that_has_a_backup() {
+    let mut cluster = Cluster::with_table(1, tiny());
+    let create = CreateBackup { table: "t".into(), expires_at: 7 * HOUR };
+    cluster.request(create.on(format!("{INSTANCE}/clusters/east/backups/b"))).unwrap();
+    let mut read = instance(&mut cluster, GetInstance).unwrap();
+    assert!(read.clusters.contains_key("east"));
+    read.clusters.clear();
+    let refusal = instance(&mut cluster, PutInstance(read)).unwrap_err();
+    assert_eq!(refusal.code, Code::FailedPrecondition);
 }
 
 #[test]

@@ -5,7 +5,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 
 use bigtable_api::Client;
-use bigtable_rows::{Code, Error, Name, Request, Response, Schema, is_staging_name, staging_name};
+use bigtable_rows::{
+    Administration, Code, Error, Name, Request, Response, Schema, is_staging_name, staging_name,
+};
 
 use super::retry::execute;
 use crate::operator::{find_table, table_id};
@@ -73,7 +75,9 @@ pub async fn stage(
             }
             Err(error) => return Err(error),
         }
-        target.staging = Some(staging_name(table, RandomState::new().hash_one(table) as u32));
+        let staging = staging_name(table, RandomState::new().hash_one(table) as u32);
+        check_can_rename(client, &staging, table).await?;
+        target.staging = Some(staging);
     }
     let listed = execute(client, Request::ListTables { prefix: "".into() }).await?;
     let Some(Response::Tables(names)) = listed else { return Ok(()) };
@@ -85,4 +89,19 @@ pub async fn stage(
         }
     }
     Ok(())
+}
+
+/// Refuses servers of an earlier release. The staging table does not exist yet, so nothing changes.
+async fn check_can_rename(client: &Client, staging: &Name, table: &Name) -> Result<(), Error> {
+    let renames = vec![(staging.clone(), table.clone())];
+    // A late copy of this request cannot replace the table either.
+    match execute(client, Administration::RenameTables { renames, may_replace: false }.on("")).await
+    {
+        Err(error) if error.code == Code::Unimplemented => Err(Error::invalid(format!(
+            "a server of an earlier release cannot replace {table} safely. Upgrade all servers, \
+             give another name with --rename, or delete the table first"
+        ))),
+        Err(error) if error.code != Code::NotFound => Err(error),
+        _ => Ok(()),
+    }
 }

@@ -1,5 +1,6 @@
 //! `restore`.
 
+use std::time::UNIX_EPOCH;
 use std::{io, mem};
 
 use bigtable::RESTORE_QUALIFIER;
@@ -49,6 +50,10 @@ pub struct Restore {
     /// Give a table of the file another name. Each side is an ID or a whole name. Repeatable
     #[arg(long, value_name = "OLD=NEW", value_parser = plan::parse_rename)]
     rename: Vec<(String, String)>,
+    /// Remove the limits of age from the rules of garbage collection, so that cells which have
+    /// expired since the backup stay
+    #[arg(long)]
+    keep_expired: bool,
     /// The client addresses of some servers. If one fails, the next takes over
     #[arg(long, visible_alias = "into", value_name = "ADDRESSES", value_delimiter = ',',
         default_value = USUAL_ADDRESS, value_parser = address)]
@@ -62,19 +67,28 @@ pub struct Restore {
 struct Contents {
     tables: Vec<(Name, Schema)>,
     rows: usize,
+    /// The cells that their tables would hide by now.
+    expired: usize,
 }
 
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
         self.flags.restore(&FORMAT, check, describe, |input, contents| {
             let mut targets = plan::targets(&contents.tables, &self.rename)?;
+            if contents.expired > 0 && !self.keep_expired {
+                print_notice(format_args!(
+                    "cells that have expired since the backup: {}. To read them, restore with \
+                     --keep-expired",
+                    contents.expired
+                ));
+            }
             runtime()?.block_on(async {
                 let client = self.login.connect(&self.endpoints, PATIENCE).await?;
                 plan::stage(&client, &mut targets, self.replace).await.map_err(io::Error::other)?;
-                restore(&client, input, &targets).await.map_err(io::Error::other)
+                restore(&client, input, &targets, self.keep_expired).await.map_err(io::Error::other)
             })?;
             let mut summary = describe(&contents);
-            let Contents { tables, rows } = contents;
+            let Contents { tables, rows, .. } = contents;
             summary.text =
                 format!("The backup is restored. Tables: {}. Rows: {rows}.", tables.len());
             Ok(summary)
@@ -82,8 +96,16 @@ impl Restore {
     }
 }
 
-async fn restore(client: &Client, input: &mut Input, targets: &[Target]) -> Result<(), Error> {
-    let replaced = load_and_replace(client, input, targets).await;
+async fn restore(
+    client: &Client,
+    input: &mut Input,
+    targets: &[Target],
+    keeps_expired: bool,
+) -> Result<(), Error> {
+    let replaced = match load(client, input, targets, keeps_expired).await {
+        Ok(()) => replace(client, targets).await,
+        failure => failure,
+    };
     for table in targets.iter().filter_map(|it| it.staging.clone()) {
         // It is gone if it was renamed. If this fails, the next restore deletes it.
         let deleted = client.execute(Request::DeleteTable { table }).await;
@@ -98,37 +120,24 @@ async fn restore(client: &Client, input: &mut Input, targets: &[Target]) -> Resu
     Ok(())
 }
 
-async fn load_and_replace(
-    client: &Client,
-    input: &mut Input,
-    targets: &[Target],
-) -> Result<(), Error> {
-    load(client, input, targets.iter().map(|it| it.staging.as_ref().or(Some(&it.name)))).await?;
+/// Puts the staging tables in the places of their targets, all at once.
+async fn replace(client: &Client, targets: &[Target]) -> Result<(), Error> {
     let staged = targets.iter().filter_map(|it| Some((it.staging.clone()?, it.name.clone())));
     let renames = Vec::from_iter(staged);
-    if renames.is_empty() {
-        return Ok(());
+    if !renames.is_empty() {
+        execute(client, Administration::RenameTables { renames, may_replace: true }.on("")).await?;
     }
-    let rename = Administration::RenameTables { renames: renames.clone(), may_replace: true };
-    match execute(client, rename.on("")).await {
-        Err(error) if error.code == Code::Unimplemented => {}
-        renamed => return renamed.map(drop),
-    }
-    // An earlier release cannot rename. The staging tables show that it takes all rows.
-    print_notice("the servers cannot rename tables, so the rows are loaded once more");
-    for (_, table) in renames {
-        execute(client, Request::DeleteTable { table }).await?;
-    }
-    input.rewind().map_err(unreadable)?;
-    load(client, input, targets.iter().map(|it| it.staging.as_ref().and(Some(&it.name)))).await
+    Ok(())
 }
 
-/// Creates and fills the tables of the file under these names. It skips those that have none.
+/// Creates and fills the tables of the file.
 async fn load(
     client: &Client,
     input: &mut Input,
-    mut names: impl Iterator<Item = Option<&Name>>,
+    targets: &[Target],
+    keeps_expired: bool,
 ) -> Result<(), Error> {
+    let mut names = targets.iter().map(|it| it.staging.as_ref().unwrap_or(&it.name));
     let mut current: Option<(Name, Schema)> = None;
     let mut in_flight = FuturesUnordered::new();
     while let Some(entry) = Entry::read(input).map_err(unreadable)? {
@@ -136,7 +145,10 @@ async fn load(
             Entry::Table { mut schema, splits, .. } => {
                 // An interrupted restore leaves no table that `--replace` may not delete.
                 schema.is_protected = false;
-                current = names.next().flatten().map(|name| (name.clone(), schema));
+                if keeps_expired {
+                    schema.keep_expired_cells();
+                }
+                current = names.next().map(|name| (name.clone(), schema));
                 if let Some((table, schema)) = current.clone() {
                     execute(client, Request::CreateTable { table, schema, splits }).await?;
                 }
@@ -161,15 +173,30 @@ fn unreadable(why: io::Error) -> Error {
 }
 
 fn check(input: &mut Input) -> io::Result<Contents> {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as i64;
     let mut contents = Contents::default();
     while let Some(entry) = Entry::read(input)? {
         match entry {
             Entry::Table { name, schema, .. } => contents.tables.push((name, schema)),
-            Entry::Rows(_) if contents.tables.is_empty() => return Err(archive::damaged()),
-            Entry::Rows(rows) => contents.rows += rows.len(),
+            Entry::Rows(rows) => {
+                let (_, schema) = contents.tables.last().ok_or_else(archive::damaged)?;
+                contents.rows += rows.len();
+                contents.expired +=
+                    rows.iter().map(|it| count_garbage(schema, it, now)).sum::<usize>();
+            }
         }
     }
     Ok(contents)
+}
+
+/// Returns the number of cells in a row that a read at `now` leaves out.
+fn count_garbage(schema: &Schema, row: &Row, now: i64) -> usize {
+    let columns = row.cells.chunk_by(|a, b| a.family == b.family && a.qualifier == b.qualifier);
+    let versions = columns.flat_map(|column| column.iter().enumerate());
+    let is_garbage = |(newer, cell): &(usize, &Cell)| {
+        schema.family(&cell.family).is_ok_and(|it| it.gc.collects(*newer, cell.timestamp, now))
+    };
+    versions.filter(is_garbage).count()
 }
 
 fn describe(contents: &Contents) -> Summary {

@@ -40,7 +40,6 @@ impl Retries {
 /// Executes a request about a table. Returns `None` if an attempt without a response has already
 /// created or renamed it.
 pub async fn execute(client: &Client, request: Request) -> Result<Option<Response>, Error> {
-    let deletes = matches!(request, Request::DeleteTable { .. });
     let is_rename = matches!(request, Request::Administer { .. });
     let sign_of_repeat = if is_rename { Code::NotFound } else { Code::AlreadyExists };
     let mut retries = Retries::new();
@@ -49,8 +48,6 @@ pub async fn execute(client: &Client, request: Request) -> Result<Option<Respons
         match client.execute(request.clone()).await {
             Ok(response) => return Ok(Some(response)),
             Err(error) if may_be_done && error.code == sign_of_repeat => return Ok(None),
-            // It could still be executed after a retry, and would then delete the restored table.
-            Err(error) if deletes && error.is_unknown_outcome() => return Err(error),
             Err(error) => {
                 may_be_done |= error.is_unknown_outcome();
                 retries.pause(error).await?;

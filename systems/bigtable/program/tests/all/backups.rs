@@ -1,11 +1,13 @@
 //! Backups, and the kept sample of their format.
 
 use std::fs;
+use std::process::Command;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bigtable_api::{MemoryStore, Options, Server, Store};
 use bigtable_rows::{
-    Aggregator, Code, Error, GcRule, Mutation, Request, Response, Row, RowMutation, Schema,
+    Aggregator, Code, Error, GcRule, Mutation, Request, Response, Row, RowMutation, Schema, Tables,
     staging_name,
 };
 use model::Random;
@@ -83,7 +85,7 @@ fn a_backup_recreates_its_tables_in_another_database() {
     target.expect(&values(50, 2));
     // A pipe is empty after the check.
     let script = format!("cat {one} | {PROGRAM} restore /dev/stdin {into} --replace");
-    let piped = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+    let piped = Command::new("sh").args(["-c", &script]).output().unwrap();
     assert!(piped.status.success(), "{piped:?}");
     target.expect(&values(40, 1));
     let samples = target.execute(Request::SampleRowKeys { table: TABLE.into() });
@@ -119,36 +121,68 @@ fn with_old_table() -> (MemoryStore, Schema) {
     (tables, schema)
 }
 
-/// Refuses every write of rows.
+/// Refuses every write of rows, and has no table to rename.
 struct FullStore(MemoryStore);
 
 impl Store for FullStore {
     async fn execute(&self, request: Request) -> Result<Response, Error> {
-        if matches!(request, Request::MutateRows { .. }) {
-            return Err(Error::new(Code::ResourceExhausted, "full"));
+        match request {
+            Request::MutateRows { .. } => Err(Error::new(Code::ResourceExhausted, "full")),
+            Request::Administer { .. } => Err(Error::no_table("it")),
+            other => self.0.execute(other).await,
         }
-        self.0.execute(request).await
     }
 }
 
 #[test]
 fn a_restore_that_fails_leaves_the_table_that_it_should_replace() {
     let (tables, schema) = with_old_table();
-    let full = serve(FullStore(tables.clone()));
-    assert!(run(&["restore", SAMPLE, "--replace", "--into", &full]).unwrap_err().contains("full"));
-    let address = serve(tables);
+    let address = serve(tables.clone());
     let caller = Caller::new(&address);
-    let list = || caller.execute(Request::ListTables { prefix: "".into() }).unwrap();
-    let found = caller.execute(Request::GetTable { table: SAMPLE_TABLE.into() });
-    assert_eq!(found, Ok(Response::Table(schema.clone())));
-    assert_eq!(list(), Response::Tables(vec![SAMPLE_TABLE.into()]));
-
-    // This store cannot rename, like an earlier release, and a killed restore has left a table.
+    // A killed restore has left a table.
     let table = staging_name(SAMPLE_TABLE, 7);
-    caller.create_table(Request::CreateTable { table, schema, splits: Vec::new() });
-    run(&["restore", SAMPLE, "--replace", "--into", &address]).unwrap();
-    expect_sample(&caller);
-    assert_eq!(list(), Response::Tables(vec![SAMPLE_TABLE.into()]));
+    caller.create_table(Request::CreateTable { table, schema: schema.clone(), splits: Vec::new() });
+    let full = serve(FullStore(tables));
+    assert!(run(&["restore", SAMPLE, "--replace", "--into", &full]).unwrap_err().contains("full"));
+    // This store cannot rename, like an earlier release.
+    let refusal = run(&["restore", SAMPLE, "--replace", "--into", &address]).unwrap_err();
+    assert!(refusal.contains("--rename"), "{refusal}");
+    let found = caller.execute(Request::GetTable { table: SAMPLE_TABLE.into() });
+    assert_eq!(found, Ok(Response::Table(schema)));
+    let listed = caller.execute(Request::ListTables { prefix: "".into() });
+    assert_eq!(listed, Ok(Response::Tables(vec![SAMPLE_TABLE.into()])));
+}
+
+/// Tables whose clock stands at 0.
+#[derive(Default)]
+struct PastStore(Mutex<Tables>);
+
+impl Store for PastStore {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        self.0.lock().unwrap().execute(&request, 0)
+    }
+}
+
+#[test]
+fn a_restore_warns_of_cells_that_have_expired_since_the_backup_and_can_keep_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("file").display().to_string();
+    let mut schema = Schema::default();
+    schema.add_family("f".into(), GcRule::MaxAge(1_000_000), None).unwrap();
+    let past = serve(PastStore::default());
+    let source = Caller::new(&past);
+    source.create_table(Request::CreateTable { table: TABLE.into(), schema, splits: Vec::new() });
+    let row = RowMutation { key: "a".into(), mutations: vec![Mutation::set("f", "q", 0, "old")] };
+    source.execute(Request::MutateRows { table: TABLE.into(), entries: vec![row] }).unwrap();
+    run(&["backup", &file, "--from", &past]).unwrap();
+    for (flag, rows) in [("--replace", 0), ("--keep-expired", 1)] {
+        let address = serve(MemoryStore::default());
+        let restore = ["restore", &file, flag, "--into", &address];
+        let output = Command::new(PROGRAM).args(restore).output();
+        let notices = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert_eq!(notices.contains("expired since the backup: 1."), rows == 0, "{notices}");
+        assert_eq!(Caller::new(&address).rows(TABLE).len(), rows);
+    }
 }
 
 /// Executes every change, and loses every other response to one.
@@ -167,11 +201,9 @@ impl Store for SlowStore {
 }
 
 #[test]
-fn a_restore_retries_every_change_whose_outcome_is_unknown_but_a_deletion() {
-    let address = serve(SlowStore { tables: with_old_table().0, ..SlowStore::default() });
-    let restore = ["restore", SAMPLE, "--replace", "--endpoints", &address];
-    assert!(run(&restore).unwrap_err().contains("too slow"));
-    run(&restore).unwrap();
+fn a_restore_retries_every_change_whose_outcome_is_unknown() {
+    let address = serve(SlowStore::default());
+    run(&["restore", SAMPLE, "--endpoints", &address]).unwrap();
     expect_sample(&Caller::new(&address));
 }
 

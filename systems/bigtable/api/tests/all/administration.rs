@@ -1,0 +1,158 @@
+//! Lists of backups, and long-running operations.
+
+use std::sync::{Arc, Mutex};
+
+use bigtable_api::{MemoryStore, Options, Store};
+use bigtable_rows::{
+    Administration, Backup, Code, Error, Instance, Page, Request, Response, Schema,
+};
+
+use crate::protocol::{Raw, field};
+use crate::{TABLE, create};
+
+const INSTANCE: &str = "projects/p/instances/i";
+const CLUSTER: &str = "projects/p/instances/i/clusters/c";
+
+/// The flag and the length before a message of gRPC.
+const PREFIX: usize = 5;
+
+/// One instance with backups, beside tables in memory.
+#[derive(Clone, Default)]
+struct Catalog {
+    tables: MemoryStore,
+    instance: Arc<Mutex<Instance>>,
+    backups: Arc<Mutex<Vec<Backup>>>,
+}
+
+impl Catalog {
+    fn with_backups(ids: &[&str]) -> Catalog {
+        let catalog = Catalog::default();
+        catalog.instance.lock().unwrap().name = INSTANCE.into();
+        for (index, id) in (0..).zip(ids) {
+            let mut backup = Backup::default();
+            backup.name = format!("{CLUSTER}/backups/{id}").into();
+            backup.started_at = index / 3;
+            catalog.backups.lock().unwrap().push(backup);
+        }
+        catalog
+    }
+}
+
+impl Store for Catalog {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        let operation = match request {
+            Request::Administer { operation, .. } => *operation,
+            Request::ReadRows(_) => return Ok(Response::Page(Page::default())),
+            other => return self.tables.execute(other).await,
+        };
+        let mut instance = self.instance.lock().unwrap();
+        Ok(match operation {
+            Administration::GetInstance => Response::Instances(vec![instance.clone()]),
+            Administration::PutInstance(new) => {
+                *instance = new;
+                instance.version += 1;
+                Response::Instances(vec![instance.clone()])
+            }
+            Administration::RestoreTable { .. } => Response::Table(Schema::default()),
+            _ => Response::Backups(self.backups.lock().unwrap().clone()),
+        })
+    }
+}
+
+/// Returns the contents of the fields with a number, of those that have a length.
+fn contents(mut message: &[u8], number: usize) -> Vec<&[u8]> {
+    fn varint(bytes: &mut &[u8]) -> usize {
+        let length = 1 + bytes.iter().position(|byte| *byte < 0x80).unwrap();
+        let digits = bytes.split_off(..length).unwrap().iter().rev();
+        digits.fold(0, |sum, byte| sum << 7 | usize::from(byte & 0x7f))
+    }
+    let mut found = Vec::new();
+    while !message.is_empty() {
+        let tag = varint(&mut message);
+        let length = varint(&mut message);
+        if tag & 7 == 2 {
+            let content = message.split_off(..length).unwrap();
+            found.extend((tag >> 3 == number).then_some(content));
+        }
+    }
+    found
+}
+
+/// Returns the IDs in a page of two backups, and the token of the next page.
+async fn list(raw: &Raw, filter: &str, token: &[u8]) -> Result<(Vec<String>, Vec<u8>), Code> {
+    let request = [field(1, CLUSTER), field(2, filter), vec![4 << 3, 2], field(5, token)].concat();
+    let response = raw.call("ListBackups", &request).await?;
+    let id = |backup| {
+        let name = String::from_utf8_lossy(contents(backup, 1)[0]);
+        name.rsplit('/').next().unwrap().to_string()
+    };
+    let ids = contents(&response[PREFIX..], 1).into_iter().map(id).collect();
+    Ok((ids, contents(&response[PREFIX..], 2).concat()))
+}
+
+#[tokio::test]
+async fn a_client_that_deletes_each_page_of_backups_sees_them_all() {
+    let catalog = Catalog::with_backups(&["A", "a", "b", "c", "d", "e", "f"]);
+    let raw = Raw::to(catalog.clone(), Options::default()).await;
+    let mut seen = Vec::new();
+    let mut token = Vec::new();
+    while seen.is_empty() || !token.is_empty() {
+        let (ids, next) = list(&raw, "", &token).await.unwrap();
+        let is_listed = |it: &Backup| ids.iter().any(|id| it.name.ends_with(&format!("/{id}")));
+        catalog.backups.lock().unwrap().retain(|it| !is_listed(it));
+        seen.extend(ids);
+        token = next;
+    }
+    assert_eq!(seen, ["f", "c", "d", "e", "A", "a", "b"]);
+    assert_eq!(list(&raw, "", b"unknown").await, Err(Code::InvalidArgument));
+}
+
+#[tokio::test]
+async fn a_search_for_backups_is_obeyed_or_refused() {
+    let raw = Raw::to(Catalog::with_backups(&["one", "two"]), Options::default()).await;
+    for filter in ["name:'two'", "-name:one", "-(name:one)"] {
+        assert_eq!(list(&raw, filter, b"").await.unwrap().0, ["two"], "{filter}");
+    }
+    assert_eq!(list(&raw, "name=*two", b"").await, Err(Code::InvalidArgument));
+    let everywhere = field(1, "projects/p/instances/-/clusters/-");
+    assert_eq!(raw.call("ListBackups", &everywhere).await, Err(Code::InvalidArgument));
+}
+
+#[tokio::test]
+async fn every_operation_can_be_looked_up() {
+    let catalog = Catalog::with_backups(&["b"]);
+    catalog.tables.execute(create()).await.unwrap();
+    let raw = Raw::to(catalog.clone(), Options::default()).await;
+    let mask = |number, path: &str| field(number, field(1, path));
+    let cluster = field(1, CLUSTER);
+    for (method, request) in [
+        (
+            "CreateInstance",
+            vec![field(1, "projects/p"), field(2, "i"), field(3, ""), field(4, field(1, "d"))],
+        ),
+        ("PartialUpdateInstance", vec![field(1, field(1, INSTANCE)), mask(2, "labels")]),
+        ("CreateCluster", vec![field(1, INSTANCE), field(2, "c"), field(3, "")]),
+        ("UpdateCluster", vec![cluster.clone()]),
+        ("PartialUpdateCluster", vec![field(1, &cluster), mask(2, "serve_nodes")]),
+        ("UpdateTable", vec![field(1, field(1, TABLE)), mask(2, "deletion_protection")]),
+    ] {
+        let operation = raw.call(method, &request.concat()).await.unwrap();
+        let name = field(1, contents(&operation[PREFIX..], 1)[0]);
+        for look_up in ["GetOperation", "WaitOperation"] {
+            assert_eq!(raw.call(look_up, &name).await.as_ref(), Ok(&operation), "{method}");
+        }
+    }
+
+    let backup = format!("{CLUSTER}/backups/b");
+    let restore = [field(1, INSTANCE), field(2, "r"), field(3, &backup), mask(6, "restore_info")];
+    let operation = raw.call("RestoreTable", &restore.concat()).await.unwrap();
+    let table = contents(contents(&operation[PREFIX..], 5)[0], 2)[0];
+    let origin = contents(contents(table, 6)[0], 2)[0];
+    assert_eq!(contents(origin, 1), [backup.as_bytes()]);
+    let name = field(1, contents(&operation[PREFIX..], 1)[0]);
+    assert_eq!(raw.call("GetOperation", &name).await, Err(Code::NotFound));
+    let table = format!("{INSTANCE}/tables/r").into();
+    let restored = Request::CreateTable { table, schema: Schema::default(), splits: Vec::new() };
+    catalog.tables.execute(restored).await.unwrap();
+    assert!(raw.call("GetOperation", &name).await.is_ok());
+}
