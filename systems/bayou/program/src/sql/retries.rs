@@ -58,7 +58,7 @@ pub fn originals(connection: &Connection) -> crate::error::Result<BTreeMap<Write
         let parse = |name: String| name.parse().map_err(Error::Damaged);
         replacements.insert(parse(write)?, parse(retry)?);
     }
-    // The retries that have met an obstacle lead to the same write as its original, and follow that.
+    // Retries that have met an obstacle lead to the same write, but its original is the earliest.
     for (write, replacement) in &replacements {
         if write < replacement {
             originals.entry(replacement.clone()).or_insert_with(|| write.clone());

@@ -82,7 +82,7 @@ fn expand_value(own_name: &str, value: &str, properties: &Properties) -> Option<
     None
 }
 
-/// Returns the value of `NAME`, `NAME-DEFAULT` or `NAME:-DEFAULT`, which mean what they do in a shell.
+/// Returns the value of `NAME`, `NAME-DEFAULT` or `NAME:-DEFAULT`, as a shell does.
 fn variable(reference: &str) -> Option<String> {
     let Some((name, default)) = reference.split_once('-') else { return env::var(reference).ok() };
     let value = match name.strip_suffix(':') {
