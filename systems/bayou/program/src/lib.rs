@@ -16,6 +16,7 @@ mod http;
 mod log;
 mod peers;
 mod room;
+mod salvage;
 mod simulation;
 mod sql;
 #[doc(hidden)]
