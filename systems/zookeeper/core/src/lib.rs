@@ -18,6 +18,7 @@ pub mod reconfiguration;
 pub mod request;
 pub mod response;
 pub mod server;
+pub mod server_list;
 pub mod window;
 
 pub use database::Database;

@@ -14,6 +14,7 @@ use replica::{Directory, Member};
 use serde::{Deserialize, Serialize};
 
 use crate::response::{Error, Zxid};
+use crate::server_list::server_id;
 
 /// A request to change the members. Each list has commas between its items.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -157,8 +158,7 @@ fn items(list: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the id of a member: that of its name `server.ID`, or else its number, counted from 1.
 fn id(number: NodeId, member: &Member) -> u64 {
-    let named = member.name.strip_prefix("server.").and_then(|id| id.parse().ok());
-    named.unwrap_or(u64::from(number.0) + 1)
+    server_id(&member.name).unwrap_or(u64::from(number.0) + 1)
 }
 
 fn parse(line: &str) -> Option<Line<'_>> {

@@ -1,32 +1,30 @@
-//! The flags that decide who may connect, and how clients log in.
+//! The flags that decide who may connect, and the TLS of the client ports.
 
 use std::io::{self, ErrorKind};
-use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 
-use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use commands::failure::Failure;
 use commands::system::Logins;
-use net::Reloading;
 use net::tls::{Acceptor, FIRST_BYTE, TlsStream, client_certificate};
-use node::tls::{Certificate, Credentials};
+use node::tls::{Certificate, Ciphers, Credentials, TlsFiles, TlsPolicy, TlsVersion};
+use rustls::RootCertStore;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, ServerConfig, WebPkiClientVerifier};
 use tokio::net::TcpStream;
 use zookeeper::acl::Id;
-use zookeeper::request::Request;
-use zookeeper::response::Error;
 
-use crate::sasl::{Exchange, Users};
-
-/// The maximum length of credentials in bytes. The name in them is a part of every later command.
-const MAX_CREDENTIALS: usize = 1024;
+use crate::login::LoginFlags;
 
 /// The flags.
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone)]
 #[command(next_help_heading = "Access of clients")]
 pub struct Access {
-    /// The certificate of the client port, in PEM. The port then needs TLS
+    /// The certificate of the client port, in PEM. The port then needs TLS, unless there is
+    /// --secure-listen
     #[arg(long, value_name = "FILE", requires = "key_file")]
     cert_file: Option<PathBuf>,
     /// The key of that certificate
@@ -36,23 +34,33 @@ pub struct Access {
     /// scheme x509
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     trusted_ca_file: Option<PathBuf>,
-    /// Also serve clients without TLS on that port
+    /// Also accept clients of TLS that have no certificate
+    #[arg(long, requires = "trusted_ca_file")]
+    optional_client_cert: bool,
+    /// Serve clients with and without TLS on the client port
     #[arg(long, requires = "cert_file")]
     allow_plaintext: bool,
-    /// A JAAS file whose section Server has the users of SASL DIGEST-MD5: user_NAME="PASSWORD"
-    #[arg(long, value_name = "FILE")]
-    jaas_file: Option<PathBuf>,
-    /// Close the connection of a client that has not logged in through SASL
-    #[arg(long, requires = "jaas_file")]
-    pub require_sasl: bool,
-    /// The user of SASL who passes every access check
-    #[arg(long, value_name = "USER", requires = "jaas_file")]
-    sasl_super_user: Option<String>,
-    /// The login of the scheme digest that passes every access check
-    #[arg(long, value_name = "USER:HASH", value_parser = digest_id)]
-    super_digest: Option<String>,
+    /// A second client port, which needs TLS. ZooKeeper calls it secureClientPort
+    #[arg(long, value_name = "IP:PORT", requires = "cert_file")]
+    pub secure_listen: Option<SocketAddr>,
+    /// The versions of TLS for clients: TLS1.2, TLS1.3 [default: both]
+    #[arg(long, value_name = "VERSIONS", value_delimiter = ',', requires = "cert_file")]
+    tls_versions: Vec<TlsVersion>,
+    /// The cipher suites for clients, by the names of the IANA [default: all that are safe]
+    #[arg(long, value_name = "SUITES", value_delimiter = ',', requires = "cert_file")]
+    cipher_suites: Vec<String>,
+    #[command(flatten)]
+    pub login: LoginFlags,
     #[arg(skip)]
-    loaded: OnceLock<(Option<Acceptor>, Option<Reloading<Users>>)>,
+    acceptor: Arc<OnceLock<Acceptor>>,
+}
+
+/// A client port.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Port {
+    Main,
+    /// The one of `--secure-listen`.
+    Secure,
 }
 
 /// A connection whose TLS, if it has any, is established.
@@ -65,85 +73,100 @@ pub enum Accepted {
 impl Access {
     /// Reads the files. A node notices changes of them while it runs.
     pub fn load(&self) -> Result<(), Failure> {
-        let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
-        let acceptor = tls.map_err(Failure::new)?.map(Credentials::acceptor);
-        let read = |path| Reloading::open(path, Users::parse).map_err(Failure::new);
-        _ = self.loaded.set((acceptor, self.jaas_file.as_deref().map(read).transpose()?));
-        Ok(())
+        if let Some((certificate, key)) = self.cert_file.clone().zip(self.key_file.clone()) {
+            _ = self.acceptor.set(self.open_acceptor(certificate, key).map_err(Failure::new)?);
+        }
+        self.login.load()
     }
 
     /// Returns how clients log in, if they must.
     pub fn logins(&self) -> Option<Logins> {
-        self.is_restricted().then(|| Logins::from_file(self.jaas_file.as_deref()))
+        self.is_restricted().then(|| Logins::from_file(self.login.secret_file()))
     }
 
     /// Returns whether a client needs a certificate or a login before it can read anything.
     pub fn is_restricted(&self) -> bool {
-        self.require_sasl || (self.trusted_ca_file.is_some() && !self.allow_plaintext)
+        let needs_certificate = self.trusted_ca_file.is_some() && !self.optional_client_cert;
+        self.login.needs_secret() || (needs_certificate && self.has_only_tls())
     }
 
-    /// Establishes TLS if the client begins with it. The error says why a client is refused.
-    pub async fn accept(&self, stream: TcpStream) -> io::Result<Accepted> {
-        let refuse = |why: String| io::Error::new(ErrorKind::PermissionDenied, why);
-        let Some((Some(acceptor), _)) = self.loaded.get() else {
-            return Ok(Accepted::Plain(stream));
-        };
+    /// Returns whether every client needs TLS.
+    pub fn has_only_tls(&self) -> bool {
+        self.cert_file.is_some() && !self.allow_plaintext && self.secure_listen.is_none()
+    }
+
+    /// Returns the acceptor if the client begins with TLS. The error says why it is refused.
+    pub async fn choose(&self, stream: &TcpStream, port: Port) -> io::Result<Option<&Acceptor>> {
+        let needs_tls = port == Port::Secure || self.has_only_tls();
+        if !needs_tls && !self.allow_plaintext {
+            return Ok(None);
+        }
         let mut first = [0];
         if stream.peek(&mut first).await? == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
-        if first != [FIRST_BYTE] {
-            let accepted = self.allow_plaintext.then_some(Accepted::Plain(stream));
-            return accepted.ok_or_else(|| refuse("it does not speak TLS".into()));
+        if first == [FIRST_BYTE] {
+            return Ok(Some(self.acceptor.get().expect("A node loads its flags first.")));
         }
+        if needs_tls {
+            return Err(io::Error::new(ErrorKind::PermissionDenied, "it does not speak TLS"));
+        }
+        Ok(None)
+    }
+
+    fn open_acceptor(&self, certificate: PathBuf, key: PathBuf) -> Result<Acceptor, String> {
+        let oldest = self.tls_versions.iter().min().unwrap_or(&TlsVersion::V1_2);
+        let newest = self.tls_versions.iter().max().unwrap_or(&TlsVersion::V1_3);
+        let mut policy = TlsPolicy::default();
+        policy.ciphers = Ciphers::select(*oldest, *newest, &self.cipher_suites)?;
+        let files = TlsFiles {
+            certificate,
+            key,
+            trusted: self.trusted_ca_file.clone(),
+            requires_certificates: self.trusted_ca_file.is_some(),
+            is_self_signed: false,
+        };
+        let credentials = Credentials::load_with(files, policy).map_err(|why| why.to_string())?;
+        match self.trusted_ca_file.clone() {
+            Some(trusted) if self.optional_client_cert => {
+                Ok(Acceptor::new(move || with_optional_certificate(credentials.server(), &trusted)))
+            }
+            _ => Ok(Arc::new(credentials).acceptor()),
+        }
+    }
+}
+
+impl Accepted {
+    /// Establishes TLS.
+    pub async fn with_tls(stream: TcpStream, acceptor: &Acceptor) -> io::Result<Accepted> {
         let stream = acceptor.accept(stream).await?;
         let own = client_certificate(&stream).and_then(|der| Certificate::parse(der).ok());
         let subject = own.map(|certificate| Id::X509(certificate.distinguished_name()));
         Ok(Accepted::Tls(Box::new(stream), subject))
     }
-
-    /// Returns the request that adds the login of these credentials, or that fails.
-    pub fn authenticate(&self, scheme: &str, credentials: &[u8], has_certificate: bool) -> Request {
-        match scheme {
-            // Any password is accepted. A wrong one gives a hash that no list has.
-            "digest" if credentials.len() <= MAX_CREDENTIALS => {
-                let text = String::from_utf8_lossy(credentials);
-                let user = text.split(':').next().unwrap_or_default();
-                let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes());
-                let name = format!("{user}:{}", BASE64_STANDARD.encode(hash));
-                let all = (self.super_digest.as_ref() == Some(&name)).then_some(Id::Super);
-                Request::Login(all.into_iter().chain([Id::Digest(name)]).collect())
-            }
-            // The connection has these ids already.
-            "ip" => Request::Login(Vec::new()),
-            "x509" if has_certificate => Request::Login(Vec::new()),
-            _ => Request::Refuse(Error::AuthFailed),
-        }
-    }
-
-    /// Continues an exchange of SASL. Returns the token of the response, and the request that adds
-    /// the login once there is one.
-    pub fn continue_sasl(
-        &self,
-        exchange: &mut Exchange,
-        token: &[u8],
-    ) -> (Option<Vec<u8>>, Request) {
-        let users = self.loaded.get().and_then(|(_, users)| users.as_ref());
-        let Some((token, user)) = users.and_then(|users| exchange.step(token, &users.get())) else {
-            let error = if self.require_sasl { Error::AuthRequired } else { Error::AuthFailed };
-            return (None, Request::Refuse(error));
-        };
-        let all = (user.is_some() && user == self.sasl_super_user).then_some(Id::Super);
-        (Some(token.into()), Request::Login(user.map(Id::Sasl).into_iter().chain(all).collect()))
-    }
 }
 
-fn digest_id(text: &str) -> Result<String, String> {
-    let is_hash = |hash| BASE64_STANDARD.decode(hash).is_ok_and(|bytes| bytes.len() == 20);
-    match text.split_once(':') {
-        Some((user, hash)) if !user.is_empty() && is_hash(hash) => Ok(text.into()),
-        _ => Err("expected USER:HASH, where HASH is what this prints: printf USER:PASSWORD | \
-                  openssl dgst -binary -sha1 | openssl base64"
-            .into()),
-    }
+/// Returns a configuration that checks a client's certificate only if it shows one. While the
+/// authorities cannot be read, the strict one stays in force.
+fn with_optional_certificate(strict: Arc<ServerConfig>, trusted: &Path) -> Arc<ServerConfig> {
+    let provider = strict.crypto_provider().clone();
+    let verifier = || -> Option<Arc<dyn ClientCertVerifier>> {
+        let mut authorities = RootCertStore::empty();
+        authorities
+            .add_parsable_certificates(CertificateDer::pem_file_iter(trusted).ok()?.flatten());
+        let builder =
+            WebPkiClientVerifier::builder_with_provider(authorities.into(), provider.clone());
+        builder.allow_unauthenticated().build().ok()
+    };
+    let versions = Vec::from_iter(provider.cipher_suites.iter().map(|suite| suite.version()));
+    let builder = ServerConfig::builder_with_provider(provider.clone());
+    let Some((builder, verifier)) = builder.with_protocol_versions(&versions).ok().zip(verifier())
+    else {
+        return strict;
+    };
+    let builder = builder.with_client_cert_verifier(verifier);
+    let mut config = builder.with_cert_resolver(strict.cert_resolver.clone());
+    // A resumed session would skip the checks, even after the certificate has expired.
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    Arc::new(config)
 }

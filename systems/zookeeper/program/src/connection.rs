@@ -5,127 +5,160 @@ use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
-use bytes::{Buf, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use node::request_queue::lock;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use zookeeper::acl::{Id, Identity};
 use zookeeper::reconfiguration::Reconfiguration;
 use zookeeper::request::Request;
-use zookeeper::response::Error;
+use zookeeper::response::{Error, Response, SessionId};
 use zookeeper::server::{Call, ConnectionId, Greeting, Reason, Reply};
 use zookeeper::window::{self, Window};
 
-use crate::flags::ZooKeeper;
-use crate::front::{BYTES_PER_SHARE, Front, SHARES};
-use crate::outbox::{Item, Outbox};
-use crate::sasl::Exchange;
+use crate::access::{Accepted, Port};
+use crate::frames::{CHUNK, Frames, PREFIX};
+use crate::front::{BYTES_PER_SHARE, Front, Link, SHARES};
+use crate::login::Logins;
+use crate::monitor::statistics::time_of_day;
+use crate::monitor::words;
+use crate::outbox::Item;
 use crate::wire::{self, Body, Header, Hello, opcode as op};
-use crate::{full_disk, reconfig, words};
-
-/// The bytes that are read or written at once, unless one frame has more.
-const CHUNK: usize = 16 << 10;
+use crate::{audit, full_disk, reconfig};
 
 /// The time that a new connection has for its first frame, as in ZooKeeper.
-pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The length of the number before a frame.
-const PREFIX: usize = size_of::<u32>();
-
-/// The two ends of a connection, and who is at the other one.
-pub struct Socket<R, W> {
-    pub reader: R,
-    pub writer: W,
-    pub local: SocketAddr,
-    pub remote: SocketAddr,
-    pub identity: Identity,
+/// The client at the other end of a connection.
+struct Peer {
+    remote: SocketAddr,
+    is_secure: bool,
+    subject: Option<Id>,
+    /// Whether it may open a session. Otherwise it may only send a word.
+    is_welcome: bool,
 }
 
-/// Serves a connection until either side ends it.
-pub async fn serve<R, W>(system: &ZooKeeper, front: &Front, socket: Socket<R, W>) -> io::Result<()>
+/// Serves a new connection until either side ends it.
+pub async fn accept(stream: TcpStream, port: Port, front: &Front) -> io::Result<()> {
+    establish(stream, port, true, front).await
+}
+
+/// Ends a connection for which the main port has no room or no state yet, but answers its word.
+pub async fn refuse(stream: TcpStream, front: &Front) -> io::Result<()> {
+    front.count(|it| it.rejected_connections += 1);
+    establish(stream, Port::Main, false, front).await
+}
+
+async fn establish(
+    stream: TcpStream,
+    port: Port,
+    is_welcome: bool,
+    front: &Front,
+) -> io::Result<()> {
+    let remote = stream.peer_addr()?;
+    let remote = SocketAddr::new(remote.ip().to_canonical(), remote.port());
+    let Some(_place) = front.admit(remote.ip()) else {
+        front.count(|it| it.rejected_connections += 1);
+        front.log_refusal(remote, "its address has as many as --max-clients-per-address allows");
+        return Ok(());
+    };
+    match secure(stream, port, front).await {
+        Ok(Accepted::Plain(mut stream)) => {
+            let (reader, writer) = stream.split();
+            let peer = Peer { remote, is_secure: false, subject: None, is_welcome };
+            serve(front, peer, reader, writer).await
+        }
+        Ok(Accepted::Tls(stream, subject)) => {
+            let (reader, writer) = tokio::io::split(stream);
+            serve(front, Peer { remote, is_secure: true, subject, is_welcome }, reader, writer)
+                .await
+        }
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            front.count(|it| it.failed_tls_handshakes += 1);
+            front.log_refusal(remote, error);
+            Ok(())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Establishes TLS if the client begins with it.
+async fn secure(stream: TcpStream, port: Port, front: &Front) -> io::Result<Accepted> {
+    /// A handshake that counts as open until it is dropped.
+    struct Open<'a>(&'a Front);
+
+    impl Drop for Open<'_> {
+        fn drop(&mut self) {
+            self.0.count(|it| it.open_tls_handshakes -= 1);
+        }
+    }
+
+    let chosen = timeout(HANDSHAKE_TIMEOUT, front.flags.access.choose(&stream, port)).await??;
+    let Some(acceptor) = chosen else { return Ok(Accepted::Plain(stream)) };
+    front.count(|it| it.open_tls_handshakes += 1);
+    let _open = Open(front);
+    Accepted::with_tls(stream, acceptor).await
+}
+
+async fn serve<R, W>(front: &Front, peer: Peer, reader: R, mut writer: W) -> io::Result<()>
 where
     R: AsyncRead + Unpin,
     W: AsyncWrite + Unpin,
 {
-    let Socket { reader, mut writer, local, remote, identity } = socket;
-    let limit = system.max_request_bytes as usize;
-    let mut frames = Frames { front, reader, buffer: BytesMut::new(), taken: 0, limit, remote };
-    timeout(HANDSHAKE_TIMEOUT, frames.fill(PREFIX)).await??;
-    if let Some(word) = frames.buffer.first_chunk().filter(|word| words::is_word(word)) {
-        writer.write_all(words::answer(word, system, front, local).await.as_bytes()).await?;
+    let mut frames = Frames::new(front, reader, peer.remote);
+    let late = |_| {
+        front.count(|it| it.connections_without_session += 1);
+        ErrorKind::TimedOut
+    };
+    let word = timeout(HANDSHAKE_TIMEOUT, frames.peek()).await.map_err(late)??;
+    if words::is_word(&word) {
+        let mut mask = None;
+        if &word == words::SET_TRACE_MASK {
+            let [_, _, _, _, bytes @ ..] =
+                timeout(HANDSHAKE_TIMEOUT, frames.peek::<12>()).await??;
+            mask = Some(i64::from_be_bytes(bytes));
+        }
+        writer.write_all(words::answer(&word, mask, front).await.as_bytes()).await?;
         return frames.linger(writer).await;
     }
-    let hello = Hello::decode(timeout(HANDSHAKE_TIMEOUT, frames.next()).await??);
+    if !peer.is_welcome || !front.node.status().is_ready() {
+        return Ok(());
+    }
+    let hello = Hello::decode(timeout(HANDSHAKE_TIMEOUT, frames.next()).await.map_err(late)??);
     let hello = hello.map_err(|_| ErrorKind::InvalidData)?;
-    let (id, outbox) = front.register(remote);
-    let window = RefCell::new(Window::new(window::SHARES, None));
-    let (has_room, is_active) = (Notify::new(), Cell::new(true));
-    let connection = Connection { system, front, id, outbox, window, has_room, is_active };
-    let served = connection.run(hello, identity, &mut frames, &mut writer).await;
+    front.count(|it| {
+        it.handshakes += 1;
+        it.resumed_sessions += u64::from(hello.handshake.session != 0);
+        match (&peer.subject, peer.remote.ip().is_loopback()) {
+            (Some(_), _) => {}
+            (None, true) => it.local_without_certificate += 1,
+            (None, false) => it.remote_without_certificate += 1,
+        }
+    });
+    let (id, link) = front.register(peer.remote, peer.is_secure);
+    let connection = Connection {
+        front,
+        id,
+        link,
+        window: RefCell::new(Window::new(window::SHARES, None)),
+        has_room: Notify::new(),
+        is_active: Cell::new(true),
+    };
+    let identity =
+        Identity { address: Some(peer.remote.ip()), logins: Vec::from_iter(peer.subject) };
+    let logins = Logins::new(&front.flags.access.login, identity);
+    let served = connection.run(hello, logins, &mut frames, &mut writer).await;
     front.unregister(id).await;
     served.and(frames.linger(writer).await)
 }
 
-/// Splits input into frames.
-struct Frames<'a, R> {
-    front: &'a Front,
-    reader: R,
-    buffer: BytesMut,
-    /// The bytes at the front of the buffer that belong to the last frame.
-    taken: usize,
-    limit: usize,
-    remote: SocketAddr,
-}
-
-impl<R: AsyncRead + Unpin> Frames<'_, R> {
-    async fn fill(&mut self, length: usize) -> io::Result<()> {
-        while self.buffer.len() < length {
-            self.buffer.reserve(CHUNK / 4);
-            if self.reader.read_buf(&mut self.buffer).await? == 0 {
-                return Err(ErrorKind::UnexpectedEof.into());
-            }
-        }
-        Ok(())
-    }
-
-    async fn next(&mut self) -> io::Result<&[u8]> {
-        self.buffer.advance(self.taken);
-        if std::mem::take(&mut self.taken) > CHUNK && self.buffer.is_empty() {
-            self.buffer = BytesMut::new(); // An idle connection keeps no large buffer.
-        }
-        self.fill(PREFIX).await?;
-        let length = (&self.buffer[..]).get_u32() as usize;
-        if length > self.limit {
-            let why = format_args!(
-                "its request has {length} bytes, and --max-request-bytes is {}",
-                self.limit
-            );
-            self.front.log_refusal(self.remote, why);
-            return Err(ErrorKind::InvalidData.into());
-        }
-        self.fill(PREFIX + length).await?;
-        self.taken = PREFIX + length;
-        Ok(&self.buffer[PREFIX..self.taken])
-    }
-
-    /// Closes the connection. A close with unread input would reset it, and the client could miss
-    /// the last responses.
-    async fn linger(mut self, mut writer: impl AsyncWrite + Unpin) -> io::Result<()> {
-        let close = async {
-            writer.shutdown().await?;
-            tokio::io::copy(&mut self.reader, &mut tokio::io::sink()).await.map(drop)
-        };
-        timeout(Duration::from_secs(1), close).await?
-    }
-}
-
 struct Connection<'a> {
-    system: &'a ZooKeeper,
     front: &'a Front,
     id: ConnectionId,
-    outbox: Arc<Outbox>,
+    link: Arc<Link>,
     window: RefCell<Window>,
     /// Wakes the reader after responses have left the window.
     has_room: Notify,
@@ -137,17 +170,18 @@ impl Connection<'_> {
     async fn run(
         &self,
         mut hello: Hello,
-        identity: Identity,
+        logins: Logins<'_>,
         frames: &mut Frames<'_, impl AsyncRead + Unpin>,
         writer: &mut (impl AsyncWrite + Unpin),
     ) -> io::Result<()> {
         if hello.handshake.session == 0 {
             aws_lc_rs::rand::fill(&mut hello.handshake.password).map_err(|_| ErrorKind::Other)?;
         }
-        let has_certificate = !identity.logins.is_empty();
-        let (handshake, can_be_read_only) = (hello.handshake.clone(), hello.can_be_read_only);
-        let greeting =
-            Greeting { handshake, identity, can_be_read_only: can_be_read_only == Some(true) };
+        let greeting = Greeting {
+            handshake: hello.handshake.clone(),
+            identity: logins.identity.clone(),
+            can_be_read_only: hello.can_be_read_only == Some(true),
+        };
         let welcome = match self.front.node.call(Call::Connect(self.id, greeting.into()), 0).await {
             Ok(Reply::Connected(welcome)) => Some(welcome),
             Ok(Reply::Closed(_, Reason::Expired)) => None,
@@ -156,7 +190,7 @@ impl Connection<'_> {
                     "the cluster waits for `migrate`, or lacks the client's zxid {:#x}",
                     hello.handshake.seen
                 );
-                self.front.log_refusal(frames.remote, why);
+                self.front.log_refusal(self.link.address, why);
                 return Ok(());
             }
             // The protocol has no response for other refusals. The client tries the next node.
@@ -170,52 +204,77 @@ impl Connection<'_> {
         tokio::select! {
             biased;
             written = self.write(writer) => written,
-            () = self.read(frames, has_certificate) => Ok(()),
+            () = self.read(frames, logins, welcome.session) => Ok(()),
             () = self.notice_silence(Duration::from_millis(welcome.timeout.into())) => Ok(()),
         }
     }
 
     /// Submits requests until the input ends, and waits until all have their responses. A client
     /// may close its side right after a last request, which must still take effect.
-    async fn read(&self, frames: &mut Frames<'_, impl AsyncRead + Unpin>, has_certificate: bool) {
-        let access = &self.system.access;
-        let (mut sasl, mut needs_login) = (Exchange::default(), access.require_sasl);
+    async fn read(
+        &self,
+        frames: &mut Frames<'_, impl AsyncRead + Unpin>,
+        mut logins: Logins<'_>,
+        session: SessionId,
+    ) {
         while let Ok(frame) = frames.next().await
             && let Ok((mut header, body)) = wire::decode_request(frame)
         {
-            let request = match body {
-                Body::Auth(scheme, secret) => access.authenticate(scheme, secret, has_certificate),
-                Body::Sasl(token) => {
-                    let (token, request) = access.continue_sasl(&mut sasl, token);
-                    header.echo = token;
-                    let is_sasl = |ids: &[Id]| matches!(ids.first(), Some(Id::Sasl(_)));
-                    needs_login &= !matches!(&request, Request::Login(ids) if is_sasl(ids));
-                    request
+            let request = self.interpret(body, &mut header, &mut logins);
+            let mut audited = None;
+            if self.front.flags.audit {
+                audited = audit::Entry::of(&request, session, &logins.identity);
+            }
+            if let Request::Reconfigure(wanted) = request {
+                if self.reconfigure(header, wanted, frame.len(), audited).await {
+                    continue;
                 }
-                Body::Request(_) if needs_login => Request::Refuse(Error::AuthRequired),
-                Body::Request(Request::Reconfigure(_)) if !self.system.reconfig_enabled => {
-                    Request::Refuse(Error::ReconfigDisabled)
-                }
-                Body::Request(Request::Reconfigure(wanted)) => {
-                    if self.reconfigure(header, wanted).await {
-                        continue;
-                    }
-                    break;
-                }
-                Body::Request(request) => request,
-            };
+                break;
+            }
             let is_fatal = |error| {
                 [Error::AuthFailed, Error::AuthRequired, Error::Unimplemented].contains(error)
             };
             let is_last = header.opcode == op::CLOSE_SESSION
                 || matches!(&request, Request::Refuse(error) if is_fatal(error));
-            self.submit(header, request, frame.len()).await;
+            self.submit(header, request, frame.len(), audited).await;
             if is_last {
                 break;
             }
         }
         while !self.window.borrow().is_empty() {
             self.has_room.notified().await;
+        }
+    }
+
+    /// Returns the request that the server gets for a frame.
+    fn interpret(&self, body: Body<'_>, header: &mut Header, logins: &mut Logins<'_>) -> Request {
+        match body {
+            Body::Auth(scheme, secret) => {
+                let request = logins.authenticate(scheme, secret);
+                self.front.count(|it| {
+                    it.failed_logins += u64::from(matches!(request, Request::Refuse(_)))
+                });
+                request
+            }
+            Body::Sasl(token) => {
+                let step = logins.continue_sasl(token);
+                header.echo = step.token;
+                if let Some(why) = step.failure {
+                    self.front.count(|it| it.failed_logins += 1);
+                    if matches!(step.request, Request::Refuse(_)) {
+                        self.front.log_refusal(
+                            self.link.address,
+                            format_args!("its login has failed: {why}"),
+                        );
+                    }
+                }
+                step.request
+            }
+            Body::Request(_) if !logins.is_admitted() => Request::Refuse(Error::AuthRequired),
+            Body::Request(Request::Reconfigure(_)) if !self.front.flags.reconfig_enabled => {
+                Request::Refuse(Error::ReconfigDisabled)
+            }
+            Body::Request(request) => request,
         }
     }
 
@@ -226,42 +285,71 @@ impl Connection<'_> {
         }
     }
 
-    /// Executes a `reconfig` after all earlier requests. Returns whether the connection goes on.
-    async fn reconfigure(&self, header: Header, wanted: Box<Reconfiguration>) -> bool {
-        self.admit(&Request::Reconfigure(wanted.clone()), 1).await;
+    fn note_request(&self, bytes: usize) {
         self.is_active.set(true);
-        self.front.traffic.received.update(|count| count + 1);
+        lock(&self.link.activity).traffic.received += 1;
+        self.front.count(|it| {
+            it.traffic.received += 1;
+            it.received_bytes += (PREFIX + bytes) as u64;
+        });
+    }
+
+    /// Executes a `reconfig` after all earlier requests. Returns whether the connection goes on.
+    async fn reconfigure(
+        &self,
+        header: Header,
+        wanted: Box<Reconfiguration>,
+        bytes: usize,
+        audited: Option<audit::Entry>,
+    ) -> bool {
+        self.admit(&Request::Reconfigure(wanted.clone()), 1).await;
+        self.note_request(bytes);
         let taken = Instant::now();
-        let Some(done) = reconfig::reconfigure(self.front, self.id, wanted).await else {
-            self.outbox.push(Item::End);
+        let done = reconfig::reconfigure(self.front, self.id, wanted).await;
+        if let Some(entry) = audited {
+            entry.write(done.as_ref().map(|done| &done.outcome));
+        }
+        let Some(done) = done else {
+            self.link.outbox.push(Item::End);
             return false;
         };
-        self.outbox.push(Item::Response(header, done.zxid, done.outcome, taken));
+        self.link.outbox.push(Item::Response(header, done.zxid, done.outcome, taken));
         !done.is_node_removed
     }
 
-    async fn submit(&self, header: Header, mut request: Request, bytes: usize) {
+    async fn submit(
+        &self,
+        header: Header,
+        mut request: Request,
+        bytes: usize,
+        audited: Option<audit::Entry>,
+    ) {
         let of_node = (1 + bytes / BYTES_PER_SHARE).min(SHARES) as u32;
         let is_write = matches!(request, Request::Transaction(_));
         self.admit(&request, of_node).await;
         let room = self.front.room.clone().acquire_many_owned(of_node).await;
-        self.is_active.set(true);
-        self.front.traffic.received.update(|count| count + 1);
+        self.note_request(bytes);
         if self.front.node.status().health().check_room().is_err() {
             full_disk::refuse_additions(&mut request);
         }
         let time = if is_write { time_of_day() } else { 0 };
-        let (outbox, taken) = (self.outbox.clone(), Instant::now());
+        let link = self.link.clone();
+        let taken = Instant::now();
         self.front.node.queue().submit(
             Call::Request(self.id, time, request),
             bytes,
             move |reply| {
                 drop(room);
-                outbox.push(match reply {
-                    Ok(Reply::Response(zxid, outcome)) => {
-                        Item::Response(header, zxid, outcome, taken)
-                    }
-                    _ => Item::End,
+                let response = match reply {
+                    Ok(Reply::Response(zxid, outcome)) => Some((zxid, outcome)),
+                    _ => None,
+                };
+                if let Some(entry) = audited {
+                    entry.write(response.as_ref().map(|(_, outcome)| outcome));
+                }
+                link.outbox.push(match response {
+                    Some((zxid, outcome)) => Item::Response(header, zxid, outcome, taken),
+                    None => Item::End,
                 });
             },
         );
@@ -269,31 +357,56 @@ impl Connection<'_> {
 
     /// Writes responses and events until the server ends the connection.
     async fn write(&self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
-        let (mut items, mut bytes, mut responses) = (VecDeque::new(), Vec::new(), 0);
+        let mut items = VecDeque::new();
+        let mut bytes = Vec::new();
         loop {
-            self.outbox.take(&mut items).await;
-            let now = Instant::now();
-            while bytes.len() < 4 * CHUNK
-                && let Some(item) = items.pop_front()
-            {
-                match item {
-                    Item::Response(header, zxid, outcome, since) => {
-                        self.front.traffic.add_latency(now.saturating_duration_since(since));
-                        wire::encode_response(&header, zxid, &outcome, &mut bytes);
-                        responses += 1;
-                    }
-                    Item::Event(event) => wire::encode_event(&event, &mut bytes),
-                    Item::End => return writer.write_all(&bytes).await,
-                }
-                self.front.traffic.sent.update(|count| count + 1);
-            }
+            self.link.outbox.take(&mut items).await;
+            let responses = self.encode(&mut items, &mut bytes);
             writer.write_all(&bytes).await?;
+            let Some(responses) = responses else { return Ok(()) };
             writer.flush().await?;
-            self.window.borrow_mut().release(std::mem::take(&mut responses));
+            self.window.borrow_mut().release(responses);
             self.has_room.notify_one();
             bytes.clear();
             bytes.shrink_to(8 * CHUNK);
         }
+    }
+
+    /// Encodes and counts the first items. Returns the number of responses among them, or `None` if
+    /// the connection ends after them.
+    fn encode(&self, items: &mut VecDeque<Item>, bytes: &mut Vec<u8>) -> Option<usize> {
+        let now = Instant::now();
+        let time = time_of_day();
+        let mut statistics = lock(&self.front.statistics);
+        let mut activity = lock(&self.link.activity);
+        let mut responses = 0;
+        while bytes.len() < 4 * CHUNK
+            && let Some(item) = items.pop_front()
+        {
+            let before = bytes.len();
+            match item {
+                Item::Response(header, zxid, mut outcome, since) => {
+                    if let Ok(Response::Identity(identity)) = &mut outcome
+                        && self.front.flags.access.login.skip_acl
+                    {
+                        identity.logins.retain(|id| *id != Id::Super);
+                    }
+                    wire::encode_response(&header, zxid, &outcome, bytes);
+                    let latency = now.saturating_duration_since(since);
+                    statistics.add_response(header.opcode, latency, bytes.len() - before - PREFIX);
+                    activity.add_response(&header, zxid, latency, time);
+                    responses += 1;
+                }
+                Item::Event(event) => {
+                    wire::encode_event(&event, bytes);
+                    statistics.event_bytes += (bytes.len() - before) as u64;
+                    statistics.traffic.sent += 1;
+                    activity.traffic.sent += 1;
+                }
+                Item::End => return None,
+            }
+        }
+        Some(responses)
     }
 
     /// Returns once no request has arrived for the timeout of the session.
@@ -302,8 +415,4 @@ impl Connection<'_> {
             sleep(timeout).await;
         }
     }
-}
-
-fn time_of_day() -> i64 {
-    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as i64)
 }

@@ -1,19 +1,26 @@
 //! The flags of a node.
 
+use std::net::SocketAddr;
+
 use clap::value_parser;
 use zookeeper::server::Settings;
 
 use crate::access::Access;
 
-/// The sizes to which requests can be limited.
-pub const REQUEST_BYTES: std::ops::RangeInclusive<i64> = 1024..=8 << 20;
+/// The sizes to which requests can be limited. A frame of the log has up to four times as much.
+pub const REQUEST_BYTES: std::ops::RangeInclusive<i64> = 1024..=16 << 20;
 
 /// The four-letter words that a node answers.
-pub const WORDS: [&str; 9] =
-    ["ruok", "srvr", "stat", "mntr", "envi", "conf", "cons", "wchs", "isro"];
+pub const WORDS: [&str; 18] = [
+    "ruok", "srvr", "stat", "mntr", "envi", "conf", "cons", "wchs", "isro", "crst", "srst", "dirs",
+    "gtmk", "stmk", "hash", "dump", "wchc", "wchp",
+];
+
+/// The words that show paths, whatever their ACLs say.
+const REVEALING_WORDS: [&str; 3] = ["dump", "wchc", "wchp"];
 
 /// The flags of a node.
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone)]
 pub struct ZooKeeper {
     /// The shortest session timeout. A client that asks for less gets this
     #[arg(long, value_name = "MS", default_value_t = Settings::default().min_timeout,
@@ -61,10 +68,35 @@ pub struct ZooKeeper {
     /// this maxClientCnxns
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     pub max_clients_per_address: usize,
-    /// The four-letter words that the client port answers [default: all]
-    #[arg(long, value_name = "WORDS", value_delimiter = ',', default_values = WORDS,
+    /// The four-letter words that the client port answers [default: all but dump, wchc and wchp,
+    /// which show paths]
+    #[arg(long, value_name = "WORDS", value_delimiter = ',', 
+        default_values = WORDS.into_iter().filter(|word| !REVEALING_WORDS.contains(word)),
         value_parser = WORDS, hide_default_value = true)]
     pub four_letter_words: Vec<String>,
+    /// Also serve the clients of the client port at this address, such as one of loopback, if it is
+    /// free
+    #[arg(long, value_name = "IP:PORT")]
+    pub also_listen: Option<SocketAddr>,
+    /// How many clients may be connected to that port, and to --secure-listen [default: as for
+    /// --max-clients]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000_000))]
+    pub max_further_clients: Option<u32>,
+    /// Serve the commands of ZooKeeper's AdminServer over HTTP. They need no login, and show paths
+    #[arg(long, value_name = "IP:PORT")]
+    pub admin_server: Option<SocketAddr>,
+    /// Go on without the AdminServer if its port is in use
+    #[arg(long, requires = "admin_server")]
+    pub admin_server_if_free: bool,
+    /// The path below which it has its commands
+    #[arg(long, value_name = "PATH", default_value = "/commands")]
+    pub admin_server_path: String,
+    /// Serve /metrics under the names of ZooKeeper's provider for Prometheus
+    #[arg(long, value_name = "IP:PORT")]
+    pub metrics_listen: Option<SocketAddr>,
+    /// Log each write of this node's clients, with its user and its result
+    #[arg(long)]
+    pub audit: bool,
     #[command(flatten)]
     pub access: Access,
 }

@@ -1,9 +1,9 @@
 //! What the connections of one node share.
 
-use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -14,8 +14,10 @@ use tokio::sync::Semaphore;
 use zookeeper::Server;
 use zookeeper::server::{Call, ConnectionId, Ordered, Reply};
 
+use crate::flags::ZooKeeper;
+use crate::launch::Launch;
+use crate::monitor::statistics::{Activity, Statistics};
 use crate::outbox::{Item, Outbox};
-use crate::peer_port;
 
 /// The process that a node serves.
 pub type Process = Server<Zab<Ordered>>;
@@ -30,48 +32,39 @@ pub const SHARES: usize = MAX_PENDING_REQUESTS * 3 / 4;
 /// The pause before a call is repeated that has found the queue full.
 const RETRY_DELAY: Duration = Duration::from_millis(10);
 
-/// The server of a node, as its connections reach it.
+/// The trace mask with which ZooKeeper starts.
+const FIRST_TRACE_MASK: i64 = 306;
+
+/// The server of a node, as its connections reach it. Its clones refer to the same node.
+#[derive(Clone)]
 pub struct Front {
     pub node: Handle<Process>,
     pub config: Config,
-    pub peer_port: peer_port::Policy,
+    pub flags: ZooKeeper,
+    pub launch: Option<Arc<Launch>>,
+    pub client_port: u16,
     pub room: Arc<Semaphore>,
     pub started: Instant,
-    pub traffic: Traffic,
-    clients: Arc<Mutex<HashMap<ConnectionId, Client>>>,
-    last_connection: Cell<ConnectionId>,
-    by_address: RefCell<HashMap<IpAddr, usize>>,
-    last_refusal: Cell<Option<Instant>>,
+    pub statistics: Arc<Mutex<Statistics>>,
+    /// The number that `stmk` sets and `gtmk` returns. It has no effect on the log.
+    pub trace_mask: Arc<AtomicI64>,
+    clients: Arc<Mutex<Clients>>,
 }
 
-/// The numbers of frames since the start, and the times that requests have taken.
+/// The part of a connection that others reach.
+pub struct Link {
+    pub address: SocketAddr,
+    pub is_secure: bool,
+    pub outbox: Outbox,
+    pub activity: Mutex<Activity>,
+}
+
 #[derive(Default)]
-pub struct Traffic {
-    pub received: Cell<u64>,
-    pub sent: Cell<u64>,
-    /// The number of responses, and the shortest, the total and the longest time.
-    latencies: Cell<(u64, Duration, Duration, Duration)>,
-}
-
-impl Traffic {
-    /// Counts the time from a request to its response.
-    pub fn add_latency(&self, time: Duration) {
-        self.latencies.update(|(count, least, total, most)| {
-            let least = if count == 0 { time } else { least.min(time) };
-            (count + 1, least, total.saturating_add(time), most.max(time))
-        });
-    }
-
-    /// Returns the shortest, the mean and the longest latency in milliseconds.
-    pub fn latencies(&self) -> (u128, f64, u128) {
-        let (count, least, total, most) = self.latencies.get();
-        (least.as_millis(), total.as_secs_f64() * 1e3 / count.max(1) as f64, most.as_millis())
-    }
-}
-
-struct Client {
-    address: SocketAddr,
-    outbox: Arc<Outbox>,
+struct Clients {
+    links: HashMap<ConnectionId, Arc<Link>>,
+    last_connection: ConnectionId,
+    by_address: HashMap<IpAddr, usize>,
+    last_refusal: Option<Instant>,
 }
 
 /// A connection that counts towards the limit of its address, until it is dropped.
@@ -79,20 +72,36 @@ pub struct Place<'a>(&'a Front, IpAddr);
 
 impl Drop for Place<'_> {
     fn drop(&mut self) {
-        let mut counts = self.0.by_address.borrow_mut();
-        let others = counts.remove(&self.1).and_then(|count| count.checked_sub(1));
-        counts.extend(others.filter(|count| *count > 0).map(|count| (self.1, count)));
+        let counts = &mut lock(&self.0.clients).by_address;
+        if let Some(count @ 2..) = counts.remove(&self.1) {
+            counts.insert(self.1, count - 1);
+        }
     }
 }
 
 impl Front {
     /// Creates the front of a node, which then gets that node's notices.
-    pub fn new(node: Handle<Process>, config: Config, peer_port: peer_port::Policy) -> Front {
-        let clients: Arc<Mutex<HashMap<ConnectionId, Client>>> = Arc::default();
-        let known = clients.clone();
-        node.queue().listen(move |notice| {
-            let clients = lock(&known);
-            let push = |id, item| clients.get(&id).map(|client| client.outbox.push(item));
+    pub fn new(node: Handle<Process>, config: Config, flags: ZooKeeper, client_port: u16) -> Front {
+        let front = Front {
+            node,
+            config,
+            flags,
+            launch: Launch::of_this_process().map(Arc::new),
+            client_port,
+            room: Arc::new(Semaphore::new(SHARES)),
+            started: Instant::now(),
+            statistics: Arc::default(),
+            trace_mask: Arc::new(FIRST_TRACE_MASK.into()),
+            clients: Arc::default(),
+        };
+        let clients = front.clients.clone();
+        let statistics = front.statistics.clone();
+        front.node.queue().listen(move |notice| {
+            if let Reply::Event(owners, event) = &notice {
+                lock(&statistics).add_watches(event.kind, owners.len());
+            }
+            let clients = lock(&clients);
+            let push = |id, item| clients.links.get(&id).map(|link| link.outbox.push(item));
             match notice {
                 Reply::Event(owners, event) => {
                     let event = Arc::new(event);
@@ -102,57 +111,64 @@ impl Front {
                 _ => {}
             }
         });
-        Front {
-            node,
-            room: Arc::new(Semaphore::new(SHARES)),
-            started: Instant::now(),
-            traffic: Traffic::default(),
-            clients,
-            last_connection: Cell::new(0),
-            config,
-            peer_port,
-            by_address: RefCell::default(),
-            last_refusal: Cell::new(None),
+        front
+    }
+
+    /// Changes the statistics.
+    pub fn count(&self, change: impl FnOnce(&mut Statistics)) {
+        change(&mut lock(&self.statistics));
+    }
+
+    /// Counts a connection, unless its address has as many as it may.
+    pub fn admit(&self, address: IpAddr) -> Option<Place<'_>> {
+        let limit = self.flags.max_clients_per_address;
+        let mut clients = lock(&self.clients);
+        let count = clients.by_address.entry(address).or_default();
+        if limit != 0 && *count >= limit {
+            return None;
         }
+        *count += 1;
+        Some(Place(self, address))
     }
 
-    /// Counts a connection, unless its address has `limit` already. With 0, there is no limit.
-    pub fn admit(&self, address: IpAddr, limit: usize) -> Option<Place<'_>> {
-        let mut counts = self.by_address.borrow_mut();
-        let count = counts.entry(address).or_default();
-        (limit == 0 || *count < limit).then(|| {
-            *count += 1;
-            Place(self, address)
-        })
-    }
-
-    /// Logs why a connection is closed, since the protocol cannot tell the client. Clients retry at
-    /// once, so at most one line is written each second.
+    /// Logs why a client is refused, since the protocol cannot tell it. Clients retry at once, so
+    /// at most one line is written each second.
     pub fn log_refusal(&self, client: SocketAddr, why: impl Display) {
-        if self.last_refusal.get().is_none_or(|last| last.elapsed().as_secs() >= 1) {
-            self.last_refusal.set(Some(Instant::now()));
+        let last = &mut lock(&self.clients).last_refusal;
+        if last.is_none_or(|last| last.elapsed().as_secs() >= 1) {
+            *last = Some(Instant::now());
             tracing::warn!(event = "refused", "closing the connection of {client}: {why}");
         }
     }
 
-    /// Numbers a new connection, and returns the outbox that gets its notices.
-    pub fn register(&self, address: SocketAddr) -> (ConnectionId, Arc<Outbox>) {
-        let (id, outbox) = (self.last_connection.get() + 1, Arc::<Outbox>::default());
-        self.last_connection.set(id);
-        lock(&self.clients).insert(id, Client { address, outbox: outbox.clone() });
-        (id, outbox)
+    /// Numbers a new connection, and returns the link that gets its notices.
+    pub fn register(&self, address: SocketAddr, is_secure: bool) -> (ConnectionId, Arc<Link>) {
+        let activity = Mutex::new(Activity::begin());
+        let link = Arc::new(Link { address, is_secure, outbox: Outbox::default(), activity });
+        let mut clients = lock(&self.clients);
+        clients.last_connection += 1;
+        let id = clients.last_connection;
+        clients.links.insert(id, link.clone());
+        (id, link)
     }
 
     /// Ends a connection at the server, which drops its watches.
     pub async fn unregister(&self, id: ConnectionId) {
-        lock(&self.clients).remove(&id);
+        lock(&self.clients).links.remove(&id);
         while self.node.call(Call::Disconnect(id), 0).await == Err(RequestError::Overloaded) {
             tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
-    /// Returns the address of a connection's client.
-    pub fn address_of(&self, id: ConnectionId) -> Option<SocketAddr> {
-        lock(&self.clients).get(&id).map(|client| client.address)
+    pub fn link(&self, id: ConnectionId) -> Option<Arc<Link>> {
+        lock(&self.clients).links.get(&id).cloned()
+    }
+
+    /// Resets the numbers of all connections.
+    pub fn reset_connections(&self) {
+        for link in lock(&self.clients).links.values() {
+            let mut activity = lock(&link.activity);
+            *activity = Activity { established: activity.established, ..Activity::begin() };
+        }
     }
 }

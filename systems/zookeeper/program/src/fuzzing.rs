@@ -10,9 +10,10 @@ use zookeeper::database::{Applied, Batch, Command, Handshake};
 use zookeeper::request::Request;
 use zookeeper::response::Response;
 
+use crate::keystore::{self, Purpose};
 use crate::sasl::{Exchange, Users};
 use crate::wire::{Body, Hello, decode_request, encode_response};
-use crate::{apache, config};
+use crate::{apache, config, jaas};
 
 /// Passes bytes to the decoder that the first one selects. No input may cause a panic.
 pub fn decode(input: &[u8]) {
@@ -30,8 +31,13 @@ pub fn decode(input: &[u8]) {
         3 => config::translate_text(&text),
         4 => {
             let (users, mut exchange) =
-                (Users::parse(&text).unwrap_or_default(), Exchange::default());
+                (Users::parse(&text, jaas::SERVER).unwrap_or_default(), Exchange::default());
             _ = (exchange.step(input, &users), exchange.step(input, &users));
+        }
+        6 => {
+            for (password, purpose) in [("secret", Purpose::Identity), ("", Purpose::Trust)] {
+                _ = keystore::to_pem(input, password, purpose);
+            }
         }
         _ => execute(input),
     }

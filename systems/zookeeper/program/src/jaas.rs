@@ -1,39 +1,92 @@
-//! Java's format for login configurations, which has the users of SASL.
+//! Java's format for login configurations, which has the users and the keytab of SASL.
 
 use std::collections::BTreeMap;
 
 const SIGNS: &str = "{};=";
 
-/// Returns the options `user_NAME="PASSWORD"` of the section `Server`.
-pub fn server_users(text: &str) -> Result<BTreeMap<String, String>, String> {
-    let tokens = tokens(text)?;
-    let start = tokens.windows(2).position(|it| unquoted(&it[0]) == "Server" && it[1] == "{");
-    let section = &tokens[start.ok_or("it has no section `Server { ... };`")? + 2..];
-    let section = section.split(|token| token == "}").next().unwrap_or_default();
-    if section.iter().any(|token| token == "{") {
-        return Err("its section Server has a second `{`: end the section with `};`".into());
+/// The usual name of the section for the logins of clients.
+pub const SERVER: &str = "Server";
+
+/// A section of a file.
+pub struct Section {
+    name: String,
+    tokens: Vec<String>,
+}
+
+impl Section {
+    /// Returns the section with this name.
+    pub fn find(text: &str, name: &str) -> Result<Section, String> {
+        let section = Section::find_optional(text, name)?;
+        section.ok_or_else(|| format!("it has no section `{name} {{ ... }};`"))
     }
-    if let Some(module) = section.iter().find(|token| token.ends_with("Krb5LoginModule")) {
-        return Err(format!("{module} is not supported: use DigestLoginModule"));
-    }
-    let mut users = BTreeMap::new();
-    for option in section.windows(3).filter(|it| it[1] == "=") {
-        let Some(user) = unquoted(&option[0]).strip_prefix("user_") else { continue };
-        let password = &option[2];
-        if password.starts_with(|it| SIGNS.contains(it) || it == '\'') {
-            return Err(format!("the password of {user:?} needs double quotes"));
-        }
-        if password.split_once("${").is_some_and(|(_, rest)| rest.contains('}')) {
+
+    /// Returns the section with this name, or `None` if a valid file lacks it.
+    pub fn find_optional(text: &str, name: &str) -> Result<Option<Section>, String> {
+        let tokens = tokens(text)?;
+        let start = tokens.windows(2).position(|it| unquoted(&it[0]) == name && it[1] == "{");
+        let Some(start) = start else { return Ok(None) };
+        let section = tokens[start + 2..].split(|token| token == "}").next().unwrap_or_default();
+        if section.iter().any(|token| token == "{") {
             return Err(format!(
-                "the password of {user:?} names a Java property: write its value there"
+                "its section {name} has a second `{{`: end the section with `}};`"
             ));
         }
-        users.insert(user.into(), unquoted(password).into());
+        Ok(Some(Section { name: name.into(), tokens: section.to_vec() }))
     }
-    if users.is_empty() {
-        return Err(r#"its section Server has no option such as user_NAME="PASSWORD""#.into());
+
+    pub fn has_kerberos(&self) -> bool {
+        self.tokens.iter().any(|token| token.ends_with("Krb5LoginModule"))
     }
-    Ok(users)
+
+    /// Returns the keytab of a section for Kerberos, and its principal unless any one counts.
+    pub fn keytab(&self) -> Result<Option<(&str, Option<&str>)>, String> {
+        if !self.has_kerberos() {
+            return Ok(None);
+        }
+        let option = |name: &str| {
+            let found = self.options().find(|(key, _)| *key == name);
+            found.map(|(_, token)| value(token, &format!("the option {name}"))).transpose()
+        };
+        let keytab = option("keyTab")?.ok_or("its Krb5LoginModule needs the option keyTab")?;
+        let principal = option("principal")?.filter(|principal| *principal != "*");
+        Ok(Some((keytab.strip_prefix("file:").unwrap_or(keytab), principal)))
+    }
+
+    /// Returns the options `user_NAME="PASSWORD"`. There is at least one.
+    pub fn users(&self) -> Result<BTreeMap<String, String>, String> {
+        let mut users = BTreeMap::new();
+        for (key, token) in self.options() {
+            if let Some(user) = key.strip_prefix("user_") {
+                users.insert(
+                    user.into(),
+                    value(token, &format!("the password of {user:?}"))?.into(),
+                );
+            }
+        }
+        if users.is_empty() {
+            let name = &self.name;
+            return Err(format!(
+                r#"its section {name} has no option such as user_NAME="PASSWORD""#
+            ));
+        }
+        Ok(users)
+    }
+
+    fn options(&self) -> impl Iterator<Item = (&str, &str)> {
+        let options = self.tokens.windows(3).filter(|it| it[1] == "=");
+        options.map(|it| (unquoted(&it[0]), it[2].as_str()))
+    }
+}
+
+/// Returns the value in a token, unless Java would read another one. `what` names it in the error.
+fn value<'a>(token: &'a str, what: &str) -> Result<&'a str, String> {
+    if token.starts_with(|it| SIGNS.contains(it) || it == '\'') {
+        return Err(format!("{what} needs double quotes"));
+    }
+    if token.split_once("${").is_some_and(|(_, rest)| rest.contains('}')) {
+        return Err(format!("{what} names a Java property: write its value there"));
+    }
+    Ok(unquoted(token))
 }
 
 fn unquoted(token: &str) -> &str {
@@ -114,7 +167,8 @@ mod tests {
     use super::*;
 
     fn parse(options: &str) -> Result<Vec<(String, String)>, String> {
-        server_users(&format!("Server {{ M required{options}; }};")).map(Vec::from_iter)
+        let text = format!("Server {{ M required{options}; }};");
+        Section::find(&text, SERVER)?.users().map(Vec::from_iter)
     }
 
     #[test]

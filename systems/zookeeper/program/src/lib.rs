@@ -3,25 +3,33 @@
 
 mod access;
 mod apache;
+mod audit;
 mod backup;
 mod browser;
 mod client;
 mod config;
 mod connection;
 mod flags;
-mod followers;
+mod frames;
 mod front;
 mod full_disk;
 pub mod fuzzing;
 mod jaas;
+pub mod keystore;
+mod launch;
+mod login;
+mod machine;
 mod migrate;
+mod monitor;
 mod outbox;
 mod peer_port;
+mod ports;
 mod reconfig;
 mod sasl;
+mod survey;
 mod system;
+mod upkeep;
 pub mod wire;
-mod words;
 
 use std::process::ExitCode;
 

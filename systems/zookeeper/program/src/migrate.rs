@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::{io, mem};
 
+use clap::{Args, FromArgMatches};
 use commands::backup::{Summary, check_interrupt, fail_over, refuse_foreign};
 use commands::failure::Failure;
 use commands::system::{Contact, Operator, System};
@@ -17,6 +18,7 @@ use zookeeper::response::{Error, SessionId};
 use zookeeper::server::Reply;
 
 use crate::apache::{self, Assurances, Tree};
+use crate::config::Site;
 use crate::front::Process;
 
 /// The first byte of a question with a step of an import. Other questions are JSON.
@@ -34,6 +36,7 @@ must run, and must not have znodes of its own. It gets all znodes with their sta
 counters, and all sessions: a client that reaches it within its timeout keeps its ephemeral znodes.
 The files are only read, and an interrupted import can be retried.
 
+  synod migrate /etc/zookeeper/conf/zoo.cfg
   synod migrate /var/lib/zookeeper --check
   synod migrate /var/lib/zookeeper --logs /var/log/zookeeper --endpoints 10.0.0.1:2888";
 
@@ -41,20 +44,16 @@ The files are only read, and an interrupted import can be retried.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Migrate {
-    /// ZooKeeper's dataDir, which has the snapshots, or the directory of a backup
-    #[arg(value_name = "DIR")]
+    /// ZooKeeper's dataDir, which has the snapshots, or the directory of a backup. Or zoo.cfg,
+    /// which names the directories, the members and their credentials
+    #[arg(value_name = "PATH")]
     snapshots: PathBuf,
     /// ZooKeeper's dataLogDir, if it has one
     #[arg(long, value_name = "DIR")]
     logs: Option<PathBuf>,
-    /// The peer addresses of some members. If one fails, the next takes over
-    #[arg(
-        long,
-        visible_alias = "into",
-        value_name = "ADDRESSES",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:2182"
-    )]
+    /// The peer addresses of some members. If one fails, the next takes over [default: those in
+    /// zoo.cfg, or else 127.0.0.1:2182]
+    #[arg(long, visible_alias = "into", value_name = "ADDRESSES", value_delimiter = ',')]
     endpoints: Vec<Address>,
     /// Only read the files, and say what they have
     #[arg(long)]
@@ -70,7 +69,13 @@ pub struct Migrate {
 
 impl Migrate {
     /// Reads the files, and sends their content to the cluster.
-    pub fn run<S: System>(self) -> Result<(), Failure> {
+    pub fn run<S: System>(mut self) -> Result<(), Failure> {
+        if self.snapshots.extension().is_some_and(|it| it == "cfg" || it == "properties") {
+            self.take_site(Site::read(&self.snapshots)?)?;
+        }
+        if self.endpoints.is_empty() {
+            self.endpoints.push(Address { host: "127.0.0.1".into(), port: S::PORT + 1 });
+        }
         refuse_foreign(&self.snapshots, S::NAME)?;
         let logs = self.logs.as_ref().unwrap_or(&self.snapshots);
         let tree = apache::read(&self.snapshots, logs, &self.assurances)?;
@@ -88,6 +93,22 @@ impl Migrate {
         };
         let summary = Summary::new(text).with("znodes", znodes).with("sessions", sessions);
         summary.with("zxid", zxid).print(S::NAME, &self.snapshots, self.json)
+    }
+
+    fn take_site(&mut self, site: Site) -> Result<(), Failure> {
+        self.snapshots = site.data;
+        self.logs.get_or_insert(site.logs);
+        if self.endpoints.is_empty() {
+            self.endpoints = site.endpoints;
+        }
+        if site.credentials.is_empty() {
+            return Ok(());
+        }
+        let command = Operator::augment_args(clap::Command::new("migrate").no_binary_name(true));
+        command
+            .try_get_matches_from(site.credentials)
+            .and_then(|flags| self.operator.update_from_arg_matches(&flags))
+            .map_err(|why| Failure::new(why.to_string()))
     }
 }
 

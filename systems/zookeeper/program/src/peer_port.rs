@@ -3,13 +3,12 @@
 //! A firewall protects the peer port of a cluster on a network, but none separates the users of one
 //! machine. Other machines still reach a standalone server, to back it up or to join it.
 
-use std::io::ErrorKind;
-use std::net::{SocketAddr, UdpSocket};
-
 use commands::system::only_reads_members;
 use node::peers::Question;
 use node::{Config, Status};
 use rustix::process::geteuid;
+
+use crate::machine::is_remote;
 
 const ROOT: u32 = 0;
 
@@ -40,6 +39,8 @@ impl Policy {
         if (!is_on_loopback && !is_alone) || only_reads_members(&question.bytes) {
             return Ok(());
         }
+        // A socket without an owner does not show that its sender is remote, because a local user
+        // may have closed half of it.
         if !is_on_loopback && question.addresses().is_ok_and(|(_, sender)| is_remote(sender)) {
             return Ok(());
         }
@@ -48,25 +49,5 @@ impl Policy {
             Ok(_) => Err(REFUSAL.into()),
             Err(error) => Err(format!("it cannot identify the caller ({error}), and {REFUSAL}")),
         }
-    }
-}
-
-/// Returns whether this machine certainly lacks an address. A socket without an owner does not show
-/// that, because a local user may have closed half of it.
-fn is_remote(mut address: SocketAddr) -> bool {
-    address.set_port(0);
-    UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
-}
-
-#[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_address_of_another_machine_is_remote() {
-        assert!(!is_remote(([127, 0, 0, 2], 2888).into()));
-        // With this setting, every address counts as local.
-        let binds_any = std::fs::read("/proc/sys/net/ipv4/ip_nonlocal_bind").unwrap() == b"1\n";
-        assert_eq!(is_remote(([203, 0, 113, 7], 2888).into()), !binds_any);
     }
 }

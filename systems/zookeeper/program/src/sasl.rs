@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use md5::{Digest, Md5};
 
-use crate::jaas;
+use crate::jaas::Section;
 
 /// The name that ZooKeeper's clients give every server.
 const REALM: &str = "zk-sasl-md5";
@@ -28,12 +28,12 @@ pub struct Exchange {
 }
 
 impl Users {
-    /// Reads the options `user_NAME="PASSWORD"` of the section `Server` of a JAAS file.
+    /// Reads the options `user_NAME="PASSWORD"` in a section of a JAAS file.
     ///
     /// # Errors
     /// Fails if the section is missing, has no user, or cannot be obeyed.
-    pub fn parse(text: &str) -> Result<Users, String> {
-        jaas::server_users(text).map(Users)
+    pub fn parse(text: &str, section: &str) -> Result<Users, String> {
+        Section::find(text, section)?.users().map(Users)
     }
 }
 
@@ -140,8 +140,8 @@ mod tests {
             Server { org.apache.zookeeper.server.auth.DigestLoginModule required
               /* user_b="comment" */ user_bob = "a \"}\" b" user_é="{"; };
             Client { M required user_c="y"; };"#;
-        let users = Vec::from_iter(Users::parse(text).unwrap().0);
+        let users = Vec::from_iter(Users::parse(text, "Server").unwrap().0);
         assert_eq!(users, [("bob".into(), r#"a "}" b"#.into()), ("é".into(), "{".into())]);
-        assert!(Users::parse("Client { M required; };").is_err());
+        assert!(Users::parse("Client { M required; };", "Server").is_err());
     }
 }

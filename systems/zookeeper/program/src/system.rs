@@ -1,6 +1,6 @@
 //! ZooKeeper as a system of the platform: its process, and its port for clients.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::net::SocketAddr;
 
 use commands::failure::Failure;
@@ -10,27 +10,24 @@ use commands::system::{
 use exhibit::Entry;
 use node::admin::Page;
 use node::peers::Question;
-use node::{Config, Handle, Protocol};
+use node::{Address, Config, Handle, Protocol};
 use replica::joiner::{Place, Response};
 use replica::{Member, TakeoverReport};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
-use zookeeper::acl::Identity;
 use zookeeper::reconfiguration::is_loopback;
 use zookeeper::server::Settings;
 use zookeeper::{Database, Server};
 
-use crate::access::Accepted;
+use crate::access::Port;
 use crate::client::Session;
-use crate::connection::{self, HANDSHAKE_TIMEOUT, Socket};
 use crate::flags::ZooKeeper;
 use crate::front::{Front, Process};
-use crate::{backup, browser, migrate, peer_port, reconfig};
+use crate::{backup, browser, connection, migrate, peer_port, ports, reconfig, survey};
 
 /// The database of ZooKeeper on every node, with that node's connections.
 pub struct Ensemble {
     settings: Settings,
-    peer_port: peer_port::Policy,
+    flags: ZooKeeper,
 }
 
 impl System for ZooKeeper {
@@ -71,38 +68,11 @@ impl System for ZooKeeper {
             hides_client_addresses: self.hide_client_addresses,
             ..Settings::default()
         };
-        let peer_port =
-            peer_port::Policy { is_open: self.open_peer_port, is_standalone: self.standalone };
-        Ensemble { settings, peer_port }
+        Ensemble { settings, flags: self.clone() }
     }
 
     async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
-        let (local, remote) = (stream.local_addr()?, stream.peer_addr()?);
-        let address = remote.ip().to_canonical();
-        let Some(_place) = front.admit(address, self.max_clients_per_address) else {
-            front
-                .log_refusal(remote, "its address has as many as --max-clients-per-address allows");
-            return Ok(());
-        };
-        let mut identity = Identity { address: Some(address), logins: Vec::new() };
-        match timeout(HANDSHAKE_TIMEOUT, self.access.accept(stream)).await? {
-            Ok(Accepted::Plain(mut stream)) => {
-                let (reader, writer) = stream.split();
-                connection::serve(self, front, Socket { reader, writer, local, remote, identity })
-                    .await
-            }
-            Ok(Accepted::Tls(stream, subject)) => {
-                identity.logins.extend(subject);
-                let (reader, writer) = tokio::io::split(stream);
-                connection::serve(self, front, Socket { reader, writer, local, remote, identity })
-                    .await
-            }
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                front.log_refusal(remote, error);
-                Ok(())
-            }
-            Err(error) => Err(error),
-        }
+        connection::accept(stream, Port::Main, front).await
     }
 
     fn page(&self, node: &Handle<Process>, _: &Front) -> Option<Page> {
@@ -116,6 +86,12 @@ impl System for ZooKeeper {
     /// Returns nothing, because the protocol has no such message. A client tries the next node.
     fn refusal(_: &str) -> Vec<u8> {
         Vec::new()
+    }
+
+    /// Still answers a four-letter word, so that a probe can tell a waiting node from a dead one.
+    async fn refuse(&self, stream: TcpStream, _: &str, front: &Front) -> Option<TcpStream> {
+        _ = connection::refuse(stream, front).await;
+        None
     }
 
     fn drill() -> Option<DrillProfile> {
@@ -166,12 +142,31 @@ impl Replication for Ensemble {
         OverZab::<Database>::take_over(process.member_mut(), is_repeated)
     }
 
-    fn state(&self, node: Handle<Process>, _: &Member, config: &Config) -> Front {
-        Front::new(node, config.clone(), self.peer_port)
+    fn state(&self, node: Handle<Process>, own: &Member, config: &Config) -> Front {
+        let clients = own.clients.first().and_then(|it| it.parse::<Address>().ok());
+        let port = clients.expect("A node has a client address.").port;
+        let front = Front::new(node, config.clone(), self.flags.clone(), port);
+        ports::start(&front);
+        front
+    }
+
+    fn is_routine(question: &[u8]) -> bool {
+        survey::is_question(question)
     }
 
     fn adopt(question: Question, front: &Front) -> Option<Question> {
-        let Err(why) = front.peer_port.check(&question, &front.config, front.node.status()) else {
+        if survey::is_question(&question.bytes) {
+            let answer = if question.bytes == survey::LIST {
+                serde_json::to_vec(&front.launch.as_ref().map(|launch| &launch.record.list))
+            } else {
+                serde_json::to_vec(&zookeeper::database::FORMAT)
+            };
+            question.answer(&answer.expect("Both are valid JSON."));
+            return None;
+        }
+        let ZooKeeper { open_peer_port: is_open, standalone: is_standalone, .. } = front.flags;
+        let policy = peer_port::Policy { is_open, is_standalone };
+        let Err(why) = policy.check(&question, &front.config, front.node.status()) else {
             return Some(question);
         };
         // Each command expects a failure in the form of its own answers.

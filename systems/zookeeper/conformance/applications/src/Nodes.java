@@ -25,7 +25,8 @@ final class Nodes {
     for (int node = 0; node < 3; node++) {
       Path data = Files.createDirectory(setup.folder().resolve("node" + node));
       Files.writeString(data.resolve("myid"), String.valueOf(node + 1));
-      Files.writeString(data.resolve("zoo.cfg"), "tickTime=2000\ndataDir=" + data + "\n" + servers);
+      String settings = "tickTime=2000\nadmin.enableServer=false\ndataDir=" + data + "\n";
+      Files.writeString(data.resolve("zoo.cfg"), settings + servers);
       start(node);
     }
     leader();

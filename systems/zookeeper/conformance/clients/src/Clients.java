@@ -126,7 +126,7 @@ final class Clients {
   }
 
   /** Returns a file with a new key and its certificate, which the folder's authority has signed. */
-  private static String certificate(Path folder, String name, String subject) throws Exception {
+  static String certificate(Path folder, String name, String subject) throws Exception {
     Path authority = folder.resolve("authority.pem");
     List<String> options = new ArrayList<>();
     if (!name.equals("authority")) {

@@ -25,14 +25,20 @@ impl Database {
                     totals.ephemerals += 1;
                     needed.insert(keys::ephemeral(znode.owner, &path));
                 }
-            } else if let Some(session) =
-                keys::session_id(entry.name).and_then(|id| self.session(id))
+            } else if let Some(id) = keys::session_id(entry.name)
+                && let Some(session) = self.session(id)
             {
                 totals.sessions += 1;
-                needed.insert(keys::deadline(session.deadline, entry.name));
+                needed.insert(match self.hold_of(id) {
+                    Some(hold) => keys::held(hold.node, id),
+                    None => keys::deadline(session.deadline, entry.name),
+                });
             } else {
                 listed.insert(entry.name.to_vec());
             }
+        }
+        for node in self.holders() {
+            listed.extend(self.entries(&keys::held_by(node)).map(|entry| entry.name.to_vec()));
         }
         if let Some(key) = needed.symmetric_difference(&listed).next() {
             return Err(format!("The index entry {} is missing or stale.", key.escape_ascii()));

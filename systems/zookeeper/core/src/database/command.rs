@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
+use model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::import::Import;
@@ -30,6 +31,16 @@ pub enum Command {
     Configure(u64, String),
     /// Executes a step of an import.
     Import(Arc<Import>),
+    /// Notes that all members know this command and the following ones.
+    Upgrade,
+    /// Renews a session, and lets this node keep it alive without further commands.
+    Hold(Ownership, NodeId),
+    /// Ends the holds of connections, each of which has been silent for so many milliseconds.
+    Release(Vec<(Ownership, u32)>),
+    /// Takes the holds of a silent node away.
+    Revoke(NodeId),
+    /// Gives deadlines to the sessions of a node, after its revocation with this number.
+    Reclaim(NodeId, u64),
 }
 
 /// The first message of a connection.
@@ -93,6 +104,12 @@ pub enum Change {
     Moved(Ownership),
     /// A session has ended.
     Ended(SessionId),
+    /// This node holds the session of a connection.
+    Held(Ownership, NodeId),
+    /// That hold has ended.
+    Freed(Ownership),
+    /// Nodes may hold sessions from now on.
+    Upgraded,
 }
 
 impl Display for Command {
@@ -104,6 +121,13 @@ impl Display for Command {
             }
             Command::Batch(batch) => write!(f, "{} {}", batch.owner, List(&batch.transactions)),
             Command::Import(step) => write!(f, "{step}"),
+            Command::Upgrade => f.write_str("upgrade"),
+            Command::Hold(owner, node) => write!(f, "{node} holds {owner}"),
+            Command::Release(owners) => {
+                write!(f, "release {}", List(&Vec::from_iter(owners.iter().map(|it| it.0))))
+            }
+            Command::Revoke(node) => write!(f, "revoke the holds of {node}"),
+            Command::Reclaim(node, _) => write!(f, "reclaim the sessions of {node}"),
             Command::Sweep => f.write_str("sweep"),
             Command::Configure(INTENT, changes) => write!(f, "reconfig {changes}"),
             Command::Configure(changes, _) => write!(f, "configuration {changes}"),

@@ -57,7 +57,11 @@ impl Database {
             }
             // The new state is not followed, so every node closes its connections.
             Import::Begin(zxid) => {
+                let was_upgraded = self.is_upgraded();
                 *self = Database::default();
+                if was_upgraded {
+                    self.upgrade();
+                }
                 (self.totals.zxid, self.totals.is_importing) = (totals.zxid.max(*zxid), true);
             }
             _ if !totals.is_importing => return Err(Error::BadVersion),

@@ -10,13 +10,19 @@
 //! | `fb`, key | the data of that znode, if it is large |
 //! | `fc` | the changes of an unfinished `reconfig` |
 //! | `fd`, index | an entry of the journal, in the lab |
+//! | `fe 00` | the mark that all members know format 3 |
+//! | `fe 01`, session | the hold on that session |
+//! | `fe 02`, node, session | a session that this node holds |
+//! | `fe 03`, node | the number of the revocation of its holds |
+//! | `fe 04` | the number of the last revocation |
 //!
 //! The children of a znode are neighbours. No path has a 0, and no text has the bytes from `f8` on.
-//! Numbers have eight bytes, the highest first.
+//! A node has two bytes and other numbers eight, the highest first.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use model::NodeId;
 use storage::tree::Position;
 
 use crate::response::SessionId;
@@ -25,6 +31,17 @@ const SESSIONS: u8 = 0xf8;
 const EPHEMERALS: u8 = 0xf9;
 const DEADLINES: u8 = 0xfa;
 const LARGE_DATA: u8 = 0xfb;
+const HOLDS: &[u8] = &[0xfe, 1];
+const HELD: &[u8] = &[0xfe, 2];
+
+/// The key of the mark that all members know format 3.
+pub const UPGRADED: &[u8] = &[0xfe, 0];
+
+/// The beginning of the keys of all revocations.
+pub const ALL_REVOCATIONS: &[u8] = &[0xfe, 3];
+
+/// The key of the number of the last revocation.
+pub const REVOCATION_COUNT: &[u8] = &[0xfe, 4];
 
 /// The key of the changes of an unfinished `reconfig`.
 pub const INTENT: &[u8] = &[0xfc];
@@ -90,6 +107,31 @@ pub fn session(id: SessionId) -> [u8; 9] {
 /// Returns the session with this key.
 pub fn session_id(key: &[u8]) -> Option<SessionId> {
     Some(SessionId::from_be_bytes(key.strip_prefix(ALL_SESSIONS)?.try_into().ok()?))
+}
+
+/// Returns the key of the hold on a session.
+pub fn hold(id: SessionId) -> Vec<u8> {
+    [HOLDS, &id.to_be_bytes()].concat()
+}
+
+/// Returns the beginning of the keys that list the sessions of a node.
+pub fn held_by(node: NodeId) -> Vec<u8> {
+    [HELD, &node.0.to_be_bytes()].concat()
+}
+
+/// Returns the key that lists a session of a node.
+pub fn held(node: NodeId, id: SessionId) -> Vec<u8> {
+    [&held_by(node)[..], &id.to_be_bytes()].concat()
+}
+
+/// Returns the node in a key that lists one of its sessions.
+pub fn holder(key: &[u8]) -> Option<NodeId> {
+    Some(NodeId(u16::from_be_bytes(*key.strip_prefix(HELD)?.first_chunk()?)))
+}
+
+/// Returns the key of the revocation of a node's holds.
+pub fn revocation(node: NodeId) -> Vec<u8> {
+    [ALL_REVOCATIONS, &node.0.to_be_bytes()].concat()
 }
 
 /// Returns the key that lists an ephemeral znode.

@@ -96,15 +96,18 @@ impl Machine for Database {
     }
 
     fn due(&self) -> Option<(u64, Command)> {
-        self.next_ending()
-            .filter(|_| !self.totals.is_importing)
-            .map(|(time, _)| (time, Command::Sweep))
+        if self.totals.is_importing {
+            return None;
+        }
+        let reclaim = self.next_reclaim().map(|command| (0, command));
+        reclaim.or_else(|| self.next_ending().map(|(time, _)| (time, Command::Sweep)))
     }
 
     fn weight(command: &Command) -> usize {
         let batch = match command {
             Command::Batch(batch) => batch,
             Command::Import(step) => return COMMAND_WEIGHT + step.weight(),
+            Command::Release(owners) => return COMMAND_WEIGHT + size_of_val(&owners[..]),
             _ => return COMMAND_WEIGHT,
         };
         let logins = batch.identity.logins.iter().map(|login| login.parts().1.len());
@@ -133,10 +136,19 @@ impl Database {
             Command::Import(step) => {
                 return self.import(&step, time).map_or_else(Applied::Refused, |()| Applied::Done);
             }
+            Command::Upgrade => self.upgrade(),
             _ if self.totals.is_importing => return Applied::Behind,
             Command::Connect(handshake) => return self.connect(&handshake, time),
             Command::Batch(batch) => return self.execute(&batch, time),
             Command::Sweep => self.sweep(time),
+            Command::Hold(owner, node) => return self.hold(owner, node, time),
+            Command::Release(owners) => {
+                for (owner, silence) in owners {
+                    self.release(owner, silence, time);
+                }
+            }
+            Command::Revoke(node) => self.revoke(node),
+            Command::Reclaim(node, revocation) => self.reclaim(node, revocation, time),
             Command::Configure(INTENT, changes) => self.store_intent(&changes),
             Command::Configure(changes, servers) => self.configure(changes, &servers),
         }

@@ -6,6 +6,7 @@
 
 mod checks;
 mod command;
+mod holds;
 mod import;
 mod intent;
 mod journal;
@@ -23,6 +24,8 @@ use serde::{Deserialize, Serialize};
 use storage::tree::{Entry, NewEntry, Tree};
 
 pub use command::{Applied, Batch, Change, Command, Handshake, Ownership, Password};
+#[cfg(feature = "lab")]
+pub(crate) use holds::Hold;
 pub use import::Import;
 pub use journal::JournalEntry;
 pub use machine::{Barrier, Part};
@@ -36,8 +39,9 @@ use crate::path;
 use crate::response::{Content, Zxid};
 
 /// The version of what logs and checkpoints store: the commands, and the entries of the tree.
-/// Format 2 adds the intent of a `reconfig`, which programs of format 1 ignore.
-pub const FORMAT: u64 = 2;
+/// Format 2 adds the intent of a `reconfig`, which programs of format 1 ignore. Format 3 adds
+/// holds. A cluster uses them after [`Command::Upgrade`].
+pub const FORMAT: u64 = 3;
 
 /// The maximum size of a block of the tree in bytes. A write may copy one, and each takes about 80
 /// bytes in addition to its content.
@@ -49,7 +53,8 @@ const FIRST_ZXID: Zxid = 1 << 32;
 /// The znodes and the sessions. A clone takes constant time.
 ///
 /// Invariants: every znode but the root has a parent that counts it; the owner of an ephemeral
-/// znode exists and lists it; a deadline is listed if and only if its session or znode has it.
+/// znode exists and lists it; a deadline is listed if and only if its znode has it, or its
+/// session has it and is not held.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Database {
     totals: Totals,

@@ -3,7 +3,8 @@
 //! A session ends at a time of the log, which stands still while no node leads and never runs
 //! faster than real time. A renewal moves that time to the timeout and a [`GRACE`] after it. For
 //! the length of the grace, the node can therefore answer requests without another renewal, and the
-//! session still outlives each of them by its timeout.
+//! session still outlives each of them by its timeout. A node that holds a session needs no further
+//! renewal in the log: see `holds.rs`.
 
 use alloc::vec::Vec;
 
@@ -16,11 +17,11 @@ use crate::request::Transaction;
 use crate::response::{Error, Response, SessionId};
 
 /// The milliseconds by which a session may outlive its timeout. ZooKeeper's default is 2000, its
-/// tick. A busy connection adds two commands to the log in this time.
+/// tick.
 pub const GRACE: u64 = 1000;
 
 /// The number of sessions and znodes that one command ends, so that it takes a few milliseconds.
-const SWEPT_AT_ONCE: usize = 1024;
+pub(super) const SWEPT_AT_ONCE: usize = 1024;
 
 /// The highest byte of the number of a session, in which ZooKeeper has the number of a server.
 const SESSION_BASE: SessionId = 1 << 56;
@@ -34,7 +35,7 @@ pub struct Session {
     pub timeout: u32,
     /// The number of connections before the current one.
     pub generation: u64,
-    /// The time of the log at which it ends.
+    /// The time of the log at which it ends, unless a node holds it.
     pub deadline: u64,
 }
 
@@ -84,14 +85,11 @@ impl Database {
     /// Executes the transactions of a connection, unless its session has ended or moved. A late
     /// write of an earlier connection would otherwise follow those of the current one.
     pub(super) fn execute(&mut self, batch: &Batch, time: u64) -> Applied {
-        let Ownership { session: id, generation } = batch.owner;
-        match self.session(id) {
-            None => return Applied::Refused(Error::SessionExpired),
-            Some(it) if it.generation != generation => {
-                return Applied::Refused(Error::SessionMoved);
-            }
-            Some(session) if batch.renews => self.renew(id, session, time),
-            Some(_) => {}
+        let id = batch.owner.session;
+        match self.owned_session(batch.owner) {
+            Err(error) => return Applied::Refused(error),
+            Ok(session) if batch.renews => self.renew(id, session, time),
+            Ok(_) => {}
         }
         let (client, time_of_day) = (&batch.identity, batch.time_of_day);
         let (context, mut is_open) = (Context { session: id, client, time, time_of_day }, true);
@@ -113,6 +111,15 @@ impl Database {
             (self.totals.zxid, outcome)
         });
         Applied::Executed(Vec::from_iter(results))
+    }
+
+    /// Returns the session of a connection, unless it has ended or moved.
+    pub(super) fn owned_session(&self, owner: Ownership) -> Result<Session, Error> {
+        match self.session(owner.session) {
+            None => Err(Error::SessionExpired),
+            Some(it) if it.generation != owner.generation => Err(Error::SessionMoved),
+            Some(session) => Ok(session),
+        }
     }
 
     /// Returns the earliest deadline, and what ends then.
@@ -149,8 +156,15 @@ impl Database {
     pub(super) fn renew(&mut self, id: SessionId, mut session: Session, time: u64) {
         let (key, old) = (keys::session(id), session.deadline);
         session.deadline = old.max(time + u64::from(session.timeout) + GRACE + 1);
-        self.insert(&key, &[], &postcard::to_allocvec(&session).expect("A vector can grow."));
-        self.reschedule(&key, Some(old), Some(session.deadline));
+        self.store_session(id, &session);
+        if self.hold_of(id).is_none() {
+            self.reschedule(&key, Some(old), Some(session.deadline));
+        }
+    }
+
+    pub(super) fn store_session(&mut self, id: SessionId, session: &Session) {
+        let value = postcard::to_allocvec(session).expect("A vector can grow.");
+        self.insert(&keys::session(id), &[], &value);
     }
 
     pub(super) fn end_session(&mut self, id: SessionId, time: u64) {
@@ -160,6 +174,7 @@ impl Database {
         }
         assert!(self.ephemerals(id, "").is_empty(), "Ephemeral znodes end with their session.");
         let key = keys::session(id);
+        self.remove_hold(id);
         self.remove(&key);
         self.reschedule(&key, Some(session.deadline), None);
         self.totals.sessions -= 1;

@@ -209,6 +209,8 @@ impl Exhibit for Server<Engine> {
             ("refuses-unknown-plan", 200),
             ("silent-removal", 200),
             ("starves-large-request", 200),
+            ("forgets-requests", 200),
+            ("no-revocation", 0),
         ],
         sizes: &[1, 3, 5],
         sound: 24,
@@ -255,9 +257,9 @@ impl Exhibit for Server<Engine> {
         }
     }
 
-    /// Keeps runs short. The time to settle outlasts the longest session.
+    /// Keeps runs short. The time to settle outlasts the longest session of a dead node.
     fn scale() -> Scale {
-        Scale { faults: 6 * SECONDS, settle: 5 * SECONDS, ..Scale::default() }
+        Scale { faults: 6 * SECONDS, settle: 7 * SECONDS, ..Scale::default() }
     }
 
     fn model(lab: &Lab<Self>) -> SystemModel {

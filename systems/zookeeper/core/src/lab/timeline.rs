@@ -3,9 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use model::NodeId;
+
 use super::tree_model::{Author, Tree, split};
 use crate::database::{
-    Applied, Batch, Command, GRACE, Handshake, JournalEntry, Ownership, Session,
+    Applied, Batch, Command, GRACE, Handshake, Hold, JournalEntry, Ownership, Session,
 };
 use crate::request::Transaction;
 use crate::response::{Error, Outcome, Response, SessionId, Zxid};
@@ -21,6 +23,11 @@ pub struct Timeline<'a> {
     pub intents: BTreeMap<Zxid, Zxid>,
     configuration_version: u64,
     sessions: BTreeMap<SessionId, Session>,
+    is_upgraded: bool,
+    holds: BTreeMap<SessionId, Hold>,
+    /// The nodes whose holds are revoked, each with the number of its revocation.
+    revoked: BTreeMap<NodeId, u64>,
+    revocations: u64,
 }
 
 /// What ends at a deadline, in the order in which it does at one time.
@@ -41,9 +48,14 @@ impl<'a> Timeline<'a> {
             intents: BTreeMap::new(),
             configuration_version: 0,
             sessions: BTreeMap::new(),
+            is_upgraded: false,
+            holds: BTreeMap::new(),
+            revoked: BTreeMap::new(),
+            revocations: 0,
         };
         for JournalEntry { command, time, reply, zxid, deadline } in journal {
             timeline.follow_intent(command)?;
+            timeline.check_is_needed(command)?;
             let own = timeline.apply(command, *time);
             let expected = (&own, timeline.last().zxid, timeline.next_ending().map(|it| it.0));
             let actual = (reply, *zxid, *deadline);
@@ -76,11 +88,51 @@ impl<'a> Timeline<'a> {
         Ok(())
     }
 
+    /// Checks that no ping or read has written a command, and that an older node could read it.
+    fn check_is_needed(&self, command: &Command) -> Result<(), String> {
+        let renewed = match command {
+            Command::Hold(..) | Command::Release(_) | Command::Revoke(_) if !self.is_upgraded => {
+                return Err(format!("`{command}` comes before the upgrade."));
+            }
+            Command::Hold(owner, _) => owner,
+            Command::Batch(batch) if batch.transactions.is_empty() => &batch.owner,
+            _ => return Ok(()),
+        };
+        if self.is_held(renewed) {
+            return Err(format!("`{command}` is in the log, but a node holds that session."));
+        }
+        Ok(())
+    }
+
+    fn is_held(&self, owner: &Ownership) -> bool {
+        self.holds.get(&owner.session).is_some_and(|hold| hold.generation == owner.generation)
+    }
+
     fn apply(&mut self, command: &'a Command, time: u64) -> Applied {
         match command {
             Command::Connect(handshake) => return self.connect(handshake, time),
             Command::Batch(batch) => return self.execute(batch, time),
             Command::Sweep => self.sweep(time),
+            Command::Upgrade => self.is_upgraded = true,
+            Command::Hold(owner, node) => return self.hold(*owner, *node, time),
+            Command::Release(owners) => {
+                for (owner, silence) in owners {
+                    self.release(owner, *silence, time);
+                }
+            }
+            Command::Revoke(node) if !self.revoked.contains_key(node) => {
+                self.revocations += 1;
+                self.revoked.insert(*node, self.revocations);
+            }
+            Command::Reclaim(node, number) if self.revoked.get(node) == Some(number) => {
+                self.revoked.remove(node);
+                for (session, hold) in self.holds.clone() {
+                    if hold.node == *node {
+                        self.free(session, (time + GRACE + 1) as i64, time);
+                    }
+                }
+            }
+            Command::Revoke(_) | Command::Reclaim(..) => {}
             Command::Configure(version, servers) if *version > self.configuration_version => {
                 self.configuration_version = *version;
                 if self.configurations.last().is_none_or(|(_, last)| last != servers) {
@@ -110,6 +162,48 @@ impl<'a> Timeline<'a> {
         renew(&mut state, time);
         self.sessions.insert(session, state);
         Applied::Connected(Ownership { session, generation })
+    }
+
+    fn hold(&mut self, owner: Ownership, node: NodeId, time: u64) -> Applied {
+        let Ownership { session, generation } = owner;
+        let Some(state) = self.sessions.get_mut(&session) else {
+            return Applied::Refused(Error::SessionExpired);
+        };
+        if state.generation != generation {
+            return Applied::Refused(Error::SessionMoved);
+        }
+        renew(state, time);
+        self.free(session, (time + GRACE + 1) as i64, time);
+        if !self.revoked.contains_key(&node) {
+            let Session { timeout, deadline, .. } = self.sessions[&session];
+            let reserve = deadline - time;
+            self.holds.insert(session, Hold { node, generation, timeout, reserve });
+        }
+        Applied::Done
+    }
+
+    fn release(&mut self, owner: &Ownership, silence: u32, time: u64) {
+        if !self.is_held(owner) {
+            return;
+        }
+        let last_request = time as i64 - i64::from(silence);
+        let latest = (last_request + self.holds[&owner.session].reserve as i64).max(time as i64);
+        if let Some(state) = self.sessions.get_mut(&owner.session)
+            && state.generation == owner.generation
+        {
+            state.deadline = state.deadline.min(latest as u64);
+        }
+        self.free(owner.session, last_request + GRACE as i64 / 2, time);
+    }
+
+    /// Ends the hold on a session, if it has one. Its timeout then counts from the time `start`.
+    fn free(&mut self, session: SessionId, start: i64, time: u64) {
+        if let Some((hold, state)) =
+            self.holds.remove(&session).zip(self.sessions.get_mut(&session))
+        {
+            let end = (start + i64::from(hold.timeout)).max(time as i64);
+            state.deadline = state.deadline.max(end as u64);
+        }
     }
 
     fn execute(&mut self, batch: &'a Batch, time: u64) -> Applied {
@@ -160,7 +254,8 @@ impl<'a> Timeline<'a> {
     }
 
     fn next_ending(&self) -> Option<(u64, Ending<'_>)> {
-        let sessions = self.sessions.iter().map(|(id, it)| (it.deadline, Ending::Session(*id)));
+        let free = self.sessions.iter().filter(|(id, _)| !self.holds.contains_key(id));
+        let sessions = free.map(|(id, it)| (it.deadline, Ending::Session(*id)));
         let znodes = self.last().znodes.iter();
         let znodes = znodes
             .filter_map(|(path, it)| Some((it.deadline()?, Ending::Znode(split(path).0, path))));
@@ -169,6 +264,7 @@ impl<'a> Timeline<'a> {
 
     fn end_session(&mut self, session: SessionId, time: u64) {
         self.sessions.remove(&session);
+        self.holds.remove(&session);
         let tree = self.begin();
         for path in tree.ephemerals(session) {
             tree.delete(&path, time);

@@ -37,6 +37,10 @@ named! {
         SilentRemoval,
         /// A request that is larger than the window of its connection waits for ever.
         StarvesLargeRequest,
+        /// A node counts the timeout of a session that it holds from the handshake.
+        ForgetsRequests,
+        /// The leader lets a silent node keep its sessions alive forever.
+        NoRevocation,
     }
 }
 
@@ -73,6 +77,14 @@ impl<O: Protocol + Order<Command = Ordered>> Protocol for Server<O> {
             seen: |_, server| {
                 !server.configuring.is_empty() && server.database().totals().configuration > 0
             },
+        },
+        Mark {
+            name: "a node learns that its holds are revoked",
+            seen: |_, server| server.database().revocation(server.member.id()).is_some(),
+        },
+        Mark {
+            name: "a node releases a session",
+            seen: |_, server| server.pending.values().any(|it| *it == Purpose::Release),
         },
         Mark { name: "a client removes its own node", seen: |_, server| server.owes_response() },
         Mark { name: "a node is isolated", seen: |_, server| server.contact == Contact::Isolated },
@@ -153,6 +165,11 @@ impl<O: Order<Command = Ordered>> Server<O> {
             {
                 return Err(format!("c{id} is open, but no longer owns its {owner}."));
             }
+            let hold = self.database().hold_of(owner.session);
+            let is_own = hold.is_some_and(|it| it.generation == owner.generation);
+            if connection.is_held != is_own {
+                return Err(format!("c{id} and the database differ about the hold on {owner}."));
+            }
             open += 1;
         }
         if open != self.by_session.len() || self.watches.counts().0 > self.connections.len() {
@@ -181,8 +198,10 @@ impl<O: Order<Command = Ordered>> Server<O> {
             if awaited.map(usize::from) != [commands, renewals, barriers] {
                 return Err(format!("c{id} waits for other calls than the replica has."));
             }
-            if !connection.queue.is_empty() && !awaited.contains(&true) && !self.active.contains(id)
-            {
+            let awaits_tick = connection.is_held
+                && connection.queue.iter().any(|it| !connection.covers(it.arrived));
+            let continues = awaited.contains(&true) || awaits_tick || self.active.contains(id);
+            if !connection.queue.is_empty() && !continues {
                 return Err(format!("c{id} has requests, and nothing will continue them."));
             }
         }

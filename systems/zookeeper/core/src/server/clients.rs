@@ -32,7 +32,9 @@ impl<O: Order<Command = Ordered>> Server<O> {
             handshake.timeout.min(self.settings.max_timeout).max(self.settings.min_timeout);
         handshake.timeout = timeout;
         self.close(id, Reason::Left, out);
-        self.connections.insert(id, Connection::new(call, identity, timeout, out.now()));
+        let mut connection = Connection::new(call, identity, timeout, out.now());
+        connection.last_request = self.tracker.time(out.now());
+        self.connections.insert(id, connection);
         if self.lacks_import() {
             return self.close(id, Reason::Behind, out);
         }
@@ -87,6 +89,9 @@ impl<O: Order<Command = Ordered>> Server<O> {
             let reply = Reply::Closed(id, Reason::Left);
             return out.indicate(Output::Reply { id: queued.call, reply });
         };
+        if self.mutant != Some(Mutant::ForgetsRequests) {
+            connection.last_request = self.tracker.time(out.now());
+        }
         if let Request::Transaction(transaction) = &mut queued.request {
             connection.time_of_day = time_of_day;
             let database = self.member.machine().inner();
@@ -165,12 +170,22 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 .is_some_and(|it| it.call > connection.synced && self.settings.syncs(&it.request));
         let barrier = last.filter(|_| needs_barrier && !connection.is_syncing).map(|it| it.call);
         connection.is_syncing |= barrier.is_some();
-        if let Some(batch) = connection.take_batch(out.now(), self.settings.batch_weight) {
-            let purpose = match batch.transactions.is_empty() {
-                true => Purpose::Renewal(id, out.now()),
-                false => Purpose::Transactions(id, batch.renews.then_some(out.now())),
-            };
-            self.propose(purpose, Command::Batch(Arc::new(batch)), out);
+        let wanted_hold = connection.take_wanted_hold();
+        let batch = connection.take_batch(out.now(), self.settings.batch_weight);
+        let renewal = Purpose::Renewal(id, out.now());
+        if let Some(owner) = wanted_hold {
+            self.propose(renewal, Command::Hold(owner, self.member.id()), out);
+        }
+        match batch {
+            Some(batch) if !batch.transactions.is_empty() => {
+                let purpose = Purpose::Transactions(id, batch.renews.then_some(out.now()));
+                self.propose(purpose, Command::Batch(Arc::new(batch)), out);
+            }
+            Some(batch) if self.tracker.is_upgraded => {
+                self.propose(renewal, Command::Hold(batch.owner, self.member.id()), out);
+            }
+            Some(batch) => self.propose(renewal, Command::Batch(Arc::new(batch)), out),
+            None => {}
         }
         if let Some(last) = barrier {
             let operation = Operation::Read(ReplicatedQuery::Machine(Barrier));
@@ -217,6 +232,10 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 let other = self.by_session.insert(owner.session, id);
                 assert!(other.is_none(), "A session has at most one open connection.");
                 self.welcome(id, State::Open(owner), out);
+                if self.tracker.is_upgraded {
+                    self.connections.entry(id).and_modify(|it| it.wants_hold = true);
+                    self.active.push(id);
+                }
                 self.answer(id, out);
             }
         }
@@ -228,6 +247,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
         if let State::Open(owner) = connection.state {
             self.by_session.remove(&owner.session);
         }
+        self.tracker.note_end(&connection);
         self.watches.remove_all(id);
         self.has_abandoned_calls |=
             !connection.sent.is_empty() || connection.is_renewing || connection.is_syncing;

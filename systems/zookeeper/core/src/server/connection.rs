@@ -31,6 +31,12 @@ pub(super) struct Connection {
     /// The moment at which the last renewal that has taken effect was sent.
     pub renewed: Moment,
     pub is_renewing: bool,
+    /// Whether this node holds its session, so that the barriers of the tracker renew it.
+    pub is_held: bool,
+    /// Whether it asks for a hold at the next flush, although no request needs a renewal yet.
+    pub wants_hold: bool,
+    /// The time of the tracker at its last request, or at the beginning of its hold.
+    pub last_request: u64,
     /// The requests up to this call have arrived before a barrier that has passed.
     pub synced: u64,
     pub is_syncing: bool,
@@ -72,6 +78,9 @@ impl Connection {
             queue: VecDeque::new(),
             renewed: now,
             is_renewing: false,
+            is_held: false,
+            wants_hold: false,
+            last_request: 0,
             removes_node: false,
             synced: 0,
             is_syncing: false,
@@ -105,6 +114,16 @@ impl Connection {
         now.0.saturating_sub(self.renewed.0) > GRACE_NANOS / 2
     }
 
+    /// Returns the session for which it asks for a hold now.
+    pub fn take_wanted_hold(&mut self) -> Option<Ownership> {
+        let State::Open(owner) = self.state else { return None };
+        if !mem::take(&mut self.wants_hold) || self.is_held || self.is_renewing {
+            return None;
+        }
+        self.is_renewing = true;
+        Some(owner)
+    }
+
     /// Returns the next command of the connection, if it has one: the transactions at the front of
     /// the queue, or only a renewal.
     pub fn take_batch(&mut self, now: Moment, full_weight: usize) -> Option<Batch> {
@@ -123,8 +142,11 @@ impl Connection {
             self.sent.push(call);
         }
         let renews = self.needs_renewal(now);
-        if transactions.is_empty() && (!renews || mem::replace(&mut self.is_renewing, true)) {
-            return None;
+        if transactions.is_empty() {
+            if !renews || self.is_held || self.is_renewing {
+                return None;
+            }
+            self.is_renewing = true;
         }
         let (identity, time_of_day) = (self.identity.clone(), self.time_of_day);
         Some(Batch { owner, identity, renews, time_of_day, transactions })

@@ -48,6 +48,10 @@ pub enum Call {
     AnnounceRemoval(ConnectionId),
     /// Asks a node of the lab for its journal, from the entry with this index on.
     Journal(u64),
+    /// Asks for all sessions of the cluster, with their ephemeral znodes.
+    ListSessions,
+    /// Asks for the sessions that have watches at this node, with the watched paths.
+    ListWatches,
 }
 
 /// What a node knows about a new connection.
@@ -80,6 +84,8 @@ pub enum Reply {
     Members(Box<ReplicatedReply<Applied>>),
     /// The entries of the journal from this index on.
     Journal(u64, Vec<JournalEntry>),
+    /// The sessions that were asked for.
+    Sessions(Vec<SessionSummary>),
 }
 
 /// The session of a new connection.
@@ -110,7 +116,7 @@ named! {
         LeaderFound,
         /// The node has received a whole state, so it does not know which watches would have fired.
         NewState,
-        /// A request had no response in time, or its result is unknown.
+        /// A request had no response in time, its result is unknown, or the client is silent.
         TimedOut,
     }
 }
@@ -124,6 +130,8 @@ pub enum Timer<O> {
     Isolation,
     /// No backup has asked for the exported state for a while.
     Export,
+    /// The next tick of the tracker of sessions.
+    Sessions,
 }
 
 /// A part of the state for a backup.
@@ -160,6 +168,20 @@ pub struct Overview {
     pub committed: u64,
     /// The other members, if this node leads.
     pub followers: Vec<Follower>,
+    /// Whether the cluster uses format 3.
+    pub is_upgraded: bool,
+}
+
+/// A session, for operators.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SessionSummary {
+    /// Its number.
+    pub session: SessionId,
+    /// Its timeout in milliseconds.
+    pub timeout: u32,
+    /// The paths of its ephemeral znodes, or of its watches.
+    pub paths: Vec<String>,
 }
 
 /// Another member, as the leader sees it.
@@ -230,6 +252,8 @@ impl Display for Call {
             Call::Browse(path, _) => write!(f, "browse {path}"),
             Call::Export(_) => f.write_str("export"),
             Call::Journal(first) => write!(f, "journal from {first}"),
+            Call::ListSessions => f.write_str("list sessions"),
+            Call::ListWatches => f.write_str("list watches"),
             Call::Inspect(_) => f.write_str("inspect"),
             Call::Members(operation) => write!(f, "{operation}"),
             Call::BeginPlan(plan, _) => write!(f, "reconfig from {:#x}", plan.base),
@@ -254,6 +278,7 @@ impl Display for Reply {
             Reply::Overview(overview) => write!(f, "zxid {:#x}", overview.totals.zxid),
             Reply::Export(Some(export)) => write!(f, "{}", export.part),
             Reply::Journal(_, entries) => write!(f, "{} commands", entries.len()),
+            Reply::Sessions(sessions) => write!(f, "{} sessions", sessions.len()),
             Reply::Export(None) => f.write_str("no such state"),
             Reply::Members(reply) => write!(f, "{reply}"),
         }
@@ -265,6 +290,7 @@ impl<O: Display> Display for Timer<O> {
         match self {
             Timer::Member(timer) => write!(f, "{timer}"),
             Timer::Export => f.write_str("export"),
+            Timer::Sessions => f.write_str("sessions"),
             Timer::Isolation => f.write_str("isolation"),
         }
     }

@@ -5,9 +5,9 @@
 //! | writes are linearizable | they pass through the log |
 //! | a client's requests keep their order | `connection.rs`, and the generation of its session |
 //! | a client never sees an older state | its handshake passes through the log |
-//! | an event comes before a response that shows its change | `process.rs` emits them in this order
-//! |
+//! | an event comes before a response that shows its change | the order in `process.rs` |
 //! | a session outlives each answered request by its timeout | a renewal covers the request |
+//! | pings and reads write nothing | `tracker.rs` renews sessions with barriers |
 //!
 //! The last rule also bounds the age of what a client reads: a node that is cut off cannot renew
 //! sessions, so it stops answering after the [grace](crate::database::GRACE).
@@ -24,6 +24,7 @@ mod overview;
 mod process;
 mod reconfig;
 mod serving;
+mod tracker;
 mod watches;
 
 use alloc::collections::BTreeMap;
@@ -40,10 +41,11 @@ pub use checks::Mutant;
 use connection::Connection;
 pub use interface::{
     Call, ConnectionId, ConnectionSummary, Export, Follower, Greeting, Mode, Overview, Reason,
-    ReplicaOperation, Reply, Timer, Welcome,
+    ReplicaOperation, Reply, SessionSummary, Timer, Welcome,
 };
 pub use local::{MAX_LOGINS, MAX_MULTI_READ_BYTES};
 pub use overview::BROWSED_CHILDREN;
+use tracker::Tracker;
 pub use watches::MAX_WATCH_BYTES;
 use watches::Watches;
 
@@ -110,6 +112,7 @@ pub struct Server<O: Order<Command = Ordered>> {
     connections: BTreeMap<ConnectionId, Connection>,
     by_session: BTreeMap<SessionId, ConnectionId>,
     watches: Watches,
+    tracker: Tracker,
     /// The connections that may have something to send at the next flush.
     active: Vec<ConnectionId>,
     /// The calls to the replica that have no reply, by number.
@@ -146,6 +149,12 @@ enum Purpose {
     Configuration,
     /// This call about the members.
     Members(u64),
+    /// The barrier that the tracker has sent at this moment.
+    Tick(Moment),
+    /// The release of sessions whose connections have ended.
+    Release,
+    /// The revocation of another node's holds.
+    Revocation,
 }
 
 /// Whether a node knows a leader.
@@ -166,6 +175,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             connections: BTreeMap::new(),
             by_session: BTreeMap::new(),
             watches: Watches::default(),
+            tracker: Tracker::default(),
             active: Vec::new(),
             pending: BTreeMap::new(),
             last_call: 0,
@@ -215,7 +225,16 @@ impl Purpose {
             | Purpose::Transactions(connection, _)
             | Purpose::Renewal(connection, _)
             | Purpose::Barrier(connection, _) => Some(connection),
-            Purpose::Configuration | Purpose::Members(_) => None,
+            Purpose::Configuration
+            | Purpose::Members(_)
+            | Purpose::Tick(_)
+            | Purpose::Release
+            | Purpose::Revocation => None,
         }
+    }
+
+    /// Returns whether the tracker makes the call again if it still needs it.
+    fn is_of_tracker(self) -> bool {
+        matches!(self, Purpose::Tick(_) | Purpose::Release | Purpose::Revocation)
     }
 }

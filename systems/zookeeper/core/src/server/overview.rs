@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use model::order::Order;
 use replica::{Directory, seat};
 
-use super::interface::{ConnectionSummary, Follower, Mode, Overview};
+use super::interface::{ConnectionSummary, Follower, Mode, Overview, SessionSummary};
 use super::{Contact, Ordered, Server};
 use crate::acl::Identity;
 use crate::path;
@@ -39,7 +39,27 @@ impl<O: Order<Command = Ordered>> Server<O> {
             watches: self.watches.counts(),
             committed: self.member.replica().delivered(),
             followers: self.followers(),
+            is_upgraded: database.is_upgraded(),
         }
+    }
+
+    pub(super) fn list_sessions(&self) -> Vec<SessionSummary> {
+        let database = self.database();
+        let summary = |session| {
+            let timeout = database.session(session)?.timeout;
+            Some(SessionSummary { session, timeout, paths: database.ephemerals(session, "") })
+        };
+        database.sessions().filter_map(summary).collect()
+    }
+
+    pub(super) fn list_watches(&self) -> Vec<SessionSummary> {
+        let summaries = self.watches.paths().filter_map(|(id, paths)| {
+            let connection = self.connections.get(&id)?;
+            let session = connection.owner()?.session;
+            let paths = paths.iter().cloned().collect();
+            Some(SessionSummary { session, timeout: connection.timeout, paths })
+        });
+        summaries.collect()
     }
 
     /// Returns a page of the children of a znode, its data and its list, if everybody may read it.

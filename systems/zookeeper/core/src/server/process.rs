@@ -8,7 +8,7 @@ use core::mem;
 
 use model::order::Order;
 use model::{NodeId, Out, Process};
-use replica::{Operation, ReplicatedCommand, ReplicatedReply};
+use replica::{Message, Operation, ReplicatedCommand, ReplicatedReply};
 use served::{Exit, Input, Output};
 
 use super::connection::{Queued, State};
@@ -61,12 +61,16 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
         if self.settings.is_standalone && self.is_stranger(from) {
             return;
         }
+        if matches!(&message, Message::Forward(commands) if commands.is_empty()) {
+            return self.tracker.note_heartbeat(from, out.now());
+        }
         self.with_member(out, |member, out| member.message(from, message, out));
     }
 
     fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {
         match timer {
             Timer::Member(timer) => self.with_member(out, |member, out| member.timer(timer, out)),
+            Timer::Sessions => self.tick(out),
             Timer::Export => self.exported = None,
             Timer::Isolation => {
                 self.contact = Contact::Isolated;
@@ -80,8 +84,10 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
             self.drop_abandoned_calls(out);
         }
         self.send_all(out);
+        self.release_sessions(out);
         self.continue_plan(out);
         self.with_member(out, Member::flush);
+        self.set_tick(out);
         self.exit_if_due(out);
     }
 
@@ -132,6 +138,8 @@ impl<O: Order<Command = Ordered>> Server<O> {
             }
             Call::Export(place) => Reply::Export(self.export(place, out).map(Box::new)),
             Call::Journal(first) => Reply::Journal(first, self.database().journal(first)),
+            Call::ListSessions => Reply::Sessions(self.list_sessions()),
+            Call::ListWatches => Reply::Sessions(self.list_watches()),
             Call::Inspect(lists) => Reply::Overview(Box::new(self.overview(lists))),
         };
         out.indicate(Output::Reply { id, reply });
@@ -164,6 +172,13 @@ impl<O: Order<Command = Ordered>> Server<O> {
 
     /// Stops the replica from repeating calls for which no connection waits.
     fn drop_abandoned_calls(&mut self, out: &mut Out<Self>) {
+        // These calls could wait for long, and the replica would keep all later ones meanwhile.
+        if self.contact != Contact::Led {
+            let own = self.pending.iter().filter(|(_, purpose)| purpose.is_of_tracker());
+            for id in Vec::from_iter(own.map(|(id, _)| *id)) {
+                self.take_reply(id, None, out);
+            }
+        }
         let is_open = |id: ConnectionId| self.connections.contains_key(&id);
         self.pending.retain(|_, purpose| purpose.connection().is_none_or(is_open));
         let before = self.pending.keys().next().copied().unwrap_or(self.last_call + 1);
@@ -188,10 +203,11 @@ impl<O: Order<Command = Ordered>> Server<O> {
         out: &mut Out<Self>,
     ) {
         let (mut changes, mut ending) = (Vec::new(), Vec::new());
-        if !self.member.machine_mut().inner_mut().take_changes(&mut changes)
-            && self.mutant != Some(Mutant::KeepsWatches)
-        {
-            self.close_all(Reason::NewState, |_| true, out);
+        if !self.member.machine_mut().inner_mut().take_changes(&mut changes) {
+            if self.mutant != Some(Mutant::KeepsWatches) {
+                self.close_all(Reason::NewState, |_| true, out);
+            }
+            self.adopt_holds(out.now());
         }
         if self.mutant == Some(Mutant::LateEvents) {
             outputs.drain(..).for_each(|output| self.take_output(output, out));
@@ -216,6 +232,20 @@ impl<O: Order<Command = Ordered>> Server<O> {
         let (session, reason) = match change {
             Change::Moved(owner) => (owner.session, Reason::Moved),
             Change::Ended(session) => (session, Reason::Expired),
+            Change::Held(owner, node) => {
+                if node == self.member.id() {
+                    self.note_hold(owner, true, out.now());
+                }
+                return None;
+            }
+            Change::Freed(owner) => {
+                self.note_hold(owner, false, out.now());
+                return None;
+            }
+            Change::Upgraded => {
+                self.note_upgrade();
+                return None;
+            }
             Change::Znode(event, acl) => {
                 let mut owners = self.watches.fire(&event);
                 let may_read = |id| {
@@ -231,6 +261,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             }
         };
         let id = self.by_session.remove(&session)?;
+        self.tracker.note_end(self.connections.get(&id)?);
         self.connections.get_mut(&id)?.state = State::Ending(reason);
         Some((id, reason))
     }
@@ -242,6 +273,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             Output::Leader { term, leader } => {
                 self.elected_at = self.member.replica().order().last_slot();
                 self.abandon_plan(out);
+                self.tracker.note_leader(leader, out.now());
                 self.note_leader(leader.is_some(), out);
                 Output::Leader { term, leader }
             }
@@ -265,6 +297,9 @@ impl<O: Order<Command = Ordered>> Server<O> {
         let Some(purpose) = self.pending.remove(&id) else { return };
         match (purpose, reply) {
             (Purpose::Configuration, _) => self.configuring.retain(|it| *it != id),
+            (Purpose::Tick(sent), reply) => self.finish_tick(sent, reply.is_some(), out),
+            (Purpose::Release, reply) => self.tracker.finish_release(reply.is_some()),
+            (Purpose::Revocation, _) => {}
             (Purpose::Members(id), None) => out.indicate(Output::Unknown { id }),
             (Purpose::Members(id), Some(reply)) => {
                 out.indicate(Output::Reply { id, reply: Reply::Members(Box::new(reply)) });

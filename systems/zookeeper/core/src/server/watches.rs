@@ -105,6 +105,11 @@ impl Watches {
         (self.by_connection.len(), self.by_path.len(), pairs)
     }
 
+    /// Returns the paths that each connection watches.
+    pub fn paths(&self) -> impl Iterator<Item = (ConnectionId, &BTreeSet<String>)> {
+        self.by_connection.iter().map(|(owner, watched)| (*owner, &watched.paths))
+    }
+
     /// Returns whether the invariants hold, and the counters are exact.
     pub fn is_consistent(&self) -> bool {
         let all = || self.by_path.values().flat_map(BTreeMap::values);

@@ -3,6 +3,8 @@
 mod database;
 mod order;
 mod reconfig;
+mod server_list;
+mod sessions;
 mod stepped;
 
 use exhibit::{Entry, Pinned, Settings};

@@ -19,6 +19,8 @@ pub struct Cluster {
     pub outputs: Vec<(NodeId, Output<Reply>)>,
     /// The node whose messages are dropped, in both directions.
     pub isolated: Option<NodeId>,
+    /// The number of records that all nodes have saved.
+    pub saved: usize,
     messages: VecDeque<(NodeId, NodeId, <Server as Process>::Message)>,
     timers: BTreeMap<(NodeId, <Server as Process>::Timer), Moment>,
     now: Moment,
@@ -45,6 +47,7 @@ impl Cluster {
             servers: all.iter().map(server).collect(),
             outputs: Vec::new(),
             isolated: None,
+            saved: 0,
             messages: VecDeque::new(),
             timers: BTreeMap::new(),
             now: Moment::ZERO,
@@ -128,7 +131,7 @@ impl Cluster {
                 }
                 Effect::Cancel(timer) => _ = self.timers.remove(&(node, timer)),
                 Effect::Indicate(output) => self.outputs.push((node, output)),
-                Effect::Save(_) => {}
+                Effect::Save(_) => self.saved += 1,
             }
         }
     }

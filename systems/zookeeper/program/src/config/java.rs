@@ -38,8 +38,18 @@ const ACCESS: [&str; 8] =
     ["auth", "sasl", "ssl.", "acl", "super", "kerberos", "x509", "unification"];
 
 /// The other keys that are obeyed.
-const OBEYED: [&str; 4] =
-    ["jute.maxbuffer", "4lw.commands.whitelist", "readonlymode.enabled", "maxCnxns"];
+const OBEYED: [&str; 10] = [
+    "jute.maxbuffer",
+    "4lw.commands.whitelist",
+    "readonlymode.enabled",
+    "maxCnxns",
+    "audit.enable",
+    "admin.enableServer",
+    "admin.serverAddress",
+    "admin.serverPort",
+    "admin.commandURL",
+    "admin.forceHttps",
+];
 
 const QUOTES: [char; 2] = ['"', '\''];
 
@@ -134,7 +144,8 @@ fn setting(option: &str) -> Option<(&str, &str)> {
     Some((key.strip_prefix("zookeeper.")?, value))
 }
 
-fn decides_access(key: &str) -> bool {
+/// Returns whether a setting decides who gets in.
+pub(super) fn decides_access(key: &str) -> bool {
     let key = key.to_lowercase();
     if key == "sslquorum" {
         return true;

@@ -59,21 +59,35 @@ fn one_line_is_a_standalone_server_unless_that_is_disabled() {
 }
 
 #[test]
+fn a_port_that_is_on_loopback_by_default_is_named_with_its_setting() {
+    let (_, text) = print("clientPort=2181\n", "", plain);
+    for key in ["clientPortAddress", "admin.serverAddress"] {
+        let note = format!("that no other machine reaches. Set {key}=0.0.0.0");
+        assert!(text.contains(&note), "{text}");
+    }
+    let (_, text) = print("clientPort=2181\nclientPortAddress=0.0.0.0\n", "", plain);
+    assert!(text.contains("--bind=0.0.0.0") && !text.contains("serves clients only"), "{text}");
+}
+
+#[test]
 fn a_buffer_may_be_hexadecimal_and_a_folder_needs_a_name() {
     let with = |line: &str| print(&format!("{line}\n{ENSEMBLE}"), "5", plain);
     assert!(with("jute.maxbuffer=0xfffff").1.contains("--max-request-bytes=1048575\n"));
-    assert!(with("jute.maxbuffer=50000000").1.contains("line 1, jute.maxbuffer"));
+    let (code, text) = with("jute.maxbuffer=50000000");
+    assert!(code == 0 && text.contains("more than 16 MiB closes"), "{text}");
+    assert!(with("jute.maxbuffer=12").1.contains("line 1, jute.maxbuffer"));
     assert!(with("dataLogDir=").1.contains("line 1, dataLogDir"));
 }
 
 #[test]
 fn every_setting_that_cannot_be_obeyed_is_named_with_its_line() {
-    let settings =
-        format!("forceSync=no\ngroup.1=1:2\nmaxCnxns=many\nserver.9=0.0.0.0:1:2\n{ENSEMBLE}");
+    let settings = format!(
+        "admin.forceHttps=true\ngroup.1=1:2\nmaxCnxns=many\nserver.9=0.0.0.0:1:2\n{ENSEMBLE}"
+    );
     let (code, text) = print(&settings, "2", plain);
     assert_eq!(code, 2);
     for part in [
-        "line 1, forceSync",
+        "line 1, admin.forceHttps",
         "line 2, group.1",
         "line 3, maxCnxns",
         "line 4, server.9",
@@ -85,21 +99,22 @@ fn every_setting_that_cannot_be_obeyed_is_named_with_its_line() {
 
 #[test]
 fn three_files_start_a_cluster_whose_members_have_their_names() {
-    let (folder, base) = (tempfile::tempdir().unwrap(), free_ports(4));
+    let (folder, base) = (tempfile::tempdir().unwrap(), free_ports(3));
     let line = |id: u16| {
         let port = base + 10 * (id - 1);
         format!("server.{id}=127.0.0.1:{}:{};{port}\n", port + 1, port + 2)
     };
-    let write = |id: u16, servers: u16| {
+    let write = |id: u16| {
         let data = folder.path().join(id.to_string());
-        let (file, servers) = (data.join("zoo.cfg"), String::from_iter((1..=servers).map(line)));
+        let (file, servers) = (data.join("zoo.cfg"), String::from_iter((1..=3).map(line)));
         fs::create_dir_all(&data).unwrap();
         fs::write(data.join("myid"), id.to_string()).unwrap();
-        fs::write(&file, format!("tickTime=1900\ndataDir={}\n{servers}", data.display())).unwrap();
+        let usual = "tickTime=1900\nadmin.enableServer=false";
+        fs::write(&file, format!("{usual}\ndataDir={}\n{servers}", data.display())).unwrap();
         file.to_str().unwrap().to_string()
     };
     let mut nodes = [1, 2, 3].map(|id| {
-        let file = write(id, 3);
+        let file = write(id);
         let words = ["start", &file, "--", "--with-parent"].into_iter().chain(SLOW_TIMERS);
         Running::spawn(PROGRAM, &Vec::from_iter(words.map(String::from)))
     });
@@ -112,15 +127,10 @@ fn three_files_start_a_cluster_whose_members_have_their_names() {
     eventually(|| config().starts_with(format!("server.1={peers}:").as_bytes()).then_some(()));
     assert_eq!(Client::new(&format!("127.0.0.1:{}", base + 20)).get("/a", false).unwrap().0, b"1");
 
-    let (code, text) = run(&["start", &write(4, 4)]);
-    assert!(code == 2 && text.contains("start it with --join"), "{text}");
     let (code, text) = run(&["members", &peers, "--remove=2"]);
     assert!(code == 2 && text.contains("n1 (server.2), n2 (server.3)"), "{text}");
     let (_, text) = eventually(|| {
         Some(run(&["members", &peers, "--remove=server.2"])).filter(|(code, _)| *code == 0)
     });
     assert!(text.contains("n1 is removed.") && text.contains("n2  server.3  clients"), "{text}");
-    drop(nodes);
-    let (code, text) = run(&["start", &write(3, 4)]);
-    assert!(code == 2 && text.contains("the same list of founders"), "{text}");
 }

@@ -5,11 +5,16 @@ mod config;
 mod faults;
 mod full_disk;
 mod limits;
+mod logins;
 mod migration;
+mod monitoring;
 mod operators;
 mod requests;
+mod rolling;
+mod site;
 mod standalone;
 mod stored;
+mod stores;
 
 use std::process::Command;
 

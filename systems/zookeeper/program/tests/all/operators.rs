@@ -64,7 +64,6 @@ fn words_are_answered_as_far_as_the_list_allows() {
     assert_eq!(ask("ruok"), "imok");
     assert_eq!(ask("wchs\n"), "1 connections watching 1 paths\nTotal watches:1\n");
     assert_eq!(ask("cons"), "cons is not executed because it is not in the whitelist.\n");
-    assert!(ask("dump").contains("It has ruok, srvr"));
 }
 
 #[test]

@@ -30,7 +30,8 @@ impl Machine {
 
     /// Writes `zoo.cfg` with further lines, in which `~` stands for the root.
     fn configure(&self, lines: &str) {
-        let text = format!("clientPort={}\ndataDir=~/data\n{lines}", self.port);
+        let usual = "admin.enableServer=false\ndataDir=~/data";
+        let text = format!("clientPort={}\n{usual}\n{lines}", self.port);
         let text = text.replace('~', self.root.path().to_str().unwrap());
         fs::write(self.path("zoo.cfg"), text).unwrap();
     }

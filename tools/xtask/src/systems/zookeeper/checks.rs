@@ -13,9 +13,10 @@ use super::ensemble::Ensemble;
 
 const CLIENTS: Project = Project("systems/zookeeper/conformance/clients");
 const APPLICATIONS: Project = Project("systems/zookeeper/conformance/applications");
+const SITES: Project = Project("systems/zookeeper/conformance/sites");
 
 /// The parts of the suite.
-const PARTS: [&str; 4] = ["differential", "curator", "kafka", "rust"];
+const PARTS: [&str; 5] = ["differential", "sites", "curator", "kafka", "rust"];
 
 /// The checks that CI runs.
 pub const CHECKS: &[Check] = &[
@@ -29,6 +30,11 @@ pub const CHECKS: &[Check] = &[
         about: "2,000 random requests beside Apache's server, and the migration of its files",
         run: |program| run(&[CLIENTS], "Differential", program, "2000 1"),
     },
+    Check {
+        name: "sites",
+        about: "a move from Apache's servers with Bitnami's zoo.cfg, and their monitoring",
+        run: |program| run(&[SITES, CLIENTS], "Sites", program, "bitnami"),
+    },
 ];
 
 /// Runs the longer checks, and the applications.
@@ -40,6 +46,7 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
         |part: &&str| options.packages.is_empty() || options.packages.iter().any(|it| it == part);
     PARTS.into_iter().filter(is_chosen).try_for_each(|part| match part {
         "differential" => run(&[CLIENTS], "Differential", program, "10000 2"),
+        "sites" => run(&[SITES, CLIENTS], "Sites", program, "official confluent strimzi pravega"),
         "curator" => run(&[APPLICATIONS, CLIENTS], "Recipes", program, ""),
         "kafka" => run(&[APPLICATIONS, CLIENTS], "Kafka", program, ""),
         _ => {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use exhibit::Parameters;
 use model::{NodeId, NodeSet, Random};
-use replica::Machine;
+use replica::{Machine, ReplicatedCommand};
 use served::{Connection, Input, Output};
 use simulator::timed::MILLIS;
 use simulator::{
@@ -22,6 +22,7 @@ use super::operator::Operator;
 use super::port::{Port, watched_znode};
 use super::{Event, Indication, Tuning, audit, node_model, requests};
 use crate::Database;
+use crate::database::Command;
 use crate::path::CONFIG;
 use crate::request::{Request, Transaction, WatchKind};
 use crate::response::{Error, Response, Zxid};
@@ -46,6 +47,9 @@ const JOURNAL_INTERVAL: u64 = 200 * MILLIS;
 
 /// The sizes of windows. Clients seldom fill the served one.
 const WINDOWS: [u32; 4] = [window::SHARES, window::SHARES, 64, 4];
+
+/// The numbers of steps after which the cluster is upgraded. Some runs keep the older format.
+const UPGRADES: [u64; 6] = [0, 0, 0, 0, 40, u64::MAX];
 
 /// Clients with sessions and watches.
 #[derive(Clone, Copy, Debug, Default)]
@@ -86,6 +90,8 @@ impl Workload<Input<Call>, Indication> for ConfiguredClients {
             writes_huge_data: Random::child(plan.seed, "huge").chance(1, 24),
             window: WINDOWS
                 [Random::child(plan.seed, "window").below(WINDOWS.len() as u64) as usize],
+            steps_to_upgrade: UPGRADES
+                [Random::child(plan.seed, "upgrade").below(UPGRADES.len() as u64) as usize],
             is_quiet: plan.quiet,
             operations: steps(plan).into(),
             // A removed node that is never told so would not come to rest.
@@ -149,6 +155,8 @@ struct Run {
     mutant: Option<Mutant>,
     settings: Option<Settings>,
     window: u32,
+    steps_to_upgrade: u64,
+    has_asked_for_upgrade: bool,
     /// Whether a client has yet to fill a part of a snapshot with one write.
     writes_huge_data: bool,
     /// The state whose backup has begun last.
@@ -253,6 +261,7 @@ impl Run {
     /// Does what the operation with this number is.
     fn operate(&mut self, now: u64, up: NodeSet, count: u64) {
         let random = &mut operation_random(self.seed, count);
+        self.steps_to_upgrade = self.steps_to_upgrade.saturating_sub(1);
         for idle in BUSY_CLIENTS..TIMEOUTS.len() {
             if self.clients[idle].wakes_at.is_none() {
                 self.reconnect(now, idle, up, random);
@@ -339,6 +348,12 @@ impl Run {
                     self.call(node, |_| Call::Export(Some((export.zxid, next))));
                 }
             }
+            Reply::Overview(overview) if !overview.is_upgraded && self.steps_to_upgrade == 0 => {
+                self.upgrade(node);
+            }
+            Reply::Connected(_) if self.steps_to_upgrade == 0 && !self.has_asked_for_upgrade => {
+                self.upgrade(node);
+            }
             Reply::Response(_, outcome) => {
                 self.operator.observe(outcome);
                 if now >= self.journal_asked + JOURNAL_INTERVAL {
@@ -348,6 +363,12 @@ impl Run {
             }
             _ => {}
         }
+    }
+
+    fn upgrade(&mut self, node: NodeId) {
+        self.has_asked_for_upgrade = true;
+        let command = ReplicatedCommand::Machine(Command::Upgrade);
+        self.call(node, |_| replica::Operation::Update(command).into());
     }
 
     fn poll(&mut self, node: NodeId) {

@@ -16,9 +16,10 @@ const MAX_LAG: Duration = Duration::from_millis(500);
 /// The interval at which the acknowledgements are read meanwhile.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Returns the lines. A member is synced if it has all that was committed at this overview.
-pub async fn metrics(overview: Overview, front: &Front) -> String {
-    let Overview { committed, mut followers, .. } = overview;
+/// Returns the names and the counts. A member is synced if it has all that was committed at this overview.
+pub async fn count(overview: &Overview, front: &Front) -> [(&'static str, usize); 6] {
+    let committed = overview.committed;
+    let mut followers = overview.followers.clone();
     let voters = 1 + followers.iter().filter(|it| it.has_vote).count();
     let is_synced = |follower: &Follower| follower.acknowledged >= committed;
     let began = Instant::now();
@@ -36,7 +37,7 @@ pub async fn metrics(overview: Overview, front: &Front) -> String {
     let synced = |has_role: fn(&Follower) -> bool| {
         followers.iter().filter(|it| is_synced(it) && has_role(it)).count()
     };
-    let counts = [
+    [
         ("quorum_size", voters),
         ("learners", followers.len()),
         // The name of `learners` before ZooKeeper 3.6.
@@ -44,8 +45,7 @@ pub async fn metrics(overview: Overview, front: &Front) -> String {
         ("synced_followers", synced(|it| it.has_vote)),
         ("synced_non_voting_followers", synced(|it| !it.has_vote && !it.is_observer)),
         ("synced_observers", synced(|it| it.is_observer)),
-    ];
-    counts.map(|(name, count)| format!("zk_{name}\t{count}\n")).concat()
+    ]
 }
 
 /// Returns whether a member answers heartbeats. One that hangs keeps its connection.

@@ -1,0 +1,268 @@
+//! Decides whether a server founds its cluster, joins it, or returns to it.
+//!
+//! | its directory | the other servers | it |
+//! |---|---|---|
+//! | has never served | serve | joins them, in place of any earlier member at its address |
+//! | has never served | do not | founds a cluster, which begins only once all founders have met |
+//! | has served | have removed it after dropping its line | joins them again |
+//! | has served | anything else | restarts, with the members of its log |
+//!
+//! No row lets the lines decide a quorum, so no mix of old and new files splits a cluster.
+
+use std::collections::BTreeMap;
+use std::net::ToSocketAddrs;
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, thread};
+
+use commands::failure::Failure;
+use commands::file;
+use commands::print::print_notice;
+use model::NodeId;
+use node::{Address, data_folder, log};
+use replica::joiner::{Folder, Place};
+
+use super::Settings;
+use super::ports::LOOPBACK;
+use super::servers::Servers;
+use crate::launch::Record;
+use crate::machine;
+use crate::survey::{Answer, Caller};
+
+/// The file in which the platform keeps the place of a node that has joined, or has founded alone.
+const PLACE: &str = "place.json";
+
+/// The pause before the other servers are asked again.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The knowledge of a server about itself and the others.
+pub struct Placement<'a> {
+    servers: &'a Servers,
+    directory: &'a Path,
+    record: Record,
+    /// The cluster and the number in its log.
+    owner: Option<(u64, NodeId)>,
+    place: Option<Place>,
+    joins: bool,
+    answers: Vec<Answer>,
+}
+
+impl<'a> Placement<'a> {
+    /// Reads a node's directory. With `joins`, the operator knows that the cluster exists.
+    pub fn read(servers: &'a Servers, directory: &'a Path, joins: bool) -> Result<Self, Failure> {
+        let has_log = log::has_log(directory);
+        let mut record = match Record::read(directory)? {
+            Some(record) => record,
+            None => Record { has_served: true, ..Record::default() },
+        };
+        record.has_served &= has_log;
+        let folder = fs::read(directory.join(PLACE)).ok();
+        let folder: Option<Folder> = folder.and_then(|text| serde_json::from_slice(&text).ok());
+        Ok(Placement {
+            servers,
+            directory,
+            record,
+            owner: log::owner(directory).map(|it| (it.cluster, NodeId(it.node))),
+            place: if has_log { folder.and_then(|folder| folder.place) } else { None },
+            joins: joins || servers.is_observer(),
+            answers: Vec::new(),
+        })
+    }
+
+    /// Asks the other servers, and decides whether this one joins them. A new server waits while
+    /// they have data of another cluster than it would found, and do not serve yet.
+    pub fn ask_others(&mut self, caller: &Caller) -> Result<(), Failure> {
+        let is_new = !self.record.has_served && self.place.is_none();
+        let mut has_said = false;
+        loop {
+            self.answers = caller.ask_all(self.servers.others().map(|it| it.peers.clone()));
+            let has_cluster = self.answers.iter().any(|it| it.cluster != self.cluster());
+            let must_wait = is_new && (has_cluster || self.servers.is_observer());
+            if self.serving().next().is_some() || !must_wait || self.voters().next().is_none() {
+                break;
+            }
+            if !std::mem::replace(&mut has_said, true) {
+                print_notice("This node waits until the other servers serve, and then joins them.");
+            }
+            thread::park_timeout(INTERVAL);
+        }
+        let is_other_cluster = |it: &Answer| self.owner.is_none_or(|(own, _)| own != it.cluster);
+        let joins = is_new && self.serving().any(is_other_cluster);
+        self.joins |= joins;
+        if self.serving().any(|answer| self.is_dropped_by(answer)) {
+            let _lock = log::lock(self.directory).map_err(|why| Failure::new(why.to_string()))?;
+            data_folder::set_log_aside(self.directory, &[])
+                .map_err(|error| file::fail(self.directory, error))?;
+            print_notice(
+                "This server was removed. It sets its log aside, and joins as a new member.",
+            );
+            self.joins = true;
+        }
+        Ok(())
+    }
+
+    /// Returns the host under which the other servers reach this one.
+    pub fn host(&self) -> String {
+        let Some(own) = self.servers.own() else { return LOOPBACK.into() };
+        if !self.servers.lacks_host {
+            return own.peers.host.clone();
+        }
+        let lists = self.answers.iter().filter_map(|answer| answer.list.as_ref());
+        let listed = lists.filter_map(|list| list.servers.get(&self.servers.id));
+        let is_here = |text: &&String| {
+            text.to_socket_addrs().is_ok_and(|mut all| all.any(|it| !machine::is_remote(it)))
+        };
+        if let Some(address) = listed.filter(is_here).find_map(|it| it.parse::<Address>().ok()) {
+            return address.host;
+        }
+        let Some(other) = self.servers.others().next() else { return LOOPBACK.into() };
+        if let Some(ip) = other.peers.known().and_then(machine::address_towards) {
+            return ip.to_string();
+        }
+        // The pods of a StatefulSet share a domain, which their host names lack.
+        let name = machine::host_name();
+        match other.peers.host.split_once('.') {
+            Some((_, domain)) if !name.contains('.') => format!("{name}.{domain}"),
+            _ => name,
+        }
+    }
+
+    /// Adds the flags that give the node its place, and the record that it is to keep.
+    pub fn place(mut self, settings: &mut Settings, host: &str) {
+        let servers = self.servers;
+        let clients = servers.ports.client_address(host);
+        let Some(port) = servers.peer_port() else {
+            return settings.problems.push("clientPort needs a free port after it".into());
+        };
+        let peers = Address { host: host.into(), port };
+        if servers.own().is_some() {
+            settings.flag("name", format!("server.{}", servers.id));
+        }
+        let contacts = Vec::from_iter(self.voters().map(Address::to_string)).join(",");
+        let has_joined = self.place.as_ref().is_some_and(|place| place.has_joined);
+        if self.joins || self.place.is_some() || servers.own().is_none() {
+            settings.flag("listen", format!("{clients}/{peers}"));
+            self.record.founders.clear();
+            if self.joins {
+                self.check_join(settings, &peers);
+            }
+            if (self.joins || has_joined) && !contacts.is_empty() {
+                settings.flag("join", &contacts);
+            }
+            if servers.is_observer() {
+                settings.switch("learner");
+            }
+        } else {
+            self.place_founder(settings, &clients, &peers);
+            // The others refuse a founder that has lost its data.
+            if self.owner.is_none() && !contacts.is_empty() && !settings.has_flag("rejoin") {
+                settings.flag("rejoin", &contacts);
+            }
+        }
+        let mut lines = BTreeMap::new();
+        for (id, server) in &servers.lines {
+            lines.insert(*id, if *id == servers.id { &peers } else { &server.peers }.to_string());
+        }
+        self.record.list = self.record.list.followed_by(lines);
+        settings.launch.wants_vote = self.record.was_observer && !servers.is_observer();
+        self.record.was_observer |= servers.is_observer();
+        settings.launch.record = self.record;
+    }
+
+    fn place_founder(&mut self, settings: &mut Settings, clients: &Address, peers: &Address) {
+        let Servers { lines, id, .. } = self.servers;
+        let founders = &mut self.record.founders;
+        if !self.record.has_served || !founders.iter().any(|(other, _)| other == id) {
+            let voters = lines.iter().filter(|(_, server)| !server.is_observer);
+            *founders = voters.map(|(id, _)| (*id, String::new())).collect();
+        }
+        let mut members = Vec::new();
+        for (other, address) in founders.iter_mut() {
+            if other == id {
+                *address = peers.to_string();
+                members.push(format!("{clients}/{peers}"));
+                continue;
+            }
+            if let Some(server) = lines.get(other) {
+                *address = server.peers.to_string();
+            }
+            // Each node publishes its own address for clients, so this one need only be valid.
+            let host = address.rsplit_once(':').map_or("", |(host, _)| host);
+            members.push(format!("{host}:{}/{address}", clients.port));
+        }
+        if lines.len() == 1 && founders.len() > 1 {
+            settings.notes.push(
+                "This node takes its members from its log, and needs a majority of them. If the \
+                 others are lost for good, start it once with `-- --force-new-cluster`."
+                    .into(),
+            );
+        }
+        settings.flag("members", members.join(","));
+        settings.flag("node", founders.iter().take_while(|(other, _)| other != id).count());
+        settings.flag("cluster", format!("{:x}", self.cluster()));
+    }
+
+    fn check_join(&self, settings: &mut Settings, peers: &Address) {
+        if self.voters().next().is_none() {
+            settings.problems.push("there is no other server to join".into());
+        }
+        // Containers on different machines can have one address. A join would remove that member.
+        let name = format!("server.{}", self.servers.id);
+        let suffix = format!("//{peers}");
+        let rosters = self.answers.iter().filter_map(|answer| answer.roster.as_ref());
+        let mut members = rosters.flat_map(|roster| roster.directory.members());
+        let is_taken = members.any(|(_, member)| {
+            member.peers.iter().any(|url| url.ends_with(&suffix))
+                && !member.name.is_empty()
+                && member.name != name
+        });
+        if self.servers.lacks_host && is_taken {
+            settings
+                .problems
+                .push(format!("another member has {peers}: name this one with --host"));
+        }
+    }
+
+    /// Returns the number of the cluster in the log, or else of the one that the voters found.
+    fn cluster(&self) -> u64 {
+        // The files of the founders differ in their hosts if each has 0.0.0.0 for itself.
+        let lacks_host = self.servers.own().is_some_and(|own| own.is_anywhere());
+        let voters = self.servers.lines.iter().filter(|(_, server)| !server.is_observer);
+        let names = voters.map(|(id, server)| {
+            if lacks_host {
+                format!("{id}:{}", server.peers.port)
+            } else {
+                server.peers.to_string()
+            }
+        });
+        let derived = adler2::adler32_slice(Vec::from_iter(names).join(",").as_bytes());
+        self.owner.map_or(derived.into(), |(cluster, _)| cluster)
+    }
+
+    /// Returns the peer addresses of the other voters. Those that serve come first.
+    fn voters(&self) -> impl Iterator<Item = &Address> {
+        let voters = self.servers.others().filter(|it| !it.is_observer).map(|it| &it.peers);
+        let mut voters = Vec::from_iter(voters);
+        voters.sort_by_key(|address| !self.serving().any(|it| it.address == **address));
+        voters.into_iter()
+    }
+
+    fn serving(&self) -> impl Iterator<Item = &Answer> {
+        self.answers.iter().filter(|answer| answer.roster.is_some())
+    }
+
+    /// Returns whether a server has removed this member after dropping its line. One that an
+    /// operator has removed by a command, or that another machine has replaced, stays out.
+    fn is_dropped_by(&self, answer: &Answer) -> bool {
+        let (Some((cluster, node)), Some(roster), Some(list)) =
+            (self.owner, &answer.roster, &answer.list)
+        else {
+            return false;
+        };
+        let name = format!("server.{}", self.servers.id);
+        answer.cluster == cluster
+            && roster.directory.is_removed(node)
+            && roster.directory.members().all(|(_, member)| member.name != name)
+            && list.dropped.contains(&self.servers.id)
+    }
+}

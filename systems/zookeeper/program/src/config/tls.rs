@@ -1,0 +1,235 @@
+//! The settings of TLS, and the secrets with which `start` calls the other servers.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use commands::failure::Failure;
+use commands::file;
+use commands::system::{Replication, System};
+use net::Token;
+use node::peers::{Access, LoginSecret};
+use node::tls::{Certificate, Ciphers, Credentials, TlsVersion};
+use node::{Engine, data_folder, private};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+
+use super::Settings;
+use super::logins::PEER_TOKEN;
+use super::servers::Servers;
+use crate::flags::ZooKeeper;
+use crate::keystore::{self, Conversion, Purpose};
+use crate::survey::Caller;
+use crate::system::Ensemble;
+
+/// The settings of both kinds of ports that change nothing here.
+const WITHOUT_EFFECT: [&str; 5] = [
+    "protocol",
+    "keyStore.type",
+    "trustStore.type",
+    "handshakeDetectionTimeoutMillis",
+    "hostnameVerification",
+];
+
+/// The ports that share some settings.
+#[derive(Clone, Copy)]
+struct Kind {
+    /// The beginning of the keys in `zoo.cfg`, and that of the flags.
+    key: &'static str,
+    flag: &'static str,
+}
+
+const CLIENTS: Kind = Kind { key: "ssl.", flag: "" };
+const PEERS: Kind = Kind { key: "ssl.quorum.", flag: "peer-" };
+
+impl Settings {
+    /// Takes the settings of TLS. Those of a port without it are meant for other programs.
+    pub(super) fn take_tls(&mut self, has_secure_port: bool) {
+        let admits_plain_peers = self.is_true("portUnification");
+        if self.is_true("sslQuorum") {
+            self.take_stores(PEERS, true);
+            // Peers always show their certificates, and choose the best suite of TLS 1.3.
+            for key in ["clientAuth", "enabledProtocols", "ciphersuites"] {
+                self.take(&format!("{}{key}", PEERS.key));
+            }
+            if admits_plain_peers {
+                self.flag("allow-peers-without", "tls");
+            }
+            self.refuse_rest(PEERS);
+        }
+        self.take_all(PEERS.key);
+        let is_unified = self.is_true("client.portUnification");
+        if has_secure_port || is_unified {
+            self.take_client_tls();
+        }
+        if is_unified {
+            self.switch("allow-plaintext");
+        }
+        self.take_all(CLIENTS.key);
+    }
+
+    /// Writes the files that the flags name and that follow from other settings.
+    pub(super) fn write_secrets(&self) -> Result<(), String> {
+        for conversion in &self.launch.conversions {
+            conversion.write(&fs::read(&conversion.source).map_err(|why| why.to_string())?)?;
+        }
+        let (Some(token), Some(keys)) = (&self.peer_token, &self.keys) else { return Ok(()) };
+        if fs::read(keys.join(PEER_TOKEN)).is_ok_and(|old| old == token.as_bytes()) {
+            return Ok(());
+        }
+        private::create_dir_all(keys)
+            .and_then(|()| data_folder::replace(keys, PEER_TOKEN, token.as_bytes()))
+            .map_err(|error| format!("cannot write to {}: {error}", keys.display()))
+    }
+
+    /// Returns the credentials that the flags give the node for its peers.
+    pub(super) fn caller(&self) -> Result<Caller, Failure> {
+        let path = |flag| self.flag_value(flag).map(PathBuf::from);
+        let own = path("peer-cert-file").zip(path("peer-key-file"));
+        let is_self_signed = self.has_flag("peer-auto-tls");
+        let mut tls = None;
+        if own.is_some() || is_self_signed {
+            let loaded = Credentials::for_client(path("peer-trusted-ca-file"), own, is_self_signed);
+            tls = Some(Arc::new(loaded.map_err(|why| Failure::new(why.to_string()))?));
+        }
+        let mut access = Access::default();
+        let token = path("peer-token-file").as_deref().map(Token::open).transpose();
+        access.token = token.map_err(Failure::new)?;
+        access.allows_no_token = self.has_flag("allow-peers-without");
+        access.login_secret = self.logins_file().map(|file| LoginSecret::File(file.into()));
+        access.allows_no_tls = self.has_flag("allow-peers-without");
+        Ok(Caller { engine: Engine::new(ZooKeeper::NUMBER, Ensemble::PROTOCOL), tls, access })
+    }
+
+    /// Returns the same credentials, as flags of a command that calls a member.
+    pub(super) fn operator_flags(&self) -> Vec<String> {
+        let names = ["peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-token-file"];
+        let values = names.map(|name| (name, self.flag_value(name)));
+        let values = values.into_iter().chain([("logins-file", self.logins_file())]);
+        values.filter_map(|(name, value)| Some(format!("--{name}={}", value?))).collect()
+    }
+
+    /// Returns the file that admits a caller to nodes which require logins and have no token.
+    fn logins_file(&self) -> Option<&str> {
+        let is_required = self.has_flag("require-sasl") || self.has_flag("require-login");
+        if !is_required || self.has_flag("peer-token-file") {
+            return None;
+        }
+        self.flag_value("jaas-file")
+    }
+
+    /// Refuses a certificate with which no other server would accept this one.
+    pub(super) fn check_peer_certificate(&mut self, servers: &Servers, host: &str) {
+        let Some(text) = &self.peer_certificate else { return };
+        let Ok(der) = CertificateDer::from_pem_slice(text.as_bytes()) else { return };
+        let Ok(certificate) = Certificate::parse(&der) else { return };
+        if servers.lines.len() > 1 && !certificate.is_for(host) {
+            let why = format!(
+                "the certificate in ssl.quorum.keyStore.location is for {:?}, not for {host}. \
+                 Synod's servers always check each other's names: issue one for this host",
+                certificate.hosts()
+            );
+            // The others may know this server under another name than the one that it has guessed.
+            if servers.lacks_host { self.notes.push(why) } else { self.problems.push(why) }
+        }
+    }
+
+    fn take_client_tls(&mut self) {
+        let mode = self.take("ssl.clientAuth");
+        match mode.as_ref().map_or("need".into(), |it| it.value.to_lowercase()).as_str() {
+            "need" => self.take_stores(CLIENTS, true),
+            "none" => self.take_stores(CLIENTS, false),
+            "want" => {
+                self.take_stores(CLIENTS, true);
+                self.switch("optional-client-cert");
+            }
+            _ => mode.iter().for_each(|it| self.refuse(it, "it takes need, want or none")),
+        }
+        if let Some(list) = self.take("ssl.enabledProtocols") {
+            let names = list.value.split(',').map(|name| name.trim().replace("TLSv", "TLS"));
+            let known = Vec::from_iter(names.filter(|name| name.parse::<TlsVersion>().is_ok()));
+            if known.is_empty() {
+                self.refuse(&list, "it needs TLSv1.2 or TLSv1.3");
+            }
+            self.flag("tls-versions", known.join(","));
+        }
+        if let Some(list) = self.take("ssl.ciphersuites") {
+            let is_offered = |name: &&str| {
+                let alone =
+                    Ciphers::select(TlsVersion::V1_2, TlsVersion::V1_3, &[name.to_string()]);
+                alone.is_ok_and(|it| it.warning().is_none())
+            };
+            let offered = Vec::from_iter(list.value.split(',').map(str::trim).filter(is_offered));
+            if offered.is_empty() {
+                self.refuse(&list, "it needs a suite of TLS 1.3, or one with ECDHE and GCM");
+            }
+            self.flag("cipher-suites", offered.join(","));
+        }
+        if let Some(provider) = self.take("ssl.authProvider").filter(|it| it.value != "x509") {
+            self.refuse(&provider, "certificates have the scheme x509");
+        }
+        self.refuse_rest(CLIENTS);
+    }
+
+    fn take_stores(&mut self, kind: Kind, needs_trust: bool) {
+        if let Some((file, text)) = self.take_store(kind, "keyStore", Purpose::Identity) {
+            self.flag(&format!("{}cert-file", kind.flag), file.display());
+            self.flag(&format!("{}key-file", kind.flag), file.display());
+            if kind.key == PEERS.key {
+                self.peer_certificate = text;
+            }
+        }
+        if !needs_trust {
+            self.take_all(&format!("{}trustStore.", kind.key));
+        } else if let Some((file, _)) = self.take_store(kind, "trustStore", Purpose::Trust) {
+            self.flag(&format!("{}trusted-ca-file", kind.flag), file.display());
+        }
+    }
+
+    /// Takes the settings of a store. Returns its file in PEM, and the text if it can be read.
+    fn take_store(
+        &mut self,
+        kind: Kind,
+        store: &str,
+        purpose: Purpose,
+    ) -> Option<(PathBuf, Option<String>)> {
+        let key = format!("{}{store}", kind.key);
+        let mut password = self.value(&format!("{key}.password")).unwrap_or_default();
+        let password_file = self.take(&format!("{key}.passwordPath"));
+        let Some(location) = self.take(&format!("{key}.location")) else {
+            self.problems.push(format!("TLS needs {key}.location"));
+            return None;
+        };
+        let directory = self.keys.clone()?;
+        if let Some(path) = password_file {
+            match file::read(Path::new(&path.value)) {
+                Ok(text) => password = text.trim_end_matches(['\r', '\n']).into(),
+                Err(failure) => self.refuse(&path, &failure.to_string()),
+            }
+        }
+        let source = PathBuf::from(&location.value);
+        // `serve` says what is wrong with a file that cannot be read.
+        let Ok(bytes) = fs::read(&source) else { return Some((source, None)) };
+        if !keystore::needs_conversion(&bytes) {
+            return Some((source, Some(String::from_utf8_lossy(&bytes).into())));
+        }
+        let text = keystore::to_pem(&bytes, &password, purpose);
+        let text = text.map_err(|why| self.refuse(&location, &why)).ok()?;
+        let conversion =
+            Conversion { source, password, purpose, directory, name: format!("{key}.pem") };
+        let target = conversion.target();
+        self.launch.conversions.push(conversion);
+        Some((target, Some(text)))
+    }
+
+    /// Refuses the remaining settings of a port with TLS, unless they change nothing.
+    fn refuse_rest(&mut self, kind: Kind) {
+        for property in self.take_all(kind.key) {
+            let name = &property.key[kind.key.len()..];
+            let is_off = property.value.eq_ignore_ascii_case("false");
+            if !WITHOUT_EFFECT.contains(&name) && !is_off {
+                self.refuse(&property, "Synod's TLS has no such setting");
+            }
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The part of `zoo.cfg` that `start` passes to `serve` beside the flags. It has passwords, so it
+//! travels in a variable of the environment, which other users cannot read.
+
+use std::convert::Infallible;
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs, io};
+
+use commands::failure::Failure;
+use node::data_folder;
+use serde::{Deserialize, Serialize};
+use zookeeper::server_list::ServerList;
+
+use crate::keystore::Conversion;
+
+const VARIABLE: &str = "STARTED_FROM_ZOO_CFG";
+
+/// The file in the node's directory that has its [`Record`].
+const RECORD: &str = "servers.json";
+
+/// The settings of a node that has started from `zoo.cfg`.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Launch {
+    /// The arguments of `start`, after its name.
+    pub arguments: Vec<OsString>,
+    /// The record that the node writes once its log has accepted these founders.
+    pub record: Record,
+    /// Whether its line had `:observer` at an earlier start, and no longer has.
+    pub wants_vote: bool,
+    pub conversions: Vec<Conversion>,
+    /// The admin port, to which the AdminServer passes other requests.
+    pub console: Option<SocketAddr>,
+    pub tick_time: u32,
+    /// `initLimit` and `syncLimit`, which `conf` shows.
+    pub limits: Vec<(String, String)>,
+    /// The settings without passwords.
+    pub shown_file: String,
+}
+
+/// The memory of a node about its earlier files.
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Record {
+    pub list: ServerList,
+    /// The id and the last peer address of each founder, if this node is one of them. The log needs
+    /// the same founders at every start, whatever the file lists by then.
+    pub founders: Vec<(u64, String)>,
+    /// Whether the node has ever served. Until then, its log has nothing of value.
+    pub has_served: bool,
+    pub was_observer: bool,
+}
+
+impl Launch {
+    /// Returns the settings that `start` has given to this process.
+    pub fn of_this_process() -> Option<Launch> {
+        serde_json::from_str(&env::var(VARIABLE).ok()?).ok()
+    }
+
+    /// Replaces this process by one with these arguments, which gets these settings.
+    pub fn execute(&self, arguments: &[OsString]) -> Result<Infallible, Failure> {
+        let text = serde_json::to_string(self).map_err(|why| Failure::new(why.to_string()))?;
+        let execute = |program| Command::new(program).args(arguments).env(VARIABLE, text).exec();
+        let error = env::current_exe().map_or_else(|error| error, execute);
+        Err(Failure::new(format!("cannot start the node: {error}")))
+    }
+}
+
+impl Record {
+    /// Reads the record in a node's directory. An earlier release has written none.
+    pub fn read(directory: &Path) -> Result<Option<Record>, Failure> {
+        let file = directory.join(RECORD);
+        match fs::read(&file) {
+            Ok(text) => serde_json::from_slice(&text).map(Some).map_err(|why| {
+                Failure::damaged(format!(
+                    "{} is damaged: {why}. Delete it, and start once with the servers that have \
+                     founded the cluster",
+                    file.display()
+                ))
+            }),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(commands::file::fail(&file, error)),
+        }
+    }
+
+    /// Writes the record, unless the directory has it already.
+    pub fn write(&self, directory: &Path) -> io::Result<()> {
+        if Record::read(directory).is_ok_and(|old| old.as_ref() == Some(self)) {
+            return Ok(());
+        }
+        data_folder::replace(directory, RECORD, &serde_json::to_vec(self)?)
+    }
+}

@@ -1,0 +1,271 @@
+//! The metrics of `mntr`, under ZooKeeper's names, in its three formats.
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use node::metrics::Metrics;
+use node::{Election, Histogram};
+use rustix::process::{Resource, getrlimit};
+use serde_json::{Map, Value, json};
+use zookeeper::server::Mode;
+
+use super::statistics::{Distribution, Statistics, Summary, millis};
+use super::view::{VERSION, View};
+use super::{followers, unmeasured};
+
+/// The percentiles of `mntr`, and the quantiles for Prometheus.
+const PERCENTILES: [(&str, f64); 4] = [("p50", 0.5), ("p95", 0.95), ("p99", 0.99), ("p999", 0.999)];
+const QUANTILES: [f64; 3] = [0.5, 0.9, 0.99];
+
+/// The metrics of a node, each with its name.
+pub type Measurements = Vec<(&'static str, Metric)>;
+
+pub enum Metric {
+    Text(String),
+    Gauge(Value),
+    Counter(u64),
+    Summary(Summary),
+    Distribution(Distribution),
+}
+
+/// Returns all metrics.
+pub async fn measure(view: &View<'_>) -> Measurements {
+    let mut all = states(view);
+    all.extend(gauges(view).into_iter().map(|(name, value)| (name, Metric::Gauge(value))));
+    if view.mode == Mode::Leader {
+        let [last, min, max] = Summary::default().sizes();
+        let elected = view.front.node.status().elections().last().map(|it| it.at);
+        let uptime = elected.and_then(|at| at.elapsed().ok()).unwrap_or_default();
+        let mut own = vec![
+            ("leader_uptime", json!(uptime.as_millis() as u64)),
+            // The followers answer `sync` themselves, after a barrier.
+            ("pending_syncs", json!(0)),
+            ("last_proposal_size", json!(last)),
+            ("min_proposal_size", json!(min)),
+            ("max_proposal_size", json!(max)),
+        ];
+        let counts = followers::count(&view.overview, view.front).await;
+        own.extend(counts.map(|(name, count)| (name, json!(count))));
+        all.extend(own.into_iter().map(|(name, value)| (name, Metric::Gauge(value))));
+    }
+    all.extend(of_clients(&view.statistics));
+    all.extend(of_replication(view));
+    let without_samples = |names: &'static str, metric: fn() -> Metric| {
+        names.split_whitespace().map(move |name| (name, metric()))
+    };
+    all.extend(without_samples(unmeasured::COUNTERS, || Metric::Counter(0)));
+    all.extend(without_samples(unmeasured::SUMMARIES, || Metric::Summary(Summary::default())));
+    all.extend(without_samples(unmeasured::DISTRIBUTIONS, || {
+        Metric::Distribution(Distribution::default())
+    }));
+    all
+}
+
+/// Returns the response to `mntr`.
+pub fn as_lines(all: &Measurements) -> String {
+    let line = |(name, value)| match value {
+        Value::String(text) => format!("zk_{name}\t{text}\n"),
+        number => format!("zk_{name}\t{number}\n"),
+    };
+    flatten(all).into_iter().map(line).collect()
+}
+
+/// Returns the fields of the AdminServer's `monitor`.
+pub fn as_json(all: &Measurements) -> Map<String, Value> {
+    flatten(all).into_iter().collect()
+}
+
+/// Returns the text that ZooKeeper's provider for Prometheus serves.
+pub fn as_prometheus(all: &Measurements) -> String {
+    let mut text = String::new();
+    for (name, metric) in all {
+        let summary = match metric {
+            Metric::Text(_) => continue,
+            Metric::Gauge(value) => {
+                _ = writeln!(text, "# TYPE {name} gauge\n{name} {value}");
+                continue;
+            }
+            Metric::Counter(value) => {
+                _ = writeln!(text, "# TYPE {name} counter\n{name} {value}");
+                continue;
+            }
+            Metric::Summary(summary) => summary,
+            Metric::Distribution(distribution) => &distribution.summary,
+        };
+        _ = writeln!(text, "# TYPE {name} summary");
+        if let Metric::Distribution(distribution) = metric {
+            for share in QUANTILES {
+                let value =
+                    if summary.count == 0 { f64::NAN } else { distribution.quantile(share) };
+                _ = writeln!(text, "{name}{{quantile=\"{share}\"}} {value}");
+            }
+        }
+        _ = writeln!(text, "{name}_count {}\n{name}_sum {}", summary.count, summary.sum);
+    }
+    text
+}
+
+fn flatten(all: &Measurements) -> Vec<(String, Value)> {
+    let mut flat = Vec::new();
+    for (name, metric) in all {
+        let summary = match metric {
+            Metric::Text(text) => {
+                flat.push((name.to_string(), json!(text)));
+                continue;
+            }
+            Metric::Gauge(value) => {
+                flat.push((name.to_string(), value.clone()));
+                continue;
+            }
+            Metric::Counter(value) => {
+                flat.push((name.to_string(), json!(value)));
+                continue;
+            }
+            Metric::Summary(summary) => summary,
+            Metric::Distribution(distribution) => &distribution.summary,
+        };
+        let mut parts = vec![
+            ("avg", json!(summary.mean())),
+            ("min", json!(summary.min as u64)),
+            ("max", json!(summary.max as u64)),
+            ("cnt", json!(summary.count)),
+            ("sum", json!(summary.sum as u64)),
+        ];
+        if let Metric::Distribution(it) = metric {
+            parts.extend(PERCENTILES.map(|(part, share)| (part, json!(it.quantile(share) as u64))));
+        }
+        flat.extend(parts.into_iter().map(|(part, value)| (format!("{part}_{name}"), value)));
+    }
+    flat
+}
+
+fn states(view: &View<'_>) -> Measurements {
+    let mut states = vec![
+        ("version", Metric::Text(VERSION.into())),
+        ("server_state", Metric::Text(view.mode.to_string())),
+    ];
+    let state = match view.mode {
+        Mode::Standalone | Mode::ReadOnly => return states,
+        Mode::Leader => "leading",
+        Mode::Follower => "following",
+        Mode::Observer => "observing",
+    };
+    let voters = view.overview.configuration.matches(":participant").count();
+    states.push(("peer_state", Metric::Text(format!("{state} - broadcast"))));
+    if view.mode != Mode::Leader {
+        states.push(("quorum_size", Metric::Gauge(json!(voters))));
+        // Observers follow only the leader.
+        states.push(("synced_observers", Metric::Gauge(json!(0))));
+    }
+    states
+}
+
+fn gauges(view: &View<'_>) -> Vec<(&'static str, Value)> {
+    let View { overview, statistics, front, .. } = view;
+    let traffic = statistics.traffic;
+    let [last, min, max] = statistics.response_sizes.sizes();
+    let open_files = std::fs::read_dir("/dev/fd").map_or(-1, |files| files.count() as i64);
+    vec![
+        ("min_latency", json!(traffic.latencies.min as u64)),
+        ("avg_latency", json!(traffic.latencies.mean())),
+        ("max_latency", json!(traffic.latencies.max as u64)),
+        ("packets_received", json!(traffic.received)),
+        ("packets_sent", json!(traffic.sent)),
+        ("num_alive_connections", json!(overview.connection_count)),
+        ("outstanding_requests", json!(overview.outstanding)),
+        ("znode_count", json!(view.node_count())),
+        ("watch_count", json!(overview.watches.2)),
+        ("ephemerals_count", json!(overview.totals.ephemerals)),
+        ("approximate_data_size", json!(overview.size)),
+        ("global_sessions", json!(overview.totals.sessions)),
+        ("uptime", json!(front.started.elapsed().as_millis() as u64)),
+        ("open_file_descriptor_count", json!(open_files)),
+        (
+            "max_file_descriptor_count",
+            json!(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)),
+        ),
+        ("last_client_response_size", json!(last)),
+        ("min_client_response_size", json!(min)),
+        ("max_client_response_size", json!(max)),
+        ("auth_failed_count", json!(statistics.failed_logins)),
+        ("outstanding_tls_handshake", json!(statistics.open_tls_handshakes)),
+        ("non_mtls_local_conn_count", json!(statistics.local_without_certificate)),
+        ("non_mtls_remote_conn_count", json!(statistics.remote_without_certificate)),
+        // Every session is global, and no connection is dropped at random.
+        ("local_sessions", json!(0)),
+        ("connection_drop_probability", json!(0.0)),
+    ]
+}
+
+fn of_clients(statistics: &Statistics) -> Measurements {
+    let counter = Metric::Counter;
+    vec![
+        ("readlatency", Metric::Distribution(statistics.read_latencies.clone())),
+        ("updatelatency", Metric::Distribution(statistics.update_latencies.clone())),
+        ("node_created_watch_count", Metric::Summary(statistics.created_watches)),
+        ("node_deleted_watch_count", Metric::Summary(statistics.deleted_watches)),
+        ("node_changed_watch_count", Metric::Summary(statistics.changed_watches)),
+        ("node_children_watch_count", Metric::Summary(statistics.children_watches)),
+        ("bytes_received_count", counter(statistics.received_bytes)),
+        ("response_bytes", counter(statistics.response_bytes)),
+        ("watch_bytes", counter(statistics.event_bytes)),
+        ("connection_request_count", counter(statistics.handshakes)),
+        ("connection_revalidate_count", counter(statistics.resumed_sessions)),
+        ("connection_rejected", counter(statistics.rejected_connections)),
+        ("sessionless_connections_expired", counter(statistics.connections_without_session)),
+        ("large_requests_rejected", counter(statistics.large_requests)),
+        ("unsuccessful_handshake", counter(statistics.failed_tls_handshakes)),
+    ]
+}
+
+fn of_replication(view: &View<'_>) -> Measurements {
+    let status = view.front.node.status();
+    let elections = times_without_leader(&status.elections());
+    vec![
+        ("fsynctime", Metric::Summary(summarize(&status.syncs))),
+        ("election_time", Metric::Summary(elections)),
+        ("unavailable_time", Metric::Summary(elections)),
+        ("looking_count", Metric::Counter(status.leader_changes())),
+        // Both are the length of the log, whose growth is the rate of commits.
+        ("commit_count", Metric::Counter(view.overview.committed)),
+        ("proposal_count", Metric::Counter(view.overview.committed)),
+    ]
+}
+
+fn times_without_leader(elections: &[Election]) -> Summary {
+    let mut times = Summary::default();
+    let mut lost_at = None;
+    for election in elections {
+        if election.leader.is_none() {
+            lost_at.get_or_insert(election.at);
+        } else if let Some(since) = lost_at.take() {
+            times.add(millis(election.at.duration_since(since).unwrap_or(Duration::ZERO)));
+        }
+    }
+    times
+}
+
+/// Returns the totals of a histogram in milliseconds. Its extremes are the limits of buckets, which
+/// only its text for Prometheus shows.
+fn summarize(histogram: &Histogram) -> Summary {
+    let (count, sum) = histogram.totals();
+    let mut summary = Summary { count, sum: millis(sum), ..Summary::default() };
+    let mut metrics = Metrics::new("zookeeper");
+    metrics.histogram("summarized", "", histogram);
+    let bucket = |line: &str| {
+        let (limit, below) = line.split_once("summarized_bucket{le=\"")?.1.split_once("\"} ")?;
+        let limit = limit.parse::<f64>().ok().filter(|it| it.is_finite())?;
+        Some((limit * 1e3, below.parse::<u64>().ok()?))
+    };
+    let mut counted = 0;
+    for (limit, below) in metrics.encode().lines().filter_map(bucket) {
+        if below == 0 && count > 0 {
+            summary.min = limit;
+        }
+        if counted < count {
+            summary.max = limit;
+        }
+        counted = below;
+    }
+    summary
+}

@@ -1,0 +1,11 @@
+//! What monitoring tools read: the four-letter words, the AdminServer, and Prometheus' metrics.
+//! Those tools parse the responses, so the wording is ZooKeeper's.
+
+pub mod admin_server;
+mod commands;
+mod followers;
+mod metrics;
+pub mod statistics;
+mod unmeasured;
+mod view;
+pub mod words;

@@ -1,0 +1,87 @@
+//! The questions with which servers compare their files and their versions at the peer ports.
+
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use node::peers::Access;
+use node::tls::Credentials;
+use node::{Address, Config, Engine};
+use replica::joiner::{Inquiry, Response, Roster};
+use zookeeper::server_list::ServerList;
+
+/// The question that a node answers with its [`ServerList`] in JSON, or with `null`.
+pub const LIST: &[u8] = &[5];
+
+/// The question that a node answers with the latest format of the database that it knows.
+pub const FORMAT: &[u8] = &[6];
+
+/// The time in which all servers must answer. Each does so without asking others.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The credentials with which a server calls the others.
+#[derive(Clone)]
+pub struct Caller {
+    pub engine: Engine,
+    pub tls: Option<Arc<Credentials>>,
+    pub access: Access,
+}
+
+/// A server that runs.
+pub struct Answer {
+    pub address: Address,
+    pub cluster: u64,
+    pub node: model::NodeId,
+    /// The members that it knows, once it serves.
+    pub roster: Option<Roster>,
+    /// Its list, if it has started from `zoo.cfg` with a release that tells it.
+    pub list: Option<ServerList>,
+}
+
+impl Caller {
+    pub fn of(config: &Config) -> Caller {
+        Caller {
+            engine: config.engine,
+            tls: config.tls.clone(),
+            access: config.peer_access.clone(),
+        }
+    }
+
+    /// Asks the servers at these peer addresses all at once, and blocks for a limited time.
+    pub fn ask_all(&self, addresses: impl IntoIterator<Item = Address>) -> Vec<Answer> {
+        let deadline = Instant::now() + TIMEOUT;
+        let (sender, answers) = mpsc::channel();
+        for address in addresses {
+            let caller = self.clone();
+            let sender = sender.clone();
+            // The look-up of a name has no time limit, so nothing waits for the thread.
+            _ = thread::Builder::new().spawn(move || _ = sender.send(caller.ask(address)));
+        }
+        drop(sender);
+        let next = || answers.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
+        std::iter::from_fn(next).flatten().collect()
+    }
+
+    fn ask(&self, address: Address) -> Option<Answer> {
+        let exchange = |question: &[u8]| {
+            self.access.ask(&address, self.tls.as_deref(), self.engine, question, TIMEOUT).ok()
+        };
+        let inquire = |inquiry: Inquiry| -> Option<Response> {
+            serde_json::from_slice(&exchange(&serde_json::to_vec(&inquiry).ok()?)?).ok()
+        };
+        let Response::Identity { cluster, node, .. } = inquire(Inquiry::Identity)? else {
+            return None;
+        };
+        let roster = match inquire(Inquiry::Roster) {
+            Some(Response::Roster(roster)) => Some(roster),
+            _ => None,
+        };
+        let list = exchange(LIST).and_then(|answer| serde_json::from_slice(&answer).ok());
+        Some(Answer { address, cluster, node, roster, list })
+    }
+}
+
+/// Returns whether a question is one of this file. Neither changes or shows any data.
+pub fn is_question(question: &[u8]) -> bool {
+    question == LIST || question == FORMAT
+}
