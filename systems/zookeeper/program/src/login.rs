@@ -120,16 +120,17 @@ impl LoginFlags {
         (self.require_sasl && scheme == "sasl") || self.require_login.iter().any(|it| it == scheme)
     }
 
-    /// Returns the id of a client of Kerberos. A foreign realm always stays, or its users could pose
-    /// as those of the server's.
+    /// Returns the id of a client of Kerberos. That of a foreign realm stays whole, or its users
+    /// could pose as those of the server's.
     fn user_of(&self, login: &gss::Login) -> Result<String, String> {
         let gss::Principal { parts, realm, .. } = &login.client;
         if !login.client.is_plain() || parts.len() > 2 {
             return Err(format!("the principal {} is not NAME[/HOST]@REALM", login.client));
         }
         let removes = |part: &str| self.kerberos_remove.iter().any(|it| it == part);
-        let name = if removes("host") { parts[..1].join("") } else { parts.join("/") };
-        if removes("realm") && *realm == login.service.realm {
+        let is_local = *realm == login.service.realm;
+        let name = if removes("host") && is_local { parts[..1].join("") } else { parts.join("/") };
+        if removes("realm") && is_local {
             return Ok(name);
         }
         Ok(format!("{name}@{realm}"))

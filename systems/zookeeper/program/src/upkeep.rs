@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::time::Duration;
-use std::{fs, io};
 
 use commands::system::{all_members_answer, change_members};
 use node::{Address, Url};
@@ -114,9 +113,11 @@ async fn remove_obsolete_members(front: &Front) {
         let addresses = members.iter().flat_map(|it| &it.peers).filter_map(address).collect();
         let mut answers = ask(front, addresses).await;
         answers.retain(|answer| answer.cluster == front.config.cluster);
-        let mut lists = BTreeMap::new();
-        for answer in answers {
-            lists.insert(answer.node, answer.list.unwrap_or_default());
+        // A member whose list is unknown may still want the silent one.
+        let lists = answers.into_iter().map(|it| Some((it.node, it.list?)));
+        let Some(lists) = lists.collect::<Option<BTreeMap<_, _>>>() else { continue };
+        if lists.values().any(|list| list.servers.is_empty()) {
+            continue;
         }
         let members = BTreeMap::from_iter(members.into_iter().map(|it| {
             let is_learner = it.role == "learner";
@@ -134,16 +135,15 @@ async fn remove_obsolete_members(front: &Front) {
 
 /// Converts each store again when its file changes. The ports notice the result by themselves.
 async fn follow_stores(conversions: &[Conversion]) {
-    let read = |it: &Conversion| fs::read(&it.source).map_err(|error: io::Error| error.to_string());
     let mut contents = vec![None; conversions.len()];
     while !conversions.is_empty() {
         sleep(INTERVAL).await;
         for (conversion, last) in conversions.iter().zip(&mut contents) {
-            let content = read(conversion);
+            let content = conversion.read();
             if last.replace(content.clone()).as_ref() == Some(&content) {
                 continue;
             }
-            if let Err(why) = content.and_then(|bytes| conversion.write(&bytes)) {
+            if let Err(why) = content.and_then(|it| conversion.write(&it)) {
                 let file = conversion.source.display();
                 warn!(event = "certificate", "keeps the previous content of {file}: {why}");
             }

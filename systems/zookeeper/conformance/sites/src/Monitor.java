@@ -27,7 +27,14 @@ final class Monitor {
       Pattern.compile(
           String.join(
               "|",
-              "metrics: (jvm|process)_.*",
+              "(metrics: |mntr: zk_|command monitor.)(jvm|process)_.*",
+              "command (environment|system_properties)\\..*",
+              // Synod shows the file, and does not list the connection that asks.
+              "command initial_configuration.* is NULL",
+              "cons: .*sent=N\\)",
+              // These have a series for each follower, or for each top-level znode.
+              ".*(_per_namespace|learner_handler_qp|_\\d+_ack_latency).*",
+              "(metrics: |mntr: zk_|command monitor.)ack_latency.*",
               // The leader's schedule of expiries, and that of idle connections.
               "dump: (Session|Connections) Sets.*",
               "dump: (N expire at .*|\\tN)"));
@@ -82,7 +89,8 @@ final class Monitor {
 
   /** Adds the path and the type of each field. Numbers in a path are ids. */
   private void addFields(String path, JsonNode node) {
-    facts.add(path + " is " + node.getNodeType());
+    // A quantile without samples is the string NaN.
+    facts.add(path.contains("{quantile") ? path : path + " is " + node.getNodeType());
     if (node.isArray()) {
       node.forEach(element -> addFields(path + "[]", element));
     }

@@ -38,7 +38,8 @@ final class Site {
   Site(Synod.Setup setup, String name) throws IOException {
     this.setup = setup;
     folder = setup.folder().resolve(name);
-    template = Files.readString(Path.of("systems/zookeeper/conformance/sites/files", name + ".cfg"));
+    Path files = Path.of("systems/zookeeper/conformance/sites/files");
+    template = Files.readString(files.resolve(name + ".cfg"));
     for (int id : IDS) {
       Files.createDirectories(data(id));
       Files.writeString(data(id).resolve("myid"), id + "\n");
@@ -84,6 +85,12 @@ final class Site {
       command.addAll(List.of("--heartbeat-interval=50", "--election-timeout=2500"));
       start(id, command);
     }
+  }
+
+  /** Runs `migrate` on the machine of a server, and returns its exit code and its output. */
+  String migrate(int id) throws IOException {
+    String variable = "SERVER_JVMFLAGS=" + String.join(" ", options);
+    return Synod.run("env", variable, setup.program(), "migrate", data(id) + "/zoo.cfg");
   }
 
   void stop() {

@@ -62,7 +62,11 @@ final class Sites {
     final Set<String> theirs = observe(site, clients, "/before");
     site.stop();
     site.startSynod();
-    migrate(setup, site, oldLeader);
+    for (int id : Site.IDS) {
+      site.await("a node runs", () -> !site.ask(id, "ruok").isEmpty());
+    }
+    String output = site.migrate(oldLeader);
+    expect(output.startsWith("0: "), true, output);
     for (ZooKeeper client : clients) {
       site.await("a client returns", () -> client.getState().isConnected());
     }
@@ -102,17 +106,6 @@ final class Sites {
     return facts;
   }
 
-  private static void migrate(Synod.Setup setup, Site site, int oldLeader) throws Exception {
-    String file = site.data(oldLeader).resolve("zoo.cfg").toString();
-    site.await("the nodes run", () -> Site.IDS.stream().allMatch(id -> isUp(site, id)));
-    String output = Synod.run(setup.program(), "migrate", file);
-    expect(output.startsWith("0: "), true, output);
-  }
-
-  private static boolean isUp(Site site, int id) {
-    return !site.ask(id, "ruok").isEmpty();
-  }
-
   /** Connects to one server, with TLS and SASL if the site has them. */
   private static ZooKeeper connect(Synod.Setup setup, Site site, int id) throws Exception {
     boolean isSecure = site.has("secureClientPort");
@@ -129,7 +122,7 @@ final class Sites {
     return Session.open(site.address(id, isSecure ? Site.SECURE : Site.CLIENT), config).client;
   }
 
-  /** Writes the key of the servers and the certificate of their authority, in each type of store. */
+  /** Writes the servers' key and their authority's certificate, in each type of store. */
   private static void writeStores(Path folder) throws Exception {
     Clients.certificate(folder, "client", "/CN=client");
     var server = Path.of(Clients.certificate(folder, "server", "/CN=server")).toFile();

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | has never served | serve | joins them, in place of any earlier member at its address |
 //! | has never served | do not | founds a cluster, which begins only once all founders have met |
-//! | has served | have removed it after dropping its line | joins them again |
+//! | has served | have removed it, and list it again | joins them again |
 //! | has served | anything else | restarts, with the members of its log |
 //!
 //! No row lets the lines decide a quorum, so no mix of old and new files splits a cluster.
@@ -31,6 +31,9 @@ use crate::survey::{Answer, Caller};
 
 /// The file in which the platform keeps the place of a node that has joined, or has founded alone.
 const PLACE: &str = "place.json";
+
+/// The place of the count of further founders in the number of a cluster.
+const OTHER_FOUNDERS_SHIFT: u32 = 48;
 
 /// The pause before the other servers are asked again.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -82,7 +85,10 @@ impl<'a> Placement<'a> {
                 break;
             }
             if !std::mem::replace(&mut has_said, true) {
-                print_notice("This node waits until the other servers serve, and then joins them.");
+                print_notice(
+                    "This node waits until the other servers serve, and then joins them. Founders \
+                     need the same lines, with 0.0.0.0 in all of their own lines or in none.",
+                );
             }
             thread::park_timeout(INTERVAL);
         }
@@ -235,8 +241,11 @@ impl<'a> Placement<'a> {
                 server.peers.to_string()
             }
         });
-        let derived = adler2::adler32_slice(Vec::from_iter(names).join(",").as_bytes());
-        self.owner.map_or(derived.into(), |(cluster, _)| cluster)
+        let names = Vec::from_iter(names);
+        // A sole founder stops if it meets a cluster whose number begins like that of its own.
+        let others = (names.len().saturating_sub(1) as u64) << OTHER_FOUNDERS_SHIFT;
+        let derived = others | u64::from(adler2::adler32_slice(names.join(",").as_bytes()));
+        self.owner.map_or(derived, |(cluster, _)| cluster)
     }
 
     /// Returns the peer addresses of the other voters. Those that serve come first.
@@ -251,8 +260,8 @@ impl<'a> Placement<'a> {
         self.answers.iter().filter(|answer| answer.roster.is_some())
     }
 
-    /// Returns whether a server has removed this member after dropping its line. One that an
-    /// operator has removed by a command, or that another machine has replaced, stays out.
+    /// Returns whether a server has removed this member after dropping its line, and lists it
+    /// again. One that is retired, or that another machine has replaced, stays out.
     fn is_dropped_by(&self, answer: &Answer) -> bool {
         let (Some((cluster, node)), Some(roster), Some(list)) =
             (self.owner, &answer.roster, &answer.list)
@@ -264,5 +273,6 @@ impl<'a> Placement<'a> {
             && roster.directory.is_removed(node)
             && roster.directory.members().all(|(_, member)| member.name != name)
             && list.dropped.contains(&self.servers.id)
+            && list.servers.contains_key(&self.servers.id)
     }
 }

@@ -1,11 +1,10 @@
 //! The settings of TLS, and the secrets with which `start` calls the other servers.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use commands::failure::Failure;
-use commands::file;
 use commands::system::{Replication, System};
 use net::Token;
 use node::peers::{Access, LoginSecret};
@@ -48,9 +47,11 @@ impl Settings {
         let admits_plain_peers = self.is_true("portUnification");
         if self.is_true("sslQuorum") {
             self.take_stores(PEERS, true);
-            // Peers always show their certificates, and choose the best suite of TLS 1.3.
             for key in ["clientAuth", "enabledProtocols", "ciphersuites"] {
-                self.take(&format!("{}{key}", PEERS.key));
+                if let Some(it) = self.take(&format!("{}{key}", PEERS.key)) {
+                    let instead = "peers always show their certificates, and prefer TLS 1.3";
+                    self.notes.push(format!("{} has no effect: {instead}.", it.key));
+                }
             }
             if admits_plain_peers {
                 self.flag("allow-peers-without", "tls");
@@ -71,7 +72,7 @@ impl Settings {
     /// Writes the files that the flags name and that follow from other settings.
     pub(super) fn write_secrets(&self) -> Result<(), String> {
         for conversion in &self.launch.conversions {
-            conversion.write(&fs::read(&conversion.source).map_err(|why| why.to_string())?)?;
+            conversion.write(&conversion.read()?)?;
         }
         let (Some(token), Some(keys)) = (&self.peer_token, &self.keys) else { return Ok(()) };
         if fs::read(keys.join(PEER_TOKEN)).is_ok_and(|old| old == token.as_bytes()) {
@@ -194,29 +195,23 @@ impl Settings {
         purpose: Purpose,
     ) -> Option<(PathBuf, Option<String>)> {
         let key = format!("{}{store}", kind.key);
-        let mut password = self.value(&format!("{key}.password")).unwrap_or_default();
-        let password_file = self.take(&format!("{key}.passwordPath"));
+        let password = self.value(&format!("{key}.password")).unwrap_or_default();
+        let password_file = self.value(&format!("{key}.passwordPath")).map(PathBuf::from);
         let Some(location) = self.take(&format!("{key}.location")) else {
             self.problems.push(format!("TLS needs {key}.location"));
             return None;
         };
         let directory = self.keys.clone()?;
-        if let Some(path) = password_file {
-            match file::read(Path::new(&path.value)) {
-                Ok(text) => password = text.trim_end_matches(['\r', '\n']).into(),
-                Err(failure) => self.refuse(&path, &failure.to_string()),
-            }
-        }
         let source = PathBuf::from(&location.value);
         // `serve` says what is wrong with a file that cannot be read.
         let Ok(bytes) = fs::read(&source) else { return Some((source, None)) };
         if !keystore::needs_conversion(&bytes) {
             return Some((source, Some(String::from_utf8_lossy(&bytes).into())));
         }
-        let text = keystore::to_pem(&bytes, &password, purpose);
+        let name = format!("{key}.pem");
+        let conversion = Conversion { source, password, password_file, purpose, directory, name };
+        let text = conversion.read().and_then(|it| keystore::to_pem(&it.0, &it.1, purpose));
         let text = text.map_err(|why| self.refuse(&location, &why)).ok()?;
-        let conversion =
-            Conversion { source, password, purpose, directory, name: format!("{key}.pem") };
         let target = conversion.target();
         self.launch.conversions.push(conversion);
         Some((target, Some(text)))

@@ -29,9 +29,11 @@ const PEM_COLUMNS: usize = 64;
 
 /// A store, and the file that gets its content.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Conversion {
+pub(crate) struct Conversion {
     pub source: PathBuf,
     pub password: String,
+    /// The file that has the password instead, which can change with the store.
+    pub password_file: Option<PathBuf>,
     pub purpose: Purpose,
     pub directory: PathBuf,
     pub name: String,
@@ -63,9 +65,21 @@ impl Conversion {
         self.directory.join(&self.name)
     }
 
-    /// Converts these bytes of the store, and writes the result unless the file has it already.
-    pub fn write(&self, bytes: &[u8]) -> Result<(), String> {
-        let text = to_pem(bytes, &self.password, self.purpose)?;
+    /// Returns the bytes of the store, and its password.
+    pub fn read(&self) -> Result<(Vec<u8>, String), String> {
+        let password = match &self.password_file {
+            Some(path) => {
+                let text = commands::file::read(path).map_err(|why| why.to_string())?;
+                text.trim_end_matches(['\r', '\n']).into()
+            }
+            None => self.password.clone(),
+        };
+        Ok((fs::read(&self.source).map_err(|why| why.to_string())?, password))
+    }
+
+    /// Converts what was read, and writes the result unless the file has it already.
+    pub fn write(&self, (bytes, password): &(Vec<u8>, String)) -> Result<(), String> {
+        let text = to_pem(bytes, password, self.purpose)?;
         if fs::read(self.target()).is_ok_and(|old| old == text.as_bytes()) {
             return Ok(());
         }
@@ -76,7 +90,7 @@ impl Conversion {
 }
 
 /// Returns whether a file is anything but PEM without a password.
-pub fn needs_conversion(bytes: &[u8]) -> bool {
+pub(crate) fn needs_conversion(bytes: &[u8]) -> bool {
     is_binary(bytes) || String::from_utf8_lossy(bytes).contains(ENCRYPTED_KEY)
 }
 

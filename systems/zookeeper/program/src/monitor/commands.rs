@@ -48,7 +48,19 @@ pub const NAMES: [&[&str]; 28] = [
 ];
 
 const OK: u16 = 200;
+const FORBIDDEN: u16 = 403;
 const NOT_IMPLEMENTED: u16 = 501;
+
+/// Returns whether a command would show paths that need a login, and that no word shows.
+fn is_hidden(name: &str, front: &Front) -> bool {
+    let word = match name {
+        "dump" => "dump",
+        "watches" => "wchc",
+        "watches_by_path" => "wchp",
+        _ => return false,
+    };
+    front.flags.access.is_restricted() && !front.flags.four_letter_words.iter().any(|it| it == word)
+}
 
 /// Runs a command with the query of its URL. Returns the status of HTTP, and the body.
 pub async fn run(given: &str, query: &str, front: &Front) -> (u16, Value) {
@@ -56,6 +68,12 @@ pub async fn run(given: &str, query: &str, front: &Front) -> (u16, Value) {
     let mut status = OK;
     let result = match name {
         None => Err(format!("Unknown command: {given}")),
+        Some(name) if is_hidden(name, front) => {
+            status = FORBIDDEN;
+            Err("Clients need a login, so paths are hidden. To show them to everybody, add dump, \
+                 wchc and wchp to 4lw.commands.whitelist"
+                .into())
+        }
         Some("snapshot" | "restore") => {
             status = NOT_IMPLEMENTED;
             Err("Use synod-zookeeper backup and synod-zookeeper restore".into())
@@ -87,7 +105,7 @@ async fn describe(name: &str, front: &Front) -> Option<Value> {
     Some(match name {
         "ruok" | "observer_connection_stat_reset" => json!({}),
         "is_read_only" => json!({ "read_only": view.mode == Mode::ReadOnly }),
-        "monitor" => Value::Object(metrics::as_json(&metrics::measure(&view).await)),
+        "monitor" => Value::from_iter(metrics::fields(&view).await),
         "configuration" => configuration(&view, &view.own_server().await?),
         "server_stats" => server_stats(&view),
         "stats" => with_connections(server_stats(&view), &view),
@@ -276,13 +294,29 @@ fn voter(server: &Server) -> Value {
     })
 }
 
+/// Returns an address with the getters of ZooKeeper's class `MultipleAddresses`.
+fn addresses(one: &node::Address) -> Value {
+    json!({
+        "all_addresses": [one],
+        "all_host_strings": [one.host],
+        "all_ports": [one.port],
+        "all_reachable_addresses": [one],
+        "all_reachable_addresses_or_all": [one],
+        "empty": false,
+        "one": one,
+        "reachable_address": one,
+        "reachable_or_one": one,
+        "wildcard_addresses": [format!("0.0.0.0:{}", one.port)],
+    })
+}
+
 fn zab_state(view: &View<'_>, own: &Server, is_leader: bool) -> Value {
     let zxid = view.overview.totals.zxid;
     json!({
         "myid": own.id,
         "is_leader": is_leader,
-        "quorum_address": own.peers,
-        "election_address": own.election,
+        "quorum_address": addresses(&own.peers),
+        "election_address": addresses(&own.election),
         "client_address": own.clients,
         "voting": view.mode != Mode::Observer,
         "last_zxid": format!("{zxid:#x}"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use node::metrics::Metrics;
 use node::{Election, Histogram};
 use rustix::process::{Resource, getrlimit};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use zookeeper::server::Mode;
 
 use super::statistics::{Distribution, Statistics, Summary, millis};
@@ -62,47 +62,61 @@ pub async fn measure(view: &View<'_>) -> Measurements {
 }
 
 /// Returns the response to `mntr`.
-pub fn as_lines(all: &Measurements) -> String {
+pub async fn as_lines(view: &View<'_>) -> String {
     let line = |(name, value)| match value {
         Value::String(text) => format!("zk_{name}\t{text}\n"),
         number => format!("zk_{name}\t{number}\n"),
     };
-    flatten(all).into_iter().map(line).collect()
+    fields(view).await.into_iter().map(line).collect()
 }
 
-/// Returns the fields of the AdminServer's `monitor`.
-pub fn as_json(all: &Measurements) -> Map<String, Value> {
-    flatten(all).into_iter().collect()
+/// Returns the fields of `mntr`. As in ZooKeeper, the provider of metrics decides their names.
+pub async fn fields(view: &View<'_>) -> Vec<(String, Value)> {
+    let all = measure(view).await;
+    if view.front.flags.metrics_listen.is_none() {
+        return flatten(&all);
+    }
+    all.iter().flat_map(|(name, metric)| samples(name, metric)).collect()
 }
 
 /// Returns the text that ZooKeeper's provider for Prometheus serves.
 pub fn as_prometheus(all: &Measurements) -> String {
-    let mut text = String::new();
+    let mut text = String::from(unmeasured::FAMILIES);
     for (name, metric) in all {
-        let summary = match metric {
+        let kind = match metric {
             Metric::Text(_) => continue,
-            Metric::Gauge(value) => {
-                _ = writeln!(text, "# TYPE {name} gauge\n{name} {value}");
-                continue;
-            }
-            Metric::Counter(value) => {
-                _ = writeln!(text, "# TYPE {name} counter\n{name} {value}");
-                continue;
-            }
-            Metric::Summary(summary) => summary,
-            Metric::Distribution(distribution) => &distribution.summary,
+            Metric::Gauge(_) => "gauge",
+            Metric::Counter(_) => "counter",
+            Metric::Summary(_) | Metric::Distribution(_) => "summary",
         };
-        _ = writeln!(text, "# TYPE {name} summary");
-        if let Metric::Distribution(distribution) = metric {
-            for share in QUANTILES {
-                let value =
-                    if summary.count == 0 { f64::NAN } else { distribution.quantile(share) };
-                _ = writeln!(text, "{name}{{quantile=\"{share}\"}} {value}");
-            }
+        _ = writeln!(text, "# TYPE {name} {kind}");
+        for (name, value) in samples(name, metric) {
+            _ = writeln!(text, "{name} {}", value.to_string().trim_matches('"'));
         }
-        _ = writeln!(text, "{name}_count {}\n{name}_sum {}", summary.count, summary.sum);
     }
     text
+}
+
+/// Returns the series of a metric, under their names for Prometheus.
+fn samples(name: &str, metric: &Metric) -> Vec<(String, Value)> {
+    let unknown = || json!("NaN");
+    let (summary, quantiles) = match metric {
+        Metric::Text(text) => return vec![(name.into(), json!(text))],
+        Metric::Gauge(value) => return vec![(name.into(), value.clone())],
+        Metric::Counter(value) => return vec![(name.into(), json!(value))],
+        Metric::Summary(summary) => (summary, vec![(QUANTILES[0], unknown())]),
+        Metric::Distribution(it) => {
+            let value =
+                |share| if it.summary.count == 0 { unknown() } else { json!(it.quantile(share)) };
+            (&it.summary, QUANTILES.map(|share| (share, value(share))).into())
+        }
+    };
+    let named = |(share, value)| (format!("{name}{{quantile=\"{share}\"}}"), value);
+    let totals = [
+        (format!("{name}_count"), json!(summary.count)),
+        (format!("{name}_sum"), json!(summary.sum)),
+    ];
+    quantiles.into_iter().map(named).chain(totals).collect()
 }
 
 fn flatten(all: &Measurements) -> Vec<(String, Value)> {

@@ -40,3 +40,16 @@ pub const DISTRIBUTIONS: &str = "\
     read_final_proc_time_ms request_throttle_queue_time_ms server_write_committed_time_ms \
     sync_processor_queue_and_flush_time_ms sync_processor_queue_flush_time_ms \
     sync_processor_queue_time_ms write_commitproc_time_ms write_final_proc_time_ms";
+
+/// The metrics for Prometheus that have a series for each follower, or for each top-level znode.
+pub const FAMILIES: &str = "\
+    # TYPE ack_latency summary\n\
+    # TYPE learner_handler_qp_size summary\n\
+    # TYPE learner_handler_qp_time_ms summary\n\
+    # TYPE quota_bytes_limit_per_namespace gauge\n\
+    # TYPE quota_bytes_usage_per_namespace gauge\n\
+    # TYPE quota_count_limit_per_namespace gauge\n\
+    # TYPE quota_count_usage_per_namespace gauge\n\
+    # TYPE quota_exceeded_error_per_namespace counter\n\
+    # TYPE read_per_namespace summary\n\
+    # TYPE write_per_namespace summary\n";

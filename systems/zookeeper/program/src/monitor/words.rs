@@ -57,7 +57,7 @@ async fn describe(word: &str, front: &Front) -> Option<String> {
         }
         "cons" => clients(&view, false) + "\n",
         "conf" => configuration(&view).await?,
-        "mntr" => metrics::as_lines(&metrics::measure(&view).await),
+        "mntr" => metrics::as_lines(&view).await,
         "dump" => dump(&view, &view.sessions(Call::ListSessions).await?),
         "wchc" => paths_of(&view.sessions(Call::ListWatches).await?, "") + "\n",
         "wchp" => watchers_of_paths(&view.sessions(Call::ListWatches).await?),

@@ -42,6 +42,24 @@ fn words_commands_and_metrics_show_the_same_session() {
 }
 
 #[test]
+fn the_admin_server_hides_paths_from_those_who_would_need_a_login() {
+    let mut site = Site::new();
+    let jaas = site.folder.path().join("jaas");
+    std::fs::write(&jaas, "Server { DigestLoginModule required user_app=\"secret\"; };").unwrap();
+    site.start_alone(&format!(
+        "admin.enableServer=true\nadmin.serverPort={}\n4lw.commands.whitelist=wchp\n\
+         sessionRequireClientSASLAuth=true\njava.security.auth.login.config={}\n",
+        site.port(1) + 3,
+        jaas.display()
+    ));
+    for (command, status) in [("dump", 403), ("wchc", 403), ("wchp", 200)] {
+        let request = format!("GET /commands/{command} HTTP/1.0\r\nHost: localhost\r\n\r\n");
+        let text = exchange(&site.address(1, 3), &request);
+        assert!(text.contains(&format!(" {status} ")), "{text}");
+    }
+}
+
+#[test]
 fn the_audit_log_has_each_write_and_no_password() {
     let mut site = Site::new();
     let mut client = site.start_alone("audit.enable=true\n");

@@ -30,6 +30,9 @@ fn three_servers_grow_to_five_and_move_to_the_last_three() {
     site.stop(1);
     site.stop(2);
     site.wait_for_voters(5, &last);
+    // A retired machine that boots again stays out.
+    site.start_among(1, &all);
+    site.server(1).wait_for_exit();
     site.stop(3);
     site.client(4).create("/two-of-three", b"", 0).unwrap();
 }
@@ -55,7 +58,7 @@ fn a_server_that_lists_only_itself_still_needs_its_majority() {
     site.stop(2);
     site.stop(3);
     site.start_among(1, &[1]);
-    site.server(1).wait_for("takes its members from its log");
+    site.server(1).wait_for("ready to serve");
     eventually(|| site.ask(1, "srvr").contains("not currently serving").then_some(()));
     site.start_among(2, &[1, 2, 3]);
     assert_eq!(
