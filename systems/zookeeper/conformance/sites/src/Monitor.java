@@ -65,6 +65,8 @@ final class Monitor {
     site.ask(id, "mntr").lines().forEach(line -> facts.add("mntr: " + line.split("\t")[0]));
     for (String line : site.ask(id, "conf").lines().toList()) {
       boolean varies = line.matches("(data\\w+|version)=.*");
+      // Unless the file sets this limit, Synod has none.
+      varies |= line.startsWith("maxClientCnxns") && !site.has("maxClientCnxns");
       facts.add("conf: " + (varies ? line.split("=")[0] : line));
     }
     for (String word : TEXTS) {

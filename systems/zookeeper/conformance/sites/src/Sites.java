@@ -115,6 +115,7 @@ final class Sites {
             "clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty",
             "ssl.keyStore.location", setup.folder().resolve("client.pem").toString(),
             "ssl.trustStore.location", setup.folder().resolve("trusted.pem").toString(),
+            "ssl.enabledProtocols", "TLSv1.3,TLSv1.2",
             "sasl.client", String.valueOf(site.has("SASLAuthenticationProvider")),
             "sasl.clientconfig", "App",
             "fips-mode", "false")

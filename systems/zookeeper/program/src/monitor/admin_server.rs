@@ -111,8 +111,11 @@ async fn forward(
         Some(host) if is_local => head.header(HOST, host),
         _ => head.header(HOST, REMOTE_HOST),
     };
-    if let Some(password) = request.headers().get(AUTHORIZATION) {
-        head = head.header(AUTHORIZATION, password);
+    // With the second field, the console's own polls get no password dialog.
+    for name in [AUTHORIZATION.as_str(), "x-requested-with"] {
+        if let Some(value) = request.headers().get(name) {
+            head = head.header(name, value);
+        }
     }
     let forwarded = head.body(Full::<Bytes>::default()).map_err(io::Error::other)?;
     let mut client = Client::over(TcpStream::connect(console).await?).await?;

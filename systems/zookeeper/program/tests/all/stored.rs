@@ -23,6 +23,16 @@ fn the_sample_of_format_2_is_served() {
     });
 }
 
+/// The sample has two sessions of ten minutes. The node still held one of them when it was killed.
+#[test]
+fn the_sample_of_format_3_is_served() {
+    serve_sample("v3", |client| {
+        for path in ["/released", "/held"] {
+            assert_eq!(client.get(path, false).unwrap().0, b"kept");
+        }
+    });
+}
+
 fn serve_sample(name: &str, check: fn(&mut Client)) {
     let (copy, port) = (tempfile::tempdir().unwrap(), free_ports(1));
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(name);
