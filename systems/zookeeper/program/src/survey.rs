@@ -17,7 +17,7 @@ pub const LIST: &[u8] = &[5];
 pub const FORMAT: &[u8] = &[6];
 
 /// The time in which all servers must answer. Each does so without asking others.
-const TIMEOUT: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The credentials with which a server calls the others.
 #[derive(Clone)]

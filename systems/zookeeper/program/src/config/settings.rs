@@ -1,4 +1,4 @@
-//! The remaining settings of `zoo.cfg`. Each becomes flags of `serve`, has no effect, or is refused.
+//! The other settings of `zoo.cfg`. Each becomes flags of `serve`, has no effect, or is refused.
 
 use super::Settings;
 use super::java::decides_access;

@@ -130,7 +130,11 @@ async fn describe(name: &str, front: &Front) -> Option<Value> {
         }
         "watch_summary" => {
             let (connections, paths, watches) = view.overview.watches;
-            json!({ "num_connections": connections, "num_paths": paths, "num_total_watches": watches })
+            json!({
+                "num_connections": connections,
+                "num_paths": paths,
+                "num_total_watches": watches,
+            })
         }
         "connection_stat_reset" => {
             front.reset_connections();
@@ -250,7 +254,8 @@ fn by_session(sessions: &[SessionSummary]) -> Map<String, Value> {
 fn last_snapshot(view: &View<'_>) -> Value {
     let written = view.files("checkpoint").iter().filter_map(|it| it.modified().ok()).max();
     let time = written.and_then(|it| it.duration_since(SystemTime::UNIX_EPOCH).ok());
-    json!({ "zxid": format!("{:x}", -1_i64), "timestamp": time.map_or(-1, |it| it.as_secs() as i64) })
+    let timestamp = time.map_or(-1, |it| it.as_secs() as i64);
+    json!({ "zxid": format!("{:x}", -1_i64), "timestamp": timestamp })
 }
 
 /// Runs a command about the members.
@@ -261,7 +266,8 @@ async fn ensemble(name: &str, view: &View<'_>) -> Option<Value> {
     Some(match name {
         "leader" => {
             let leader = find(view.front.node.status().leader()?)?;
-            json!({ "is_leader": is_leader, "leader_id": leader.id, "leader_ip": leader.peers.host })
+            let host = &leader.peers.host;
+            json!({ "is_leader": is_leader, "leader_id": leader.id, "leader_ip": host })
         }
         "observers" => {
             let connected = view.front.node.status().connected();

@@ -16,7 +16,8 @@ const MAX_LAG: Duration = Duration::from_millis(500);
 /// The interval at which the acknowledgements are read meanwhile.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Returns the names and the counts. A member is synced if it has all that was committed at this overview.
+/// Returns the names and the counts. A member is synced if it has all that was committed at this
+/// overview.
 pub async fn count(overview: &Overview, front: &Front) -> [(&'static str, usize); 6] {
     let committed = overview.committed;
     let mut followers = overview.followers.clone();

@@ -89,5 +89,6 @@ fn servers_that_require_logins_admit_a_new_one_with_their_passwords() {
     );
     site.start_alone(&format!("standaloneEnabled=false\n{logins}"));
     site.start(2, &format!("{logins}{}", site.lines(&[1, 2])));
+    site.server(2).wait_for("ready to serve");
     site.wait_for_voters(1, &[1, 2]);
 }
