@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::net::Ipv4Addr;
 
 use bytes::Bytes;
+use gss::{Refusal, code, require};
 
 use crate::crypto::{Entropy, Key, KeyKind, usage};
 use crate::messages::{
@@ -13,7 +14,6 @@ use crate::messages::{
     KdcReply, KdcRequest, Name, Preauthentication, ReplyContent, RequestBody, Ticket, Time,
     Timestamp, padata, tag,
 };
-use crate::refusal::{Refusal, code, require};
 use crate::{Mutant, Now, envelope};
 
 /// A principal as a client.

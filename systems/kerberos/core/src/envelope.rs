@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use bytes::Bytes;
+use gss::{Refusal, code, require};
 
 use crate::crypto::{Entropy, Key, usage};
 use crate::messages::{Constant, Der, Private, PrivateContent, Typed};
-use crate::refusal::{Refusal, code, require};
 
 /// The version whose payload is the client's new password. Every response has it.
 pub const CHANGE_PASSWORD: u16 = 1;

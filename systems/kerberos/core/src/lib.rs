@@ -20,23 +20,18 @@ pub mod acceptor;
 pub mod admin;
 pub mod backup;
 pub mod client;
-pub mod crypto;
 pub mod database;
-mod der;
 pub mod envelope;
 pub mod kdc;
-pub mod keytab;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod master;
-pub mod messages;
 mod mutant;
 pub mod principal;
-mod refusal;
 
+pub use gss::{Refusal, code, crypto, keytab, messages};
 pub use master::MasterKey;
 pub use mutant::Mutant;
-pub use refusal::{Refusal, code};
 
 /// A time of day.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

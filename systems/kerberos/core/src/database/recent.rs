@@ -8,6 +8,7 @@
 //! One node cannot tell that a proof is too old for the others, because its own clock may be fast.
 //! A cache that nodes share therefore forgets nothing until it is full.
 
+pub use gss::ticket::MAX_SKEW;
 use model::Named;
 use serde::{Deserialize, Serialize};
 use storage::tree::Position;
@@ -15,9 +16,6 @@ use storage::tree::Position;
 use super::{Outcome, Table, get, put};
 use crate::crypto::digest;
 use crate::messages::{Encrypted, Time};
-
-/// The seconds by which a client's clock may differ from a node's. RFC 4120, 1.6 suggests them.
-pub const MAX_SKEW: i64 = 300;
 
 /// The number of proofs that are remembered: 3,300 a second for all of [`MAX_SKEW`], in 45 MB.
 /// At a higher rate they are forgotten earlier, and a client's clock may be less slow.

@@ -6,6 +6,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use gss::{Refusal, code, require};
+
 use super::issue::{IF_RELEVANT, Issue, is_exchangeable, session_kind, take_identity};
 use super::login::{LOGIN_ONLY, is_management};
 use super::terms::Terms;
@@ -20,7 +22,6 @@ use crate::messages::{
     TicketContent, Typed, padata,
 };
 use crate::principal::Principal;
-use crate::refusal::{Refusal, code, require};
 
 /// The number of arrivals in a generation: a second at full speed. A later retransmission gets a
 /// new ticket, which is as good.

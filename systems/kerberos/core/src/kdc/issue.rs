@@ -7,6 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use gss::{Refusal, code};
 
 use super::terms::Terms;
 use super::{Kdc, Request};
@@ -17,7 +18,6 @@ use crate::messages::{
     RequestBody, Ticket, TicketContent, Time, Typed, flag, tag,
 };
 use crate::principal::is_built_in;
-use crate::refusal::{Refusal, code};
 
 /// The type of the first item of authorization data in every ticket that can come back. It has the
 /// client's id and key version. Negative types are for local use (RFC 4120, 5.2.6).

@@ -11,20 +11,20 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use gss::ticket::SKEW;
+use gss::{Refusal, code, require};
 use replica::Operation;
 
 use super::issue::{Issue, no_common_kind, session_kind};
 use super::terms::Terms;
 use super::{Kdc, Request, Step, get, out_of_order, principals, unknown_service};
 use crate::Mutant;
-use crate::acceptor::SKEW;
 use crate::crypto::{Key, KeyKind, digest, usage};
 use crate::database::{Command, Identity, Outcome, Proof, Reply};
 use crate::messages::{
     Der, Encrypted, KdcRequest, KeyRecipe, Name, Preauthentication, RequestBody, Timestamp, padata,
 };
 use crate::principal::{self, ADMIN_SERVICE, PASSWORD_SERVICE, Principal};
-use crate::refusal::{Refusal, code, require};
 
 /// A login in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

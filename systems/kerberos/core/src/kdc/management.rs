@@ -9,6 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use gss::{Refusal, code, require};
 use replica::Operation;
 
 use super::issue::take_identity;
@@ -21,7 +22,6 @@ use crate::database::{Change, Command, Identity, MAX_PRINCIPALS, Outcome, Proof,
 use crate::envelope::{self, ADMINISTER, CHANGE_PASSWORD, SET_PASSWORD, result};
 use crate::messages::{ApRequest, Der, PasswordChange};
 use crate::principal::{self, ADMIN_SERVICE, PASSWORD_SERVICE, Principal, ROOT, is_built_in};
-use crate::refusal::{Refusal, code, require};
 
 /// A request to one of the services, in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

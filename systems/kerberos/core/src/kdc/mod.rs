@@ -20,15 +20,15 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use bytes::Bytes;
+use gss::der::APPLICATION;
+use gss::{Refusal, code, require};
 use replica::Operation;
 
 use crate::acceptor::Acceptor;
 use crate::crypto::{Entropy, Key, KeyKind, digest};
 use crate::database::{Command, Lockout, Query, Reply};
-use crate::der::APPLICATION;
 use crate::messages::{Constant, Der, ErrorMessage, KdcRequest, Name, RequestBody, Time, tag};
 use crate::principal::{self, Principal};
-use crate::refusal::{Refusal, code, require};
 use crate::{MasterKey, Mutant, Now, envelope};
 use grant::Grant;
 use login::Login;

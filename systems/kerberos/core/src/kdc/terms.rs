@@ -2,6 +2,8 @@
 //!
 //! A ticket never allows more than the request, the policy, and the ticket from which it comes.
 
+use gss::{Refusal, code, require};
+
 use super::Policy;
 use crate::database::MAX_SKEW;
 use crate::messages::flag::{
@@ -10,7 +12,6 @@ use crate::messages::flag::{
     TRANSITED_POLICY_CHECKED, VALIDATE,
 };
 use crate::messages::{Flags, RequestBody, TicketContent, Time};
-use crate::refusal::{Refusal, code, require};
 
 /// The life of a ticket that changes passwords or principals, in seconds.
 const MANAGEMENT_LIFE: u32 = 300;

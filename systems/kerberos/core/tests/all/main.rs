@@ -7,6 +7,5 @@ mod logins;
 mod management;
 mod support;
 mod tickets;
-mod vectors;
 
 pinned::tests!(kerberos::lab::entries());

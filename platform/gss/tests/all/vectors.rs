@@ -1,7 +1,8 @@
 //! The test vectors of RFC 3962, appendix B, and of RFC 8009, appendix A.
 
-use kerberos::crypto::{Key, KeyKind};
-use kerberos::lab::realm::entropy;
+use gss::crypto::{Key, KeyKind};
+
+use crate::logins::entropy;
 
 fn hex(text: &str) -> Vec<u8> {
     let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).unwrap();

@@ -10,11 +10,16 @@ use bytes::Bytes;
 const INTEGER: u8 = 0x02;
 const BIT_STRING: u8 = 0x03;
 const OCTET_STRING: u8 = 0x04;
+/// The tag of an object identifier.
+pub const OBJECT_IDENTIFIER: u8 = 0x06;
 const GENERALIZED_TIME: u8 = 0x18;
 const GENERAL_STRING: u8 = 0x1b;
-pub(crate) const SEQUENCE: u8 = 0x30;
-pub(crate) const APPLICATION: u8 = 0x60;
-const CONTEXT: u8 = 0xa0;
+/// The tag of a sequence.
+pub const SEQUENCE: u8 = 0x30;
+/// The bits of an application tag, beside its number.
+pub const APPLICATION: u8 = 0x60;
+/// The bits of the tag of a field or a choice, beside its number.
+pub const CONTEXT: u8 = 0xa0;
 
 /// A value with an encoding.
 pub trait Der: Sized {
@@ -66,13 +71,17 @@ pub struct Time(pub i64);
 pub struct Flags(pub u32);
 
 /// A numbered field of a sequence, which may be optional.
-pub(crate) trait Field: Sized {
+pub trait Field: Sized {
+    /// Appends the field, unless it is absent.
     fn write_field(&self, number: u8, out: &mut Vec<u8>);
+
+    /// Takes the field from the front of the input. Returns `None` if it is malformed.
     fn read_field(number: u8, input: &mut &[u8]) -> Option<Self>;
 }
 
 /// Defines structs that are sequences of numbered fields. `= 1` gives one an application tag.
 /// Fields after the known ones are extensions, and are skipped.
+#[macro_export]
 macro_rules! sequences {
     ($($(#[$doc:meta])* struct $name:ident $(= $tag:literal)? {
         $($number:literal $field:ident: $type:ty,)+
@@ -102,10 +111,8 @@ macro_rules! sequences {
     )+};
 }
 
-pub(crate) use sequences;
-
 /// Appends a tag, a length, and the content that `write` appends.
-pub(crate) fn nest(tag: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+pub fn nest(tag: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     out.extend_from_slice(&[tag, 0]);
     let begin = out.len();
     write(out);
@@ -127,7 +134,7 @@ fn set_length(out: &mut Vec<u8>, begin: usize) {
 }
 
 /// Takes a value with this tag, and returns its content.
-pub(crate) fn take<'a>(tag: u8, input: &mut &'a [u8]) -> Option<&'a [u8]> {
+pub fn take<'a>(tag: u8, input: &mut &'a [u8]) -> Option<&'a [u8]> {
     let &[found, first] = input.split_off(..2)? else { return None };
     let length = match usize::from(first) {
         short @ ..=0x7f => short,
@@ -140,7 +147,8 @@ pub(crate) fn take<'a>(tag: u8, input: &mut &'a [u8]) -> Option<&'a [u8]> {
     input.split_off(..length).filter(|_| found == tag)
 }
 
-fn put(tag: u8, content: &[u8], out: &mut Vec<u8>) {
+/// Appends a value with this tag and content.
+pub fn put(tag: u8, content: &[u8], out: &mut Vec<u8>) {
     nest(tag, out, |out| out.extend_from_slice(content));
 }
 

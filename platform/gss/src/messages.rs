@@ -7,8 +7,8 @@ use core::net::IpAddr;
 
 use bytes::Bytes;
 
-use crate::der::sequences;
 pub use crate::der::{Constant, Der, Encoded, Flags, Time};
+use crate::sequences;
 
 sequences! {
     /// `PrincipalName`. Its kind is only a hint, and no comparison uses it.
@@ -189,8 +189,14 @@ pub mod padata {
     pub const TGS_REQ: i64 = 1;
     pub const ENC_TIMESTAMP: i64 = 2;
     pub const ETYPE_INFO2: i64 = 19;
+    pub const PAC_REQUEST: i64 = 128;
     pub const FOR_USER: i64 = 129;
     pub const FOR_X509_USER: i64 = 130;
+    pub const FX_COOKIE: i64 = 133;
+    pub const FX_FAST: i64 = 136;
+    pub const FX_ERROR: i64 = 137;
+    pub const ENCRYPTED_CHALLENGE: i64 = 138;
+    pub const REQ_ENC_PA_REP: i64 = 149;
 }
 
 /// The options of requests and the flags of tickets. Those with the same name have the same bit.
@@ -211,7 +217,9 @@ pub mod flag {
     pub const INITIAL: u32 = bit(9);
     pub const PRE_AUTHENT: u32 = bit(10);
     pub const TRANSITED_POLICY_CHECKED: u32 = bit(12);
+    pub const OK_AS_DELEGATE: u32 = bit(13);
     pub const CNAME_IN_ADDL_TKT: u32 = bit(14);
+    pub const ENC_PA_REP: u32 = bit(15);
     pub const ANONYMOUS: u32 = bit(16);
     pub const RENEWABLE_OK: u32 = bit(27);
     pub const ENC_TKT_IN_SKEY: u32 = bit(28);
@@ -238,6 +246,22 @@ impl Name {
 impl Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text())
+    }
+}
+
+impl Authenticator {
+    /// Returns an authenticator without its optional fields.
+    pub fn new(realm: &str, client: &Name, time: Time, microseconds: i64) -> Authenticator {
+        Authenticator {
+            version: Constant,
+            realm: realm.into(),
+            client: client.clone(),
+            checksum: None,
+            microseconds,
+            time,
+            subkey: None,
+            sequence: None,
+        }
     }
 }
 

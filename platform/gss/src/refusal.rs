@@ -8,6 +8,8 @@ use bytes::Bytes;
 /// The codes of errors (RFC 4120, 7.5.9).
 #[allow(missing_docs, reason = "The names are those of the RFC.")]
 pub mod code {
+    pub const NAME_EXP: i64 = 1;
+    pub const SERVICE_EXP: i64 = 2;
     pub const BAD_PVNO: i64 = 3;
     pub const C_PRINCIPAL_UNKNOWN: i64 = 6;
     pub const S_PRINCIPAL_UNKNOWN: i64 = 7;
@@ -19,10 +21,12 @@ pub mod code {
     pub const PADATA_TYPE_NOSUPP: i64 = 16;
     pub const CLIENT_REVOKED: i64 = 18;
     pub const TGT_REVOKED: i64 = 20;
+    pub const KEY_EXP: i64 = 23;
     pub const PREAUTH_FAILED: i64 = 24;
     pub const PREAUTH_REQUIRED: i64 = 25;
     pub const SERVER_NOMATCH: i64 = 26;
     pub const MUST_USE_USER2USER: i64 = 27;
+    pub const PATH_NOT_ACCEPTED: i64 = 28;
     pub const SVC_UNAVAILABLE: i64 = 29;
     pub const BAD_INTEGRITY: i64 = 31;
     pub const TKT_EXPIRED: i64 = 32;
@@ -40,6 +44,7 @@ pub mod code {
     pub const GENERIC: i64 = 60;
     pub const FIELD_TOOLONG: i64 = 61;
     pub const WRONG_REALM: i64 = 68;
+    pub const UNKNOWN_CRITICAL_FAST_OPTIONS: i64 = 93;
 }
 
 /// The reason why a request gets no ticket, or why a client rejects a response.
@@ -72,6 +77,6 @@ impl Display for Refusal {
 }
 
 /// Fails with this code and sentence unless a condition holds.
-pub(crate) fn require(holds: bool, code: i64, text: &str) -> Result<(), Refusal> {
+pub fn require(holds: bool, code: i64, text: &str) -> Result<(), Refusal> {
     if holds { Ok(()) } else { Err(Refusal::new(code, text)) }
 }

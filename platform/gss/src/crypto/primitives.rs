@@ -1,12 +1,14 @@
 //! The calls of the libraries, and the two functions from which the RFCs derive keys.
 
+use alloc::vec::Vec;
+
 use aes::cipher::consts::U16;
 use aes::cipher::{BlockCipherDecrypt, BlockCipherEncrypt, InnerIvInit, KeyInit};
 use aes::{Aes128Dec, Aes128Enc, Aes256Dec, Aes256Enc, Block};
 use cts::{CbcCs3, Decrypt, Encrypt};
 use hmac::{Hmac, Mac};
 use sha1::Sha1;
-use sha2::{Sha256, Sha384};
+use sha2::{Digest, Sha256, Sha384};
 
 use super::KeyKind;
 
@@ -82,6 +84,18 @@ pub fn derive(kind: KeyKind, key: &[u8], label: &[u8], length: usize) -> [u8; 32
         derived[..length].rotate_left(BLOCK);
     }
     derived
+}
+
+/// Returns the pseudo-random function of RFC 3962, 6, or of RFC 8009, 5.
+pub fn pseudo_random(kind: KeyKind, key: &[u8], input: &[u8]) -> Vec<u8> {
+    if kind.has_sha2() {
+        let length = 2 * kind.tag_length();
+        let bits = (8 * length as u32).to_be_bytes();
+        return hmac(kind, key, &[&[0, 0, 0, 1], b"prf\0", input, &bits])[..length].to_vec();
+    }
+    let mut block = Sha1::digest(input)[..BLOCK].to_vec();
+    encrypt(&derive(kind, key, b"prf", key.len())[..key.len()], &mut block);
+    block
 }
 
 /// Spreads 1 to 8 bytes over a block: `128-fold` of RFC 3961, 5.1. It adds copies of them, each

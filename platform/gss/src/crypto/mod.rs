@@ -180,6 +180,31 @@ impl Key {
         Typed { kind, value: key.mac(&[bytes])[..self.kind.tag_length()].to_vec().into() }
     }
 
+    /// Returns whether a keyed checksum of some bytes is right.
+    pub fn verify(&self, usage: u32, bytes: &[u8], found: &Typed) -> bool {
+        let expected = self.checksum(usage, bytes);
+        found.kind == expected.kind && is_same(&found.value, &expected.value)
+    }
+
+    /// Returns a key of this one's type that only the holder of both keys knows: `KRB-FX-CF2` of
+    /// RFC 6113, 5.1. Each key comes with a text that names its role.
+    pub fn combine(&self, pepper: &str, other: &Key, other_pepper: &str) -> Key {
+        let own = self.expand(pepper);
+        let others = other.expand(other_pepper);
+        let mut bytes: [u8; 32] = core::array::from_fn(|index| own[index] ^ others[index]);
+        bytes[self.kind.key_length()..].fill(0);
+        Key { kind: self.kind, bytes }
+    }
+
+    /// Returns at least 32 bytes of `PRF+`.
+    fn expand(&self, pepper: &str) -> Vec<u8> {
+        let block = |counter: u8| {
+            let input = [&[counter], pepper.as_bytes()].concat();
+            primitives::pseudo_random(self.kind, self.bytes(), &input)
+        };
+        [block(1), block(2)].concat()
+    }
+
     fn derive(&self, usage: u32, purpose: u8, length: usize) -> Key {
         let [a, b, c, d] = usage.to_be_bytes();
         let bytes = derive(self.kind, self.bytes(), &[a, b, c, d, purpose], length);
