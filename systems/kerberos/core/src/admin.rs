@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::account::Modification;
 use crate::crypto::{Key, KeyKind};
 use crate::principal::Rights;
 
@@ -30,9 +31,15 @@ pub enum Request {
     Backup(String),
     /// Adds or replaces the principals of such a page.
     Restore(Bytes),
+    /// Changes the settings of a principal.
+    Modify(String, Modification),
+    /// Sets a password under the principal's policy, with keys of these types.
+    SetPassword(String, Bytes, Vec<KeyKind>),
+    /// Succeeds if the database has format 3.
+    CheckUpgraded,
 }
 
-/// The keys that an administrator has made, so that no node sees a password.
+/// The keys that an administrator has made, so that no node sees a password without need.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct NewKeys {
     /// One key for each of some types. Tickets are encrypted with the first.
@@ -52,6 +59,8 @@ pub enum Response {
     Principals(Vec<Description>),
     /// An encrypted page, with its last name and the number of its principals.
     Page(Bytes, String, u32),
+    /// The principal has a policy, so a node must see its password: send [`Request::SetPassword`].
+    NeedsPassword,
 }
 
 /// What an administrator sees of a principal.
@@ -69,4 +78,43 @@ pub struct Description {
     pub rights: Rights,
     /// Whether it has had too many wrong passwords.
     pub is_locked: bool,
+    /// Its settings. They follow the [encoded response](Response::encode).
+    #[serde(skip)]
+    pub standing: Standing,
+}
+
+/// What an administrator sees of an [`Account`](crate::account::Account).
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "The fields are those of the account.")]
+pub struct Standing {
+    pub is_disabled: bool,
+    pub is_expired: bool,
+    pub needs_new_password: bool,
+    pub expires: u32,
+    pub policy: Option<String>,
+    pub delegates_to: Vec<String>,
+}
+
+impl Response {
+    /// Returns the encoding. The standings come last, where an earlier release ignores them.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = crate::pack(self);
+        if let Response::Principals(all) = self {
+            bytes.extend(crate::pack(&Vec::from_iter(all.iter().map(|it| &it.standing))));
+        }
+        bytes
+    }
+
+    /// Decodes the response of this release, or of an earlier one.
+    pub fn decode(bytes: &[u8]) -> Option<Response> {
+        let (mut response, rest) = postcard::take_from_bytes(bytes).ok()?;
+        if let Response::Principals(all) = &mut response
+            && !rest.is_empty()
+        {
+            let standings: Vec<Standing> = postcard::from_bytes(rest).ok()?;
+            all.iter_mut().zip(standings).for_each(|(it, standing)| it.standing = standing);
+        }
+        Some(response)
+    }
 }

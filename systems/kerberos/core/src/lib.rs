@@ -7,26 +7,34 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`messages`], [`envelope`], [`admin`] | what travels |
+//! | [`messages`], [`extensions`], [`envelope`], [`admin`] | what travels |
 //! | [`crypto`] | keys, encryption and checksums |
 //! | [`database`], [`principal`] | what consensus replicates |
-//! | [`kdc`] | how one node answers a request |
+//! | [`account`], [`password_policy`], [`acl`] | what administrators set |
+//! | [`kdc`], [`audit`] | how one node answers a request, and what it notes |
 //! | [`acceptor`], [`client`] | the other two parties |
-//! | [`keytab`], [`backup`] | files |
+//! | [`keytab`], [`backup`], [`mit`] | files |
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
 pub mod acceptor;
+pub mod account;
+pub mod acl;
 pub mod admin;
+pub mod audit;
 pub mod backup;
 pub mod client;
 pub mod database;
 pub mod envelope;
+pub mod extensions;
+mod fault;
 pub mod kdc;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod master;
+pub mod mit;
 mod mutant;
+pub mod password_policy;
 pub mod principal;
 
 pub use gss::{Refusal, code, crypto, keytab, messages};

@@ -7,6 +7,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::messages::Name;
+
 /// The maximum length of a name in bytes: a service's name and a host's, which has at most 253.
 pub const MAX_NAME: usize = 512;
 
@@ -22,6 +24,9 @@ pub const ADMIN_SERVICE: &str = "kadmin/admin";
 /// The administrator whose key follows from the master key.
 pub const ROOT: &str = "kadmin/root";
 
+/// The [`Principal::id`] of every principal that was imported from MIT's KDC.
+pub const IMPORTED: u64 = 0;
+
 /// The record of a principal.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Principal {
@@ -29,7 +34,7 @@ pub struct Principal {
     pub id: u64,
     /// The version of its keys, from 1.
     pub version: u32,
-    /// Its keys, which the master key has encrypted.
+    /// Its keys and its [account](crate::account), which the master key has encrypted.
     pub keys: Bytes,
     /// The keys of the version before, for tickets that are still valid. No login uses them.
     pub previous_keys: Option<Bytes>,
@@ -86,13 +91,30 @@ pub fn ticket_service(realm: &str) -> String {
     format!("krbtgt/{realm}")
 }
 
-/// Returns whether a name is reserved for the principals that every realm has.
+/// Returns whether a name belongs to the KDC: a principal that every realm has, or a trust.
 pub fn is_built_in(name: &str) -> bool {
     name.starts_with("krbtgt/") || [PASSWORD_SERVICE, ADMIN_SERVICE, ROOT].contains(&name)
 }
 
+/// Returns whether a name is that of a principal which this realm needs.
+pub fn is_reserved(realm: &str, name: &str) -> bool {
+    name.strip_prefix("krbtgt/") == Some(realm) || name == ROOT || is_management(name)
+}
+
+/// Returns whether a service takes only tickets that come straight from a login.
+pub(crate) fn is_management(service: &str) -> bool {
+    service == PASSWORD_SERVICE || service == ADMIN_SERVICE
+}
+
+/// Returns the name in the database for a name in a message. Only the names of policies and of
+/// trusts have an @ there, so one with an @ gets the empty name, which no record has.
+pub(crate) fn stored_name(name: &Name) -> String {
+    if name.parts.iter().any(|part| part.contains('@')) { String::new() } else { name.text() }
+}
+
 /// Returns the text that makes the keys of one password differ between principals.
 pub fn salt(realm: &str, name: &str) -> String {
+    let (name, realm) = name.split_once('@').unwrap_or((name, realm));
     [realm].into_iter().chain(name.split('/')).collect()
 }
 
@@ -111,6 +133,24 @@ pub fn check_name(name: &str) -> Result<(), String> {
         true => Err(format!("{name} is reserved for the key distribution centre")),
         false => Ok(()),
     }
+}
+
+/// Checks the name of a new principal of a realm. It may be a trust: `krbtgt/OTHER` leads to
+/// another realm, and `krbtgt/REALM@OTHER` comes from there.
+///
+/// # Errors
+/// Returns what is wrong with it.
+pub fn check_name_in(realm: &str, name: &str) -> Result<(), String> {
+    let Some(instance) = name.strip_prefix("krbtgt/") else { return check_name(name) };
+    let other = match instance.split_once('@') {
+        Some((to, from)) if to == realm => from,
+        Some(_) => return Err(format!("a trust from another realm is krbtgt/{realm}@OTHER")),
+        None => instance,
+    };
+    if other == realm {
+        return Err(format!("{name} is reserved for the key distribution centre"));
+    }
+    check_name(other)
 }
 
 /// Checks a new password.

@@ -6,8 +6,9 @@ use archive::Format;
 use bytes::Bytes;
 use commands::backup::Input;
 
-/// A file of version 1 is one record. The limit holds several million principals.
-pub const FORMAT: Format = Format::new("kerberos", 2, 2 << 30);
+/// A file of version 1 is one record, and the limit holds several million principals. From version
+/// 3 on, the pages may have accounts and policies.
+pub const FORMAT: Format = Format::new("kerberos", 3, 2 << 30);
 
 /// Passes all pages to `take`.
 pub fn for_each_page(

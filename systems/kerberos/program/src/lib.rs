@@ -9,6 +9,7 @@
 
 mod backup_format;
 mod cli;
+mod dates;
 mod node;
 mod remote;
 mod secrets;

@@ -144,8 +144,12 @@ impl Session {
         let ticket = self.admin_ticket().await?;
         let call = self.client.call(ADMINISTER, kerberos::pack(request).into(), &ticket, now());
         match call.finish(&self.link.exchange(&call.bytes).await?)? {
-            (result::SUCCESS, payload) => postcard::from_bytes(&payload)
-                .map_err(|_| Refusal::malformed("the response").into()),
+            (result::SUCCESS, payload) => {
+                Response::decode(&payload).ok_or_else(|| Refusal::malformed("the response").into())
+            }
+            (result::MALFORMED, _) => {
+                Err(Error::Denied("the node does not know this request: upgrade it".into()))
+            }
             (_, text) => Err(Error::Denied(String::from_utf8_lossy(&text).into())),
         }
     }

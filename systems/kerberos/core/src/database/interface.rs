@@ -5,10 +5,13 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
+use gss::ticket::SKEW;
+use gss::{Refusal, code};
 use model::named;
 use serde::{Deserialize, Serialize};
 
 use super::recent::Proof;
+use super::write::Write;
 use crate::principal::Principal;
 
 /// What all nodes of a cluster must have alike.
@@ -42,6 +45,17 @@ pub struct Lockout {
     pub seconds: u32,
 }
 
+/// When wrong passwords lock a principal that has a policy.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Penalty {
+    /// The number of wrong passwords in a row that lock it.
+    pub failures: u8,
+    /// The seconds after the last of them for which they count.
+    pub memory: u32,
+    /// The seconds for which the lock lasts.
+    pub lock: u32,
+}
+
 /// A change of the database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Command {
@@ -66,9 +80,24 @@ pub enum Command {
     Upgrade,
     /// Forgets the wrong passwords whose time is over, and so ends their locks.
     Expire,
+    /// Moves a realm to a later format, from 3 on. Every member must know that format.
+    UpgradeTo(u8),
+    /// Changes records, if nobody has changed those on which the node's decision rests.
+    Write(Write),
+    /// Counts a wrong password as [`Command::Fail`] does, by the rule of a policy.
+    Penalize {
+        /// The principal.
+        client: Identity,
+        /// A digest of the attempt.
+        guess: u64,
+        /// The node's time in seconds since 1970.
+        now: i64,
+        /// The rule.
+        penalty: Penalty,
+    },
 }
 
-/// What a client changes. Only [`Change::OwnKeys`] needs no administrator.
+/// What a client changes. In format 3, [`Change::Write`] replaces those that carry keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Change {
     /// Sets the keys of the client's new password.
@@ -90,6 +119,10 @@ pub enum Change {
     Unlock(String),
     /// Adds or replaces principals from a backup.
     Restore(Vec<(String, Principal)>),
+    /// Changes records. The node has checked the client's permission.
+    Write(Write),
+    /// Changes nothing, and remembers that the node has refused the request.
+    Refuse,
 }
 
 /// A question to the database.
@@ -99,6 +132,8 @@ pub enum Query {
     Get(Vec<String>),
     /// Reads a page of the principals after this name.
     List(String),
+    /// Reads the realm, and the records with these names.
+    Snapshot(Vec<String>),
 }
 
 /// The answer of the database.
@@ -112,6 +147,8 @@ pub enum Reply {
     Page(Vec<(String, Principal)>),
     /// The outcome of a command, and the time at which its request first arrived.
     Outcome(Outcome, i64),
+    /// The realm, and a record for each name that has one.
+    Snapshot(Realm, Vec<Option<Principal>>),
 }
 
 named! {
@@ -137,6 +174,47 @@ named! {
         Unknown,
         /// The database cannot take a further principal.
         Full,
+        /// A record, the master key or the format has changed since the node's read.
+        Conflict,
+        /// The node has refused the request.
+        Refused,
+    }
+}
+
+impl Outcome {
+    /// Returns the error for a proof that the database has not accepted.
+    pub(crate) fn refusal(self) -> Refusal {
+        let (code, text) = match self {
+            Outcome::Locked => {
+                (code::CLIENT_REVOKED, "too many wrong passwords: wait, or ask an administrator")
+            }
+            Outcome::Replay => (code::REPEAT, "the proof has been used in another request"),
+            Outcome::Skew => (code::SKEW, SKEW),
+            Outcome::Busy => (code::SVC_UNAVAILABLE, "the replay cache is full: try again later"),
+            _ => (code::GENERIC, "the server has lost track of this request"),
+        };
+        Refusal::new(code, text)
+    }
+}
+
+impl Command {
+    /// Returns whether it may add a record, for which the disks need room.
+    pub fn may_add(&self) -> bool {
+        match self {
+            Command::Change(_, _, Change::Add(..) | Change::Restore(_)) => true,
+            Command::Change(_, _, Change::Write(write)) | Command::Write(write) => write.may_add(),
+            _ => false,
+        }
+    }
+}
+
+impl Display for Write {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.updates[..] {
+            [] if self.next_key_check.is_some() => f.write_str("change the master key"),
+            [(name, _)] => write!(f, "write {name}"),
+            all => write!(f, "write {} records", all.len()),
+        }
     }
 }
 
@@ -154,7 +232,9 @@ impl Display for Command {
             Command::Upgrade => f.write_str("upgrade"),
             Command::Expire => f.write_str("expire"),
             Command::Login(client, _) => write!(f, "login {} v{}", client.name, client.version),
-            Command::Fail { client, guess, .. } => {
+            Command::UpgradeTo(format) => write!(f, "upgrade to {format}"),
+            Command::Write(write) => write.fmt(f),
+            Command::Fail { client, guess, .. } | Command::Penalize { client, guess, .. } => {
                 write!(f, "fail {} v{} #{:02x}", client.name, client.version, *guess as u8)
             }
             Command::Change(author, _, change) => match change {
@@ -164,6 +244,8 @@ impl Display for Command {
                 Change::Remove(name) => write!(f, "remove {name}"),
                 Change::Unlock(name) => write!(f, "unlock {name}"),
                 Change::Restore(page) => write!(f, "restore {} principals", page.len()),
+                Change::Write(write) => write.fmt(f),
+                Change::Refuse => write!(f, "refuse {}", author.name),
             },
         }
     }
@@ -172,7 +254,7 @@ impl Display for Command {
 impl Display for Query {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Query::Get(names) => write!(f, "get {}", names.join(" ")),
+            Query::Get(names) | Query::Snapshot(names) => write!(f, "get {}", names.join(" ")),
             Query::List(after) => write!(f, "list after {after:?}"),
         }
     }
@@ -184,7 +266,7 @@ impl Display for Reply {
         let items: Vec<String> = match self {
             Reply::Realm(realm) => return write!(f, "realm {}", realm.name),
             Reply::Outcome(outcome, _) => return write!(f, "{outcome}"),
-            Reply::Principals(all) => {
+            Reply::Principals(all) | Reply::Snapshot(_, all) => {
                 all.iter().map(|it| it.as_ref().map_or("none".into(), state)).collect()
             }
             Reply::Page(page) => {

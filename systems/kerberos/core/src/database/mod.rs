@@ -12,6 +12,7 @@
 mod expiries;
 mod interface;
 mod recent;
+mod write;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -23,11 +24,12 @@ use storage::tree::{NewEntry, Position, Tree};
 
 use crate::principal::Principal;
 use expiries::{Expiries, UNTIL_EXPIRED};
-pub use interface::{Change, Command, Identity, Lockout, Outcome, Query, Realm, Reply};
+pub use interface::{Change, Command, Identity, Lockout, Outcome, Penalty, Query, Realm, Reply};
 pub use recent::{MAX_PROOFS, MAX_SKEW, Proof, Recent};
+pub use write::{Stamp, Update, Write};
 
 /// The version of the commands and records.
-pub const FORMAT: u8 = 2;
+pub const FORMAT: u8 = 3;
 
 /// The number of principals that one [`Command::Expire`] changes at most, so that it is short.
 const EXPIRED_AT_ONCE: usize = 256;
@@ -35,7 +37,7 @@ const EXPIRED_AT_ONCE: usize = 256;
 /// The maximum number of principals. One with two versions of four keys has about 450 bytes.
 pub const MAX_PRINCIPALS: u64 = 4_000_000;
 
-/// The bytes after which a page ends. With one more principal of at most 4 KiB, and a ticket, it
+/// The bytes after which a page ends. With one more principal of at most 6 KiB, and a ticket, it
 /// fits into a request that restores it.
 const PAGE_BYTES: usize = 16 << 10;
 
@@ -90,19 +92,24 @@ impl Machine for Database {
             }
             Command::Login(client, proof) => self.login(&client, &proof),
             Command::Fail { client, guess, now, lockout } => {
-                (self.fail(&client, guess, now, lockout, log_time), now)
+                let Lockout { failures, seconds } = lockout;
+                let penalty = Penalty { failures, memory: seconds, lock: seconds };
+                (self.fail(&client, guess, now, penalty, log_time), now)
             }
+            Command::Penalize { client, guess, now, penalty } => {
+                (self.fail(&client, guess, now, penalty, log_time), now)
+            }
+            Command::Write(write) => (self.write(write).err().unwrap_or(Outcome::Done), 0),
             Command::Change(author, proof, change) => self.screen(&proof).unwrap_or_else(|| {
                 let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
-                self.remember(&proof, outcome);
+                // After a conflict, the node decides again about the same request.
+                if outcome != Outcome::Conflict {
+                    self.remember(&proof, outcome);
+                }
                 (outcome, proof.now.into())
             }),
-            Command::Upgrade => {
-                if let Some(realm) = &mut self.realm {
-                    realm.format = realm.format.max(2);
-                }
-                (Outcome::Done, 0)
-            }
+            Command::Upgrade => (self.upgrade(2), 0),
+            Command::UpgradeTo(format) => (self.upgrade(format), 0),
             Command::Expire => {
                 self.expire(log_time);
                 (Outcome::Done, 0)
@@ -119,6 +126,13 @@ impl Machine for Database {
     fn query(&self, query: &Query) -> Reply {
         match query {
             Query::Get(names) => Reply::Principals(names.iter().map(|it| self.load(it)).collect()),
+            Query::Snapshot(names) => {
+                let all = names.iter().map(|name| self.load(name)).collect();
+                match self.realm.clone() {
+                    Some(realm) => Reply::Snapshot(realm, all),
+                    None => Reply::Principals(all),
+                }
+            }
             Query::List(after) => {
                 let entries = entries_after(&self.principals, after.as_bytes(), PAGE_BYTES);
                 let decode = |(name, value): (&[u8], &[u8])| {
@@ -171,7 +185,7 @@ impl Machine for Database {
         let Counts { logins, failures, lockouts, replays } = self.counts;
         Vec::from([
             ("kerberos_format", "The format of the database.", self.format().into()),
-            ("kerberos_principals", "The principals of the realm.", self.count as i64),
+            ("kerberos_principals", "The principals and policies.", self.count as i64),
             ("kerberos_logins", "The logins so far.", logins),
             ("kerberos_wrong_passwords", "The wrong passwords that were counted.", failures),
             ("kerberos_lockouts", "How often a principal was locked.", lockouts),
@@ -184,6 +198,13 @@ impl Machine for Database {
 impl Database {
     fn format(&self) -> u8 {
         self.realm.as_ref().map_or(1, |realm| realm.format)
+    }
+
+    fn upgrade(&mut self, format: u8) -> Outcome {
+        if let Some(realm) = &mut self.realm {
+            realm.format = realm.format.max(format);
+        }
+        Outcome::Done
     }
 
     fn screen(&mut self, proof: &Proof) -> Option<(Outcome, i64)> {
@@ -235,7 +256,7 @@ impl Database {
         client: &Identity,
         guess: u64,
         now: i64,
-        lockout: Lockout,
+        penalty: Penalty,
         log_time: u64,
     ) -> Outcome {
         let mut principal = match self.load_unlocked(client, now) {
@@ -248,15 +269,17 @@ impl Database {
         if !principal.failures.contains(&guess) {
             assert!(!principal.has_too_many_failures, "No guess is answered during a lockout.");
             principal.failures.push(guess);
-            principal.has_too_many_failures = principal.failures.len() >= lockout.failures.into();
+            principal.has_too_many_failures = principal.failures.len() >= penalty.failures.into();
+            let seconds =
+                if principal.has_too_many_failures { penalty.lock } else { penalty.memory };
             self.counts.failures += 1;
             self.counts.lockouts += i64::from(principal.has_too_many_failures);
             if self.format() == 1 {
-                principal.failures_until = now.saturating_add(lockout.seconds.into());
+                principal.failures_until = now.saturating_add(seconds.into());
                 self.store(&client.name, &principal);
             } else {
                 principal.failures_until = UNTIL_EXPIRED;
-                let expiry = log_time.saturating_add(1000 * u64::from(lockout.seconds));
+                let expiry = log_time.saturating_add(1000 * u64::from(seconds));
                 self.store_record(client.name.as_bytes(), &crate::pack(&(principal, expiry)));
             }
         }
@@ -267,6 +290,14 @@ impl Database {
         let known = self.load(&author.name).filter(|it| it.id == author.id);
         let known = known.ok_or(Outcome::Outdated)?;
         match change {
+            Change::Write(write) => self.write(write)?,
+            Change::Refuse => return Err(Outcome::Refused),
+            // These would replace an account unseen, or use a master key that has been changed.
+            Change::OwnKeys(_) | Change::Keys { .. } | Change::Add(..) | Change::Restore(_)
+                if self.format() >= 3 =>
+            {
+                return Err(Outcome::Conflict);
+            }
             // A ticket for which the old password has paid cannot replace the new one.
             Change::OwnKeys(_) if known.version != author.version => return Err(Outcome::Outdated),
             Change::OwnKeys(keys) => self.set_keys(&author.name, keys, true)?,
@@ -277,23 +308,12 @@ impl Database {
             }
             Change::Add(name, principal) => self.store(&name, &principal),
             Change::Restore(page) => {
-                for (name, mut principal) in page {
-                    // A backup has no expiries, so this lock would never end.
-                    if principal.failures_until == UNTIL_EXPIRED {
-                        principal.forget_failures();
-                    }
-                    self.store(&name, &principal);
-                }
+                page.into_iter().for_each(|(name, principal)| self.replace(&name, principal));
             }
             Change::Keys { name, keys, has_password } => {
                 self.set_keys(&name, keys, has_password)?
             }
-            Change::Remove(name) => {
-                let name = name.as_bytes();
-                self.expiries.remove(name, get(&self.principals, name).ok_or(Outcome::Unknown)?);
-                self.principals.remove(Position { name, revision: 0 });
-                self.count -= 1;
-            }
+            Change::Remove(name) => self.remove(&name)?,
             Change::Unlock(name) => {
                 let mut principal = self.load(&name).ok_or(Outcome::Unknown)?;
                 principal.forget_failures();

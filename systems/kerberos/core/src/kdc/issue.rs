@@ -6,103 +6,152 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use gss::{Refusal, code};
 
+use super::authorization::{evidence_item, identity_item};
 use super::terms::Terms;
 use super::{Kdc, Request};
-use crate::crypto::{Key, KeyKind, usage};
+use crate::crypto::{Entropy, Key, KeyKind, usage};
 use crate::database::Identity;
+use crate::extensions::{self, empty_item};
 use crate::messages::{
     Constant, Der, Encrypted, Flags, KdcReply, LastRequest, Name, Preauthentication, ReplyContent,
-    RequestBody, Ticket, TicketContent, Time, Typed, flag, tag,
+    RequestBody, Ticket, TicketContent, Time, Typed, flag, padata, tag,
 };
-use crate::principal::is_built_in;
-
-/// The type of the first item of authorization data in every ticket that can come back. It has the
-/// client's id and key version. Negative types are for local use (RFC 4120, 5.2.6).
-const IDENTITY: i64 = -5301;
-
-/// The type of authorization data that holds further items.
-pub const IF_RELEVANT: i64 = 1;
+use crate::principal::stored_name;
 
 /// Everything that a response says.
 pub struct Issue<'a> {
     pub body: &'a RequestBody,
     pub client: &'a Name,
-    pub identity: &'a Identity,
+    pub client_realm: &'a str,
+    /// It is `None` for a client of another realm.
+    pub identity: Option<&'a Identity>,
+    pub transited: Typed,
     pub service: &'a Name,
     pub terms: Terms,
     pub addresses: Option<Vec<Typed>>,
     pub authorization: Vec<Typed>,
+    /// Whether the service may use a forwardable ticket to act for the client.
+    pub may_delegate: bool,
     pub session_kind: KeyKind,
     /// The key of the ticket, with its version unless it is a session key.
     pub service_key: (Key, Option<u32>),
     /// The key of the client's copy, with its use.
     pub reply_key: (Key, u32),
-    /// The version of that key, and how it follows from the password. Only a login has them.
-    pub login: Option<(u32, Preauthentication)>,
+    pub login: Option<LoginReply>,
+}
+
+/// What only the response to a login says.
+pub struct LoginReply {
+    /// How the client's key follows from its password.
+    pub recipe: Preauthentication,
+    /// When the password or the account expires.
+    pub expiry: Option<Time>,
+    /// Whether the client has proved its key with an encrypted challenge.
+    pub has_challenge: bool,
 }
 
 impl Issue<'_> {
     /// Returns the encoded response.
     pub fn respond(self, kdc: &Kdc, request: &Request) -> Vec<u8> {
-        let Issue { client, service, terms, addresses, .. } = self;
-        let ((service_key, version), (reply_key, reply_usage)) = (self.service_key, self.reply_key);
-        let inputs = (terms.start, terms.end, terms.renew_until, service_key, reply_key);
+        let Terms { start, end, renew_until, .. } = self.terms;
+        let (service_key, version) = self.service_key;
+        let (client_key, reply_usage) = self.reply_key;
+        let inputs = (start, end, renew_until, service_key, client_key);
         let entropy = &mut kdc.sessions.child(&[&request.digest, &crate::pack(&inputs)]);
-        let identity = identity_item(self.identity, service, Flags(terms.flags));
-        let authorization = Vec::from_iter(identity.into_iter().chain(self.authorization));
-        let ticket = TicketContent {
-            flags: Flags(terms.flags),
-            key: entropy.key(self.session_kind).to_wire(),
-            realm: kdc.realm.clone(),
-            client: client.clone(),
-            transited: Typed { kind: 1, value: Bytes::new() },
-            login_time: Time(terms.login_time),
-            start: Some(Time(terms.start)),
-            end: Time(terms.end),
-            renew_until: terms.renew_until.map(Time),
-            addresses: addresses.filter(|all| !all.is_empty()),
-            authorization: Some(authorization).filter(|all| !all.is_empty()),
-        };
+        let ticket = self.ticket(kdc, entropy);
         let sealed = service_key.encrypt(usage::TICKET, &ticket.encode(), entropy);
+        let armor = request.armor.as_ref().map(|armor| (armor, entropy.key(client_key.kind())));
+        let reply_key = match armor {
+            Some((_, strong)) => strong.combine("strengthenkey", &client_key, "replykey"),
+            None => client_key,
+        };
         let (outer, inner) = match self.login {
             Some(_) => (tag::AS_REP, tag::ENC_AS_REP_PART),
             None => (tag::TGS_REP, tag::ENC_TGS_REP_PART),
         };
-        let (key_version, recipe) = self.login.map(|(version, it)| (version.into(), it)).unzip();
-        let copy = ReplyContent {
-            key: ticket.key,
-            last_requests: vec![LastRequest { kind: 0, time: Time(0) }],
-            nonce: self.body.nonce,
-            key_expiry: None,
-            flags: ticket.flags,
-            login_time: ticket.login_time,
-            start: ticket.start,
-            end: ticket.end,
-            renew_until: ticket.renew_until,
-            realm: kdc.realm.clone(),
-            service: service.clone(),
-            addresses: ticket.addresses,
-            preauthentication: None,
-        };
-        let content = reply_key.encrypt(reply_usage, &copy.encode_as(inner), entropy);
-        let reply = KdcReply {
+        let copy = self.copy(kdc, request, ticket, &reply_key);
+        let mut content = reply_key.encrypt(reply_usage, &copy.encode_as(inner), entropy);
+        let mut items = Vec::new();
+        if let Some(login) = self.login {
+            content.key_version = self.identity.map(|client| client.version.into());
+            items.push(login.recipe);
+            if let Some((armor, _)) = armor.filter(|_| login.has_challenge) {
+                items.push(armor.answer_challenge(&client_key, self.terms.login_time, entropy));
+            }
+        }
+        let mut reply = KdcReply {
             version: Constant,
             kind: outer.into(),
-            preauthentication: recipe.map(|item| vec![item]),
-            realm: ticket.realm,
-            client: ticket.client,
+            preauthentication: Some(items).filter(|items| !items.is_empty()),
+            realm: self.client_realm.into(),
+            client: self.client.clone(),
             ticket: Ticket {
                 version: Constant,
                 realm: copy.realm,
                 service: copy.service,
                 content: Encrypted { key_version: version.map(i64::from), ..sealed },
             },
-            content: Encrypted { key_version, ..content },
+            content,
         };
+        if let Some((armor, strong)) = armor {
+            armor.wrap_reply(&mut reply, strong, start, entropy);
+        }
         reply.encode_as(outer)
+    }
+
+    fn ticket(&self, kdc: &Kdc, entropy: &mut Entropy) -> TicketContent {
+        let terms = self.terms;
+        let mut ticket = TicketContent {
+            flags: Flags(terms.flags),
+            key: entropy.key(self.session_kind).to_wire(),
+            realm: self.client_realm.into(),
+            client: self.client.clone(),
+            transited: self.transited.clone(),
+            login_time: Time(terms.login_time),
+            start: Some(Time(terms.start)),
+            end: Time(terms.end),
+            renew_until: terms.renew_until.map(Time),
+            addresses: self.addresses.clone().filter(|all| !all.is_empty()),
+            authorization: Some(self.authorization.clone()),
+        };
+        let mut own = Vec::new();
+        if let Some(client) = self.identity {
+            let service = stored_name(self.service);
+            own.extend(identity_item(kdc, client, &service, ticket.flags));
+            if self.may_delegate && ticket.flags.has(flag::FORWARDABLE) {
+                own.push(evidence_item(kdc, &ticket, client.id, &service));
+            }
+        }
+        own.extend(self.authorization.iter().cloned());
+        ticket.authorization = Some(own).filter(|all| !all.is_empty());
+        ticket
+    }
+
+    /// Returns the client's copy of a ticket. With a checksum of the request, the client notices if
+    /// anybody has changed that, or has removed the offer of FAST (RFC 6806, 11).
+    fn copy(&self, kdc: &Kdc, request: &Request, ticket: TicketContent, key: &Key) -> ReplyContent {
+        let preauthentication = ticket.flags.has(flag::ENC_PA_REP).then(|| {
+            let checksum = key.checksum(extensions::usage::LOGIN_REQUEST, &request.bytes);
+            let item = Preauthentication::new(padata::REQ_ENC_PA_REP, &checksum);
+            vec![item, empty_item(padata::FX_FAST)]
+        });
+        ReplyContent {
+            key: ticket.key,
+            last_requests: vec![LastRequest { kind: 0, time: Time(0) }],
+            nonce: self.body.nonce,
+            key_expiry: self.login.as_ref().and_then(|login| login.expiry),
+            flags: ticket.flags,
+            login_time: ticket.login_time,
+            start: ticket.start,
+            end: ticket.end,
+            renew_until: ticket.renew_until,
+            realm: kdc.realm.clone(),
+            service: self.service.clone(),
+            addresses: ticket.addresses,
+            preauthentication,
+        }
     }
 }
 
@@ -117,33 +166,4 @@ pub fn session_kind(body: &RequestBody, service_keys: &[Key]) -> Result<KeyKind,
 pub fn no_common_kind() -> Refusal {
     let text = "no encryption type of the request has a key: only AES with SHA-1 or SHA-2 is used";
     Refusal::new(code::ETYPE_NOSUPP, text)
-}
-
-/// Returns whether a service ticket with these flags can be exchanged for another one.
-pub fn is_exchangeable(flags: Flags) -> bool {
-    flags.has(flag::RENEWABLE | flag::INVALID)
-}
-
-/// Returns the item that names the client, if its ticket can come back to the KDC.
-fn identity_item(client: &Identity, service: &Name, flags: Flags) -> Option<Typed> {
-    let item = Typed { kind: IDENTITY, value: crate::pack(&(client.id, client.version)).into() };
-    if is_built_in(&service.text()) {
-        return Some(item);
-    }
-    // A service must reject an unknown item outside this container (RFC 4120, 5.2.6).
-    is_exchangeable(flags).then(|| Typed { kind: IF_RELEVANT, value: vec![item].encode().into() })
-}
-
-/// Removes that item from such a ticket, and returns the client.
-pub fn take_identity(ticket: &mut TicketContent) -> Result<Identity, Refusal> {
-    let mut take = || {
-        let mut item = ticket.authorization.as_mut().filter(|all| !all.is_empty())?.remove(0);
-        if item.kind == IF_RELEVANT {
-            item = Vec::<Typed>::decode(&item.value)?.pop()?;
-        }
-        if item.kind == IDENTITY { postcard::from_bytes(&item.value).ok() } else { None }
-    };
-    let text = "the ticket does not identify its client: ask for a new one";
-    let (id, version) = take().ok_or_else(|| Refusal::new(code::TGT_REVOKED, text))?;
-    Ok(Identity { name: ticket.client.text(), id, version })
 }

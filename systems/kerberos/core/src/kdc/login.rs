@@ -3,76 +3,178 @@
 //! The node reads the client and the service, and makes every check that needs no password. It then
 //! tries the client's key on the timestamp, and logs the result. Only the reply of the log decides
 //! the response, so no error tells a guesser more than the lockout allows.
-//!
-//! It ignores the negotiation of FAST (RFC 6806, 11). Go's `gokrb5` rejects a response that takes
-//! part in it and does not offer FAST.
 
-use alloc::string::String;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use gss::ticket::SKEW;
 use gss::{Refusal, code, require};
 use replica::Operation;
 
-use super::issue::{Issue, no_common_kind, session_kind};
-use super::terms::Terms;
-use super::{Kdc, Request, Step, get, out_of_order, principals, unknown_service};
+use super::issue::{Issue, LoginReply, no_common_kind, session_kind};
+use super::terms::{Limits, Terms};
+use super::trust::TRANSITED;
+use super::{Kdc, Request, Step, fast, get, grant, out_of_order, principals, standing};
+use super::{display_name, unknown_client, unknown_service};
 use crate::Mutant;
+use crate::account::Account;
 use crate::crypto::{Key, KeyKind, digest, usage};
-use crate::database::{Command, Identity, Outcome, Proof, Reply};
+use crate::database::{Command, Identity, Outcome, Penalty, Proof, Reply};
+use crate::extensions::{self, ArmoredRequest, empty_item};
 use crate::messages::{
-    Der, Encrypted, KdcRequest, KeyRecipe, Name, Preauthentication, RequestBody, Timestamp, padata,
+    ApRequest, Der, Encoded, Encrypted, KdcRequest, KeyRecipe, Name, Preauthentication,
+    RequestBody, Time, Timestamp, Typed, flag, padata,
 };
-use crate::principal::{self, ADMIN_SERVICE, PASSWORD_SERVICE, Principal};
+use crate::password_policy::PasswordPolicy;
+use crate::principal::{PASSWORD_SERVICE, Principal, is_management, stored_name};
+
+/// The sentence for a request that names a user as its service.
+pub const LOGIN_ONLY: &str = "this principal only logs in, and is no service";
 
 /// A login in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Login {
     pub body: RequestBody,
-    client: Name,
-    service: Name,
-    timestamp: Option<Bytes>,
-    /// It is there while a command is in flight.
-    verdict: Option<Verdict>,
+    items: Vec<Preauthentication>,
+    phase: Phase,
 }
 
-/// What the node has found.
+/// The reply for which a login waits.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum Verdict {
+enum Phase {
+    /// It reads the key of the armor's ticket. The armor covers the encoded body.
+    Armor(Box<(ArmoredRequest, ApRequest, Encoded)>),
+    /// It reads the client and the service.
+    Principals,
+    /// The password is wrong, and it reads the policy that says how to count that.
+    Policy(Box<Guess>),
+    /// It logs a wrong password.
     Wrong(Refusal),
-    Right { client: Identity, key: Key, service_key: (Key, Option<u32>), session_kind: KeyKind },
+    /// It logs the proof of this key.
+    Right(Box<Parties>, Key),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Guess {
+    client: Identity,
+    account: Account,
+    has_password: bool,
+    digest: u64,
+    refusal: Refusal,
+}
+
+/// What the node has read about the client and the service.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Parties {
+    client: Identity,
+    account: Account,
+    limits: Limits,
+    may_delegate: bool,
+    service_key: (Key, Option<u32>),
+    session_kind: KeyKind,
 }
 
 impl Login {
-    pub fn new(message: KdcRequest, body: RequestBody) -> Result<Login, Refusal> {
-        let find = |kind| Preauthentication::find(message.preauthentication.as_deref(), kind);
-        Ok(Login {
-            client: body.client.clone().ok_or_else(unknown_client)?,
-            service: body.service.clone().ok_or_else(unknown_service)?,
-            body,
-            timestamp: find(padata::ENC_TIMESTAMP).cloned(),
-            verdict: None,
-        })
-    }
-
-    pub fn read(&self) -> Step {
-        get([self.client.text(), self.service.text()])
-    }
-
-    pub fn advance(&mut self, kdc: &Kdc, request: &Request, reply: Reply) -> Result<Step, Refusal> {
-        let Some(verdict) = self.verdict.take() else {
-            let [client, service] = principals(reply)?;
-            let client = client.ok_or_else(unknown_client)?;
-            return self.judge(kdc, request, &client, &service.ok_or_else(unknown_service)?);
-        };
-        let Reply::Outcome(outcome, time) = reply else { return Err(out_of_order()) };
-        match outcome {
-            Outcome::Done => self.respond(kdc, request, verdict, time),
-            // The password has changed since the read, so a wrong one may now be right.
-            Outcome::Outdated => Ok(self.read()),
-            other => Err(refusal(other)),
+    pub fn new(kdc: &Kdc, message: KdcRequest, body: RequestBody) -> Result<Login, Refusal> {
+        let items = message.preauthentication.unwrap_or_default();
+        let mut phase = Phase::Principals;
+        if let Some(armored) = fast::find(&items)? {
+            let armor = armored.armor.as_ref().filter(|it| it.kind == fast::TICKET_ARMOR);
+            let presented = armor.and_then(|armor| ApRequest::decode(&armor.value));
+            let presented = presented.filter(|it| grant::grants_tickets(kdc, &it.ticket));
+            let text = "the armor must be a ticket-granting ticket for this realm";
+            let presented = presented.ok_or_else(|| Refusal::new(code::PREAUTH_FAILED, text))?;
+            phase = Phase::Armor(Box::new((armored, presented, message.body)));
         }
+        Ok(Login { body, items, phase })
+    }
+
+    pub fn read(&self, kdc: &Kdc, request: &mut Request) -> Result<Step, Refusal> {
+        let describe = |name: &Option<Name>| name.as_ref().map(|it| display_name(it, &kdc.realm));
+        request.event.client = describe(&self.body.client);
+        request.event.subject = describe(&self.body.service);
+        if let Phase::Armor(armor) = &self.phase {
+            return Ok(get([grant::issuer_of(kdc, &armor.1.ticket)]));
+        }
+        let (client, service) = self.names()?;
+        Ok(get([stored_name(client), stored_name(service)]))
+    }
+
+    pub fn advance(&mut self, kdc: &Kdc, it: &mut Request, reply: Reply) -> Result<Step, Refusal> {
+        match (core::mem::replace(&mut self.phase, Phase::Principals), reply) {
+            (Phase::Armor(armor), reply) => {
+                let (armored, presented, covered) = *armor;
+                let [issuer] = principals(reply)?;
+                let name = grant::issuer_of(kdc, &presented.ticket);
+                let issuer = issuer.ok_or_else(unknown_service)?;
+                let ticket = grant::open(kdc, &presented.ticket, &name, &issuer)?;
+                let accepted = kdc.acceptor(it, usage::AUTHENTICATOR).accept(&presented, ticket)?;
+                let inner = fast::unwrap(&armored, &accepted, &covered.0)?;
+                it.armor = Some(inner.armor);
+                self.body = inner.body;
+                self.items = inner.items;
+                kdc.check_realm(&self.body)?;
+                self.read(kdc, it)
+            }
+            (Phase::Principals, reply) => {
+                let [client, service] = principals(reply)?;
+                let client = client.ok_or_else(unknown_client)?;
+                self.judge(kdc, it, &client, &service.ok_or_else(unknown_service)?)
+            }
+            (Phase::Policy(guess), reply) => {
+                let [stored] = principals(reply)?;
+                let policy = guess.account.policy.as_ref().zip(stored);
+                let policy = policy.map(|(name, it)| kdc.password_policy(name, &it)).transpose();
+                let policy = policy.map_err(|fault| Refusal::new(code::GENERIC, fault.text))?;
+                self.count(kdc, it, *guess, policy.and_then(|policy| policy.penalty()))
+            }
+            // The password has changed since the read, so a wrong one may now be right.
+            (_, Reply::Outcome(Outcome::Outdated, _)) => self.read(kdc, it),
+            (Phase::Wrong(refusal), Reply::Outcome(Outcome::Done, _)) => Err(refusal),
+            (Phase::Right(parties, key), Reply::Outcome(Outcome::Done, time)) => {
+                self.respond(kdc, it, &parties, key, time)
+            }
+            (_, Reply::Outcome(outcome, _)) => Err(outcome.refusal()),
+            _ => Err(out_of_order()),
+        }
+    }
+
+    fn names(&self) -> Result<(&Name, &Name), Refusal> {
+        let client = self.body.client.as_ref().ok_or_else(unknown_client)?;
+        Ok((client, self.body.service.as_ref().ok_or_else(unknown_service)?))
+    }
+
+    /// Makes the checks that need no password. Returns the client's keys too.
+    fn examine(
+        &self,
+        kdc: &Kdc,
+        client: &Principal,
+        service: &Principal,
+        now: i64,
+    ) -> Result<(Parties, Vec<Key>), Refusal> {
+        let (name, service_name) = self.names()?;
+        let name = stored_name(name);
+        let service_name = stored_name(service_name);
+        if client.is_locked(now) {
+            return Err(Outcome::Locked.refusal());
+        }
+        let (keys, account) = kdc.account(&name, client)?;
+        let (service_keys, service_account) = kdc.account(&service_name, service)?;
+        standing::check_login(&account, service_name == PASSWORD_SERVICE, now)?;
+        standing::check_service(&service_account, now)?;
+        require(!service.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
+        let limits = Limits::new(&kdc.policy, &account, &service_account);
+        Terms::of_login(&self.body, &limits, is_management(&service_name), now)?;
+        let session_kind = session_kind(&self.body, &service_keys)?;
+        let parties = Parties {
+            client: Identity::of(&name, client),
+            account,
+            limits,
+            may_delegate: !service_account.delegates_to.is_empty(),
+            service_key: (service_keys[0], Some(service.version)),
+            session_kind,
+        };
+        Ok((parties, keys))
     }
 
     fn judge(
@@ -82,47 +184,76 @@ impl Login {
         client: &Principal,
         service: &Principal,
     ) -> Result<Step, Refusal> {
-        let (name, now) = (self.client.text(), request.arrival.now.seconds);
-        if client.is_locked(now) {
-            return Err(refusal(Outcome::Locked));
-        }
-        require(!service.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
-        self.terms(kdc, now)?;
-        let (keys, service_keys) =
-            (kdc.keys(&name, client)?, kdc.keys(&self.service.text(), service)?);
+        let now = request.arrival.now.seconds;
+        let (parties, keys) = self.examine(kdc, client, service, now)?;
         let key_of = |&kind: &i64| keys.iter().find(|key| key.kind() as i64 == kind).copied();
         let first = self.body.key_kinds.iter().find_map(key_of).ok_or_else(no_common_kind)?;
-        let session_kind = session_kind(&self.body, &service_keys)?;
-        let identity = Identity::of(&name, client);
-        let service_key = (service_keys[0], Some(service.version));
-        let right =
-            |key| Verdict::Right { client: identity.clone(), key, service_key, session_kind };
         if kdc.mutant == Some(Mutant::NoPreauthentication) {
-            return self.respond(kdc, request, right(first), now);
+            return self.respond(kdc, request, &parties, first, now);
         }
-        let Some(timestamp) = &self.timestamp else {
+        let refuse = |code, text| {
+            let details = Some(self.methods(kdc, request, &parties, &keys).encode().into());
+            Refusal { details, ..Refusal::new(code, text) }
+        };
+        let challenge = request.armor.as_ref().zip(self.find(padata::ENCRYPTED_CHALLENGE));
+        let Some(item) = challenge.map(|(_, item)| item).or(self.find(padata::ENC_TIMESTAMP))
+        else {
             let text = "prove the password with an encrypted timestamp";
-            return Err(self.challenge(kdc, code::PREAUTH_REQUIRED, text, &keys));
+            return Err(refuse(code::PREAUTH_REQUIRED, text));
         };
-        let encrypted = Encrypted::decode(timestamp);
-        let encrypted = encrypted.ok_or_else(|| Refusal::malformed("the timestamp"))?;
-        let wrong = || self.challenge(kdc, code::PREAUTH_FAILED, "the password is wrong", &keys);
-        // A client may try a type before it has asked for them. That is no guess.
-        let key = key_of(&encrypted.kind).ok_or_else(wrong)?;
-        let plain = key.decrypt(usage::TIMESTAMP, &encrypted);
-        let lockout = kdc.policy.lockout;
-        let (verdict, command) = match plain.and_then(|plain| Timestamp::decode(&plain)) {
-            Some(Timestamp { time, .. }) => {
-                let proof = Proof::new(&encrypted, time, &request.digest, now);
-                (right(key), Command::Login(identity, proof))
-            }
-            None if lockout.failures == 0 || !client.has_password => return Err(wrong()),
+        let encrypted =
+            Encrypted::decode(item).ok_or_else(|| Refusal::malformed("the timestamp"))?;
+        let wrong = || refuse(code::PREAUTH_FAILED, "the password is wrong");
+        let opened = match challenge {
+            // A challenge has the type of the armor, so any of the keys may have made it.
+            Some((armor, _)) => keys.iter().find_map(|key| {
+                let usage = extensions::usage::CLIENT_CHALLENGE;
+                Some((*key, armor.challenge_key(key).decrypt(usage, &encrypted)?))
+            }),
+            // A client may try a type before it has asked for them. That is no guess.
             None => {
-                let guess = u64::from_be_bytes(digest(&encrypted.cipher));
-                (Verdict::Wrong(wrong()), Command::Fail { client: identity, guess, now, lockout })
+                let key = key_of(&encrypted.kind).ok_or_else(wrong)?;
+                key.decrypt(usage::TIMESTAMP, &encrypted).map(|plain| (key, plain))
             }
         };
-        self.verdict = Some(verdict);
+        if let Some((key, plain)) = opened
+            && let Some(Timestamp { time, .. }) = Timestamp::decode(&plain)
+        {
+            let proof = Proof::new(&encrypted, time, &request.digest, now);
+            let command = Command::Login(parties.client.clone(), proof);
+            self.phase = Phase::Right(Box::new(parties), key);
+            return Ok(Step::Execute(Operation::Update(command)));
+        }
+        let refusal = wrong();
+        let Parties { client: identity, account, .. } = parties;
+        let digest = u64::from_be_bytes(digest(&encrypted.cipher));
+        let has_password = client.has_password;
+        let guess = Guess { client: identity, account, has_password, digest, refusal };
+        let Some(policy) = &guess.account.policy else {
+            return self.count(kdc, request, guess, None);
+        };
+        let step = get([PasswordPolicy::record_of(policy)]);
+        self.phase = Phase::Policy(Box::new(guess));
+        Ok(step)
+    }
+
+    /// Logs a wrong password, by the rule of the client's policy or else by the node's.
+    fn count(
+        &mut self,
+        kdc: &Kdc,
+        request: &Request,
+        Guess { client, has_password, digest: guess, refusal, .. }: Guess,
+        penalty: Option<Penalty>,
+    ) -> Result<Step, Refusal> {
+        let now = request.arrival.now.seconds;
+        let lockout = kdc.policy.lockout;
+        let command = match penalty {
+            _ if !has_password => return Err(refusal),
+            Some(penalty) => Command::Penalize { client, guess, now, penalty },
+            None if lockout.failures == 0 => return Err(refusal),
+            None => Command::Fail { client, guess, now, lockout },
+        };
+        self.phase = Phase::Wrong(refusal);
         Ok(Step::Execute(Operation::Update(command)))
     }
 
@@ -131,77 +262,67 @@ impl Login {
         &self,
         kdc: &Kdc,
         request: &Request,
-        verdict: Verdict,
+        parties: &Parties,
+        key: Key,
         time: i64,
     ) -> Result<Step, Refusal> {
-        let (client, key, service_key, session_kind) = match verdict {
-            Verdict::Wrong(refusal) => return Err(refusal),
-            Verdict::Right { client, key, service_key, session_kind } => {
-                (client, key, service_key, session_kind)
-            }
+        let (client, service) = self.names()?;
+        let is_for_management = is_management(&stored_name(service));
+        let mut terms = Terms::of_login(&self.body, &parties.limits, is_for_management, time)?;
+        if self.find(padata::REQ_ENC_PA_REP).is_some() {
+            terms.flags |= flag::ENC_PA_REP;
+        }
+        let ends = [parties.account.expires, parties.account.password_expires];
+        let login = LoginReply {
+            recipe: recipes(kdc, parties, [key.kind()]),
+            expiry: ends.into_iter().filter(|&end| end != 0).min().map(|end| Time(end.into())),
+            has_challenge: self.find(padata::ENCRYPTED_CHALLENGE).is_some(),
         };
-        let terms = self.terms(kdc, time)?;
         let issue = Issue {
             body: &self.body,
-            client: &self.client,
-            identity: &client,
-            service: &self.service,
+            client,
+            client_realm: &kdc.realm,
+            identity: Some(&parties.client),
+            transited: Typed { kind: TRANSITED, value: Bytes::new() },
+            service,
             terms,
             addresses: self.body.addresses.clone(),
             authorization: Vec::new(),
-            session_kind,
-            service_key,
+            may_delegate: parties.may_delegate,
+            session_kind: parties.session_kind,
+            service_key: parties.service_key,
             reply_key: (key, usage::AS_REPLY),
-            login: Some((client.version, self.recipes(kdc, [key.kind()]))),
+            login: Some(login),
         };
         Ok(Step::Respond(issue.respond(kdc, request)))
     }
 
-    fn terms(&self, kdc: &Kdc, now: i64) -> Result<Terms, Refusal> {
-        let is_for_management = is_management(&self.service.text());
-        Terms::of_login(&self.body, &kdc.policy, is_for_management, now)
-    }
-
-    /// Returns an error that tells the client how to prove its password.
-    fn challenge(&self, kdc: &Kdc, code: i64, text: &str, keys: &[Key]) -> Refusal {
+    /// Returns the items that tell the client how to prove its password.
+    fn methods(
+        &self,
+        kdc: &Kdc,
+        request: &Request,
+        parties: &Parties,
+        keys: &[Key],
+    ) -> Vec<Preauthentication> {
         let place = |kind: KeyKind| self.body.key_kinds.iter().position(|&it| it == kind as i64);
         let mut kinds =
             Vec::from_iter(keys.iter().map(Key::kind).filter(|&it| place(it).is_some()));
         kinds.sort_by_key(|&kind| place(kind));
-        let timestamp = Preauthentication { kind: padata::ENC_TIMESTAMP, value: Bytes::new() };
-        let methods = Vec::from([self.recipes(kdc, kinds), timestamp]);
-        Refusal { details: Some(methods.encode().into()), ..Refusal::new(code, text) }
+        let is_armored = request.armor.is_some();
+        let proof = if is_armored { padata::ENCRYPTED_CHALLENGE } else { padata::ENC_TIMESTAMP };
+        Vec::from([recipes(kdc, parties, kinds), empty_item(proof), empty_item(padata::FX_FAST)])
     }
 
-    fn recipes(&self, kdc: &Kdc, kinds: impl IntoIterator<Item = KeyKind>) -> Preauthentication {
-        let salt: String = principal::salt(&kdc.realm, &self.client.text());
-        let recipe = |kind| KeyRecipe { kind: kind as i64, salt: Some(salt.clone()) };
-        Preauthentication::new(padata::ETYPE_INFO2, &Vec::from_iter(kinds.into_iter().map(recipe)))
+    fn find(&self, kind: i64) -> Option<&Bytes> {
+        Preauthentication::find(Some(&self.items), kind)
     }
 }
 
-/// The sentence for a request that names a user as its service.
-pub const LOGIN_ONLY: &str = "this principal only logs in, and is no service";
-
-/// Returns whether a service takes only tickets that come straight from a login.
-pub fn is_management(service: &str) -> bool {
-    service == PASSWORD_SERVICE || service == ADMIN_SERVICE
-}
-
-/// Returns the error for a proof that the database has not accepted.
-pub fn refusal(outcome: Outcome) -> Refusal {
-    let (code, text) = match outcome {
-        Outcome::Locked => {
-            (code::CLIENT_REVOKED, "too many wrong passwords: wait, or ask an administrator")
-        }
-        Outcome::Replay => (code::REPEAT, "the proof has been used in another request"),
-        Outcome::Skew => (code::SKEW, SKEW),
-        Outcome::Busy => (code::SVC_UNAVAILABLE, "the replay cache is full: try again later"),
-        _ => return out_of_order(),
+fn recipes(kdc: &Kdc, of: &Parties, kinds: impl IntoIterator<Item = KeyKind>) -> Preauthentication {
+    let recipe = |kind| KeyRecipe {
+        kind: kind as i64,
+        salt: Some(of.account.salt(kind, &kdc.realm, &of.client.name)),
     };
-    Refusal::new(code, text)
-}
-
-fn unknown_client() -> Refusal {
-    Refusal::new(code::C_PRINCIPAL_UNKNOWN, "no client has this name")
+    Preauthentication::new(padata::ETYPE_INFO2, &Vec::from_iter(kinds.into_iter().map(recipe)))
 }

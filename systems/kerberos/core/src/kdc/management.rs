@@ -1,31 +1,34 @@
 //! The two services that change principals: one for passwords (RFC 3244), one for administrators.
 //!
-//! The node reads the service and opens the request. It then reads the client and the principal in
-//! question. A change passes through the log with its authenticator, so it happens at most once,
-//! however often and wherever the request arrives.
+//! The node reads the service and opens the request. A [`Transaction`] then decides. A change
+//! passes through the log with its authenticator, so it happens at most once, however often and
+//! wherever the request arrives. So does a refusal: the request may be the retransmission of a
+//! change, whose password is now "used before".
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use gss::{Refusal, code, require};
 use replica::Operation;
 
-use super::issue::take_identity;
-use super::{Derivation, Input, Kdc, MAX_REQUEST, Request, Stage, Step, TOO_LONG};
-use super::{get, grant, login, out_of_order, principals, unknown_service};
+use super::administration::{self, Plan, Task};
+use super::transaction::{Progress, Transaction};
+use super::{Input, Kdc, MAX_REQUEST, Request, Stage, Step, TOO_LONG};
+use super::{authorization, get, grant, out_of_order, principals, unknown_service};
 use crate::acceptor::Accepted;
-use crate::admin::{self, Description, NewKeys, Response};
-use crate::crypto::{Entropy, Key, KeyKind, usage};
-use crate::database::{Change, Command, Identity, MAX_PRINCIPALS, Outcome, Proof, Query, Reply};
+use crate::admin::{self, Response};
+use crate::crypto::{Key, usage};
+use crate::database::{Change, Command, Identity, Outcome, Proof, Query, Reply};
 use crate::envelope::{self, ADMINISTER, CHANGE_PASSWORD, SET_PASSWORD, result};
+use crate::fault::{Fault, Reason};
 use crate::messages::{ApRequest, Der, PasswordChange};
-use crate::principal::{self, ADMIN_SERVICE, PASSWORD_SERVICE, Principal, ROOT, is_built_in};
+use crate::principal::{ADMIN_SERVICE, PASSWORD_SERVICE, Principal, stored_name};
 
 /// A request to one of the services, in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Management(Option<Session>);
+pub struct Management(Option<Box<Session>>);
 
 /// A request whose client has proved itself.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -34,67 +37,68 @@ struct Session {
     subkey: Key,
     client: Identity,
     proof: Proof,
-    task: Result<Task, Denial>,
+    /// It is `None` if the request is malformed.
+    task: Option<Task>,
+    transaction: Transaction,
+    /// It is there while the refusal passes through the log.
+    fault: Option<Fault>,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum Task {
-    Password(String, Bytes),
-    Admin(admin::Request),
-}
-
-/// A result other than success, and its sentence. The client gets both encrypted.
-type Denial = (u8, String);
-
-/// The next step of a session, or the payload of its response.
-enum Progress {
+/// The next step of a session, or its response.
+enum Next {
     Step(Step),
-    Done(Response),
+    Respond(Response),
 }
 
 impl Management {
-    pub fn begin(stage: &mut Stage, bytes: &[u8]) -> Result<Step, Refusal> {
+    pub fn begin(stage: &mut Stage, request: &mut Request) -> Result<Step, Refusal> {
         // A response has the same form as a request, and must get none itself.
-        let Some((version, _, _)) = parts(bytes) else { return Ok(Step::Ignore) };
+        let Some((version, _, _)) = parts(&request.bytes) else { return Ok(Step::Ignore) };
         *stage = Stage::Management(Management(None));
-        require(bytes.len() <= MAX_REQUEST, code::FIELD_TOOLONG, TOO_LONG)?;
+        request.event.action = if version == ADMINISTER { "administer" } else { "password" };
+        require(request.bytes.len() <= MAX_REQUEST, code::FIELD_TOOLONG, TOO_LONG)?;
         let is_known = [CHANGE_PASSWORD, SET_PASSWORD, ADMINISTER].contains(&version);
         require(is_known, code::BAD_PVNO, "this version of the protocol is not supported")?;
         Ok(get([service(version).into()]))
     }
 
-    pub fn advance(&mut self, kdc: &Kdc, request: &Request, input: Input) -> Result<Step, Refusal> {
-        let (session, progress) = match (&mut self.0, input) {
+    pub fn advance(&mut self, kdc: &Kdc, it: &mut Request, input: Input) -> Result<Step, Refusal> {
+        let (session, next) = match (&mut self.0, input) {
             (Some(session), input) => {
-                let progress = session.advance(kdc, request, input);
-                (&*session, progress)
+                let next = session.advance(kdc, it, input);
+                (&*session, Some(next))
             }
             (empty, Input::Reply(reply)) => {
                 let [service] = principals(reply)?;
                 let service = service.ok_or_else(unknown_service)?;
-                let session = &*empty.insert(Session::open(kdc, request, &service)?);
-                let read = |task: &Task| get([session.client.name.clone(), task.subject().into()]);
-                (session, session.task.as_ref().map(read).map(Progress::Step).map_err(Clone::clone))
+                let session = &*empty.insert(Box::new(Session::open(kdc, it, &service)?));
+                it.event.client = Some(kdc.full_name(&session.client.name));
+                session.task.iter().for_each(|task| task.describe(kdc, &mut it.event));
+                (session, session.task.as_ref().map(|_| Ok(Next::Step(session.transaction.read()))))
             }
             _ => return Err(out_of_order()),
         };
-        let (result, text) = match progress {
-            Ok(Progress::Step(step)) => return Ok(step),
-            Ok(Progress::Done(response)) => match session.task {
-                Ok(Task::Admin(_)) => (result::SUCCESS, crate::pack(&response)),
+        let (result, text) = match next {
+            Some(Ok(Next::Step(step))) => return Ok(step),
+            Some(Ok(Next::Respond(response))) => match session.task {
+                Some(Task::Admin(_)) => (result::SUCCESS, response.encode()),
                 _ => (result::SUCCESS, Vec::new()),
             },
-            Err((result, text)) => (result, text.into_bytes()),
+            Some(Err(fault)) => (fault.result(), fault.text.into_bytes()),
+            None => (result::MALFORMED, b"the request is malformed".to_vec()),
         };
-        Ok(Step::Respond(session.respond(kdc, request, [&[0, result], &text[..]].concat())))
+        if result != result::SUCCESS {
+            it.event.refusal = Some(String::from_utf8_lossy(&text).into());
+        }
+        Ok(Step::Respond(session.respond(kdc, it, [&[0, result], &text[..]].concat())))
     }
 }
 
 impl Session {
     fn open(kdc: &Kdc, request: &Request, record: &Principal) -> Result<Session, Refusal> {
         let (version, presented, private) = parts(&request.bytes).ok_or_else(out_of_order)?;
-        let mut ticket = grant::open(kdc, &presented.ticket, service(version), record)?;
-        let client = take_identity(&mut ticket)?;
+        let ticket = grant::open(kdc, &presented.ticket, service(version), record)?;
+        let client = authorization::identity(&ticket);
         let accepted = kdc.acceptor(request, usage::AUTHENTICATOR).accept(&presented, ticket)?;
         let missing = || Refusal::new(code::GENERIC, "the authenticator needs a subkey");
         let subkey = accepted.subkey.ok_or_else(missing)?;
@@ -102,126 +106,68 @@ impl Session {
         let task = match version {
             CHANGE_PASSWORD => Some(Task::Password(client.name.clone(), payload)),
             SET_PASSWORD => PasswordChange::decode(&payload).map(|change| {
-                let name = change.name.map_or(client.name.clone(), |name| name.text());
-                let foreign = change.realm.filter(|realm| *realm != kdc.realm);
-                Task::Password(
-                    foreign.iter().fold(name, |name, it| name + "@" + it),
-                    change.password,
-                )
+                let mut name = change.name.map_or(client.name.clone(), |name| stored_name(&name));
+                if let Some(realm) = change.realm.filter(|realm| *realm != kdc.realm) {
+                    name = format!("{name}@{realm}");
+                }
+                Task::Password(name, change.password)
             }),
             _ => postcard::from_bytes(&payload).ok().map(Task::Admin),
         };
-        let task = task.ok_or((result::MALFORMED, "the request is malformed".into()));
         let proof = accepted.proof(&presented, &request.digest, request.arrival.now.seconds);
-        Ok(Session { accepted, subkey, client, proof, task })
+        let entropy = kdc.sessions.child(&[&request.digest, b"change"]);
+        let subject = task.as_ref().map_or("", Task::subject);
+        let transaction = Transaction::new(client.clone(), subject, entropy);
+        Ok(Session { accepted, subkey, client, proof, task, transaction, fault: None })
     }
 
-    fn advance(&self, kdc: &Kdc, request: &Request, input: Input) -> Result<Progress, Denial> {
-        let task = self.task.as_ref().map_err(Clone::clone)?;
-        let entropy = &mut kdc.sessions.child(&[&request.digest, b"change"]);
-        match (input, task) {
-            (Input::Reply(Reply::Outcome(Outcome::Done, _)), _) => {
-                Ok(Progress::Done(Response::Done))
+    fn advance(&mut self, kdc: &Kdc, request: &Request, input: Input) -> Result<Next, Fault> {
+        let lost = || Fault::new(Reason::Unavailable, out_of_order().text);
+        let task = self.task.as_ref().ok_or_else(lost)?;
+        let now = request.arrival.now.seconds;
+        let list = |after| Next::Step(Step::Execute(Operation::Read(Query::List(after))));
+        let change = match input {
+            Input::Reply(Reply::Outcome(outcome, _)) => {
+                return match (outcome, self.fault.take()) {
+                    (Outcome::Done, _) => Ok(Next::Respond(Response::Done)),
+                    (Outcome::Conflict, _) => Ok(Next::Step(self.transaction.read())),
+                    (Outcome::Refused, Some(fault)) => Err(fault),
+                    (outcome, _) => Err(Fault::of_outcome(outcome, task.subject())),
+                };
             }
-            (Input::Reply(Reply::Outcome(outcome, _)), _) => Err(denial(outcome, task.subject())),
-            (Input::Reply(Reply::Page(page)), Task::Admin(admin::Request::Backup(_))) => {
-                let last = page.last().map(|(name, _)| name.clone()).unwrap_or_default();
-                let entropy = &mut entropy.child(&[&crate::pack(&page)]);
-                let sealed = kdc.master.seal_page(&kdc.realm, &page, entropy);
-                Ok(Progress::Done(Response::Page(sealed, last, page.len() as u32)))
-            }
-            (Input::Reply(Reply::Page(page)), _) => self.describe(kdc, &page),
-            (Input::Reply(reply), _) => {
-                let [client, subject] = principals(reply).map_err(failure)?;
-                let client = client.filter(|it| it.id == self.client.id);
-                let client = client.ok_or_else(|| denial(Outcome::Outdated, ""))?;
-                let is_own = matches!(task, Task::Password(name, _) if *name == self.client.name);
-                if !is_own && !client.rights.is_admin {
-                    return Err(denial(Outcome::Denied, ""));
+            Input::Reply(Reply::Page(page)) => {
+                if matches!(task, Task::Admin(admin::Request::Backup(_))) {
+                    let realm = self.transaction.realm().ok_or_else(lost)?;
+                    let entropy = kdc.sessions.child(&[&request.digest, &crate::pack(&page)]);
+                    return administration::back_up(kdc, realm, page, entropy).map(Next::Respond);
                 }
-                let subject = subject.ok_or_else(|| denial(Outcome::Unknown, task.subject()));
-                match task {
-                    Task::Password(name, password) => derive(kdc, name, &subject?, password),
-                    Task::Admin(request) => self.administer(kdc, request, subject, entropy),
+                let described = administration::describe(kdc, &page, now)?;
+                // Only the last page may be empty, and this one may have had only policies.
+                return Ok(match page.last() {
+                    Some((last, _)) if described.is_empty() => list(last.clone()),
+                    _ => Next::Respond(Response::Principals(described)),
+                });
+            }
+            input => match self.transaction.run(kdc, now, input, |view| task.plan(view)) {
+                Ok(Progress::Step(step)) => return Ok(Next::Step(step)),
+                Ok(Progress::Done(Plan::Respond(response), _)) => {
+                    return Ok(Next::Respond(response));
                 }
-            }
-            (Input::Keys(keys), Task::Password(name, _)) => {
-                let (keys, name) = (kdc.master.seal(name, &keys, entropy), name.clone());
-                Ok(self.log(match name == self.client.name {
-                    true => Change::OwnKeys(keys),
-                    false => Change::Keys { name, keys, has_password: true },
-                }))
-            }
-            _ => Err(failure(out_of_order())),
-        }
-    }
-
-    fn administer(
-        &self,
-        kdc: &Kdc,
-        request: &admin::Request,
-        subject: Result<Principal, Denial>,
-        entropy: &mut Entropy,
-    ) -> Result<Progress, Denial> {
-        use admin::Request::{
-            Add, Backup, Describe, Export, List, Remove, Restore, SetKeys, Unlock,
+                Ok(Progress::Done(Plan::List(after), _)) => return Ok(list(after)),
+                Ok(Progress::Done(Plan::Change(change), _)) => change,
+                Ok(Progress::Done(Plan::Write, write)) => Change::Write(write),
+                Err(fault) => {
+                    let has_format = self.transaction.realm().is_some_and(|it| it.format >= 3);
+                    if !has_format || !task.is_change() || fault.reason == Reason::Unavailable {
+                        return Err(fault);
+                    }
+                    self.fault = Some(fault);
+                    Change::Refuse
+                }
+            },
         };
-        let change = match request.clone() {
-            Add(name, new, rights) => {
-                principal::check_name(&name).map_err(refused)?;
-                let (id, keys) =
-                    (u64::from_be_bytes(entropy.bytes()), seal(kdc, &name, &new, entropy)?);
-                Change::Add(name, Principal::new(id, keys, new.has_password, rights))
-            }
-            SetKeys(name, new) if name == ROOT || is_built_in(&name) && new.has_password => {
-                return Err(reserved(&name));
-            }
-            SetKeys(name, new) => {
-                let keys = seal(kdc, &name, &new, entropy)?;
-                Change::Keys { name, keys, has_password: new.has_password }
-            }
-            Remove(name) | Export(name) if is_built_in(&name) => return Err(reserved(&name)),
-            Remove(name) => Change::Remove(name),
-            Unlock(name) => Change::Unlock(name),
-            Describe(name) => return self.describe(kdc, &[(name, subject?)]),
-            Export(name) => {
-                let subject = subject?;
-                let keys = kdc.keys(&name, &subject).map_err(failure)?;
-                return Ok(Progress::Done(Response::Keys(subject.version, keys)));
-            }
-            List(after) | Backup(after) => {
-                return Ok(Progress::Step(Step::Execute(Operation::Read(Query::List(after)))));
-            }
-            Restore(sealed) => {
-                let page = kdc.master.open_page(&sealed).filter(|(realm, _)| *realm == kdc.realm);
-                let text = "the backup is of another realm or master key";
-                let (_, mut page) = page.ok_or_else(|| refused(text.into()))?;
-                // The restoring session depends on these two, and no long-lived ticket does.
-                page.retain(|(name, _)| name != ROOT && name != ADMIN_SERVICE);
-                Change::Restore(page)
-            }
-        };
-        Ok(self.log(change))
-    }
-
-    fn describe(&self, kdc: &Kdc, page: &[(String, Principal)]) -> Result<Progress, Denial> {
-        let describe = |(name, it): &(String, Principal)| {
-            Ok(Description {
-                name: name.clone(),
-                version: it.version,
-                kinds: kinds(kdc, name, it)?,
-                has_password: it.has_password,
-                rights: it.rights,
-                is_locked: it.is_locked(self.proof.now.into()),
-            })
-        };
-        let all = page.iter().map(describe).collect::<Result<_, Denial>>()?;
-        Ok(Progress::Done(Response::Principals(all)))
-    }
-
-    fn log(&self, change: Change) -> Progress {
         let command = Command::Change(self.client.clone(), self.proof, change);
-        Progress::Step(Step::Execute(Operation::Update(command)))
+        Ok(Next::Step(Step::Execute(Operation::Update(command))))
     }
 
     fn respond(&self, kdc: &Kdc, request: &Request, payload: Vec<u8>) -> Vec<u8> {
@@ -232,19 +178,6 @@ impl Session {
         let server = request.arrival.server;
         let second = envelope::seal(&self.subkey, payload.into(), sequence, server, entropy);
         envelope::join(CHANGE_PASSWORD, &first, &second)
-    }
-}
-
-impl Task {
-    /// Returns the name of the principal in question, or none that exists.
-    fn subject(&self) -> &str {
-        use admin::Request::{Add, Describe, Export, Remove, SetKeys, Unlock};
-        match self {
-            Task::Password(name, _)
-            | Task::Admin(Add(name, ..) | SetKeys(name, _) | Remove(name) | Unlock(name))
-            | Task::Admin(Describe(name) | Export(name)) => name,
-            Task::Admin(_) => "",
-        }
     }
 }
 
@@ -268,51 +201,4 @@ fn parts(bytes: &[u8]) -> Option<(u16, ApRequest, &[u8])> {
 
 fn service(version: u16) -> &'static str {
     if version == ADMINISTER { ADMIN_SERVICE } else { PASSWORD_SERVICE }
-}
-
-/// Asks for the keys of a new password, of the types that the principal has.
-fn derive(kdc: &Kdc, name: &str, it: &Principal, password: &Bytes) -> Result<Progress, Denial> {
-    if is_built_in(name) {
-        return Err(reserved(name));
-    }
-    principal::check_password(password).map_err(refused)?;
-    let (salt, kinds) = (principal::salt(&kdc.realm, name), kinds(kdc, name, it)?);
-    Ok(Progress::Step(Step::Derive(Derivation { password: password.clone(), salt, kinds })))
-}
-
-fn kinds(kdc: &Kdc, name: &str, principal: &Principal) -> Result<Vec<KeyKind>, Denial> {
-    Ok(kdc.keys(name, principal).map_err(failure)?.iter().map(Key::kind).collect())
-}
-
-fn seal(kdc: &Kdc, name: &str, new: &NewKeys, entropy: &mut Entropy) -> Result<Bytes, Denial> {
-    let count = |kind| new.keys.iter().filter(|key| key.kind() == kind).count();
-    match !new.keys.is_empty() && KeyKind::ALL.into_iter().all(|kind| count(kind) <= 1) {
-        true => Ok(kdc.master.seal(name, &new.keys, entropy)),
-        false => Err(refused("a principal has at least one key, and no two of one type".into())),
-    }
-}
-
-fn denial(outcome: Outcome, name: &str) -> Denial {
-    match outcome {
-        Outcome::Outdated => {
-            (result::AUTH_ERROR, "the client has changed since its login: log in again".into())
-        }
-        Outcome::Denied => (result::ACCESS_DENIED, "only an administrator may do that".into()),
-        Outcome::Exists => refused(format!("{name} exists already")),
-        Outcome::Unknown => refused(format!("no principal is named {name}")),
-        Outcome::Full => refused(format!("a realm has at most {MAX_PRINCIPALS} principals")),
-        other => (result::AUTH_ERROR, login::refusal(other).text),
-    }
-}
-
-fn refused(text: String) -> Denial {
-    (result::SOFT_ERROR, text)
-}
-
-fn reserved(name: &str) -> Denial {
-    refused(format!("{name} is reserved for the key distribution centre"))
-}
-
-fn failure(refusal: Refusal) -> Denial {
-    (result::HARD_ERROR, refusal.text)
 }

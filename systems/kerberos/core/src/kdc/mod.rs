@@ -7,13 +7,25 @@
 //! A node draws no random numbers. It derives each session key from the master key, the request and
 //! the keys involved. A retransmission thus gets the same response again, and none is stored.
 
+mod administration;
+mod authorization;
+mod checksums;
+mod delegation;
+mod edits;
+mod fast;
 mod grant;
 mod issue;
+pub mod kadmin;
 mod login;
 mod management;
+mod records;
+mod rotation;
+mod standing;
 mod terms;
+mod transaction;
+mod trust;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -25,17 +37,24 @@ use gss::{Refusal, code, require};
 use replica::Operation;
 
 use crate::acceptor::Acceptor;
+use crate::acl::Acl;
+use crate::audit::Event;
 use crate::crypto::{Entropy, Key, KeyKind, digest};
 use crate::database::{Command, Lockout, Query, Reply};
-use crate::messages::{Constant, Der, ErrorMessage, KdcRequest, Name, RequestBody, Time, tag};
+use crate::messages::{
+    Constant, Der, ErrorMessage, KdcRequest, Name, RequestBody, Time, flag, tag,
+};
 use crate::principal::{self, Principal};
 use crate::{MasterKey, Mutant, Now, envelope};
+use fast::Armor;
 use grant::Grant;
 use login::Login;
 use management::Management;
+pub use rotation::Rotation;
+pub use trust::TrustPath;
 
 /// The maximum size of a request in bytes. One of MIT's has about 1,200, and a page of a backup at
-/// most 20 KiB. An [`envelope`] of this size cannot begin with the tag of another request.
+/// most 22 KiB. An [`envelope`] of this size cannot begin with the tag of another request.
 pub const MAX_REQUEST: usize = 24 << 10;
 
 /// The settings of a node.
@@ -56,9 +75,14 @@ pub struct Policy {
 pub struct Kdc {
     realm: String,
     ticket_service: String,
-    master: MasterKey,
+    /// Its master key, and the next one if it has two.
+    masters: Vec<MasterKey>,
     sessions: Entropy,
     policy: Policy,
+    acl: Acl,
+    /// The words that no policy allows as a password, in lower case.
+    dictionary: BTreeSet<String>,
+    trust_paths: Vec<TrustPath>,
     mutant: Option<Mutant>,
     /// The ticket-granting service as it was last read. It only predicts whom a ticket names, so
     /// that one read is enough.
@@ -127,6 +151,9 @@ struct Request {
     bytes: Bytes,
     digest: [u8; 32],
     arrival: Arrival,
+    /// It is there once the node has opened a request of FAST.
+    armor: Option<Armor>,
+    event: Event,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -156,6 +183,13 @@ impl Derivation {
     }
 }
 
+impl Exchange {
+    /// Returns the entry of the audit log for an exchange that has ended, if it gets one.
+    pub fn event(&self) -> Option<&Event> {
+        Some(&self.request.event).filter(|event| !event.action.is_empty())
+    }
+}
+
 impl Kdc {
     /// Returns the centre of a realm.
     pub fn new(realm: &str, master: MasterKey, policy: Policy, mutant: Option<Mutant>) -> Kdc {
@@ -163,20 +197,45 @@ impl Kdc {
             realm: realm.into(),
             ticket_service: principal::ticket_service(realm),
             sessions: master.sessions(),
-            master,
+            masters: Vec::from([master]),
             policy,
+            acl: Acl::default(),
+            dictionary: BTreeSet::new(),
+            trust_paths: Vec::new(),
             mutant,
             last_ticket_service: None,
             arrivals: Default::default(),
         }
     }
 
+    /// Adds the master key to which a [`Rotation`] changes. The node reads the records of both.
+    pub fn set_next_master_key(&mut self, next: MasterKey) {
+        self.masters.truncate(1);
+        self.masters.push(next);
+    }
+
+    /// Replaces the permissions of those principals that are not administrators of everything.
+    pub fn set_acl(&mut self, acl: Acl) {
+        self.acl = acl;
+    }
+
+    /// Replaces the words that a principal with a policy cannot have as its password.
+    pub fn set_dictionary<'a>(&mut self, words: impl IntoIterator<Item = &'a str>) {
+        self.dictionary = words.into_iter().map(str::to_lowercase).collect();
+    }
+
+    /// Replaces the ways by which the clients of other realms may come.
+    pub fn set_trust_paths(&mut self, paths: Vec<TrustPath>) {
+        self.trust_paths = paths;
+    }
+
     /// Begins the exchange for a request of any kind.
     pub fn begin(&mut self, bytes: Bytes, arrival: Arrival) -> (Exchange, Step) {
-        let request = Request { digest: digest(&bytes), bytes, arrival };
+        let event = Event::new(arrival.client);
+        let request = Request { digest: digest(&bytes), bytes, arrival, armor: None, event };
         let mut exchange = Exchange { request, stage: Stage::Unread };
         let step = self.read(&mut exchange);
-        let step = self.conclude(&exchange, step);
+        let step = self.conclude(&mut exchange, step);
         (exchange, step)
     }
 
@@ -196,11 +255,12 @@ impl Kdc {
     }
 
     fn read(&mut self, exchange: &mut Exchange) -> Result<Step, Refusal> {
-        let Request { bytes, arrival, .. } = &exchange.request;
+        let Exchange { request, stage } = exchange;
+        let Request { bytes, arrival, .. } = &*request;
         let is_kind = |&number: &u8| bytes.first() == Some(&(APPLICATION | number));
         let Some(kind) = [tag::AS_REQ, tag::TGS_REQ].into_iter().find(is_kind) else {
             return match envelope::split(bytes).filter(|(_, first, _)| !first.is_empty()) {
-                Some(_) => Management::begin(&mut exchange.stage, bytes),
+                Some(_) => Management::begin(stage, request),
                 None if arrival.is_datagram => Ok(Step::Ignore),
                 None => Err(Refusal::new(code::GENERIC, "this is no request of Kerberos 5")),
             };
@@ -215,31 +275,45 @@ impl Kdc {
             None => return Err(Refusal::malformed("the request")),
         };
         require(message.version == 5, code::BAD_PVNO, "only Kerberos 5 is supported")?;
-        if body.realm != self.realm {
-            let text = format!("this server has only the realm {}", self.realm);
-            return Err(Refusal::new(code::WRONG_REALM, text));
+        self.check_realm(&body)?;
+        if kind == tag::AS_REQ {
+            request.event.action = "login";
+            let login = Login::new(self, message, body)?;
+            let step = login.read(self, request);
+            *stage = Stage::Login(login);
+            return step;
         }
-        let step;
-        (step, exchange.stage) = if kind == tag::AS_REQ {
-            let login = Login::new(message, body)?;
-            (login.read(), Stage::Login(login))
-        } else {
-            let grant = Grant::new(self, message, body)?;
-            (grant.read(), Stage::Grant(grant))
-        };
+        request.event.action = if body.options.has(flag::RENEW) { "renew" } else { "ticket" };
+        request.event.subject = body.service.as_ref().map(|it| display_name(it, &self.realm));
+        let grant = Grant::new(self, message, body)?;
+        let step = grant.read();
+        *stage = Stage::Grant(grant);
         Ok(step)
     }
 
     /// Turns a refusal into an error message, and keeps a large response out of a datagram.
-    fn conclude(&self, exchange: &Exchange, step: Result<Step, Refusal>) -> Step {
-        let Exchange { request: Request { arrival, .. }, stage } = exchange;
+    fn conclude(&self, exchange: &mut Exchange, step: Result<Step, Refusal>) -> Step {
+        let Exchange { request, stage } = exchange;
+        let arrival = request.arrival;
+        if let Err(refusal) = &step {
+            request.event.refusal = Some(refusal.text.clone());
+            // Every login begins with this error.
+            if refusal.code == code::PREAUTH_REQUIRED {
+                request.event.action = "";
+            }
+        }
         let error = |refusal, body| error_message(&self.realm, refusal, arrival.now, body);
-        let response = match (step, stage) {
+        let response = match (step, &*stage) {
             (Ok(Step::Respond(response)), _) => response,
             (Ok(step), _) => return step,
             (Err(refusal), Stage::Unread) => error(refusal, None),
             (Err(refusal), Stage::Login(Login { body, .. }) | Stage::Grant(Grant { body, .. })) => {
-                error(refusal, Some(body))
+                let mut message = new_error(&self.realm, refusal, arrival.now, Some(body));
+                if let Some(armor) = &request.armor {
+                    let mut entropy = self.sessions.child(&[&request.digest, &message.encode()]);
+                    armor.wrap_error(&mut message, &mut entropy);
+                }
+                message.encode()
             }
             (Err(refusal), Stage::Management(_)) => {
                 let error = error(management::with_result(refusal), None);
@@ -252,26 +326,14 @@ impl Kdc {
         Step::Respond(response)
     }
 
-    /// Returns the current keys of a principal.
-    fn keys(&self, name: &str, principal: &Principal) -> Result<Vec<Key>, Refusal> {
-        self.keys_of_version(name, principal, None)
-    }
-
-    /// Returns the keys of a principal that have the version which a ticket names.
-    fn keys_of_version(
-        &self,
-        name: &str,
-        principal: &Principal,
-        version: Option<i64>,
-    ) -> Result<Vec<Key>, Refusal> {
-        let sealed = match version.map(|it| principal.version.wrapping_sub(it as u32)) {
-            None | Some(0) => Some(&principal.keys),
-            Some(1) => principal.previous_keys.as_ref(),
-            Some(_) => None,
-        };
-        let gone = || Refusal::new(code::BADKEYVER, "the key of the ticket is gone: log in again");
-        let keys = self.master.open(name, sealed.ok_or_else(gone)?).filter(|it| !it.is_empty());
-        keys.ok_or_else(|| Refusal::new(code::GENERIC, "the master key does not fit the database"))
+    fn check_realm(&self, body: &RequestBody) -> Result<(), Refusal> {
+        if body.realm == self.realm {
+            return Ok(());
+        }
+        Err(Refusal::new(
+            code::WRONG_REALM,
+            format!("this server has only the realm {}", self.realm),
+        ))
     }
 
     fn acceptor(&self, request: &Request, usage: u32) -> Acceptor {
@@ -285,9 +347,13 @@ pub const TOO_LONG: &str = "a request has at most 24 KiB";
 
 /// Returns an encoded `KRB-ERROR`. It has the server's time, by which a client corrects its own.
 pub fn error_message(realm: &str, why: Refusal, now: Now, body: Option<&RequestBody>) -> Vec<u8> {
+    new_error(realm, why, now, body).encode()
+}
+
+fn new_error(realm: &str, why: Refusal, now: Now, body: Option<&RequestBody>) -> ErrorMessage {
     let client = body.and_then(|body| body.client.clone());
     let service = body.and_then(|body| body.service.clone());
-    let message = ErrorMessage {
+    ErrorMessage {
         version: Constant,
         kind: Constant,
         client_time: None,
@@ -301,8 +367,7 @@ pub fn error_message(realm: &str, why: Refusal, now: Now, body: Option<&RequestB
         service: service.unwrap_or_else(|| Name::new(&principal::ticket_service(realm))),
         text: Some(why.text),
         details: why.details,
-    };
-    message.encode()
+    }
 }
 
 fn get(names: impl Into<Vec<String>>) -> Step {
@@ -317,6 +382,15 @@ fn principals<const N: usize>(reply: Reply) -> Result<[Option<Principal>; N], Re
 
 fn out_of_order() -> Refusal {
     Refusal::new(code::GENERIC, "the server has lost track of this request")
+}
+
+/// Returns a name from a message as the audit log has it.
+fn display_name(name: &Name, realm: &str) -> String {
+    format!("{}", gss::Principal::of(name, realm))
+}
+
+fn unknown_client() -> Refusal {
+    Refusal::new(code::C_PRINCIPAL_UNKNOWN, "no client has this name")
 }
 
 fn unknown_service() -> Refusal {

@@ -4,13 +4,16 @@ use std::sync::LazyLock;
 
 use bytes::Bytes;
 
+use super::kadmin::Kadmin;
 use super::realm::{self, Centre, after, arrival};
+use crate::acl::Acl;
 use crate::client::{self, Credential};
 use crate::envelope::{ADMINISTER, SET_PASSWORD};
+use crate::extensions::{ArmoredRequest, Choice, FastRequest, ForUser};
 use crate::kdc::Policy;
 use crate::messages::{Authenticator, Der, ErrorMessage, RequestBody, TicketContent};
 use crate::principal::{ADMIN_SERVICE, PASSWORD_SERVICE};
-use crate::{backup, keytab};
+use crate::{backup, keytab, mit};
 
 /// A realm, and an administrator's tickets for its three built-in services.
 static REALM: LazyLock<(Centre, [Credential; 3])> = LazyLock::new(|| {
@@ -34,6 +37,16 @@ pub fn decode(input: &[u8]) {
     let _ = (keytab::decode(input), backup::decode(input), client::decode_reply(input));
     let _ = (TicketContent::decode(input), Authenticator::decode(input));
     let _ = (ErrorMessage::decode(input), client::decode_content(input));
+    let _ = (Choice::<ArmoredRequest>::decode(input), FastRequest::decode(input));
+    let text = String::from_utf8_lossy(input);
+    let _ = (ForUser::decode(input), Acl::parse(&text));
+    let stash = [&[17, 0, 16, 0, 0, 0], realm::key("stash").bytes()].concat();
+    let _ = mit::import(&text, &mit::MasterSecret::Stash(stash));
+    let mut kadmin = Kadmin::connect(&mut centre, "bob", admin, 0).expect("Bob has a ticket.");
+    if let Some((procedure, arguments)) = input.split_first() {
+        kadmin.call(&mut centre, (*procedure).into(), arguments);
+    }
+    kadmin.send(&mut centre, input);
     let mut bob = realm::client("bob");
     let mut requests = Vec::from(
         [(SET_PASSWORD, passwords), (ADMINISTER, admin)]

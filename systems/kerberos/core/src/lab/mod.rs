@@ -2,6 +2,7 @@
 
 mod attacker;
 pub mod fuzzing;
+pub mod kadmin;
 mod lockout;
 pub mod realm;
 mod renewal;

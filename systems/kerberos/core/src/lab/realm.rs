@@ -1,6 +1,7 @@
 //! A realm in memory, with three principals whose keys are known.
 
 use std::net::{IpAddr, Ipv4Addr};
+use std::ops::ControlFlow;
 
 use bytes::Bytes;
 use replica::{Machine, Operation};
@@ -43,6 +44,11 @@ pub fn entropy(name: &str) -> Entropy {
 /// Returns the master key.
 pub fn master() -> MasterKey {
     MasterKey::new(b"the master key of the lab")
+}
+
+/// Returns the master key to which the realm may change.
+pub fn next_master() -> MasterKey {
+    MasterKey::new(b"the next master key of the lab")
 }
 
 /// Returns the key for a password, without the cost of stretching it. Each principal's first
@@ -119,16 +125,23 @@ impl Centre {
             self.database.apply(command, self.log_time);
         }
         loop {
-            let input = match step {
-                Step::Respond(response) => return Some(response),
-                Step::Ignore => return None,
-                Step::Execute(Operation::Update(command)) => {
-                    Input::Reply(self.database.apply(command, self.log_time))
-                }
-                Step::Execute(operation) => Input::Reply(execute(&mut self.database, operation)),
-                Step::Derive(it) => Input::Keys(vec![key(&String::from_utf8_lossy(&it.password))]),
-            };
-            step = self.kdc.advance(exchange, input);
+            match self.perform(step) {
+                ControlFlow::Continue(input) => step = self.kdc.advance(exchange, input),
+                ControlFlow::Break(response) => return response,
+            }
         }
+    }
+
+    /// Returns the input that a step asks for, or the response with which it ends.
+    pub fn perform(&mut self, step: Step) -> ControlFlow<Option<Vec<u8>>, Input> {
+        ControlFlow::Continue(match step {
+            Step::Respond(response) => return ControlFlow::Break(Some(response)),
+            Step::Ignore => return ControlFlow::Break(None),
+            Step::Execute(Operation::Update(command)) => {
+                Input::Reply(self.database.apply(command, self.log_time))
+            }
+            Step::Execute(operation) => Input::Reply(execute(&mut self.database, operation)),
+            Step::Derive(it) => Input::Keys(vec![key(&String::from_utf8_lossy(&it.password))]),
+        })
     }
 }

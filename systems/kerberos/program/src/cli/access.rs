@@ -9,9 +9,9 @@ use commands::file;
 use commands::program::runtime;
 use commands::service::endpoints::first_reachable;
 use kerberos::admin::{Request, Response};
-use kerberos::code;
 use kerberos::keytab::{self, Entry};
-use kerberos::principal::ROOT;
+use kerberos::principal::{ROOT, ticket_service};
+use kerberos::{MasterKey, code};
 use node::Address;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
@@ -67,6 +67,16 @@ impl Access {
         let session = session.unwrap_or_else(|_| Err(format!("{endpoint} does not answer")));
         Ok(Admin { runtime, session: session.map_err(Failure::new)? })
     }
+
+    /// Returns the master key with which an administrator has logged in.
+    pub fn master_key(&self, admin: &Admin) -> Result<MasterKey, Failure> {
+        if let Some(file) = &self.credentials.master_key_file {
+            return read_master_key(file).map_err(Failure::new);
+        }
+        let known = admin.session.link.node().map(|node| announced(node.port()));
+        let found = known.into_iter().flatten().find(|it| it.root_key() == admin.session.key);
+        found.ok_or_else(|| Failure::new("this command needs the cluster's --master-key-file"))
+    }
 }
 
 impl Credentials {
@@ -102,15 +112,31 @@ impl Admin {
         &self.session.client.realm
     }
 
-    /// Returns a name without its realm, which must be this one.
+    /// Returns a name without its realm, which must be this one unless it names a trust.
     pub fn local_name(&self, name: &str) -> Result<String, Failure> {
         match name.rsplit_once('@') {
+            Some((local, realm))
+                if realm != self.realm() && local == ticket_service(self.realm()) =>
+            {
+                Ok(name.into())
+            }
             Some((_, realm)) if realm != self.realm() => Err(Failure::new(format!(
                 "this cluster has the realm {}, and not {realm}",
                 self.realm()
             ))),
             split => Ok(split.map_or(name, |(name, _)| name).into()),
         }
+    }
+
+    /// Returns the name and the realm of a principal of the database.
+    pub fn split<'a>(&'a self, name: &'a str) -> (&'a str, &'a str) {
+        name.split_once('@').unwrap_or((name, self.realm()))
+    }
+
+    /// Returns such a name with its realm.
+    pub fn full_name(&self, name: &str) -> String {
+        let (name, realm) = self.split(name);
+        format!("{name}@{realm}")
     }
 
     pub fn call(&mut self, request: &Request) -> Result<Response, Failure> {

@@ -10,12 +10,12 @@ use commands::system::{OverRaft, System};
 use kerberos::MasterKey;
 use kerberos::admin::{Request, Response};
 use kerberos::database::{Command, Database, Query, Reply};
-use kerberos::principal::is_built_in;
+use kerberos::principal::ROOT;
 use protocols_order::raft;
 use replica::Machine;
 
 use super::access::{Access, unexpected};
-use super::principals::for_each_principal;
+use super::principals::check_empty;
 use crate::backup_format::{FORMAT, for_each_page};
 use crate::node::Kerberos;
 use crate::secrets::{entropy, read_master_key};
@@ -126,13 +126,7 @@ impl Restore {
     fn load(&self, input: &mut Input) -> io::Result<()> {
         let mut admin = self.access.connect()?;
         if !self.overwrite {
-            for_each_principal(&mut admin, |it| match is_built_in(&it.name) {
-                true => Ok(()),
-                false => Err(Failure::new(format!(
-                    "this realm has principals such as {}: add --overwrite to replace them",
-                    it.name
-                ))),
-            })?;
+            check_empty(&mut admin)?;
         }
         let mut has_begun = false;
         let loaded = for_each_page(input, |page| {
@@ -158,7 +152,11 @@ fn find_realm(database: &mut Database, master: &MasterKey) -> io::Result<String>
     if realm.name.is_empty() || realm.format > own.format {
         return Err(io::Error::other("the directory has no realm, or that of a later release"));
     }
-    if realm.key_check == own.key_check { Ok(realm.name) } else { Err(wrong_key()) }
+    // During a change of the master key, this record is the last to get the new one.
+    let root = database.query(&Query::Get(vec![ROOT.into()]));
+    let is_whole =
+        matches!(root, Reply::Principals(it) if it.iter().flatten().all(|it| master.can_open(it)));
+    if realm.key_check == own.key_check && is_whole { Ok(realm.name) } else { Err(wrong_key()) }
 }
 
 fn master_key(access: &Access) -> io::Result<Option<MasterKey>> {

@@ -4,6 +4,7 @@ mod access;
 mod backups;
 mod keytab_file;
 mod load;
+mod migration;
 mod principals;
 
 use std::process::ExitCode;
@@ -22,6 +23,8 @@ pub enum Command {
     Add(principals::Add),
     /// Give a principal a new password or new random keys, and unlock it
     Rekey(principals::Rekey),
+    /// Disable a principal, or change its expiry, its policy or its rights
+    Modify(principals::Modify),
     /// Add the current keys of a principal to a keytab
     Keytab(principals::Keytab),
     /// Remove a principal
@@ -32,6 +35,10 @@ pub enum Command {
     Backup(backups::Backup),
     /// Add the principals of such a file
     Restore(backups::Restore),
+    /// Add the principals and policies of a dump of MIT's KDC
+    Import(migration::Import),
+    /// Write all principals and policies to a dump for MIT's KDC
+    Export(migration::Export),
     /// Measure the logins and tickets of any KDC over UDP
     Load(load::Load),
     /// List the principals. `list` does the same, unless the name of a protocol follows
@@ -44,11 +51,14 @@ impl OwnCommand for Command {
         match self {
             Command::Add(add) => add.run(),
             Command::Rekey(rekey) => rekey.run(),
+            Command::Modify(modify) => modify.run(),
             Command::Keytab(keytab) => keytab.run(),
             Command::Remove(named) => named.remove(),
             Command::Unlock(named) => named.unlock(),
             Command::Backup(backup) => backup.run(),
             Command::Restore(restore) => restore.run(),
+            Command::Import(import) => import.run(),
+            Command::Export(export) => export.run(),
             Command::Load(load) => load.run(),
             Command::List(list) => list.run(),
         }

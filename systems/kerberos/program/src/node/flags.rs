@@ -1,12 +1,15 @@
 //! The flags that all nodes of a realm have alike.
 
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use clap::{Args, value_parser};
+use commands::file;
 use kerberos::MasterKey;
+use kerberos::acl::Acl;
 use kerberos::database::Lockout;
-use kerberos::kdc::Policy;
+use kerberos::kdc::{Policy, TrustPath};
+use net::Reloading;
 
 use crate::secrets::read_master_key;
 
@@ -25,6 +28,24 @@ pub struct Kerberos {
     /// A file with the secret that encrypts all keys. `up` creates one, and `serve` needs it
     #[arg(long, value_name = "FILE")]
     pub master_key_file: Option<PathBuf>,
+    /// A file with a new master key. Once all nodes run with it, they encrypt all keys anew, and
+    /// it can replace --master-key-file
+    #[arg(long, value_name = "FILE")]
+    pub next_master_key_file: Option<PathBuf>,
+    /// MIT's kadm5.acl: what principals without --admin may do with kadmin. Changes need no restart
+    #[arg(long, value_name = "FILE")]
+    acl_file: Option<PathBuf>,
+    /// A file with one word a line. A principal with a policy cannot choose one as its password
+    #[arg(long, value_name = "FILE")]
+    dict_file: Option<PathBuf>,
+    /// The realms through which the clients of REALM may come, as in MIT's [capaths]. Can be
+    /// repeated [default: the realms between the two names]
+    #[arg(long, value_name = "REALM=VIA,...")]
+    trust_path: Vec<TrustPath>,
+    /// Append a line of JSON for each login, ticket and change to this file [default: audit.log in
+    /// the data directory, rotated within 512 MiB]
+    #[arg(long, value_name = "FILE")]
+    audit_log: Option<PathBuf>,
     /// The longest life of a ticket
     #[arg(long, value_name = "SECONDS", default_value_t = Policy::USUAL.max_life,
         value_parser = value_parser!(u32).range(1..))]
@@ -44,22 +65,43 @@ pub struct Kerberos {
         value_parser = value_parser!(u16).range(..=65_507))]
     max_datagram: u16,
     #[arg(skip)]
-    master: OnceLock<MasterKey>,
+    files: OnceLock<Files>,
+}
+
+/// The content of the files that the flags name.
+#[derive(Clone)]
+pub struct Files {
+    pub master: MasterKey,
+    pub next_master: Option<MasterKey>,
+    pub acl: Option<Arc<Reloading<Acl>>>,
+    pub dictionary: Arc<str>,
 }
 
 /// What a running node needs of the flags.
 #[derive(Clone)]
 pub struct Settings {
     pub realm: String,
-    pub master: MasterKey,
+    pub files: Files,
     pub policy: Policy,
+    pub trust_paths: Vec<TrustPath>,
+    pub audit_log: Option<PathBuf>,
 }
 
 impl Kerberos {
-    /// Reads the master key. Only `up` and `chaos` make their own.
+    /// Reads the files. Only `up` and `chaos` make their own master key.
     pub fn load(&self) -> Result<(), String> {
+        let next_master = self.next_master_key_file.as_deref().map(read_master_key).transpose()?;
+        let acl = self.acl_file.as_deref().map(|path| Reloading::open(path, Acl::parse));
+        let acl = acl.transpose()?.map(Arc::new);
+        let dictionary = self.dict_file.as_deref().map(file::read_or_latin1).transpose();
+        let dictionary = dictionary.map_err(|why| why.to_string())?.unwrap_or_default().into();
         if let Some(file) = &self.master_key_file {
-            _ = self.master.set(read_master_key(file)?);
+            _ = self.files.set(Files {
+                master: read_master_key(file)?,
+                next_master,
+                acl,
+                dictionary,
+            });
         }
         Ok(())
     }
@@ -70,8 +112,10 @@ impl Kerberos {
         let lockout = Lockout { failures: self.max_failures, seconds: self.lockout };
         Settings {
             realm: self.realm.clone(),
-            master: self.master.get().expect("A node starts only with a master key.").clone(),
+            files: self.files.get().expect("A node starts only with a master key.").clone(),
             policy: Policy { max_life, max_renewable_life, lockout, max_datagram },
+            trust_paths: self.trust_path.clone(),
+            audit_log: self.audit_log.clone(),
         }
     }
 }

@@ -1,6 +1,10 @@
 //! A node of a cluster: a replica of the database, and a KDC in front of it.
 
+mod audit_log;
+mod centre;
 mod flags;
+mod kadmin_port;
+mod master_change;
 mod ports;
 mod replication;
 pub mod simulation;
@@ -20,8 +24,9 @@ use kerberos::kdc::error_message;
 use kerberos::{Refusal, code};
 use tokio::net::TcpStream;
 
+use centre::Centre;
 pub use flags::{Kerberos, MASTER_KEY_VARIABLE};
-use replication::{Centre, Replicas};
+use replication::Replicas;
 
 use crate::remote::frame;
 use crate::secrets::now;

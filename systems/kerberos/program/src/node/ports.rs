@@ -7,15 +7,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kerberos::kdc::{Arrival, MAX_REQUEST, TOO_LONG, error_message};
-use kerberos::{Now, Refusal, code};
-use node::Gate;
+use kerberos::{Refusal, code};
+use node::LimitedPort;
 use socket2::SockRef;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::replication::Centre;
+use super::centre::Centre;
+use super::kadmin_port;
 use crate::remote::frame;
 use crate::secrets::now;
 
@@ -31,6 +32,14 @@ const STREAM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The time that a client has to read the error for a request that is too long.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The usual ports of a KDC, of `kpasswd` and of `kadmin`.
+const KDC_PORT: u16 = 88;
+const PASSWORD_PORT: u16 = 464;
+const ADMIN_PORT: u16 = 749;
+
+/// The number of connections at each of the last two. Further ones are closed.
+const MAX_FURTHER_CLIENTS: usize = 256;
 
 /// Opens the port for UDP.
 pub fn open(address: SocketAddr) -> Result<UdpSocket, String> {
@@ -55,7 +64,7 @@ pub async fn serve_datagrams(socket: UdpSocket, server: IpAddr, centre: Arc<Cent
         let Ok((length, client)) = socket.recv_from(&mut buffer).await else { continue };
         let request = Bytes::copy_from_slice(&buffer[..length]);
         let arrival =
-            Arrival { now: clock(&centre), client: client.ip(), server, is_datagram: true };
+            Arrival { now: centre.clock(), client: client.ip(), server, is_datagram: true };
         let (socket, centre) = (socket.clone(), centre.clone());
         tokio::spawn(async move {
             if let Some(response) = centre.respond(request, arrival).await {
@@ -71,8 +80,15 @@ pub async fn serve_datagrams(socket: UdpSocket, server: IpAddr, centre: Arc<Cent
 pub async fn serve_stream(stream: TcpStream, centre: &Centre) -> io::Result<()> {
     let (client, server) = (stream.peer_addr()?.ip(), stream.local_addr()?.ip());
     let mut stream = BufReader::with_capacity(2048, stream);
-    while let Some(request) = timeout(STREAM_TIMEOUT, read(&mut stream)).await?? {
-        let arrival = Arrival { now: clock(centre), client, server, is_datagram: false };
+    loop {
+        let request = match timeout(STREAM_TIMEOUT, read(&mut stream)).await?? {
+            Ok(request) => request,
+            Err(first) if kadmin_port::is_call(first) => {
+                return Box::pin(kadmin_port::serve(first, stream, client, centre)).await;
+            }
+            Err(_) => break,
+        };
+        let arrival = Arrival { now: centre.clock(), client, server, is_datagram: false };
         let Some(response) = centre.respond(request, arrival).await else { return Ok(()) };
         timeout(STREAM_TIMEOUT, stream.write_all(&frame(&response))).await??;
     }
@@ -86,21 +102,47 @@ pub async fn serve_stream(stream: TcpStream, centre: &Centre) -> io::Result<()> 
     timeout(REFUSAL_TIMEOUT, refuse).await?
 }
 
-/// Returns the next request, or `None` if it is too long.
-async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Option<Bytes>> {
-    let length = stream.read_u32().await? as usize;
-    if length > MAX_REQUEST {
-        return Ok(None);
+/// Serves the usual ports of `kpasswd` and `kadmin` too, if this node has the usual one of a KDC.
+/// A `krb5.conf` then needs no numbers.
+pub fn serve_usual_ports(own: SocketAddr, centre: &Arc<Centre>) {
+    if own.port() != KDC_PORT {
+        return;
     }
-    let mut request = vec![0; length];
-    stream.read_exact(&mut request).await?;
-    Ok(Some(request.into()))
+    let warn = |why: String| {
+        tracing::warn!(event = "usual-port", "{why}. Name port {KDC_PORT} in krb5.conf instead");
+    };
+    match open((own.ip(), PASSWORD_PORT).into()) {
+        Ok(socket) => _ = tokio::spawn(serve_datagrams(socket, own.ip(), centre.clone())),
+        Err(why) => warn(why),
+    }
+    for number in [PASSWORD_PORT, ADMIN_PORT] {
+        let address = SocketAddr::new(own.ip(), number);
+        match LimitedPort::open(address, MAX_FURTHER_CLIENTS) {
+            Ok(port) => _ = tokio::spawn(serve_port(port, centre.clone())),
+            Err(error) => warn(format!("cannot listen on {address}: {error}")),
+        }
+    }
 }
 
-/// Returns the time of day at this node.
-fn clock(centre: &Centre) -> Now {
-    const NANOSECONDS_PER_SECOND: i64 = 1_000_000_000;
-    let mut time = now();
-    time.seconds += centre.gate.as_deref().map_or(0, Gate::clock_offset) / NANOSECONDS_PER_SECOND;
-    time
+async fn serve_port(port: LimitedPort, centre: Arc<Centre>) {
+    loop {
+        let (stream, Some(permit)) = port.accept().await else { continue };
+        let centre = centre.clone();
+        tokio::spawn(async move {
+            // A client may leave at any time, so an error of its connection is no event.
+            _ = serve_stream(stream, &centre).await;
+            drop(permit);
+        });
+    }
+}
+
+/// Returns the next request, or its length if that is too large.
+async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Result<Bytes, u32>> {
+    let length = stream.read_u32().await?;
+    if length as usize > MAX_REQUEST {
+        return Ok(Err(length));
+    }
+    let mut request = vec![0; length as usize];
+    stream.read_exact(&mut request).await?;
+    Ok(Ok(request.into()))
 }

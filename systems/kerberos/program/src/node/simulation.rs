@@ -3,7 +3,10 @@
 use bytes::Bytes;
 use commands::system::{Ordered, OverRaft};
 use exhibit::{Card, Entry, Pinned};
-use kerberos::database::{Change, Command, Database, Identity, Lockout, Proof, Query, Realm};
+use kerberos::database::{
+    Change, Command, Database, Identity, Lockout, Penalty, Proof, Query, Realm, Stamp, Update,
+    Write,
+};
 use kerberos::principal::{Principal, Rights};
 use model::{NodeId, NodeSet, Random, named};
 use protocols_order::raft::Raft;
@@ -64,11 +67,11 @@ impl Application for Replicas {
         let principal = |is_admin| {
             Principal::new(1, keys.clone(), true, Rights { is_admin, is_login_only: false })
         };
-        let command = match small(19) {
+        let command = match small(24) {
             0..=5 => return Operation::Read(Self::read()),
             6..=7 => {
                 let realm =
-                    Realm { format: 1 + small(2), name: "LAB".into(), key_check: [small(2); 16] };
+                    Realm { format: 1 + small(3), name: "LAB".into(), key_check: [small(2); 16] };
                 Command::Found(realm, vec![(admin.name, principal(true)), (name, principal(false))])
             }
             8..=9 => Command::Login(client, proof),
@@ -90,6 +93,13 @@ impl Application for Replicas {
                 }
                 Command::Change(admin, proof, Change::Restore(vec![(name, saved)]))
             }
+            19 => Command::UpgradeTo(2 + small(2)),
+            20 => {
+                let penalty = Penalty { failures: 2, memory: 10 * PACE, lock: u32::MAX };
+                Command::Penalize { client, guess: small(3).into(), now: now.into(), penalty }
+            }
+            21..=22 => Command::Change(admin, proof, Change::Write(write(name, count, small))),
+            23 => Command::Write(write(name, count, small)),
             _ => Command::Change(admin, proof, Change::Add(name, principal(false))),
         };
         Operation::Update(ReplicatedCommand::Machine(command))
@@ -105,4 +115,21 @@ impl Application for Replicas {
             (_, operation) => operation,
         }
     }
+}
+
+/// Draws a write whose condition is one of the latest records, so that it sometimes holds.
+fn write(name: String, count: u64, mut small: impl FnMut(u64) -> u8) -> Write {
+    let record = |number: u8| Principal::new(1, vec![number].into(), true, Rights::default());
+    let update = match small(5) {
+        0 => Update::Remove,
+        1..=2 => Update::Amend(record(count as u8)),
+        _ => Update::Replace(record(count as u8)),
+    };
+    let conditions = match small(3) {
+        0 => vec![(name.clone(), None)],
+        1 => vec![(name.clone(), Some(Stamp::of(&record((count as u8).wrapping_sub(small(4))))))],
+        _ => Vec::new(),
+    };
+    let next_key_check = (small(4) == 0).then(|| [small(2); 16]);
+    Write { key_check: [small(2); 16], next_key_check, conditions, updates: vec![(name, update)] }
 }

@@ -41,7 +41,12 @@ pub fn create(flags: &Kerberos, data: &Path, port: Option<u16>) -> Result<Surrou
         around.flags.push(format!("--master-key-file={}", key.display()));
     }
     if let Some(port) = port {
-        if let Err(error) = secrets::announce(port, &key, &master) {
+        let announced = secrets::announce(port, &key, &master).and_then(|()| {
+            let Some(next) = &flags.next_master_key_file else { return Ok(()) };
+            let master = secrets::read_master_key(next).map_err(std::io::Error::other)?;
+            secrets::announce(port, &absolute(next)?, &master)
+        });
+        if let Err(error) = announced {
             let folder = secrets::links_folder();
             print_notice(format_args!(
                 "commands need --master-key-file, because {} cannot be used: {error}",
@@ -73,7 +78,11 @@ fn configuration_path(data: &Path) -> PathBuf {
 fn is_generated(text: &str) -> bool {
     let values = |key: &'static str| text.lines().filter_map(move |it| it.trim().strip_prefix(key));
     let realm = values("default_realm = ").next().unwrap_or_default();
-    text == configuration(realm, values("kdc = 127.0.0.1:").filter_map(|port| port.parse().ok()))
+    let ports = values("kdc = 127.0.0.1:").filter_map(|port| port.parse().ok());
+    let current = configuration(realm, ports);
+    // An earlier release wrote no `admin_server`.
+    let earlier = current.split_inclusive('\n').filter(|line| !line.contains("admin_server"));
+    text == current || text == String::from_iter(earlier)
 }
 
 /// Returns a `krb5.conf` with which a client asks no name server.
@@ -81,7 +90,7 @@ fn configuration(realm: &str, ports: impl Iterator<Item = u16> + Clone) -> Strin
     let list = |key: &str| {
         String::from_iter(ports.clone().map(|port| format!("        {key} = 127.0.0.1:{port}\n")))
     };
-    let (tickets, passwords) = (list("kdc"), list("kpasswd_server"));
+    let servers = ["kdc", "kpasswd_server", "admin_server"].map(list).concat();
     format!(
         "[libdefaults]
     default_realm = {realm}
@@ -94,7 +103,7 @@ fn configuration(realm: &str, ports: impl Iterator<Item = u16> + Clone) -> Strin
 
 [realms]
     {realm} = {{
-{tickets}{passwords}    }}
+{servers}    }}
 "
     )
 }

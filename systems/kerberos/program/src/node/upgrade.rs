@@ -14,15 +14,15 @@ use replica::Operation;
 pub const QUESTION: &[u8] = b"format?";
 
 /// The pause before a retry.
-const INTERVAL: Duration = Duration::from_secs(2);
+pub const INTERVAL: Duration = Duration::from_secs(2);
 
-type Node = Handle<MemberProcess<Database, Raft<Ordered<Database>>>>;
+pub type Node = Handle<MemberProcess<Database, Raft<Ordered<Database>>>>;
 
 /// Returns once the realm has the current format.
 pub async fn run(node: &Node, database: &ReplicatedState<Database>, config: &Config) {
     loop {
         if all_members_answer(node, config, QUESTION, is_upgraded).await
-            && database.execute(Operation::Update(Command::Upgrade)).await.is_ok()
+            && database.execute(Operation::Update(Command::UpgradeTo(FORMAT))).await.is_ok()
         {
             return;
         }

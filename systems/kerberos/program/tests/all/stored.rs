@@ -37,10 +37,10 @@ fn assert_has_the_sample(site: &Site) {
 #[test]
 fn a_node_serves_and_upgrades_the_log_of_format_1() {
     let site = start("v1", |_| true);
-    wait_for("format 2", || {
+    wait_for("format 3", || {
         let mut admin = TcpStream::connect(("127.0.0.1", site.0.base_port() + 2)).ok()?;
         admin.write_all(b"GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n").ok()?;
-        io::read_to_string(admin).ok().filter(|text| text.contains("synod_kerberos_format 2"))
+        io::read_to_string(admin).ok().filter(|text| text.contains("synod_kerberos_format 3"))
     });
     assert_has_the_sample(&site);
 }

@@ -15,8 +15,11 @@ use serde::{Deserialize, Serialize};
 use super::realm::{self, START, TICKETS, after, arrival};
 use crate::client::TicketRequest;
 use crate::code;
-use crate::database::{Change, Command, Database, Identity, Outcome, Proof, Query, Reply};
+use crate::database::{
+    Change, Command, Database, Identity, Outcome, Proof, Query, Reply, Update, Write,
+};
 use crate::kdc::{Exchange, Input, Kdc, Step};
+use crate::principal::Principal;
 
 const DATABASE: NodeId = NodeId(0);
 
@@ -113,10 +116,9 @@ impl Process for Node {
             }
             (Node::Database(database, changes), Request::SetPassword | Request::Unlock) => {
                 *changes += 1;
-                let (name, keys) = ("alice".into(), realm::sealed("alice", "new"));
                 let change = match request {
-                    Request::Unlock => Change::Unlock(name),
-                    _ => Change::Keys { name, keys, has_password: true },
+                    Request::Unlock => Change::Unlock("alice".into()),
+                    _ => new_password(database),
                 };
                 let (time, id) = (START as u32, changes.to_be_bytes());
                 let proof = Proof { time, id, request: [0; 12], now: time };
@@ -137,6 +139,22 @@ impl Process for Node {
             _ => {}
         }
     }
+}
+
+/// Returns the change that gives Alice her new password, in the format that the database has.
+fn new_password(database: &Database) -> Change {
+    let name = String::from("alice");
+    let keys = realm::sealed(&name, "new");
+    let Reply::Snapshot(realm, found) = database.query(&Query::Snapshot(vec![name.clone()])) else {
+        unreachable!("The realm is founded.")
+    };
+    let Some(old) = found[0].as_ref().filter(|_| realm.format >= 3) else {
+        return Change::Keys { name, keys, has_password: true };
+    };
+    let new =
+        Principal { version: old.version + 1, ..Principal::new(old.id, keys, true, old.rights) };
+    let updates = vec![(name, Update::Replace(new))];
+    Change::Write(Write { key_check: realm.key_check, updates, ..Write::default() })
 }
 
 impl Front {

@@ -4,14 +4,16 @@ use bytes::Bytes;
 use model::Named;
 use replica::Machine;
 
-use super::interface::{Account, Secret, Task};
+use super::interface::{Account, EXPIRY, Secret, Status, Task};
+use crate::account::Modification;
+use crate::account::attribute::DISALLOW_ALL_TIX;
 use crate::admin::{NewKeys, Request, Response};
 use crate::client::{Client, Credential};
 use crate::code;
 use crate::database::{Command, Database, Lockout};
 use crate::envelope::{ADMINISTER, result};
 use crate::kdc::{Kdc, Policy};
-use crate::lab::realm::{self, Centre, REALM, TICKETS, after, arrival};
+use crate::lab::realm::{self, Centre, REALM, START, TICKETS, after, arrival};
 use crate::principal::{ADMIN_SERVICE, Principal, Rights};
 
 /// The node of the database. Its clocks stand still, so only a task ends a lock.
@@ -28,7 +30,8 @@ pub struct Administrator {
 impl Administrator {
     pub fn new() -> Administrator {
         let lockout = Lockout { failures: 1, ..Policy::USUAL.lockout };
-        let kdc = Kdc::new(REALM, realm::master(), Policy { lockout, ..Policy::USUAL }, None);
+        let mut kdc = Kdc::new(REALM, realm::master(), Policy { lockout, ..Policy::USUAL }, None);
+        kdc.set_next_master_key(realm::next_master());
         let mut centre = Centre { kdc, database: database(), log_time: 0 };
         let mut bob = realm::client("bob");
         let body = bob.body(ADMIN_SERVICE);
@@ -54,6 +57,7 @@ impl Administrator {
             Task::Remove(account) => Request::Remove(account.principal().into()),
             Task::Guess => return self.guess(),
             Task::Unlock => Request::Unlock(Account::Alice.principal().into()),
+            Task::Set(account, status) => Request::Modify(account.principal().into(), set(status)),
             Task::Backup => Request::Backup(String::new()),
             Task::Restore => Request::Restore(self.backup.clone()),
         };
@@ -72,6 +76,15 @@ impl Administrator {
         let login = self.guesser.log_in(&body, realm::key("guess"), after(0));
         let response = self.centre.serve(&login.bytes, arrival(0)).unwrap_or_default();
         login.finish(&response, None).is_err_and(|refusal| refusal.code == code::PREAUTH_FAILED)
+    }
+}
+
+fn set(status: Status) -> Modification {
+    Modification {
+        removed_attributes: DISALLOW_ALL_TIX,
+        added_attributes: if status == Status::Disabled { DISALLOW_ALL_TIX } else { 0 },
+        expires: Some(if status == Status::Expiring { (START + EXPIRY) as u32 } else { 0 }),
+        ..Modification::default()
     }
 }
 

@@ -3,15 +3,16 @@
 use checker::{Bounds, Flushing, Network};
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, state_space};
 use model::{Event, Mark, Named, NodeId, Protocol, Random};
+use replica::Operation;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{Scale, SystemModel};
 
 use super::administrator::Administrator;
 use super::front::Front;
-use super::interface::{Account, Action, Message, Request, Secret, Task, Wish};
+use super::interface::{Account, Action, Message, Request, Secret, Status, Task, Wish};
 use super::monitor::Answers;
 use super::{DATABASE, Mutant, Node};
-use crate::database::Reply;
+use crate::database::{Command, Outcome, Reply};
 
 /// Alice presents one of this many of her newest tickets.
 const AGES: u64 = 4;
@@ -37,6 +38,24 @@ impl Protocol for Node {
                 _ => false,
             },
         },
+        Mark {
+            name: "a record changes between a node's read and its write",
+            seen: |event, _| {
+                matches!(
+                    event,
+                    Event::Message(_, Message::Reply(_, Reply::Outcome(Outcome::Conflict, _)))
+                )
+            },
+        },
+        Mark {
+            name: "records get the next master key",
+            seen: |event, _| match event {
+                Event::Message(_, Message::Execute(_, Operation::Update(Command::Write(it)))) => {
+                    !it.updates.is_empty()
+                }
+                _ => false,
+            },
+        },
     ];
 }
 
@@ -54,7 +73,7 @@ impl Exhibit for Node {
     };
     const PINNED: Pinned = Pinned {
         states: &[state_space!(nodes = 2, states = 205)],
-        runs: &[("*", 40)],
+        runs: &[("*", 200)],
         sizes: &[3],
         sound: 10,
         ..Pinned::USUAL
@@ -116,8 +135,8 @@ fn has_fetched(node: &Node, is_wanted: fn(Action) -> bool) -> bool {
 
 /// Adds more often than it removes, so that Alice and her service usually exist.
 fn draw_task(random: &mut Random) -> Task {
-    let account = Account::ALL[random.below(Account::ALL.len() as u64) as usize];
-    match random.below(16) {
+    let account = draw_account(random);
+    match random.below(21) {
         0..3 => Task::Add(Account::Alice, draw_secret(random)),
         3..5 => Task::Add(Account::Web, draw_secret(random)),
         5..8 => Task::SetKey(account, draw_secret(random)),
@@ -125,20 +144,29 @@ fn draw_task(random: &mut Random) -> Task {
         11 => Task::Guess,
         12 => Task::Unlock,
         13 => Task::Backup,
-        _ => Task::Restore,
+        14..16 => Task::Restore,
+        16 => Task::Set(account, Status::Disabled),
+        17 => Task::Set(account, Status::Expiring),
+        _ => Task::Set(account, Status::Open),
     }
 }
 
 fn draw_action(random: &mut Random) -> Action {
     let wish = Wish { is_renewable: random.chance(3, 4), is_postdated: random.chance(1, 3) };
     let age = random.below(AGES) as u8;
-    match random.below(10) {
+    match random.below(27) / 2 {
         0..2 => Action::Login { service: Account::Tickets, secret: draw_secret(random), wish },
         2 => Action::Login { service: Account::Web, secret: draw_secret(random), wish },
         3..5 => Action::Ask { age, wish },
         5..8 => Action::Renew { age },
-        _ => Action::Validate { age },
+        8..10 => Action::Validate { age },
+        10..13 => Action::Edit(draw_account(random)),
+        _ => Action::Rotate,
     }
+}
+
+fn draw_account(random: &mut Random) -> Account {
+    Account::ALL[random.below(Account::ALL.len() as u64) as usize]
 }
 
 /// Prefers the usual key, so that most logins succeed.

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use model::{Named, Out};
+use replica::Operation;
 
+use super::chore::Chore;
 use super::interface::{
     Account, Action, DELAY, Indication, LIFE, Message, RENEWABLE_LIFE, Secret, Ticket, Wish, time,
 };
 use super::{DATABASE, Mutant, Node};
 use crate::acceptor::open_ticket;
 use crate::client::{Client, Credential, TicketRequest};
-use crate::database::{Lockout, Reply};
+use crate::database::{Change, Command, Lockout, Query, Reply};
 use crate::kdc::{Exchange, Input, Kdc, Policy, Step};
 use crate::lab::realm::{self, REALM, START, after, arrival};
 use crate::messages::flag::{INVALID, MAY_POSTDATE, POSTDATED, RENEW, RENEWABLE, VALIDATE};
@@ -22,6 +24,7 @@ use crate::principal::Principal;
 pub struct Front {
     kdc: Kdc,
     open: BTreeMap<u64, Pending>,
+    chores: BTreeMap<u64, Chore>,
     pub tickets: Vec<Held>,
     mutant: Option<Mutant>,
     /// The last record of a ticket's client that the node has read. Only a mutant keeps it.
@@ -54,11 +57,23 @@ impl Front {
             lockout: Lockout { failures: 0, ..Policy::USUAL.lockout },
             ..Policy::USUAL
         };
-        let kdc = Kdc::new(REALM, realm::master(), policy, None);
-        Front { kdc, open: BTreeMap::new(), tickets: Vec::new(), mutant, copy: None }
+        let mut kdc = Kdc::new(REALM, realm::master(), policy, None);
+        kdc.set_next_master_key(realm::next_master());
+        Front {
+            kdc,
+            open: BTreeMap::new(),
+            chores: BTreeMap::new(),
+            tickets: Vec::new(),
+            mutant,
+            copy: None,
+        }
     }
 
     pub fn fetch(&mut self, id: u64, action: Action, out: &mut Out<Node>) {
+        if let Some((chore, first)) = Chore::begin(&mut self.kdc, id, action) {
+            self.chores.insert(id, chore);
+            return self.take_chore(id, first, out);
+        }
         let now = after(time(id));
         let mut alice = realm::client("alice");
         alice.entropy = alice.entropy.child(&[&id.to_be_bytes()]);
@@ -68,7 +83,9 @@ impl Front {
                 let body = new_body(&mut alice, service, wish, now.seconds);
                 (service, alice.log_in(&body, secret.key(), now))
             }
-            (_, None) => return out.indicate(Indication::Skipped { id }),
+            (Action::Edit(_) | Action::Rotate, _) | (_, None) => {
+                return out.indicate(Indication::Skipped { id });
+            }
             (Action::Ask { wish, .. }, Some(held)) => {
                 let body = new_body(&mut alice, Account::Web, wish, now.seconds);
                 (Account::Web, alice.ask(&body, &held.credential, now))
@@ -87,6 +104,10 @@ impl Front {
     }
 
     pub fn resume(&mut self, id: u64, mut reply: Reply, out: &mut Out<Node>) {
+        if let Some(chore) = self.chores.get_mut(&id) {
+            let next = chore.advance(&mut self.kdc, reply);
+            return self.take_chore(id, next, out);
+        }
         if self.mutant == Some(Mutant::IgnoresRemovals)
             && let Reply::Principals(all) = &mut reply
             && let [_, _, client] = &mut all[..]
@@ -102,12 +123,32 @@ impl Front {
     /// Returns the ticket that Alice presents.
     fn choose(&self, action: Action) -> Option<&Held> {
         let (age, suits): (u8, fn(&Held) -> bool) = match action {
-            Action::Login { .. } => return None,
+            Action::Login { .. } | Action::Edit(_) | Action::Rotate => return None,
             Action::Ask { age, .. } => (age, |it| it.service == Account::Tickets),
             Action::Renew { age } => (age, |_| true),
             Action::Validate { age } => (age, |it| it.credential.content.flags.has(POSTDATED)),
         };
         self.tickets.iter().rev().filter(|it| suits(it)).take(usize::from(age) + 1).last()
+    }
+
+    fn take_chore(
+        &mut self,
+        id: u64,
+        next: Option<Operation<Command, Query>>,
+        out: &mut Out<Node>,
+    ) {
+        let Some(mut operation) = next else {
+            self.chores.remove(&id);
+            return out.indicate(Indication::Skipped { id });
+        };
+        if self.mutant == Some(Mutant::WritesBlindly)
+            && let Operation::Update(command) = &mut operation
+            && let Command::Write(write) | Command::Change(_, _, Change::Write(write)) = command
+        {
+            write.conditions.clear();
+        }
+        // No node crashes, and a chore may stop at any step anyway.
+        out.send(DATABASE, Message::Execute(id, operation));
     }
 
     fn take(&mut self, id: u64, step: Step, out: &mut Out<Node>) {

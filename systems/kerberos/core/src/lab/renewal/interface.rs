@@ -22,6 +22,9 @@ pub const RENEWABLE_LIFE: i64 = 45 * PACE;
 /// The seconds after which a postdated ticket starts.
 pub const DELAY: i64 = 4 * PACE;
 
+/// The seconds after the start at which an expiring account ends: within a run.
+pub const EXPIRY: i64 = 60 * PACE;
+
 named! {
     /// A user with a password, a service with random keys, and the ticket-granting service.
     pub enum Account { Alice, Web, Tickets, }
@@ -30,6 +33,11 @@ named! {
 named! {
     /// One of the keys that the administrator gives out. Every account begins with the usual one.
     pub enum Secret { Usual, Second, Third, }
+}
+
+named! {
+    /// Whether an account gets tickets.
+    pub enum Status { Open, Disabled, Expiring, }
 }
 
 /// What happens to the principals. Each task takes effect at once.
@@ -44,6 +52,8 @@ pub enum Task {
     Backup,
     /// Restores the latest backup.
     Restore,
+    /// Disables an account, lets it expire at [`EXPIRY`], or opens it again.
+    Set(Account, Status),
 }
 
 /// The options of a new ticket.
@@ -72,6 +82,10 @@ pub enum Action {
     Validate {
         age: u8,
     },
+    /// Bob changes a setting that no ticket shows. Nothing else may change with it.
+    Edit(Account),
+    /// The node changes the master key. No answer may change with it.
+    Rotate,
 }
 
 /// A request with its id, from which its [`time`] follows.
@@ -106,7 +120,7 @@ pub enum Indication {
         presented: Option<u64>,
         issued: Option<Ticket>,
     },
-    /// Alice has no ticket to present.
+    /// The request has no answer: Alice has no ticket to present, or it asks for none.
     Skipped {
         id: u64,
     },
@@ -161,6 +175,7 @@ impl Display for Task {
             Task::Unlock => f.write_str("unlock"),
             Task::Backup => f.write_str("backup"),
             Task::Restore => f.write_str("restore"),
+            Task::Set(account, status) => write!(f, "set {account} {status}"),
         }
     }
 }
@@ -172,6 +187,8 @@ impl Display for Action {
             Action::Ask { age, wish } => write!(f, "ask {age}{wish}"),
             Action::Renew { age } => write!(f, "renew {age}"),
             Action::Validate { age } => write!(f, "validate {age}"),
+            Action::Edit(account) => write!(f, "edit {account}"),
+            Action::Rotate => f.write_str("rotate"),
         }
     }
 }

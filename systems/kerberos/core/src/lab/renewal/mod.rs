@@ -1,5 +1,6 @@
 //! The exhibit `kerberos-renewal`: Alice fetches, renews and validates tickets at several nodes,
-//! while an administrator adds, removes and restores principals, and changes their keys.
+//! while an administrator adds, removes and restores principals, changes their keys, and closes their
+//! accounts. The nodes meanwhile edit the same records, and change the master key.
 //!
 //! n0 stands for the replicated database. Every other node is the [`Kdc`] that is served. Each
 //! answer must be that of a reference, with the same key, times and validity.
@@ -7,6 +8,7 @@
 //! [`Kdc`]: crate::kdc::Kdc
 
 mod administrator;
+mod chore;
 mod exhibit;
 mod front;
 mod interface;
@@ -27,6 +29,8 @@ named! {
     pub enum Mutant {
         /// A node falls back on its copy of a client that the database no longer has.
         IgnoresRemovals,
+        /// A node writes a record although it may have changed since the read.
+        WritesBlindly,
     }
 }
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use model::Named;
 
-use super::interface::{Account, Action, DELAY, LIFE, RENEWABLE_LIFE, Secret, Task, Ticket, Wish};
+use super::interface::{
+    Account, Action, DELAY, EXPIRY, LIFE, RENEWABLE_LIFE, Secret, Status, Task, Ticket, Wish,
+};
 use crate::database::MAX_SKEW;
 
 /// The accounts at one moment.
@@ -19,6 +21,7 @@ struct Record {
     key: (Secret, i64),
     previous_key: Option<(Secret, i64)>,
     is_locked: bool,
+    status: Status,
 }
 
 impl Default for Accounts {
@@ -30,6 +33,7 @@ impl Default for Accounts {
 impl Accounts {
     /// Carries out the task with this id. Returns whether it succeeds.
     pub fn perform(&mut self, id: u64, task: Task, backup: &mut Option<Accounts>) -> bool {
+        let is_serving = self.0[&Account::Tickets].is_open(0);
         match task {
             Task::Add(account, _) if self.0.contains_key(&account) => return false,
             Task::Add(account, secret) => _ = self.0.insert(account, Record::new(id, secret)),
@@ -42,11 +46,17 @@ impl Accounts {
             Task::Remove(Account::Tickets) => return false,
             Task::Remove(account) => return self.0.remove(&account).is_some(),
             Task::Guess => match self.0.get_mut(&Account::Alice) {
-                Some(alice) if !alice.is_locked => alice.is_locked = true,
+                Some(alice) if !alice.is_locked && alice.is_open(0) && is_serving => {
+                    alice.is_locked = true
+                }
                 _ => return false,
             },
             Task::Unlock => match self.0.get_mut(&Account::Alice) {
                 Some(alice) => alice.is_locked = false,
+                None => return false,
+            },
+            Task::Set(account, status) => match self.0.get_mut(&account) {
+                Some(record) => record.status = status,
                 None => return false,
             },
             Task::Backup => *backup = Some(self.clone()),
@@ -73,7 +83,7 @@ impl Accounts {
         presented: Option<(Ticket, u64)>,
         now: i64,
     ) -> Option<Ticket> {
-        let alice = self.0.get(&Account::Alice)?;
+        let alice = self.0.get(&Account::Alice).filter(|it| it.is_open(now))?;
         if let Action::Login { service, secret, wish } = action {
             if alice.is_locked || alice.key.0 != secret {
                 return None;
@@ -87,6 +97,9 @@ impl Accounts {
             return None;
         }
         let is_valid = !old.is_invalid && old.start <= now + MAX_SKEW;
+        if !matches!(action, Action::Ask { .. }) && !issuer.is_open(now) {
+            return None;
+        }
         match action {
             // RFC 4120, 2.2 and 2.4.
             Action::Validate { .. } if old.is_invalid && old.start <= now => {
@@ -112,7 +125,7 @@ impl Accounts {
         let start = if wish.is_postdated { now + DELAY } else { now };
         Some(Ticket {
             service,
-            key: self.0.get(&service)?.key,
+            key: self.0.get(&service).filter(|it| it.is_open(now))?.key,
             start,
             end: start + LIFE,
             renew_until: wish.is_renewable.then_some(start + RENEWABLE_LIFE),
@@ -123,6 +136,16 @@ impl Accounts {
 
 impl Record {
     fn new(origin: u64, secret: Secret) -> Record {
-        Record { origin, key: (secret, 1), previous_key: None, is_locked: false }
+        Record {
+            origin,
+            key: (secret, 1),
+            previous_key: None,
+            is_locked: false,
+            status: Status::Open,
+        }
+    }
+
+    fn is_open(&self, now: i64) -> bool {
+        self.status == Status::Open || self.status == Status::Expiring && now < EXPIRY
     }
 }
