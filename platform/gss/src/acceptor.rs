@@ -1,7 +1,8 @@
 //! `GSS_Accept_sec_context` for Kerberos 5, alone or within SPNEGO. It takes one round.
 //!
-//! A service that proves itself also chooses the key of the context. A recording of a connection is
-//! then useless at another node with the same keytab, although each has its own replay cache.
+//! A service that proves itself also chooses the key of the context. If its protocol uses that key,
+//! as SASL does, a recording is useless at another node with the same keytab. Otherwise it needs
+//! TLS or a key for each node, because each has its own replay cache.
 //! Channel bindings, the addresses in a ticket and forwarded tickets are ignored.
 
 use alloc::format;

@@ -22,6 +22,12 @@ pub struct Event {
 }
 
 impl Event {
+    /// Returns whether it has changed the database, or has revealed keys.
+    pub fn is_change(&self) -> bool {
+        let others = ["login", "ticket", "renew", "kadmin", "list", "describe", "describe-policy"];
+        self.refusal.is_none() && !others.contains(&self.action)
+    }
+
     pub(crate) fn new(address: IpAddr) -> Event {
         Event { address, action: "", client: None, subject: None, detail: None, refusal: None }
     }

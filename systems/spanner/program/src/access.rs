@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use commands::failure::Failure;
 use commands::file;
 use commands::system::Logins;
+use gss::{Service, UserNames};
 use net::Reloading;
 use net::tls::Acceptor;
 use node::tls::Credentials;
@@ -17,12 +18,22 @@ use crate::users::Users;
 #[derive(Clone, clap::Args)]
 #[command(next_help_heading = "Access of clients")]
 pub struct Access {
-    /// Clients log in with a password of this file, which the command `user` writes. Without it,
-    /// every client is trusted
+    /// Clients log in with a password of this file, which the command `user` writes. Without it or
+    /// --keytab, every client is trusted
     #[arg(long, value_name = "FILE")]
     users_file: Option<PathBuf>,
     #[arg(skip)]
     users: Arc<OnceLock<Reloading<Users>>>,
+    /// Clients without a password log in with Kerberos, and need a role. This keytab has the keys
+    /// of postgres/HOST
+    #[arg(long, value_name = "FILE")]
+    keytab: Option<PathBuf>,
+    /// A further realm whose principals are users without @REALM, beside the keytab's. Can be
+    /// repeated
+    #[arg(long, value_name = "REALM", requires = "keytab")]
+    trusted_realm: Vec<String>,
+    #[arg(skip)]
+    kerberos: Arc<OnceLock<(Service, UserNames)>>,
     /// Encrypt the connections of clients with this certificate, in PEM, and refuse those that do
     /// not ask for TLS
     #[arg(long, value_name = "FILE", requires = "key_file")]
@@ -49,6 +60,10 @@ impl Access {
                 return Err(file::fail(path, "it has no user. Add one with the command `user`"));
             }
         }
+        if let Some(path) = &self.keytab {
+            let service = Service::open(path, None).map_err(Failure::new)?;
+            _ = self.kerberos.set((service, UserNames::new(self.trusted_realm.clone(), false)));
+        }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
             _ = self.acceptor.set(credentials.acceptor().offering(&["postgresql"]));
@@ -58,7 +73,8 @@ impl Access {
 
     /// Returns how clients log in, if they must.
     pub fn logins(&self) -> Option<Logins> {
-        let has_logins = self.needs_password() || self.trusted_ca_file.is_some();
+        let has_logins =
+            self.needs_password() || self.keytab.is_some() || self.trusted_ca_file.is_some();
         has_logins.then(|| Logins::from_file(self.users_file.as_deref()))
     }
 
@@ -77,19 +93,33 @@ impl Access {
         self.acceptor.get()
     }
 
+    /// Returns the keytab and the rule for names, if a user logs in with Kerberos. One who has a
+    /// password uses that, if the node takes passwords.
+    pub fn kerberos(&self, user: &str, of_role: Option<&str>) -> Option<&(Service, UserNames)> {
+        self.keytab.as_ref()?;
+        if self.needs_password() && (of_role.is_some() || self.users().contains(user)) {
+            return None;
+        }
+        Some(self.kerberos.get().expect("The platform prepares a system first."))
+    }
+
     /// Returns the verifier that a user's proof must match, or `None` if every client is trusted.
     /// The file comes before the verifier that the user's role has.
     pub fn verifier(&self, user: &str, of_role: Option<&str>) -> Option<Verifier> {
         if !self.needs_password() {
             return None;
         }
-        let users = self.users.get().expect("The platform prepares a system first.");
-        users.refresh();
-        // A deleted file has no users.
-        let users = users.get_unless_deleted().unwrap_or_default();
+        let users = self.users();
         match of_role.and_then(|text| text.parse().ok()) {
             Some(verifier) if !users.contains(user) => Some(verifier),
             _ => Some(users.verifier(user)),
         }
+    }
+
+    /// Returns the users that the file has now. A deleted file has none.
+    fn users(&self) -> Arc<Users> {
+        let users = self.users.get().expect("The platform prepares a system first.");
+        users.refresh();
+        users.get_unless_deleted().unwrap_or_default()
     }
 }

@@ -11,6 +11,7 @@ use net::tls::Acceptor;
 use node::tls::Credentials;
 
 use super::error::{Error, Result};
+use super::negotiate::Negotiator;
 use super::request::{Claims, chunk_size};
 use super::token;
 use super::users::{NAME_RULE, Users, is_name};
@@ -19,7 +20,8 @@ use super::users::{NAME_RULE, Users, is_name};
 const NOBODY: &str = "dr.who";
 
 const NO_LOGINS: &str = "This node has no way to log in. Start it with --users-file for tokens, \
-    with --trusted-ca-file for certificates, or with --trust-user-name on a trusted network.";
+    with --keytab for Kerberos, with --trusted-ca-file for certificates, or with --trust-user-name \
+    on a trusted network.";
 
 /// The flags.
 #[derive(clap::Args)]
@@ -33,6 +35,12 @@ pub struct Access {
     /// effect within a second
     #[arg(long, value_name = "FILE")]
     users_file: Option<PathBuf>,
+    /// A keytab with the keys of HTTP/HOST. A client logs in with Kerberos, as by curl --negotiate
+    #[arg(long, value_name = "FILE")]
+    keytab: Option<PathBuf>,
+    /// A further realm whose principals are users here, beside the keytab's. Can be repeated
+    #[arg(long, value_name = "REALM", requires = "keytab")]
+    trusted_realm: Vec<String>,
     /// Serve clients only over TLS (swebhdfs://), with this certificate in PEM
     #[arg(long, value_name = "FILE", requires = "key_file")]
     cert_file: Option<PathBuf>,
@@ -62,11 +70,15 @@ pub struct Access {
     users: OnceLock<Reloading<Users>>,
     #[arg(skip)]
     acceptor: OnceLock<Acceptor>,
+    #[arg(skip)]
+    negotiator: OnceLock<Negotiator>,
 }
 
 /// The proof of a user's name that a request brings besides its parameters.
 pub(super) struct Proof<'a> {
     pub bearer: Option<&'a str>,
+    /// The user of a verified ticket of Kerberos.
+    pub principal: Option<&'a str>,
     /// The common name of a verified certificate.
     pub certificate: Option<&'a str>,
 }
@@ -87,6 +99,10 @@ impl Access {
         if let Some(path) = &self.users_file {
             _ = self.users.set(Reloading::open(path, Users::parse).map_err(Failure::new)?);
         }
+        if let Some(path) = &self.keytab {
+            let opened = Negotiator::open(path, self.trusted_realm.clone());
+            _ = self.negotiator.set(opened.map_err(Failure::new)?);
+        }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
             _ = self.acceptor.set(credentials.acceptor().offering(&["http/1.1"]));
@@ -103,13 +119,14 @@ impl Access {
 
     /// Returns whether the flags give clients a way to log in.
     pub fn has_logins(&self) -> bool {
-        self.trust_user_name || self.users_file.is_some() || self.trusted_ca_file.is_some()
+        let has_proofs = self.users_file.is_some() || self.keytab.is_some();
+        self.trust_user_name || has_proofs || self.trusted_ca_file.is_some()
     }
 
     /// Returns how clients log in, if they must.
     pub fn logins(&self) -> Option<Logins> {
-        let has_tokens = self.users_file.is_some() && !self.trust_user_name;
-        let is_required = has_tokens || self.trusted_ca_file.is_some();
+        let has_proofs = self.users_file.is_some() || self.keytab.is_some();
+        let is_required = has_proofs && !self.trust_user_name || self.trusted_ca_file.is_some();
         is_required.then(|| Logins::from_file(self.users_file.as_deref()))
     }
 
@@ -150,11 +167,19 @@ impl Access {
         self.acceptor.get()
     }
 
-    /// Returns the user of a request. A token counts before a certificate, and that before a name.
+    /// Returns the logins with Kerberos, if the port has them.
+    pub(super) fn negotiator(&self) -> Option<&Negotiator> {
+        self.negotiator.get()
+    }
+
+    /// Returns the user of a request. A token counts first, then a ticket, a certificate, a name.
     pub(super) fn log_in(&self, claims: &Claims, proof: &Proof) -> Result<Login> {
         let token = claims.token.as_deref().or(proof.bearer).map(|it| self.check_token(it));
         let (proven, token) = token.transpose()?.unzip();
-        let user = match (proven.as_deref().or(proof.certificate), claims.user.as_deref()) {
+        let user = match (
+            proven.as_deref().or(proof.principal).or(proof.certificate),
+            claims.user.as_deref(),
+        ) {
             (Some(proven), Some(named)) if proven != named => {
                 return Err(Error::denied(format!(
                     "Usernames not matched: user.name is {named}, but the credentials are those of \
@@ -206,12 +231,16 @@ impl Access {
 
     fn advice(&self) -> String {
         let token = "a token, as `Authorization: Bearer TOKEN` or in the parameter `delegation`";
-        let ways = match (self.users_file.is_some(), self.trusted_ca_file.is_some()) {
-            (false, false) => return NO_LOGINS.into(),
-            (false, true) => "a certificate with a common name".into(),
-            (true, false) => token.into(),
-            (true, true) => format!("a certificate with a common name, or {token}"),
-        };
+        let all = [
+            (&self.trusted_ca_file, "a certificate with a common name"),
+            (&self.keytab, "a ticket of Kerberos, as `curl --negotiate -u :` does"),
+            (&self.users_file, token),
+        ];
+        let offered = all.iter().filter(|(file, _)| file.is_some()).map(|(_, way)| *way);
+        let ways = Vec::from_iter(offered).join(", or ");
+        if ways.is_empty() {
+            return NO_LOGINS.into();
+        }
         format!("Authentication required: this node does not believe user.name. Send {ways}.")
     }
 }

@@ -6,8 +6,9 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use http_body_util::BodyExt;
+use hyper::StatusCode;
 use hyper::body::Incoming;
-use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderMap, USER_AGENT};
+use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT, WWW_AUTHENTICATE};
 use net::http::Server;
 use net::tls::client_certificate;
 use node::tls::Certificate;
@@ -18,9 +19,9 @@ use tokio::time::{Sleep, sleep};
 
 use super::access::Access;
 use super::error::Error;
-use super::response;
 use super::route::Port;
 use super::transfer::STALL_TIMEOUT;
+use super::{negotiate, response};
 use crate::cluster::FileSystem;
 
 /// The time within which the head of the next request must have arrived.
@@ -66,6 +67,11 @@ async fn converse(port: &Port<'_>, stream: impl AsyncRead + AsyncWrite + Unpin) 
         let is_plain_java = is_plain_java(request.headers());
         let response = span.around(pin!(port.respond(request))).await;
         let mut response = response.unwrap_or_else(|error| response::failure(&error));
+        // Java reads only the last of these headers.
+        if response.status() == StatusCode::UNAUTHORIZED && port.access.negotiator().is_some() {
+            let scheme = HeaderValue::from_static(negotiate::SCHEME);
+            response.headers_mut().append(WWW_AUTHENTICATE, scheme);
+        }
         let headers = response.headers_mut();
         if is_plain_java && headers.get(CONTENT_TYPE).is_some_and(|it| it == response::JSON) {
             headers.remove(CONTENT_TYPE);

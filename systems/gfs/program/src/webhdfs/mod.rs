@@ -15,6 +15,7 @@ mod inodes;
 mod jmx;
 mod json;
 mod names;
+mod negotiate;
 mod parameters;
 mod request;
 mod response;

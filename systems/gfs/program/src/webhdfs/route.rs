@@ -1,11 +1,12 @@
 //! From an HTTP request to its response: the checks, the redirects, and the operations.
 
+use std::mem::discriminant;
 use std::net::SocketAddr;
 
 use gfs_names::acl::WRITE;
 use gfs_names::{Layout, Read, Special};
 use hyper::body::Incoming;
-use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue, LOCATION};
+use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue, LOCATION, WWW_AUTHENTICATE};
 use hyper::http::request::Parts;
 use hyper::http::uri::{Authority, Uri};
 use hyper::{Method, StatusCode};
@@ -18,6 +19,7 @@ use super::call::Call;
 use super::checksum::BYTES_PER_CRC;
 use super::error::{Error, Result};
 use super::json::Format;
+use super::negotiate::Negotiated;
 use super::parameters::{MAX_LONG, Parameters, decode};
 use super::request::{Claims, Operation, PREFIX, Request, Step, Transfer};
 use super::response::{self, Response};
@@ -42,6 +44,8 @@ struct Exchange {
     host: String,
     /// The caller's own token, if the request has brought it.
     token: Option<String>,
+    /// The pass for the second step, if the client has logged in with Kerberos.
+    pass: Option<String>,
 }
 
 impl Port<'_> {
@@ -51,15 +55,29 @@ impl Port<'_> {
         let query = head.uri.query().unwrap_or_default();
         if head.method == Method::GET && head.uri.path() == jmx::PATH {
             let mut given = Parameters::parse(query)?;
-            self.log_in(Claims::take(&mut given)?, &head.headers)?;
-            return jmx::beans(self.files, &host, given).await;
+            let (_, negotiated) = self.log_in(Claims::take(&mut given)?, &head.headers, None)?;
+            return Ok(prove(jmx::beans(self.files, &host, given).await, negotiated));
         }
         let request = Request::parse(&head.method, head.uri.path(), query, self.access.layout())?;
-        let Login { caller, token } = self.log_in(request.claims, &head.headers)?;
+        let (scope, is_second_step) = match &request.operation {
+            Operation::Transfer(transfer, step) => {
+                let operation = (discriminant(transfer), &request.path, &request.claims.acts_as);
+                (Some(format!("{operation:?}")), matches!(step, Step::Bytes))
+            }
+            _ => (None, false),
+        };
+        let accepted = if is_second_step { scope.as_deref() } else { None };
+        let (Login { caller, token }, negotiated) =
+            self.log_in(request.claims, &head.headers, accepted)?;
         ignored::log_once(&request.ignored);
         let files = self.files.with_reserve(reserve(&head.headers)?);
         let call = Call { files, caller, path: request.path };
-        self.execute(call, request.operation, Exchange { head, body, host, token }).await
+        let pass = match (self.access.negotiator(), &negotiated, scope) {
+            (Some(issuer), Some(it), Some(scope)) => Some(issuer.pass(&it.user, &scope)),
+            _ => None,
+        };
+        let exchange = Exchange { head, body, host, token, pass };
+        Ok(prove(self.execute(call, request.operation, exchange).await, negotiated))
     }
 
     async fn execute(
@@ -68,7 +86,7 @@ impl Port<'_> {
         operation: Operation,
         exchange: Exchange,
     ) -> Result<Response> {
-        let Exchange { head, body, host, token } = exchange;
+        let Exchange { head, body, host, token, pass } = exchange;
         let access = self.access;
         let (format, user) = (Format(access.superuser()), &call.caller.user);
         let value = match operation {
@@ -81,9 +99,9 @@ impl Port<'_> {
             Operation::Transfer(transfer, Step::Redirect { is_json, excluded }) => {
                 // Clients do not send the header Authorization on to another host.
                 let other = choose_node(&call, &transfer, &host, &excluded).await?;
-                let stays = head.headers.contains_key(AUTHORIZATION);
+                let stays = head.headers.contains_key(AUTHORIZATION) || pass.is_some();
                 let host = if stays { host } else { other.unwrap_or(host) };
-                return Ok(self.redirect(&host, &head.uri, is_json));
+                return Ok(self.redirect(&host, &head.uri, is_json, pass));
             }
             Operation::List => return names::list(call, format).await,
             Operation::QuotaUsage => return names::quota_usage(&call).await,
@@ -132,8 +150,21 @@ impl Port<'_> {
 
     /// Returns the user of a request. The password of `Basic` is a token. A node that believes
     /// names takes the name alone if it knows no such token, as HDFS ignores the password.
-    fn log_in(&self, mut claims: Claims, headers: &HeaderMap) -> Result<Login> {
-        let mut proof = Proof { bearer: bearer(headers), certificate: self.certificate.as_deref() };
+    fn log_in(
+        &self,
+        mut claims: Claims,
+        headers: &HeaderMap,
+        scope: Option<&str>,
+    ) -> Result<(Login, Option<Negotiated>)> {
+        let negotiated = match self.access.negotiator() {
+            Some(negotiator) => negotiator.log_in(&mut claims.token, scope, headers)?,
+            None => None,
+        };
+        let mut proof = Proof {
+            bearer: bearer(headers),
+            principal: negotiated.as_ref().map(|it| it.user.as_str()),
+            certificate: self.certificate.as_deref(),
+        };
         let basic = basic(headers);
         if let Some((user, password)) = &basic {
             let password = str::from_utf8(password).unwrap_or_default();
@@ -143,13 +174,14 @@ impl Port<'_> {
             if claims.user.is_none() && !user.is_empty() {
                 claims.user = Some(user.clone());
             }
-        } else if proof.bearer.is_none() && headers.contains_key(AUTHORIZATION) {
+        } else if proof.bearer.or(proof.principal).is_none() && headers.contains_key(AUTHORIZATION)
+        {
             return Err(Error::unauthenticated(
                 "The header Authorization must be `Bearer TOKEN`, or `Basic` with a token as the \
-                 password. GFS has no Kerberos.",
+                 password. `Negotiate` needs a node with --keytab.",
             ));
         }
-        self.access.log_in(&claims, &proof)
+        Ok((self.access.log_in(&claims, &proof)?, negotiated))
     }
 
     /// Names the new file in the response to `CREATE`.
@@ -188,15 +220,18 @@ impl Port<'_> {
         Ok(host.as_str().into())
     }
 
-    fn redirect(&self, host: &str, uri: &Uri, is_json: bool) -> Response {
+    fn redirect(&self, host: &str, uri: &Uri, is_json: bool, pass: Option<String>) -> Response {
+        let pass = pass.map(|pass| format!("delegation={pass}"));
         let is_of_step = |pair: &&str| {
             let name = decode(pair.split('=').next().unwrap_or_default()).unwrap_or_default();
+            let replaced = pass.as_ref().map(|_| "delegation");
             ["data", "noredirect", "excludedatanodes"]
-                .iter()
+                .into_iter()
+                .chain(replaced)
                 .any(|it| it.eq_ignore_ascii_case(&name))
         };
         let pairs = uri.query().unwrap_or_default().split('&').filter(|pair| !is_of_step(pair));
-        let query = Vec::from_iter(pairs.chain(["data=true"])).join("&");
+        let query = Vec::from_iter(pairs.chain(pass.as_deref()).chain(["data=true"])).join("&");
         let scheme = if self.has_tls { "https" } else { "http" };
         let location = format!("{scheme}://{host}{}?{query}", uri.path());
         // Hadoop's client sends UTF-8 without escapes, but reads a header as Latin-1.
@@ -210,6 +245,15 @@ impl Port<'_> {
         response.headers_mut().insert(LOCATION, location);
         response
     }
+}
+
+/// Adds the node's own proof to the response for a client that has sent a ticket, even to an error.
+fn prove(result: Result<Response>, negotiated: Option<Negotiated>) -> Response {
+    let mut response = result.unwrap_or_else(|error| response::failure(&error));
+    if let Some(proof) = negotiated.and_then(|it| it.proof) {
+        response.headers_mut().insert(WWW_AUTHENTICATE, proof);
+    }
+    response
 }
 
 /// Makes the checks of HDFS's first step. Returns another node for the second step, if that is

@@ -211,7 +211,7 @@ impl Command {
 impl Display for Write {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.updates[..] {
-            [] if self.next_key_check.is_some() => f.write_str("change the master key"),
+            _ if self.next_key_check.is_some() => f.write_str("change the master key"),
             [(name, _)] => write!(f, "write {name}"),
             all => write!(f, "write {} records", all.len()),
         }

@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::Derivation;
 use super::transaction::{Stop, View};
+use super::{Derivation, standing};
 use crate::account::attribute::{LOCKDOWN_KEYS, REQUIRES_PWCHANGE};
 use crate::account::{Modification, Record};
 use crate::admin::NewKeys;
@@ -18,6 +18,9 @@ use crate::database::Update;
 use crate::fault::{Fault, Reason};
 use crate::password_policy::PasswordPolicy;
 use crate::principal::{self, MAX_NAME, ROOT, is_management, is_reserved};
+
+/// The seconds that a ticket for the services of administrators lasts at least.
+const MIN_MANAGEMENT_LIFE: u32 = 180;
 
 /// The source of new keys. Without any types, a principal keeps those that it has, or gets all.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -43,8 +46,8 @@ impl View<'_> {
         let mut record = self.principal(name)?;
         self.apply(name, &mut record, change)?;
         // Without these principals, nobody could undo the change.
-        let is_closed = record.account.is_disabled()
-            || record.account.expires != 0
+        let is_closed = standing::check_service(&record.account, i64::MAX).is_err()
+            || record.account.max_life.is_some_and(|life| life < MIN_MANAGEMENT_LIFE)
             || record.principal.rights.is_login_only;
         if name == ROOT || is_management(name) && is_closed {
             return Err(Fault::reserved(name).into());
@@ -115,6 +118,13 @@ impl View<'_> {
     pub fn rename(&mut self, name: &str, new_name: &str) -> Result<(), Stop> {
         self.check_free(new_name)?;
         let mut record = self.remove(name)?;
+        if record.principal.is_locked(self.now.into()) {
+            return Err(Fault::new(Reason::Failure, format!("{name} is locked: unlock it")).into());
+        }
+        // The list would go to a name over which the author may have more power.
+        if !record.account.delegates_to.is_empty() && !self.author.principal.rights.is_admin {
+            return Err(Fault::denied().into());
+        }
         let salt = principal::salt(&self.kdc.realm, name);
         for key in &record.keys {
             record.account.salts.entry(key.kind()).or_insert_with(|| salt.clone());
@@ -144,8 +154,9 @@ impl View<'_> {
             self.require_format_3()?;
         }
         match self.stored(name)? {
-            Some(_) => Err(Fault::exists(name).into()),
-            None => Ok(()),
+            // In format 2, the database checks that, and recognises a retransmission.
+            Some(_) if self.realm.format >= 3 => Err(Fault::exists(name).into()),
+            _ => Ok(()),
         }
     }
 

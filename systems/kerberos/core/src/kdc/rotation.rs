@@ -68,6 +68,11 @@ impl Rotation {
         if realm.format < 3 {
             return Err("the database does not have format 3 yet".into());
         } else if realm.key_check != next.check() {
+            // A change that undoes an unfinished one would otherwise look complete at once.
+            let marked =
+                kdc.master_of(realm).and_then(|it| kdc.reseal(root, it, &mut self.entropy));
+            write.conditions.push((ROOT.into(), Some(Stamp::of(root))));
+            write.updates.push((ROOT.into(), Update::Amend(marked.map_err(|it| it.text)?)));
             write.next_key_check = Some(next.check());
         } else if next.can_open(root) {
             return Ok(None);

@@ -172,7 +172,8 @@ impl View<'_> {
         found.map(|(_, keys)| keys.clone()).ok_or(Stop::Derive(derivation))
     }
 
-    /// Returns the restrictions under which the author has a permission.
+    /// Returns the restrictions under which the author has a permission. The target must
+    /// be the subject of the transaction, or a name that is free.
     pub fn require(&self, wanted: Permission, target: Option<&str>) -> Result<Restrictions, Fault> {
         if self.author.principal.rights.is_admin {
             return Ok(Restrictions::default());
@@ -186,6 +187,11 @@ impl View<'_> {
             Permission::List => Reason::MayNotList,
             Permission::Extract => Reason::MayNotExtract,
         };
+        // The ACL cannot see who is an administrator, and the keys of one give every right.
+        let stored = target.and_then(|name| self.stored(name).ok().flatten());
+        if wanted != Permission::Inquire && stored.is_some_and(|it| it.rights.is_admin) {
+            return Err(Fault::new(reason, "only an administrator may change another one"));
+        }
         let found = self.kdc.acl.permits(&self.kdc.realm, &self.identity.name, wanted, target);
         found.cloned().ok_or_else(|| Fault::new(reason, "the client lacks this permission"))
     }

@@ -17,7 +17,7 @@ use crate::account::attribute::REQUIRES_HW_AUTH;
 use crate::account::{Account, MAX_ACCOUNT, Record};
 use crate::crypto::{Cipher, Key, KeyKind};
 use crate::password_policy::{MAX_HISTORY, PasswordPolicy};
-use crate::principal::{self, IMPORTED, is_built_in};
+use crate::principal::{self, IMPORTED};
 
 /// The principal whose keys encrypt those of earlier passwords.
 const HISTORY: &str = "kadmin/history";
@@ -103,6 +103,9 @@ impl Importer {
         let name = line.name.strip_suffix(&format!("@{realm}")).unwrap_or(&line.name);
         // MIT's kadmin asks for kadmin/admin if there is no kadmin/HOST.
         if name == MASTER || name.starts_with("kadmin/") {
+            if self.account(line).is_ok_and(|it| it.strings.contains_key("require_auth")) {
+                self.imported.losses.push(format!("{} no longer has require_auth", line.name));
+            }
             return Ok(());
         }
         if name != principal::ticket_service(&realm)
@@ -116,11 +119,11 @@ impl Importer {
         record.set_attributes(line.attributes);
         self.add_keys(name, line, &mut record)?;
         let policy = record.account.policy.as_ref().and_then(|name| self.policies.get(name));
-        // A dump does not say which keys come from passwords. Those of hosts almost never do.
-        let instance = name.split_once('/').map_or("", |(_, instance)| instance);
-        let is_of_host = instance.contains('.') || instance == "localhost" || is_built_in(name);
+        // A dump does not say which keys come from passwords. A stranger must not be able to lock a
+        // service that MIT never locks, so almost every name with an instance counts as one.
+        let is_service = name.split_once('/').is_some_and(|it| !["admin", "root"].contains(&it.1));
         let penalty = policy.and_then(PasswordPolicy::penalty);
-        record.principal.has_password = penalty.is_some() || !is_of_host;
+        record.principal.has_password = penalty.is_some() || !is_service;
         if let Some(penalty) = penalty.filter(|it| line.failures >= it.failures.into()) {
             record.principal.has_too_many_failures = true;
             record.principal.failures = (0..penalty.failures.into()).collect();
@@ -136,7 +139,7 @@ impl Importer {
             lose("is left out: its strings are too long");
             return Ok(());
         }
-        if record.keys.is_empty() && !line.keys.is_empty() {
+        if record.keys.is_empty() && !record.account.is_disabled() {
             if name == principal::ticket_service(&realm) {
                 return Err("it has no key for AES: add one with cpw -randkey -keepold".into());
             }

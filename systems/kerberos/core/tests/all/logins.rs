@@ -25,16 +25,21 @@ fn the_first_answer_asks_for_preauthentication_and_has_the_salt() {
     assert_eq!(Vec::<KeyRecipe>::decode(recipes).unwrap(), [expected]);
 }
 
-/// Go's `gokrb5` rejects a response that has the flag of RFC 6806, 11 and does not offer FAST.
+/// Go's `gokrb5` rejects a response that has the checksum of RFC 6806, 11 and does not offer FAST.
 #[test]
-fn a_login_declines_the_negotiation_of_fast() {
-    let (mut site, enc_pa_rep) = (Site::new(), 1 << 16);
+fn a_login_gets_a_checksum_of_its_request_and_the_offer_of_fast() {
+    let mut site = Site::new();
     let login = site.attempt("alice", "alice", TICKETS);
     let mut request = KdcRequest::decode_as(tag::AS_REQ, &login.bytes).unwrap();
-    let offer = Preauthentication { kind: 149, value: "".into() };
+    let offer = Preauthentication { kind: padata::REQ_ENC_PA_REP, value: "".into() };
     request.preauthentication.as_mut().unwrap().push(offer);
-    let response = site.send(&request.encode_as(tag::AS_REQ));
-    assert!(!login.finish(&response, None).unwrap().content.flags.has(enc_pa_rep));
+    let request = request.encode_as(tag::AS_REQ);
+    let content = login.finish(&site.send(&request), None).unwrap().content;
+    let checksum = realm::key("alice").checksum(56, &request);
+    let fast = Preauthentication { kind: padata::FX_FAST, value: "".into() };
+    assert!(content.flags.has(flag::ENC_PA_REP));
+    let expected = vec![Preauthentication::new(padata::REQ_ENC_PA_REP, &checksum), fast];
+    assert_eq!(content.preauthentication, Some(expected));
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! Tests of the core. They form one program, which is linked once.
 
+mod accounts;
 mod clocks;
 mod database;
 mod formats;
 mod logins;
 mod management;
+mod realms;
 mod support;
 mod tickets;
 

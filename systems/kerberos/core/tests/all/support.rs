@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use kerberos::admin::{Request, Response};
+use kerberos::account::Modification;
+use kerberos::admin::{NewKeys, Request, Response};
 use kerberos::client::{Client, Credential, TicketRequest};
 use kerberos::envelope::ADMINISTER;
 use kerberos::kdc::Policy;
 use kerberos::lab::realm::{self, Centre, TICKETS, after, arrival};
 use kerberos::messages::{Flags, RequestBody};
-use kerberos::principal::ADMIN_SERVICE;
+use kerberos::principal::{ADMIN_SERVICE, Rights};
 
 pub struct Site {
     pub centre: Centre,
@@ -92,11 +93,23 @@ impl Site {
         call.finish(&self.send(&call.bytes)).unwrap()
     }
 
+    /// Adds a principal whose key is that of its name, and counts as random.
+    pub fn add(&mut self, name: &str) {
+        let keys = NewKeys { keys: vec![realm::key(name)], has_password: false };
+        self.administer(Request::Add(name.into(), keys, Rights::default())).unwrap();
+    }
+
+    pub fn modify(&mut self, name: &str, set: impl FnOnce(&mut Modification)) {
+        let mut change = Modification::default();
+        set(&mut change);
+        self.administer(Request::Modify(name.into(), change)).unwrap();
+    }
+
     /// Makes a request as the administrator Bob.
     pub fn administer(&mut self, request: Request) -> Result<Response, String> {
         let ticket = self.log_in("bob", "bob", ADMIN_SERVICE).unwrap();
         match self.call("bob", &ticket, ADMINISTER, &kerberos::pack(&request)) {
-            (0, payload) => Ok(postcard::from_bytes(&payload).unwrap()),
+            (0, payload) => Ok(Response::decode(&payload).unwrap()),
             (_, text) => Err(String::from_utf8_lossy(&text).into()),
         }
     }

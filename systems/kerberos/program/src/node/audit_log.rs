@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use kerberos::audit::Event;
@@ -10,13 +11,15 @@ use serde::Serialize;
 use crate::dates;
 use crate::secrets::now;
 
-/// The name of the file in the data directory.
-const FILE: &str = "audit.log";
+/// The files in the data directory. The second has the changes once more, so that no flood of
+/// logins pushes them out.
+const ALL_EVENTS: &str = "audit.jsonl";
+const CHANGES: &str = "audit-changes.jsonl";
 
-/// The size in bytes at which that file is rotated: about 400,000 lines.
+/// The size in bytes at which each is rotated: about 400,000 lines.
 const MAX_FILE: u64 = 64 << 20;
 
-/// The number of rotated files. With the current one, they take at most 512 MiB.
+/// The number of rotated files. With the current one, those of one name take at most 512 MiB.
 const ROTATED_FILES: u32 = 7;
 
 /// The bytes after which a text is cut. No name is longer, but a request can claim one.
@@ -24,10 +27,17 @@ const MAX_TEXT: usize = 1024;
 
 /// The open log.
 pub struct AuditLog {
+    all: LogFile,
+    changes: LogFile,
+}
+
+struct LogFile {
     path: PathBuf,
     file: File,
     /// It is `None` for a file that the operator has named, and rotates.
     size: Option<u64>,
+    /// The second in which the node has last looked whether the operator has done so.
+    checked: i64,
     is_failing: bool,
 }
 
@@ -46,11 +56,13 @@ struct Line<'a> {
 impl AuditLog {
     /// Opens the named file, or else the one in the data directory.
     pub fn open(named: Option<&Path>, data: &Path) -> Result<AuditLog, String> {
-        let path = named.map_or(data.join(FILE), PathBuf::from);
-        let fail = |error| format!("cannot open the audit log {}: {error}", path.display());
-        let file = open(&path).map_err(fail)?;
-        let size = if named.is_some() { None } else { Some(file.metadata().map_err(fail)?.len()) };
-        Ok(AuditLog { path, file, size, is_failing: false })
+        Ok(AuditLog {
+            all: LogFile::open(
+                named.map_or(data.join(ALL_EVENTS), PathBuf::from),
+                named.is_none(),
+            )?,
+            changes: LogFile::open(data.join(CHANGES), true)?,
+        })
     }
 
     /// Appends an event. A full disk loses it, because logins must go on.
@@ -66,7 +78,23 @@ impl AuditLog {
         };
         let mut line = serde_json::to_vec(&line).expect("Texts have an encoding.");
         line.push(b'\n');
-        let written = self.append(&line);
+        self.all.write(&line);
+        if event.is_change() {
+            self.changes.write(&line);
+        }
+    }
+}
+
+impl LogFile {
+    fn open(path: PathBuf, is_own: bool) -> Result<LogFile, String> {
+        let fail = |error| format!("cannot open the audit log {}: {error}", path.display());
+        let file = open(&path).map_err(fail)?;
+        let size = if is_own { Some(file.metadata().map_err(fail)?.len()) } else { None };
+        Ok(LogFile { path, file, size, checked: 0, is_failing: false })
+    }
+
+    fn write(&mut self, line: &[u8]) {
+        let written = self.append(line);
         if let Err(error) = &written
             && !self.is_failing
         {
@@ -79,6 +107,13 @@ impl AuditLog {
     fn append(&mut self, line: &[u8]) -> io::Result<()> {
         if self.size.is_some_and(|size| size >= MAX_FILE) {
             self.rotate()?;
+        }
+        if self.size.is_none() && self.checked != now().seconds {
+            self.checked = now().seconds;
+            let own = self.file.metadata()?.ino();
+            if !fs::metadata(&self.path).is_ok_and(|it| it.ino() == own) {
+                self.file = open(&self.path)?;
+            }
         }
         // A failed write may have left a part of its line.
         if self.is_failing {

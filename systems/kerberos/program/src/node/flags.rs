@@ -42,8 +42,8 @@ pub struct Kerberos {
     /// repeated [default: the realms between the two names]
     #[arg(long, value_name = "REALM=VIA,...")]
     trust_path: Vec<TrustPath>,
-    /// Append a line of JSON for each login, ticket and change to this file [default: audit.log in
-    /// the data directory, rotated within 512 MiB]
+    /// Append a line of JSON for each login, ticket and change to this file [default: audit.jsonl
+    /// in the data directory, rotated within 512 MiB]
     #[arg(long, value_name = "FILE")]
     audit_log: Option<PathBuf>,
     /// The longest life of a ticket

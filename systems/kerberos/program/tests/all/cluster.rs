@@ -94,6 +94,18 @@ fn a_node_does_not_serve_with_another_master_key_or_realm() {
 }
 
 #[test]
+fn the_master_key_changes_while_the_nodes_serve() {
+    let next = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&next, "0123456789abcdef".repeat(4)).unwrap();
+    let flag = format!("--next-master-key-file={}", next.path().display());
+    let site = Site(Cluster::prepared(PROGRAM, 2, &[&flag], |_| {}));
+    let with_next = format!("list --master-key-file {}", next.path().display());
+    wait_for("the new master key", || site.run(1, &with_next).ok());
+    assert!(site.run(0, "list --master-key-file data/master.key").is_err());
+    site.run(0, "list").unwrap();
+}
+
+#[test]
 fn a_node_that_joins_with_another_master_key_does_not_cost_the_majority() {
     // Without a peer token the master key is the credential, and the node could not even join.
     let token = tempfile::NamedTempFile::new().unwrap();

@@ -49,6 +49,27 @@ fn principals_are_added_exported_listed_and_removed() {
 }
 
 #[test]
+fn an_account_is_closed_and_audited_and_moves_through_a_dump() {
+    let site = Site(Cluster::new(PROGRAM, 1));
+    let log_in = |site: &Site| site.log_in(0, "alice", key("alice", "secret")).err();
+    site.run(0, &format!("add alice --password secret {QUICK}")).unwrap();
+    site.run(0, "modify alice --expires 2001-02-03").unwrap();
+    assert_eq!(log_in(&site), Some(code::NAME_EXP));
+    let audit = fs::read_to_string(site.0.node_data(0).join("audit.jsonl")).unwrap();
+    let parts = ["127.0.0.1", "alice@SYNOD.TEST", "has expired"];
+    assert!(audit.lines().any(|line| parts.iter().all(|it| line.contains(it))), "{audit}");
+    fs::write(site.folder().join("password"), "master\r\n").unwrap();
+    site.run(0, "export dump --mit-password-file password").unwrap();
+    let import = "import dump --mit-password-file password";
+    assert!(site.run(0, import).unwrap_err().contains("--overwrite"));
+    site.run(0, "modify alice --expires never").unwrap();
+    assert_eq!(log_in(&site), None);
+    site.run(0, &format!("{import} --overwrite")).unwrap();
+    assert!(site.run(0, "list --json").unwrap().contains("2001-02-03T00:00:00Z"));
+    assert!(site.run(0, "modify alice --policy none").unwrap_err().contains("no policy is named"));
+}
+
+#[test]
 fn a_keytab_keeps_its_mode_and_no_other_file_gets_its_keys() {
     let site = Site(Cluster::new(PROGRAM, 1));
     let [keys, other] = ["keys", "other"].map(|name| site.folder().join(name));

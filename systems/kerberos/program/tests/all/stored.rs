@@ -53,6 +53,20 @@ fn a_node_serves_the_log_of_format_2() {
     assert_eq!(site.log_in(0, "carol", key("carol", "third")).err(), Some(code::CLIENT_REVOKED));
 }
 
+/// It continues the second sample, with a changed master key. Dave is disabled, Erin has a policy,
+/// and `host/www` may delegate.
+#[test]
+fn a_node_serves_the_log_and_the_backup_of_format_3() {
+    let restored = start("v3", |name| name == "master.key");
+    restored.run(0, &format!("restore {}", source("tests/samples/v3.backup").display())).unwrap();
+    for site in [start("v3", |_| true), restored] {
+        assert_has_the_sample(&site);
+        assert_eq!(site.log_in(0, "dave", key("dave", "fourth")).err(), Some(code::CLIENT_REVOKED));
+        assert!(site.run(0, "rekey erin --password short").unwrap_err().contains("too short"));
+        assert!(site.run(0, "list --json").unwrap().contains(r#""delegates_to":["alice"]"#));
+    }
+}
+
 #[test]
 fn a_new_cluster_restores_the_kept_backup_and_its_own() {
     let site = start("v1", |name| name == "master.key" || name == "backup");
@@ -81,7 +95,7 @@ fn the_stories_have_their_recorded_effects() {
 
 #[test]
 fn the_kept_backups_are_verified_without_a_cluster() {
-    testkit::check_kept_backups(PROGRAM, &["v1/backup", "v2.backup"], ("pages", 1));
+    testkit::check_kept_backups(PROGRAM, &["v1/backup", "v2.backup", "v3.backup"], ("pages", 1));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The beginning of a connection: TLS, the first packet, and the password.
+//! The beginning of a connection: TLS, the first packet, and the ticket or the password.
 
 use std::io;
 
@@ -6,8 +6,8 @@ use spanner_sql::Accounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::End;
 use super::socket::{Input, Output, Stream};
+use super::{End, kerberos};
 use crate::access::Access;
 use crate::protocol::{MAX_STARTUP_BYTES, Malformed, Opening, Reader, Startup, backend};
 use crate::scram::{self, Challenge, MECHANISM};
@@ -46,7 +46,7 @@ pub async fn open(mut stream: TcpStream, access: &Access) -> io::Result<Opened> 
     Ok(Opened { stream: Box::new(stream), has_tls: true, packet })
 }
 
-/// Settles the version of the protocol, and checks the client's password if it needs one.
+/// Settles the version of the protocol, and checks the client's ticket or password if it needs one.
 pub async fn log_in(
     startup: &Startup,
     access: &Access,
@@ -61,7 +61,10 @@ pub async fn log_in(
     if startup.minor > 0 || !startup.extensions.is_empty() {
         backend::negotiate_version(&mut output.buffer, &startup.extensions);
     }
-    if let Some(verifier) = access.verifier(user, accounts.verifier(user)) {
+    let of_role = accounts.verifier(user);
+    if let Some(keytab) = access.kerberos(user, of_role) {
+        kerberos::log_in(startup, keytab, accounts, input, output).await?;
+    } else if let Some(verifier) = access.verifier(user, of_role) {
         let mut exchange = async |code, data: &str| {
             backend::authentication(&mut output.buffer, code, data);
             output.flush().await?;

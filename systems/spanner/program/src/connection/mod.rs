@@ -1,6 +1,7 @@
 //! One connection of a client, from its first byte to its end.
 
 mod encoding;
+mod kerberos;
 mod login;
 mod messages;
 mod peer;

@@ -7,6 +7,10 @@ use super::startup::CancelKey;
 
 /// The code of AuthenticationOk.
 pub const AUTHENTICATED: i32 = 0;
+/// The code of AuthenticationGSS.
+pub const GSS: i32 = 7;
+/// The code of AuthenticationGSSContinue.
+pub const GSS_CONTINUE: i32 = 8;
 /// The code of AuthenticationSASL, which lists mechanisms.
 pub const SASL: i32 = 10;
 /// The code of AuthenticationSASLContinue.
@@ -30,8 +34,8 @@ pub fn signal(out: &mut Vec<u8>, tag: u8) {
 }
 
 /// Appends a step of the login.
-pub fn authentication(out: &mut Vec<u8>, code: i32, data: &str) {
-    Writer::new(out, b'R').int(code).bytes(data.as_bytes());
+pub fn authentication(out: &mut Vec<u8>, code: i32, data: impl AsRef<[u8]>) {
+    Writer::new(out, b'R').int(code).bytes(data.as_ref());
 }
 
 /// Appends NegotiateProtocolVersion, with the extensions that the server does not know.

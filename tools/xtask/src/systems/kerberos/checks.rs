@@ -4,23 +4,17 @@ use std::fs;
 use std::net::TcpListener;
 use std::os::fd::OwnedFd;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use super::realm::{Realm, SERVICE};
+use super::realm::{ENCTYPES, Realm, SERVICE, refuses, shows};
+use super::{services, site};
 use crate::install;
 use crate::process::{Run, command};
 use crate::system::Check;
 use crate::workspace::root;
-
-const ENCTYPES: [&str; 4] = [
-    "aes256-cts-hmac-sha1-96",
-    "aes128-cts-hmac-sha1-96",
-    "aes256-cts-hmac-sha384-192",
-    "aes128-cts-hmac-sha256-128",
-];
 
 pub const CHECKS: &[Check] = &[
     Check { name: "mit", about: "kinit, kvno, kpasswd, gss-client and gss-server", run: mit },
@@ -28,6 +22,19 @@ pub const CHECKS: &[Check] = &[
         name: "java",
         about: "the JDK's logins and GSS-API, with every type of key",
         run: java,
+    },
+    Check { name: "move", about: "a realm moves from MIT's KDC and back", run: site::move_realm },
+    Check { name: "kadmin", about: "kadmin, with policies and a kadm5.acl", run: site::administer },
+    Check {
+        name: "delegation",
+        about: "FAST, S4U2Self and S4U2Proxy",
+        run: site::armor_and_delegate,
+    },
+    Check { name: "trust", about: "tickets to and from a realm of MIT's KDC", run: site::trust },
+    Check {
+        name: "services",
+        about: "psql to Spanner, and curl to WebHDFS",
+        run: services::log_in,
     },
     Check { name: "chaos", about: "real processes under faults, while keys change", run: chaos },
 ];
@@ -107,17 +114,4 @@ fn java(program: &Path) -> Result<()> {
 fn chaos(program: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     command(program, "chaos --seed 6 --history").arg(folder.path().join("history.jsonl")).run()
-}
-
-fn shows(mut client: Command, text: &str) -> Result<()> {
-    let out = client.read()?;
-    ensure!(out.contains(text), "{client:?} does not show {text:?}:\n{out}");
-    Ok(())
-}
-
-fn refuses(mut client: Command, text: &str) -> Result<()> {
-    let ended = client.capture()?;
-    let is_refused = !ended.status.success() && ended.err.contains(text);
-    ensure!(is_refused, "{client:?} does not fail with {text:?}:\n{}", ended.err);
-    Ok(())
 }

@@ -4,6 +4,8 @@ mod bench;
 mod checks;
 mod differential;
 mod realm;
+mod services;
+mod site;
 
 use crate::system::System;
 

@@ -7,14 +7,21 @@ use std::path::{Path, PathBuf, absolute};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
 use crate::install;
 use crate::process::{Background, Run, command};
-use crate::workspace::find_program;
+use crate::workspace::kept_folder;
 
-const START_TIMEOUT: Duration = Duration::from_secs(60);
+pub const START_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub const ENCTYPES: [&str; 4] = [
+    "aes256-cts-hmac-sha1-96",
+    "aes128-cts-hmac-sha1-96",
+    "aes256-cts-hmac-sha384-192",
+    "aes128-cts-hmac-sha256-128",
+];
 
 /// The principal with random keys that every realm here has. The file `keytab` has them.
 pub const SERVICE: &str = "host/localhost";
@@ -27,10 +34,25 @@ pub struct Realm {
     pub folder: TempDir,
 }
 
-/// Returns a program of MIT's server. No chore installs it, because Debian would start it.
+/// Returns a program of MIT's server. Debian would start an installed one, so it is only unpacked.
 pub fn mit_server(name: &str) -> Result<PathBuf> {
-    let found = find_program(name).or_else(|_| find_program(&format!("/usr/sbin/{name}")));
-    found.context("on Debian, run: apt-get install krb5-kdc krb5-admin-server")
+    Ok(mit_servers()?.join("usr/sbin").join(name))
+}
+
+fn mit_servers() -> Result<PathBuf> {
+    // This package brings the libraries of MIT.
+    install::debian("kadmin", "krb5-user")?;
+    let folder = kept_folder("mit-servers")?;
+    if !folder.join("libraries").exists() {
+        let unpack = r#"set -e
+            apt-get -qq download $0 || { apt-get -qq update; apt-get -qq download $0; }
+            for package in *.deb; do dpkg -x "$package" .; done
+            ln -s usr/lib/*-linux-gnu* libraries"#;
+        let packages = "krb5-kdc krb5-admin-server libverto1 libverto-libev1 libev4";
+        let unpacked = command("sh", "-c").args([unpack, packages]).current_dir(&folder).read();
+        unpacked.context("cannot unpack MIT's servers, which need Debian")?;
+    }
+    Ok(folder)
 }
 
 impl Realm {
@@ -53,21 +75,27 @@ impl Realm {
 
     /// Runs MIT's KDC with our usual limits, without a log, and with these flags.
     pub fn of_mit(flags: &str) -> Result<Realm> {
+        Realm::of_mit_named("SYNOD.TEST", flags)
+    }
+
+    /// Runs such a KDC for a realm with any name.
+    pub fn of_mit_named(name: &str, flags: &str) -> Result<Realm> {
+        let plugins = mit_servers()?.join("libraries/krb5/plugins/kdb");
+        let plugins = plugins.display();
         let (port, folder) = (ports::reserve(1), tempfile::tempdir()?);
         let (address, path) = (format!("127.0.0.1:{port}"), folder.path().display());
         let configuration = format!(
-            "[libdefaults]\ndefault_realm = SYNOD.TEST\ndns_lookup_kdc = false\n\
+            "[libdefaults]\ndefault_realm = {name}\ndns_lookup_kdc = false\n\
              dns_lookup_realm = false\ndns_uri_lookup = false\ndns_canonicalize_hostname = false\n\
              qualify_shortname = \"\"\nrdns = false\n[logging]\ndefault = FILE:/dev/null\n\
-             [realms]\nSYNOD.TEST = {{\nkdc = {address}\nkdc_listen = {address}\n\
+             [dbmodules]\ndb_module_dir = {plugins}\n\
+             [realms]\n{name} = {{\nkdc = {address}\nkdc_listen = {address}\n\
              kdc_tcp_listen = {address}\ndatabase_name = {path}/principals\n\
              key_stash_file = {path}/stash\nmax_life = 1d\nmax_renewable_life = 7d\n\
              default_principal_flags = +preauth\ndisable_pac = true\n}}\n"
         );
         fs::write(folder.path().join("krb5.conf"), configuration)?;
-        let within = |name, words: &str| {
-            Ok::<_, anyhow::Error>(confine(&mit_server(name)?, words, folder.path()))
-        };
+        let within = |name, words: &str| tool(name, words, folder.path());
         within("kdb5_util", "create -s -P master")?.read()?;
         within("kadmin.local", &format!("addprinc -randkey {SERVICE}"))?.read()?;
         within("kadmin.local", &format!("ktadd -k keytab {SERVICE}"))?.read()?;
@@ -83,6 +111,11 @@ impl Realm {
     pub fn administer(&self, words: &str) -> Result<String> {
         let words = format!("{words} --endpoint 127.0.0.1:{}", self.ports[0]);
         self.confined(&self.program, &words).read()
+    }
+
+    /// Returns a command of one of MIT's tools for its database.
+    pub fn tool(&self, name: &str, words: &str) -> Result<Command> {
+        tool(name, words, self.folder.path())
     }
 
     /// Returns a command that knows only this realm.
@@ -111,10 +144,31 @@ impl Realm {
     }
 }
 
+fn tool(name: &str, words: &str, folder: &Path) -> Result<Command> {
+    let mut tool = confine(&mit_server(name)?, words, folder);
+    tool.env("LD_LIBRARY_PATH", mit_servers()?.join("libraries"));
+    Ok(tool)
+}
+
 fn confine(program: &Path, words: &str, folder: &Path) -> Command {
     let mut confined = command(program, words);
     confined.current_dir(folder).env("KRB5RCACHEDIR", folder).env("LC_ALL", "C").env("TZ", "UTC");
     confined.env("KRB5_CONFIG", "first.conf:krb5.conf").env("KRB5_KDC_PROFILE", "krb5.conf");
     confined.env("KRB5CCNAME", "FILE:cache").env("KRB5_KTNAME", "FILE:keytab");
     confined
+}
+
+/// Checks that a command succeeds, and prints a text.
+pub fn shows(mut client: Command, text: &str) -> Result<()> {
+    let out = client.read()?;
+    ensure!(out.contains(text), "{client:?} does not show {text:?}:\n{out}");
+    Ok(())
+}
+
+/// Checks that a command fails with a text.
+pub fn refuses(mut client: Command, text: &str) -> Result<()> {
+    let ended = client.capture()?;
+    let is_refused = !ended.status.success() && ended.err.contains(text);
+    ensure!(is_refused, "{client:?} does not fail with {text:?}:\n{}", ended.err);
+    Ok(())
 }

@@ -125,14 +125,15 @@ fn require_unless_own(view: &View, permission: Permission, name: &str) -> Result
 }
 
 fn set_keys(view: &mut View, name: &str, secret: &Secret, keeps_old: bool) -> Result<Output, Stop> {
-    if name == view.identity.name && view.require(ChangeKeys, Some(name)).is_err() {
+    let permitted = view.require(ChangeKeys, Some(name));
+    if name == view.identity.name {
         // A ticket for which the old key has paid cannot replace the new one.
-        if view.identity.version != view.author.principal.version {
+        if permitted.is_err() && view.identity.version != view.author.principal.version {
             return Err(Fault::outdated().into());
         }
         view.check_own_change()?;
     } else {
-        view.require(ChangeKeys, Some(name))?;
+        permitted?;
     }
     let record = view.set_keys(name, secret, keeps_old)?;
     Ok(match secret {
