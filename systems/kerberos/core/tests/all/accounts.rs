@@ -171,7 +171,8 @@ fn the_first_matching_line_of_the_acl_decides() {
     let mut site = Site::new();
     set_policy(&mut site, [0, 0, 3, 1, 1, 0, 0, 0]);
     site.add("mallory/web");
-    let acl = "\u{feff}# Helpers\r\nmallory xC carol\r\n* d \\\r\n*1/web\r\n*@LAB d *1/web\r\nmallory@* cl\r\n";
+    let acl = "\u{feff}# Helpers\r\nmallory xC carol\r\n* d \\\r\n*1/web\r\n\
+        *@LAB d *1/web\r\nmallory@* cl\r\n";
     site.centre.kdc.set_acl(Acl::parse(acl).unwrap());
     let mallory = &mut connect(&mut site, "mallory");
     for (procedure, name, password, expected) in [
