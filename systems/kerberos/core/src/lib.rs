@@ -7,12 +7,13 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`messages`], [`envelope`], [`admin`] | what travels |
+//! | [`messages`], [`extensions`], [`envelope`], [`admin`] | what travels |
 //! | [`crypto`] | keys, encryption and checksums |
 //! | [`database`], [`principal`] | what consensus replicates |
-//! | [`kdc`] | how one node answers a request |
+//! | [`account`], [`password_policy`], [`acl`] | what administrators set |
+//! | [`kdc`], [`audit`] | how one node answers a request, and what it notes |
 //! | [`acceptor`], [`client`] | the other two parties |
-//! | [`keytab`], [`backup`] | files |
+//! | [`keytab`], [`backup`], [`mit`] | files |
 //!
 //! Invariants: the database sees no key in the clear. The log orders a password attempt before its
 //! client learns the result.
@@ -20,26 +21,28 @@
 extern crate alloc;
 
 pub mod acceptor;
+pub mod account;
+pub mod acl;
 pub mod admin;
+pub mod audit;
 pub mod backup;
 pub mod client;
-pub mod crypto;
 pub mod database;
-mod der;
 pub mod envelope;
+pub mod extensions;
+mod fault;
 pub mod kdc;
-pub mod keytab;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod master;
-pub mod messages;
+pub mod mit;
 mod mutant;
+pub mod password_policy;
 pub mod principal;
-mod refusal;
 
+pub use gss::{Refusal, code, crypto, keytab, messages};
 pub use master::MasterKey;
 pub use mutant::Mutant;
-pub use refusal::{Refusal, code};
 
 /// A time of day.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
