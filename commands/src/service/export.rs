@@ -1,9 +1,11 @@
 //! The flags that send a node's spans to a collector.
 
 use std::fmt::Display;
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use clap::Args;
+use node::tls::Credentials;
 use spans::{Endpoint, Exporter, Rate, Settings};
 
 use crate::failure::Failure;
@@ -15,7 +17,8 @@ static INHERITED: OnceLock<Vec<String>> = OnceLock::new();
 #[derive(Args, Clone)]
 #[allow(missing_docs)]
 pub struct ExportFlags {
-    /// Send spans to this collector by OTLP: http://HOST:4318, or grpc://HOST:4317
+    /// Send spans to this collector by OTLP: http://HOST:4318, or grpc://HOST:4317. With https
+    /// or grpcs, OTEL_EXPORTER_OTLP_CERTIFICATE may name the file of a private CA
     #[arg(long, value_name = "URL")]
     pub otlp_endpoint: Option<Endpoint>,
     /// Sample one in this many of the requests that have no traceparent; with 0, none of them.
@@ -55,8 +58,29 @@ pub fn inherited() -> &'static [String] {
 /// Starts the export if there are settings. It ends when the result is dropped.
 ///
 /// # Errors
-/// Fails if the operating system refuses a thread.
+/// Fails if a file of TLS cannot be used, or if the operating system refuses a thread.
 pub fn start(settings: Option<Settings>) -> Result<Option<Exporter>, Failure> {
-    let started = settings.map(Exporter::start).transpose();
-    started.map_err(|error| Failure::new(format!("cannot export spans: {error}")))
+    let Some(settings) = settings else { return Ok(None) };
+    let failed = |why: String| Failure::new(format!("cannot export spans: {why}"));
+    let started = if settings.endpoint.has_tls() {
+        let credentials = read_credentials().map_err(failed)?;
+        Exporter::start_with_tls(settings, move || credentials.client())
+    } else {
+        Exporter::start(settings)
+    };
+    started.map(Some).map_err(|error| failed(error.to_string()))
+}
+
+/// Reads the files that OpenTelemetry's variables name. Without them, the public CAs are trusted.
+fn read_credentials() -> Result<Credentials, String> {
+    let file = |name: &str| {
+        let variables = ["TRACES_", ""].map(|signal| format!("OTEL_EXPORTER_OTLP_{signal}{name}"));
+        variables.iter().filter_map(std::env::var_os).find(|it| !it.is_empty()).map(PathBuf::from)
+    };
+    let own = match (file("CLIENT_CERTIFICATE"), file("CLIENT_KEY")) {
+        (Some(certificate), Some(key)) => Some((certificate, key)),
+        (None, None) => None,
+        _ => return Err("set both OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and _CLIENT_KEY".into()),
+    };
+    Credentials::for_client(file("CERTIFICATE"), own, false).map_err(|error| error.to_string())
 }

@@ -1,15 +1,16 @@
 //! The queue of finished spans, and the thread that sends them to a collector.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use hyper::HeaderMap;
 use tokio::runtime::{Builder, Runtime};
+use tokio_rustls::rustls::ClientConfig;
 
-use crate::endpoint::{Endpoint, Rejection};
+use crate::endpoint::{Endpoint, Rejection, TlsSource};
 use crate::record::{Record, Value};
 use crate::sampling::{Rate, is_exporting, set_rate};
 use crate::{headers, lock, otlp};
@@ -40,7 +41,7 @@ static SENT: AtomicU64 = AtomicU64::new(0);
 static DROPPED: AtomicU64 = AtomicU64::new(0);
 
 /// Where spans go, and how their process is named there.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settings {
     /// The collector.
     pub endpoint: Endpoint,
@@ -72,9 +73,28 @@ impl Exporter {
     /// Starts the export. A process has at most one at a time.
     ///
     /// # Errors
-    /// Fails if one runs already, if `OTEL_EXPORTER_OTLP_HEADERS` is invalid, or if the operating
-    /// system refuses a thread.
+    /// Fails if one runs already, if `OTEL_EXPORTER_OTLP_HEADERS` is invalid, if the operating
+    /// system refuses a thread, or if the endpoint has TLS.
     pub fn start(settings: Settings) -> io::Result<Exporter> {
+        if settings.endpoint.has_tls() {
+            return Err(io::Error::other("this endpoint needs Exporter::start_with_tls"));
+        }
+        Exporter::spawn(settings, None)
+    }
+
+    /// Starts the export to an endpoint that may have TLS. It calls `tls` for each connection, so
+    /// certificates can change.
+    ///
+    /// # Errors
+    /// Fails for the other reasons of [`Exporter::start`].
+    pub fn start_with_tls(
+        settings: Settings,
+        tls: impl Fn() -> Arc<ClientConfig> + Send + 'static,
+    ) -> io::Result<Exporter> {
+        Exporter::spawn(settings, Some(Box::new(tls)))
+    }
+
+    fn spawn(settings: Settings, tls: Option<TlsSource>) -> io::Result<Exporter> {
         if is_exporting() {
             return Err(io::Error::other("this process exports its spans already"));
         }
@@ -88,7 +108,7 @@ impl Exporter {
         let (quiet_until, batch) = (Instant::now(), Vec::new());
         let headers = headers::from_environment()?;
         let mut uploads =
-            Uploads { endpoint, headers, resource, runtime, batch, attempts: 0, quiet_until };
+            Uploads { endpoint, tls, headers, resource, runtime, batch, attempts: 0, quiet_until };
         let ((stop, stopping), (end, ended)) = (mpsc::channel(), mpsc::channel());
         thread::Builder::new().name("spans".into()).spawn(move || {
             while stopping.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
@@ -129,6 +149,7 @@ pub(crate) fn push(record: &Record) {
 /// The state of the thread.
 struct Uploads {
     endpoint: Endpoint,
+    tls: Option<TlsSource>,
     headers: HeaderMap,
     resource: Vec<(&'static str, Value)>,
     runtime: Runtime,
@@ -166,9 +187,8 @@ impl Uploads {
 
     fn post(&self) -> Result<Option<Rejection>, String> {
         let message = otlp::encode(&self.resource, &self.batch);
-        let post = async {
-            tokio::time::timeout(TIMEOUT, self.endpoint.post(&message, &self.headers)).await
-        };
+        let post = self.endpoint.post(&message, &self.headers, self.tls.as_ref());
+        let post = async { tokio::time::timeout(TIMEOUT, post).await };
         let result = self.runtime.block_on(post).map_err(|_| "it does not answer")?;
         result.map_err(|error| error.to_string())
     }
@@ -188,7 +208,8 @@ impl Uploads {
                 event = "tracing",
                 "cannot send spans to {}: {why}. Check that a collector runs there. Collectors \
                  usually take http:// on port 4318 and grpc:// on 4317. A token goes into \
-                 OTEL_EXPORTER_OTLP_HEADERS",
+                 OTEL_EXPORTER_OTLP_HEADERS, and the file of a private CA into \
+                 OTEL_EXPORTER_OTLP_CERTIFICATE",
                 self.endpoint
             );
         }

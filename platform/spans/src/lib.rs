@@ -5,12 +5,16 @@
 //! span that is not recorded allocates nothing and reads no clock.
 //!
 //! A finished span goes to the [`recent`] ones, which the console draws. If its trace is sampled
-//! and an [`Exporter`] runs, it also goes to a collector. Neither ever blocks a request.
+//! and an `Exporter` runs, it also goes to a collector. Neither ever blocks a request.
 
 mod context;
+#[cfg(feature = "export")]
 mod endpoint;
+#[cfg(feature = "export")]
 mod export;
+#[cfg(feature = "export")]
 mod headers;
+#[cfg(feature = "export")]
 mod otlp;
 mod record;
 mod sampling;
@@ -18,7 +22,9 @@ mod scope;
 mod span;
 
 pub use context::{Context, HEADER};
+#[cfg(feature = "export")]
 pub use endpoint::Endpoint;
+#[cfg(feature = "export")]
 pub use export::{Counts, Exporter, MAX_QUEUED, Settings, counts};
 pub use record::{Kind, MAX_TEXT, Record, Value, now, recent};
 pub use sampling::{Rate, record_next};

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::context::Context;
-use crate::{export, lock};
+use crate::lock;
 
 /// The bytes of a name, a text or an error that a span keeps.
 pub const MAX_TEXT: usize = 256;
@@ -75,8 +75,9 @@ impl Record {
 
     /// Passes the span to the console, and to the exporter if its trace is sampled.
     pub fn finish(self) {
+        #[cfg(feature = "export")]
         if self.context.is_sampled {
-            export::push(&self);
+            crate::export::push(&self);
         }
         self.remember();
     }

@@ -45,6 +45,7 @@ pub fn record_next() {
 }
 
 /// Sets the rate of the exporter that runs, if one does.
+#[cfg(feature = "export")]
 pub(crate) fn set_rate(rate: Option<Rate>) {
     IS_EXPORTING.store(rate.is_some(), Relaxed);
     THRESHOLD.store(rate.map_or(0, |rate| rate.0), Relaxed);

@@ -52,5 +52,7 @@ fn an_endpoint_has_a_scheme_and_a_port() {
     for text in ["", "a:1", "http://a", "http://:1", "http://u@a:1", "grpc://a:1/b", "ftp://a:1"] {
         assert!(parse(text).unwrap_err().contains("neither"), "{text}");
     }
-    assert!(parse("https://a").unwrap_err().contains("without TLS"));
+    assert_eq!(parse("https://a").unwrap(), "https://a:443/v1/traces");
+    assert_eq!(parse("grpcs://[::1]:4317").unwrap(), "grpcs://[::1]:4317");
+    assert!(parse("https://a:99999").is_err());
 }

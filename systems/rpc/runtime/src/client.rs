@@ -11,7 +11,7 @@ use rpc::message::{Call, Credential, Reply};
 use xdr::Encoded;
 
 use crate::link::{Address, Link};
-use crate::{Procedure, Transport};
+use crate::{Procedure, Transport, trace};
 
 /// The time after which a call fails, as in the C library.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(25);
@@ -135,9 +135,10 @@ impl Client {
             (Transport::Local, Semantics::AtMostOnce) => Semantics::Maybe,
             (_, semantics) => semantics,
         });
+        let span = trace::call(program, version, procedure);
         let result = self.run(Attempt { header, arguments, deadline, interval: FIRST_INTERVAL });
         self.used = Instant::now();
-        result
+        trace::finish(span, result)
     }
 
     fn new(address: Address) -> Client {

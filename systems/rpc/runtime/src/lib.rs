@@ -16,6 +16,7 @@ mod procedure;
 mod server;
 mod stream;
 pub mod tasks;
+mod trace;
 
 pub use caller::{Caller, Transport};
 pub use client::Client;

@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use xdr::Encoded;
 
-use crate::{Caller, Procedure, Transport};
+use crate::{Caller, Procedure, Transport, trace};
 
 /// The number of a connection's calls that run, or whose replies wait. A client that never reads
 /// holds no more than these.
@@ -155,7 +155,9 @@ impl Client {
         self.xid = self.xid.wrapping_add(1);
         let (xid, credential) = (self.xid, self.credential.clone());
         let call = Call { xid, program, version, procedure: number, credential, stamp: None };
-        procedure.result(self.exchange(call, procedure.request(arguments)?).await?)
+        let span = trace::call(program, version, number);
+        let result = self.exchange(call, procedure.request(arguments)?).await;
+        procedure.result(trace::finish(span, result)?)
     }
 
     async fn exchange(&mut self, call: Call, arguments: Encoded) -> Result<Bytes, CallError> {

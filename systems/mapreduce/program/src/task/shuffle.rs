@@ -8,6 +8,7 @@ use mapreduce::names::AttemptId;
 use mapreduce::shuffle::{Next, Outcome, Shuffle, Source};
 use net::Backoff;
 use node::request_queue::lock;
+use spans::{Kind, Span};
 
 use super::context::{Context, LocalJob};
 use super::runs::{Extent, LostMaps, Run, RunWriter};
@@ -34,6 +35,8 @@ struct Transfer {
     connection: Connection,
     writer: RunWriter,
     block: Vec<u8>,
+    /// It lasts as long as the connection.
+    span: Span,
 }
 
 enum CopyError {
@@ -51,6 +54,7 @@ pub fn fetch(
 ) -> io::Result<Vec<Run>> {
     let partition = context.id.task.index;
     let mut shuffle = Shuffle::new(partition, sources, &peers.own, None);
+    let mut span = Span::here("shuffle", Kind::Internal);
     let mut transfer = None;
     let mut backoff = BACKOFF;
     while let Some(source) = shuffle.source() {
@@ -58,7 +62,7 @@ pub fn fetch(
             own_runs(context.job, source.maps[0], partition)
                 .map_or(Outcome::Missing, Outcome::Fetched)
         } else {
-            match copy_next(context, source, peers, &mut transfer) {
+            match span.run(|| copy_next(context, source, peers, &mut transfer)) {
                 Ok(outcome) => outcome,
                 Err(CopyError::Local(error)) => return Err(error),
                 Err(CopyError::Connection(error)) => {
@@ -67,6 +71,9 @@ pub fn fetch(
                 }
             }
         };
+        if let (Some(transfer), Some(why)) = (&mut transfer, describe_failure(&outcome)) {
+            transfer.span.fail(why);
+        }
         match shuffle.record(outcome) {
             Next::Continue => {}
             Next::NextSource => {
@@ -78,10 +85,24 @@ pub fn fetch(
                 std::thread::park_timeout(backoff.pause());
                 context.tracker.advance()?;
             }
-            Next::GiveUp(maps) => return Err(io::Error::other(LostMaps(maps))),
+            Next::GiveUp(maps) => {
+                span.fail("the outputs of some maps are lost");
+                return Err(io::Error::other(LostMaps(maps)));
+            }
         }
     }
-    Ok(shuffle.into_runs().flatten().collect())
+    let runs = Vec::from_iter(shuffle.into_runs().flatten());
+    span.set("bytes", runs.iter().map(|run| run.extent.length as i64).sum::<i64>());
+    Ok(runs)
+}
+
+fn describe_failure(outcome: &Outcome<Vec<Run>>) -> Option<&'static str> {
+    match outcome {
+        Outcome::Fetched(_) => None,
+        Outcome::Missing => Some("the worker lacks an output"),
+        Outcome::Damaged => Some("an output is damaged"),
+        Outcome::Disconnected => Some("the connection has failed"),
+    }
 }
 
 /// Copies the first pending map of a worker, and opens a connection for that if there is none.
@@ -91,7 +112,7 @@ fn copy_next(
     peers: &Peers,
     transfer: &mut Option<Transfer>,
 ) -> Result<Outcome<Vec<Run>>, CopyError> {
-    let Transfer { connection, writer, block } = match transfer {
+    let Transfer { connection, writer, block, .. } = match transfer {
         Some(open) => open,
         None => transfer.insert(Transfer::open(context, source, peers)?),
     };
@@ -120,11 +141,15 @@ impl Transfer {
     /// Asks a worker for all its pending maps.
     fn open(context: &Context<'_>, source: &Source, peers: &Peers) -> Result<Transfer, CopyError> {
         let (maps, partition) = (source.maps.clone().into(), context.id.task.index);
-        let (mut connection, _) =
-            peers.dialer.connect(&source.address, peers.timeout).map_err(CopyError::Connection)?;
+        let mut span = Span::here("fetch", Kind::Client);
+        span.set("server.address", source.address.as_str());
+        span.set("maps", source.maps.len() as i64);
+        let connected = peers.dialer.connect(&source.address, peers.timeout);
+        let connected = connected.inspect_err(|error| span.fail(error.kind()));
+        let (mut connection, _) = connected.map_err(CopyError::Connection)?;
         connection.send(&Request::Fetch { maps, partition }).map_err(CopyError::Connection)?;
         let writer = RunWriter::new(context.job.folder()).map_err(CopyError::Local)?;
-        Ok(Transfer { connection, writer, block: vec![0; BLOCK] })
+        Ok(Transfer { connection, writer, block: vec![0; BLOCK], span })
     }
 }
 

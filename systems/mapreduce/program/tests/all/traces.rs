@@ -18,4 +18,5 @@ fn a_trace_follows_a_task_into_gfs() {
     site.folder.write("in", "a line\n");
     result(&mut site.command("run|-input|in|-output|gfs:///out|-mapper|cat|-reducer|cat"));
     wait_for("a reduce with a span of GFS", || collector.find("reduce task", ("service", "gfs")));
+    wait_for("its shuffle", || collector.find("reduce task", ("name", "shuffle")));
 }

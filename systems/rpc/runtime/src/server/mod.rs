@@ -20,7 +20,7 @@ use rpc::server::{Admission, CallId, Fingerprint, Limits};
 use xdr::Encoded;
 
 use crate::local::Lender;
-use crate::{Caller, Service, Transport};
+use crate::{Caller, Service, Transport, trace};
 
 /// The lease of a datagram without a stamp. The C library gives up after 25 s.
 const PLAIN_LEASE: Duration = Duration::from_secs(30);
@@ -172,8 +172,10 @@ impl Server {
         }
         // A result may be a slice of the arguments, and then keeps all of them in memory.
         let held = arguments.len() + REPLY_OVERHEAD;
-        let result = catch_unwind(AssertUnwindSafe(|| service?.call(&caller, arguments)));
-        let result = match result.unwrap_or(Err(Refusal::SystemError)) {
+        let span = trace::execution(&caller);
+        let call = AssertUnwindSafe(|| service?.call(&caller, arguments));
+        let result = span.run(|| catch_unwind(call)).unwrap_or(Err(Refusal::SystemError));
+        let result = match trace::finish(span, result) {
             // A client would take these two for the loss of its session, and repeat the call.
             Err(Refusal::Auth(AuthError::RejectedCredential | AuthError::BadCredential))
                 if matches!(id, Some(CallId::Stamped(..))) =>
