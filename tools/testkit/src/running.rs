@@ -43,6 +43,18 @@ impl Running {
         }
     }
 
+    /// Waits until standard output meets a condition. Panics if the process exits first.
+    #[track_caller]
+    pub fn wait_until(&mut self, what: &str, is_met: impl Fn(&str) -> bool) {
+        self.read_while(what, |log| !is_met(log));
+        assert!(is_met(&self.log), "No {what:?} before the exit in:\n{}", self.log);
+    }
+
+    /// Returns the ID of the process.
+    pub fn pid(&self) -> u32 {
+        self.process.as_ref().expect("Only dropping takes the process.").pid()
+    }
+
     /// Waits until the process exits by itself.
     #[track_caller]
     pub fn wait_for_exit(&mut self) -> Exit {

@@ -104,6 +104,12 @@ impl Breaker {
         self.state = BreakerState::Closed { failures: 0 };
     }
 
+    /// Closes it without a probe. The outcomes of earlier requests no longer count.
+    pub fn reset(&mut self) {
+        self.generation += 1;
+        self.state = BreakerState::Closed { failures: 0 };
+    }
+
     /// Records a failure, and returns whether it has opened a closed breaker.
     pub fn fail(&mut self, permit: Permit, policy: &Policy, now: Moment) -> bool {
         let is_absent = policy.breaker_failures == 0 || self.mutant == Some(Mutant::Unprotected);

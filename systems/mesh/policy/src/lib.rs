@@ -10,13 +10,15 @@
 //! 4. [`release`](Upstream::release) returns the place. It may follow any of the other steps,
 //!    because a client can leave at any moment.
 //!
-//! [`IdleConnections`] and [`Dialing`] choose the connection of an attempt.
+//! [`IdleConnections`] and [`Dialing`] choose the connection of an attempt. On the side of the
+//! service, [`Access`] decides who may call.
 //!
 //! A request that may have reached an instance is repeated only if it is idempotent, and only
 //! within the budget. So a service executes any other request at most once.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
+mod access;
 mod breaker;
 mod budget;
 mod failures;
@@ -27,6 +29,7 @@ mod policy;
 mod pool;
 mod upstream;
 
+pub use access::{Access, Denial};
 pub use breaker::BreakerState;
 pub use failures::Failures;
 pub use interface::{Attempt, Counters, InstanceStatus, Mutant, Outcome, Refusal};

@@ -58,6 +58,8 @@ pub struct Call {
     /// The moment from which the timeout counts.
     since: Moment,
     retries: u32,
+    /// The limit at its admission. A new policy must not put it beyond that.
+    max_retries: u32,
     /// The numbers of the instances of earlier attempts.
     tried: Vec<u64>,
     /// The number of the instance that serves it now.
@@ -101,6 +103,15 @@ impl<A: Clone + Ord> Upstream<A> {
         }
     }
 
+    /// Replaces the policy. Calls in flight keep their places, so a smaller bulkhead admits nobody
+    /// until enough of them have ended. Breakers keep their state, unless the policy has none.
+    pub fn set_policy(&mut self, policy: Policy) {
+        if policy.breaker_failures == 0 {
+            self.instances.iter_mut().for_each(|instance| instance.breaker.reset());
+        }
+        self.policy = policy;
+    }
+
     /// Takes a place in the bulkhead.
     ///
     /// # Errors
@@ -114,8 +125,15 @@ impl<A: Clone + Ord> Upstream<A> {
         self.counters.admitted += 1;
         self.budget.deposit(&self.policy);
         let is_idempotent = is_idempotent || self.mutant == Some(Mutant::RetriesEverything);
-        let tried = Vec::new();
-        Ok(Call { is_idempotent, since: now, retries: 0, tried, instance: None, permit: None })
+        Ok(Call {
+            is_idempotent,
+            since: now,
+            retries: 0,
+            max_retries: self.policy.retries,
+            tried: Vec::new(),
+            instance: None,
+            permit: None,
+        })
     }
 
     /// Begins the first attempt of a call.
@@ -281,7 +299,7 @@ impl<A: Clone + Ord> Upstream<A> {
 
     fn begin(&mut self, call: &mut Call, index: usize, delay: Duration, now: Moment) -> Attempt<A> {
         assert!(call.tried.len() < MAX_ATTEMPTS, "A request has a bounded number of attempts.");
-        assert!(call.retries <= self.policy.retries, "A request has a bounded number of retries.");
+        assert!(call.retries <= call.max_retries, "A request has a bounded number of retries.");
         let instance = &mut self.instances[index];
         instance.in_flight += 1;
         call.instance = Some(instance.number);
@@ -303,7 +321,7 @@ impl<A: Clone + Ord> Upstream<A> {
     }
 
     fn has_retries(&self, call: &Call) -> bool {
-        call.is_idempotent && call.retries < self.policy.retries
+        call.is_idempotent && call.retries < call.max_retries
     }
 
     fn has_budget(&self) -> bool {

@@ -23,6 +23,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 use serde_json::{Value, json};
+use tokio::sync::watch;
 
 use crate::lock;
 use crate::pool::Pool;
@@ -68,8 +69,13 @@ impl Metrics {
 
 /// Answers requests about these routes, forever.
 pub async fn serve(port: LimitedPort, routes: Vec<Arc<Route>>) {
-    let routes = Arc::new(Routes(routes));
+    serve_current(port, watch::channel(routes).1).await;
+}
+
+/// Answers requests about the latest routes in a channel, forever.
+pub async fn serve_current(port: LimitedPort, routes: watch::Receiver<Vec<Arc<Route>>>) {
     let serving = Server::admin().serve(port, move |request, _| {
+        let routes = Routes(routes.borrow().clone());
         std::future::ready(routes.respond(request.method(), request.uri().path()))
     });
     serving.await;

@@ -12,16 +12,19 @@ use hyper::upgrade::OnUpgrade;
 use hyper::{Method, Request, Response, StatusCode, Version};
 use mesh_policy::{Attempt, Dialing, Outcome, UNLIMITED, is_idempotent};
 use spans::Span;
+use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::download::{Download, ResponseBody};
 use crate::headers::{self, Head, UNSENT};
 use crate::incoming::CheckedBody;
+use crate::interim::Interims;
 use crate::pool::{Lease, Pool};
 use crate::problem::{Problem, cause};
 use crate::route::{Place, Route, Settings};
-use crate::upload::{Progress, Upload};
-use crate::{trace, tunnel};
+use crate::trace;
+use crate::tunnel::Upgrade;
+use crate::upload::{Progress, RequestBody, Upload};
 
 /// The largest body that [`Route::fetch`] reads.
 const MAX_FETCHED: usize = 16 << 20;
@@ -31,8 +34,9 @@ pub struct Exchange<'a> {
     pub route: &'a Arc<Route>,
     pub head: Head,
     pub upload: Option<Upload>,
-    /// The client's connection after an upgrade.
-    pub upgrade: Option<OnUpgrade>,
+    pub upgrade: Option<Upgrade>,
+    /// The way to a client that takes interim responses.
+    pub interims: Option<&'a Interims>,
     /// The span of the request.
     pub span: Span,
 }
@@ -185,14 +189,8 @@ impl Exchange<'_> {
         let mut dialing = Dialing::new(at.max_idle, None);
         loop {
             let max_idle = dialing.max_idle();
-            let mut lease = at.to.lease(&self.route.settings, self.head.is_http2, max_idle).await?;
-            let mut request = self.head.request();
-            let awaits_continue = self.head.awaits_continue;
-            if self.upload.as_ref().is_some_and(|it| !it.attach(&mut request, awaits_continue)) {
-                let why = "the body is too large to be sent again";
-                return Err(Problem::of_client(StatusCode::BAD_GATEWAY, why));
-            }
-            match lease.send(request).await {
+            let mut lease = at.to.lease(self.route, self.head.is_http2, max_idle).await?;
+            match lease.send(self.request()?).await {
                 Ok(response) => return Ok((response, lease)),
                 Err(Problem { outcome: Some(outcome), .. })
                     if self.can_replay()
@@ -200,6 +198,24 @@ impl Exchange<'_> {
                 Err(problem) => return Err(problem),
             }
         }
+    }
+
+    /// Returns the request of one attempt, with its body.
+    fn request(&self) -> Result<Request<RequestBody>, Problem> {
+        let mut request = self.head.request();
+        let wanted = self.head.awaits_continue.then(|| Arc::new(Notify::new()));
+        if self.upload.as_ref().is_some_and(|it| !it.attach(&mut request, wanted.clone())) {
+            let why = "the body is too large to be sent again";
+            return Err(Problem::of_client(StatusCode::BAD_GATEWAY, why));
+        }
+        if let Some(sink) = self.interims.map(Interims::sink) {
+            hyper::ext::on_informational(&mut request, move |response| match response.status() {
+                // `hyper` sends the client its own once the body is read.
+                StatusCode::CONTINUE => wanted.iter().for_each(|it| it.notify_one()),
+                status => sink.push(status, response.headers()),
+            });
+        }
+        Ok(request)
     }
 
     /// Blames the client if its own body has failed, so that it cannot open a breaker.
@@ -216,29 +232,43 @@ impl Exchange<'_> {
         self.upload.as_ref().is_none_or(Upload::can_replay)
     }
 
-    fn deliver(&mut self, reply: Reply, place: Place) -> Response<ResponseBody> {
-        let Reply { mut head, download, lease, .. } = reply;
-        let is_switching = head.status == StatusCode::SWITCHING_PROTOCOLS;
-        let protocol = is_switching.then(|| head.headers.remove(UPGRADE)).flatten();
-        headers::remove_hop_by_hop(&mut head.headers);
-        // In HTTP/1.1, only a body without a length can have trailers.
+    /// Returns whether a response may have trailers, which only chunks can carry in HTTP/1.1.
+    fn needs_chunks(&self, head: &Parts, download: &Download) -> bool {
         let is_expected = head.headers.contains_key(TRAILER)
             || self.head.headers.contains_key(TE)
             || headers::has_type(&head.headers, "application/grpc");
-        let needs_chunks = download.has_trailers() || is_expected && !download.has_ended();
-        if needs_chunks && self.is_response_downgraded() && self.head.method != Method::HEAD {
+        self.head.method != Method::HEAD
+            && (download.has_trailers() || is_expected && !download.has_ended())
+    }
+
+    fn deliver(&mut self, reply: Reply, place: Place) -> Response<ResponseBody> {
+        let Reply { mut head, download, lease, .. } = reply;
+        let protocol = match head.status {
+            StatusCode::SWITCHING_PROTOCOLS | StatusCode::UPGRADE_REQUIRED => {
+                head.headers.remove(UPGRADE)
+            }
+            _ => None,
+        };
+        headers::remove_hop_by_hop(&mut head.headers);
+        if let Some(protocol) = protocol {
+            head.headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
+            head.headers.insert(UPGRADE, protocol);
+        }
+        if self.is_response_downgraded() && self.needs_chunks(&head, &download) {
             head.headers.remove(CONTENT_LENGTH);
         }
         head.version = Version::HTTP_11;
-        if !is_switching {
+        if !headers::has_switched(&self.head.method, head.status) {
             let upload = self.upload.take_if(|upload| !upload.has_ended());
             let body = download.deliver(lease, place, upload, &self.route.settings);
             return Response::from_parts(head, body);
         }
-        head.headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
-        head.headers.extend(protocol.map(|protocol| (UPGRADE, protocol)));
-        if let Some(ends) = self.upgrade.take().zip(head.extensions.remove::<OnUpgrade>()) {
-            tokio::spawn(tunnel::join_upgraded(ends, place));
+        // RFC 9110, 9.3.6: a tunnel has no length.
+        head.headers.remove(CONTENT_LENGTH);
+        if let Some(upgrade) = self.upgrade.take()
+            && let Some(instance) = head.extensions.remove::<OnUpgrade>()
+        {
+            tokio::spawn(upgrade.join(instance, place));
         }
         Response::from_parts(head, ResponseBody::whole(Bytes::new(), None))
     }
@@ -254,7 +284,8 @@ impl Route {
         let host = request.headers.get(hyper::header::HOST).cloned();
         let head = Head::new(request, host, None, &self.settings).map_err(|it| it.why)?;
         let span = Span::default();
-        let mut exchange = Exchange { route: self, head, upload: None, upgrade: None, span };
+        let mut exchange =
+            Exchange { route: self, head, upload: None, upgrade: None, interims: None, span };
         let (head, body) = exchange.run().await.map_err(|it| it.why)?.into_parts();
         let body = Limited::new(body, MAX_FETCHED).collect().await.map_err(|it| cause(&*it))?;
         Ok(Response::from_parts(head, body.to_bytes()))

@@ -15,7 +15,7 @@ use hyper::body::{Body, Frame, SizeHint};
 use hyper::header::CONTENT_LENGTH;
 use hyper::{Response, Version};
 use tokio::io::AsyncWrite;
-use tokio::time::{Sleep, sleep};
+use tokio::time::{Instant, Sleep, sleep};
 
 use crate::lock;
 
@@ -23,12 +23,14 @@ use crate::lock;
 const INTERVAL: Duration = Duration::from_millis(200);
 
 /// The link between the responses of one connection and its socket.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct HalfClose(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
     owed: Owed,
+    /// The end of the last response, or the beginning of the connection.
+    finished: Option<Instant>,
     /// The timer that runs while the end of the input is kept from `hyper`.
     timer: Option<Pin<Box<Sleep>>>,
     /// Whether anything was written since that end.
@@ -56,10 +58,23 @@ pub struct Tracked<B> {
     link: HalfClose,
 }
 
+impl Default for HalfClose {
+    fn default() -> HalfClose {
+        let state = State { finished: Some(Instant::now()), ..State::default() };
+        HalfClose(Arc::new(Mutex::new(state)))
+    }
+}
+
 impl HalfClose {
     /// Notes that a request has begun.
     pub fn note_request(&self) {
         lock(&self.0).owed = Owed::Head;
+    }
+
+    /// Returns since when the client is owed nothing, if that is so.
+    pub fn idle_since(&self) -> Option<Instant> {
+        let state = lock(&self.0);
+        if state.owed == Owed::Nothing { state.finished } else { None }
     }
 
     /// Notes the response to a request of this version.
@@ -99,6 +114,7 @@ impl HalfClose {
         let mut state = lock(&self.0);
         if state.owed == Owed::Buffered {
             state.owed = Owed::Nothing;
+            state.finished = Some(Instant::now());
             if state.timer.take().is_some() {
                 cx.waker().wake_by_ref();
             }

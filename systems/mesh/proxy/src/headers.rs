@@ -5,8 +5,7 @@
 
 use hyper::header::{
     CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, EXPECT, Entry, HOST, HeaderName, HeaderValue,
-    MAX_FORWARDS, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, TE, TRAILER, TRANSFER_ENCODING, UPGRADE,
-    VIA,
+    MAX_FORWARDS, TE, TRAILER, TRANSFER_ENCODING, UPGRADE, VIA,
 };
 use hyper::http::request::Parts;
 use hyper::http::uri::{Authority, PathAndQuery};
@@ -24,14 +23,13 @@ pub const CALLER: HeaderName = HeaderName::from_static("synod-caller");
 /// The field with which a proxy tells the caller's proxy that its service has not got the request.
 pub const UNSENT: HeaderName = HeaderName::from_static("synod-unsent");
 
-/// The fields that concern only one connection.
-static HOP_BY_HOP: [HeaderName; 11] = [
+/// The fields that concern only one connection. This proxy has no login, so `Proxy-Authorization`
+/// is meant for the service.
+static HOP_BY_HOP: [HeaderName; 9] = [
     CONNECTION,
     TE,
     TRANSFER_ENCODING,
     UPGRADE,
-    PROXY_AUTHENTICATE,
-    PROXY_AUTHORIZATION,
     HeaderName::from_static("keep-alive"),
     HeaderName::from_static("proxy-connection"),
     CALLER,
@@ -49,7 +47,7 @@ pub struct Head {
     pub headers: HeaderMap,
     /// Whether it goes to the instance by HTTP/2.
     pub is_http2: bool,
-    /// Whether it asks for another protocol.
+    /// Whether it asks for another protocol, by `Upgrade` or CONNECT.
     pub is_upgrade: bool,
     /// Whether its body waits for a 100 (Continue).
     pub awaits_continue: bool,
@@ -60,22 +58,17 @@ pub struct Head {
 /// Checks a client's request, and returns the host that it names.
 pub fn check(request: &Parts) -> Result<Option<HeaderValue>, Problem> {
     let refuse = |status, why| Err(Problem::of_client(status, why));
-    if request.method == Method::CONNECT {
-        return refuse(StatusCode::NOT_IMPLEMENTED, "it opens no tunnels; use a port for TCP");
+    if request.method == Method::CONNECT && request.version == Version::HTTP_2 {
+        return refuse(StatusCode::NOT_IMPLEMENTED, "CONNECT needs HTTP/1.1");
     }
     if has_other_coding(&request.headers) {
         return refuse(StatusCode::NOT_IMPLEMENTED, "the only transfer coding is chunked");
     }
     let mut hosts = request.headers.get_all(HOST).iter();
-    let (host, second) = (hosts.next(), hosts.next());
-    // RFC 9112, 3.2.
-    let is_invalid = |host: &HeaderValue| !host.as_bytes().iter().all(is_host_character);
-    let is_missing = host.is_none() && request.version == Version::HTTP_11;
-    if is_missing || second.is_some() || host.is_some_and(is_invalid) {
-        return refuse(StatusCode::BAD_REQUEST, "it needs exactly one valid Host");
-    }
-    if request.uri.path() == "*" && request.method != Method::OPTIONS {
-        return refuse(StatusCode::BAD_REQUEST, "only OPTIONS can have the target *");
+    let host = hosts.next();
+    // The service judges a missing or odd host, but it must not read another one than the proxy.
+    if hosts.any(|other| Some(other) != host) {
+        return refuse(StatusCode::BAD_REQUEST, "it has different fields Host");
     }
     let differs = |named: &str| {
         host.is_some_and(|host| !host.as_bytes().eq_ignore_ascii_case(named.as_bytes()))
@@ -94,17 +87,26 @@ pub fn check(request: &Parts) -> Result<Option<HeaderValue>, Problem> {
     }
 }
 
-/// Counts this hop in a request that traces its path, and returns whether it must end here (RFC
-/// 9110, 7.6.2).
-pub fn is_last_hop(request: &mut Parts) -> bool {
+/// Counts this hop in a request that traces its path (RFC 9110, 7.6.2). The proxy has no resources
+/// of its own, so the service answers even if no hop is left.
+pub fn count_hop(request: &mut Parts) {
     if request.method != Method::OPTIONS && request.method != Method::TRACE {
-        return false;
+        return;
     }
     let left = request.headers.get(MAX_FORWARDS).and_then(|it| it.to_str().ok()?.parse().ok());
     if let Some(left @ 1..=u64::MAX) = left {
         request.headers.insert(MAX_FORWARDS, (left - 1).into());
     }
-    left == Some(0)
+}
+
+/// Returns whether another protocol may follow a request.
+pub fn may_switch<B>(request: &Request<B>) -> bool {
+    request.method() == Method::CONNECT || request.headers().contains_key(UPGRADE)
+}
+
+/// Returns whether another protocol follows a response.
+pub fn has_switched(method: &Method, status: StatusCode) -> bool {
+    status == StatusCode::SWITCHING_PROTOCOLS || method == Method::CONNECT && status.is_success()
 }
 
 impl Head {
@@ -125,7 +127,8 @@ impl Head {
         let is_grpc = version == Version::HTTP_2
             && has_type(&headers, "application/grpc")
             && !has_type(&headers, "application/grpc-web");
-        let is_http2 = upgrade.is_none() && (is_grpc || settings.protocol == Protocol::Http2);
+        let is_upgrade = upgrade.is_some() || method == Method::CONNECT;
+        let is_http2 = !is_upgrade && (is_grpc || settings.protocol == Protocol::Http2);
         let expects = lists(&headers, EXPECT, "100-continue");
         let awaits_continue =
             expects && !is_http2 && upload.is_some() && version == Version::HTTP_11;
@@ -137,8 +140,11 @@ impl Head {
             headers.insert(TE, HeaderValue::from_static("trailers"));
         }
         let host = host.or_else(|| HeaderValue::from_str(&settings.service).ok());
-        let uri = target(&uri, host.as_ref().filter(|_| is_http2))?;
-        let is_upgrade = upgrade.is_some();
+        let uri = if method == Method::CONNECT {
+            uri
+        } else {
+            target(&uri, host.as_ref().filter(|_| is_http2))?
+        };
         let mut head = Head {
             method,
             uri,
@@ -160,7 +166,7 @@ impl Head {
         }
         let headers = &mut head.headers;
         let mut set = |name, value: Option<HeaderValue>| value.map(|it| headers.insert(name, it));
-        let options = match (is_upgrade, takes_trailers) {
+        let options = match (upgrade.is_some(), takes_trailers) {
             (true, true) => Some("upgrade, te"),
             (true, false) => Some("upgrade"),
             (false, takes_trailers) => takes_trailers.then_some("te"),
@@ -272,11 +278,6 @@ fn elements(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]
 
 fn lists(headers: &HeaderMap, name: HeaderName, wanted: &str) -> bool {
     elements(headers, name).any(|element| element.eq_ignore_ascii_case(wanted.as_bytes()))
-}
-
-/// RFC 3986, 3.2.2 and 3.2.3.
-fn is_host_character(byte: &u8) -> bool {
-    byte.is_ascii_alphanumeric() || b".:-_~[]%!$&'()*+,;=".contains(byte)
 }
 
 fn via(version: Version) -> &'static str {

@@ -59,7 +59,8 @@ pub fn load(folder: &Path, allowed: &[String]) -> Result<(String, Arc<Credential
     let mut policy = TlsPolicy::default();
     policy.allowed_callers.hosts = allowed.iter().map(|name| host(name)).collect();
     let credentials = Credentials::load_with(files, policy).map_err(|error| error.to_string())?;
-    let name = CertificateDer::from_pem_file(&certificate).ok().and_then(|it| service_of(&it));
+    let names = CertificateDer::from_pem_file(&certificate).map(|it| services_of(&it));
+    let name = names.unwrap_or_default().into_iter().next();
     let unnamed = || format!("{} is for no host NAME{DOMAIN}", certificate.display());
     Ok((name.ok_or_else(unnamed)?, Arc::new(credentials)))
 }
@@ -83,10 +84,10 @@ pub(crate) fn host(service: &str) -> String {
     format!("{service}{DOMAIN}")
 }
 
-/// Returns the service that a certificate names.
-pub(crate) fn service_of(certificate: &CertificateDer<'_>) -> Option<String> {
-    let hosts = Certificate::parse(certificate).ok()?.hosts();
-    hosts.iter().find_map(|host| Some(host.strip_suffix(DOMAIN)?.to_string()))
+/// Returns the services that a certificate names.
+pub(crate) fn services_of(certificate: &CertificateDer<'_>) -> Vec<String> {
+    let hosts = Certificate::parse(certificate).map(|it| it.hosts()).unwrap_or_default();
+    hosts.iter().filter_map(|host| host.strip_suffix(DOMAIN)).map(String::from).collect()
 }
 
 fn write_certificate(

@@ -6,11 +6,13 @@
 //! | module | content |
 //! |---|---|
 //! | `port`, `socket` | accepts connections, with TLS, and tells the versions of HTTP apart |
+//! | `routing` | the routes of a port, which can change, and who may call them |
+//! | `client` | the requests of one connection of HTTP |
 //! | `half_close` | tells a client that has closed its half from one that has left |
 //! | `headers` | what an intermediary removes, adds and refuses (RFC 9110 and 9112) |
 //! | `exchange` | the attempts of one request |
 //! | `upload`, `download` | bodies, kept up to a limit so that an attempt can be repeated |
-//! | `target`, `splice` | targets and trailers of HTTP/1.1 that `hyper` does not carry |
+//! | `target`, `splice`, `interim` | the parts of HTTP/1.1 that `hyper` does not carry |
 //! | `incoming`, `empty_frames` | resets and empty frames of HTTP/2 that `hyper` misreads |
 //! | `pool` | connections to one instance |
 //! | `tunnel` | TCP, and connections after an upgrade |
@@ -19,6 +21,7 @@
 //! | `admin` | metrics and the state of the breakers |
 
 pub mod admin;
+mod client;
 mod download;
 mod empty_frames;
 mod exchange;
@@ -26,10 +29,12 @@ mod half_close;
 mod headers;
 pub mod identity;
 mod incoming;
+mod interim;
 mod pool;
 mod port;
 mod problem;
 mod route;
+mod routing;
 mod socket;
 mod splice;
 mod target;
@@ -42,6 +47,7 @@ use std::time::Duration;
 
 pub use port::{MAX_CONNECTIONS, Port};
 pub use route::{Direction, Protocol, Route, Settings};
+pub use routing::Routing;
 
 /// The largest head of a request or a response, in bytes: twice what most servers take.
 const MAX_HEAD: usize = 64 << 10;

@@ -20,7 +20,7 @@ use tokio::time::{Instant, timeout};
 use tokio_rustls::{TlsConnector, TlsStream};
 
 use crate::problem::{Problem, cause};
-use crate::route::Settings;
+use crate::route::{Route, Settings};
 use crate::socket::Socket;
 use crate::splice::{Replacement, Splice, Spliced};
 use crate::upload::RequestBody;
@@ -56,6 +56,8 @@ type Outgoing = Spliced<RequestBody>;
 struct Http1Sender {
     requests: http1::SendRequest<Outgoing>,
     splice: Splice,
+    /// That of the route which has opened it.
+    generation: u64,
 }
 
 type Http2Connection = http2::Connection<TokioIo<Socket>, Outgoing, TokioExecutor>;
@@ -64,6 +66,7 @@ struct Http2Sender {
     requests: http2::SendRequest<Outgoing>,
     /// Its task owns it. Only the connection knows the instance's limit of streams.
     connection: Weak<Mutex<Http2Connection>>,
+    generation: u64,
 }
 
 enum Sender {
@@ -79,17 +82,20 @@ impl Pool {
     }
 
     /// Returns a connection of HTTP/2, or one of HTTP/1.1 that has been idle for less than this.
+    /// Connections with the settings of an earlier route are retired on the way.
     pub async fn lease(
         self: &Arc<Pool>,
-        settings: &Settings,
+        route: &Route,
         is_http2: bool,
         max_idle: Duration,
     ) -> Result<Lease, Problem> {
-        let open = if is_http2 { self.find_shared() } else { self.take_idle(max_idle) };
+        let open = if is_http2 { self.find_shared(route) } else { self.take_idle(route, max_idle) };
         let (sender, is_reused) = match open {
             Some(sender) => (sender, true),
             // A handshake has a large state, which most requests should not carry.
-            None => (Box::pin(self.in_time(settings, self.open(settings, is_http2))).await?, false),
+            None => {
+                (Box::pin(self.in_time(&route.settings, self.open(route, is_http2))).await?, false)
+            }
         };
         Ok(Lease { pool: self.clone(), sender, is_reused })
     }
@@ -111,17 +117,19 @@ impl Pool {
         lock(&self.shared).retain(|it| std::mem::take(&mut is_first) || Arc::strong_count(it) > 1);
     }
 
-    fn take_idle(&self, max_idle: Duration) -> Option<Sender> {
-        lock(&self.idle).take(max_idle, self.now(), |it| it.requests.is_closed()).map(Sender::Http1)
+    fn take_idle(&self, route: &Route, max_idle: Duration) -> Option<Sender> {
+        let is_spent =
+            |it: &Http1Sender| it.requests.is_closed() || it.generation < route.generation;
+        lock(&self.idle).take(max_idle, self.now(), is_spent).map(Sender::Http1)
     }
 
     fn now(&self) -> Moment {
         Moment::ZERO + self.created.elapsed()
     }
 
-    fn find_shared(&self) -> Option<Sender> {
+    fn find_shared(&self, route: &Route) -> Option<Sender> {
         let mut shared = lock(&self.shared);
-        shared.retain(|sender| !sender.requests.is_closed());
+        shared.retain(|it| !it.requests.is_closed() && it.generation >= route.generation);
         shared
             .iter()
             .find(|it| Arc::strong_count(it) <= it.max_streams())
@@ -139,7 +147,9 @@ impl Pool {
         timeout(limit, opening).await.map_err(late)?
     }
 
-    async fn open(&self, settings: &Settings, is_http2: bool) -> Result<Sender, Problem> {
+    async fn open(&self, route: &Route, is_http2: bool) -> Result<Sender, Problem> {
+        let settings = &route.settings;
+        let generation = route.generation;
         let failed = |error| self.unreachable("connection_terminated", cause(&error));
         if !is_http2 {
             let mut socket = self.connect(settings, Some(b"http/1.1")).await?;
@@ -153,10 +163,10 @@ impl Pool {
             let (requests, connection) = builder.handshake(socket).await.map_err(failed)?;
             // The request that a connection carries gets its errors.
             tokio::spawn(connection.with_upgrades());
-            return Ok(Sender::Http1(Http1Sender { requests, splice }));
+            return Ok(Sender::Http1(Http1Sender { requests, splice, generation }));
         }
         let _turn = self.opening.lock().await;
-        if let Some(sender) = self.find_shared() {
+        if let Some(sender) = self.find_shared(route) {
             return Ok(sender);
         }
         let mut socket = self.connect(settings, Some(b"h2")).await?;
@@ -171,7 +181,8 @@ impl Pool {
         let (requests, connection) =
             builder.handshake(TokioIo::new(socket)).await.map_err(failed)?;
         let connection = Arc::new(Mutex::new(connection));
-        let sender = Arc::new(Http2Sender { requests, connection: Arc::downgrade(&connection) });
+        let link = Arc::downgrade(&connection);
+        let sender = Arc::new(Http2Sender { requests, connection: link, generation });
         tokio::spawn(poll_fn(move |cx| Pin::new(&mut *lock(&connection)).poll(cx)));
         lock(&self.shared).push(sender.clone());
         Ok(Sender::Http2(sender))
@@ -218,7 +229,7 @@ impl Lease {
         mut request: Request<RequestBody>,
     ) -> Result<Response<Incoming>, Problem> {
         let result = match &mut self.sender {
-            Sender::Http1(Http1Sender { requests, splice }) => {
+            Sender::Http1(Http1Sender { requests, splice, .. }) => {
                 if let Some(target) = request.extensions_mut().remove::<Replacement>() {
                     splice.replace_in_head(target);
                 }

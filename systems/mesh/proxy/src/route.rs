@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use mesh_policy::{Attempt, Call, Failures, Outcome, Policy, Refusal, UNLIMITED, Upstream};
+use mesh_policy::{Access, Attempt, Call, Failures, Outcome, Policy, Refusal, UNLIMITED, Upstream};
 use model::Moment;
 use node::tls::Credentials;
 use spans::Span;
 use tokio::time::{Instant, sleep};
-use tracing::warn;
+use tracing::{debug, warn};
 
 use crate::admin::Metrics;
 use crate::pool::Pool;
@@ -68,6 +68,8 @@ pub struct Settings {
     pub retry_buffer: usize,
     /// The credentials for mutual TLS with the instances' proxies.
     pub tls: Option<Arc<Credentials>>,
+    /// The services that may call, if the route's port has TLS.
+    pub access: Access,
 }
 
 impl Settings {
@@ -91,6 +93,7 @@ impl Settings {
             failed_timeout: Duration::from_secs(15),
             retry_buffer: 256 << 10,
             tls: None,
+            access: Access::default(),
         }
     }
 }
@@ -99,9 +102,12 @@ impl Settings {
 pub struct Route {
     /// Its settings.
     pub settings: Settings,
-    pub(crate) metrics: Metrics,
-    upstream: Mutex<Upstream<Arc<Pool>>>,
-    failures: Mutex<Failures<SocketAddr>>,
+    /// The number of its predecessors.
+    pub(crate) generation: u64,
+    // A route shares all the rest with its successors.
+    pub(crate) metrics: Arc<Metrics>,
+    upstream: Arc<Mutex<Upstream<Arc<Pool>>>>,
+    failures: Arc<Mutex<Failures<SocketAddr>>>,
     /// The zero of the core's clock.
     origin: Instant,
 }
@@ -109,16 +115,37 @@ pub struct Route {
 impl Route {
     /// Returns a route to these instances.
     pub fn new(settings: Settings, instances: &[SocketAddr]) -> Arc<Route> {
-        let upstream = Mutex::new(Upstream::new(settings.policy.clone(), None));
+        let upstream = Arc::new(Mutex::new(Upstream::new(settings.policy.clone(), None)));
         let route = Route {
             settings,
-            metrics: Metrics::default(),
+            generation: 0,
+            metrics: Arc::default(),
             upstream,
-            failures: Mutex::default(),
+            failures: Arc::default(),
             origin: Instant::now(),
         };
         route.set_instances(instances);
         Arc::new(route)
+    }
+
+    /// Returns the route that replaces this one. It has the same instances, breakers, calls in
+    /// flight and metrics, and opens new connections.
+    ///
+    /// A route to another service, or with TLS turned on or off, only keeps the metrics. An earlier
+    /// call could otherwise put a connection of the wrong kind into its pools.
+    pub fn reconfigure(&self, settings: Settings) -> Arc<Route> {
+        let policy = settings.policy.clone();
+        let is_same = settings.service == self.settings.service
+            && settings.tls.is_some() == self.settings.tls.is_some();
+        let (upstream, failures) = if is_same {
+            self.upstream().set_policy(policy);
+            (self.upstream.clone(), self.failures.clone())
+        } else {
+            (Arc::new(Mutex::new(Upstream::new(policy, None))), Arc::default())
+        };
+        let metrics = self.metrics.clone();
+        let generation = self.generation + 1;
+        Arc::new(Route { settings, generation, metrics, upstream, failures, origin: self.origin })
     }
 
     /// Replaces the healthy instances. Those that stay keep their breakers and their connections.
@@ -141,6 +168,16 @@ impl Route {
     pub(crate) fn close_idle(&self) {
         let instances = Vec::from_iter(self.upstream().instances());
         instances.iter().for_each(|instance| instance.address.close_idle());
+    }
+
+    /// Counts and logs a call that the proxy has failed.
+    pub(crate) fn report(&self, error: &'static str, why: &str) {
+        let service = &self.settings.service;
+        // An outage would flood the log, so only the first problem of a kind is a warning.
+        match self.metrics.count_problem(error) {
+            1 => warn!(target: LOG, event = "failure", "a call to {service} fails: {why}"),
+            _ => debug!(target: LOG, event = "failure", "a call to {service} fails: {why}"),
+        }
     }
 
     /// Takes a place in the bulkhead, and begins the first attempt.

@@ -15,6 +15,7 @@ use tokio_rustls::TlsStream;
 
 use crate::empty_frames::EmptyFrames;
 use crate::half_close::HalfClose;
+use crate::interim::Interims;
 use crate::lock;
 use crate::splice::{Replacement, Splice};
 use crate::target::Targets;
@@ -25,6 +26,9 @@ const LINGER: Duration = Duration::from_secs(2);
 
 /// The silence after which the system asks whether the other machine is still there.
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
+
+/// The bytes up to which the slices of a write are joined: a head with a small body.
+const MAX_JOINED: usize = 1024;
 
 pub trait Transport: AsyncRead + AsyncWrite + Unpin + Send + Sync {
     fn tcp(&self) -> &TcpStream;
@@ -67,6 +71,9 @@ pub struct Socket {
     targets: Option<Arc<Mutex<Targets>>>,
     half_close: Option<HalfClose>,
     splice: Option<Splice>,
+    interims: Option<Interims>,
+    /// The rest of the interim responses that are being written.
+    interim: Bytes,
     empty_frames: Option<EmptyFrames>,
     /// The replacement that is being written.
     replacement: Option<Replacement>,
@@ -94,17 +101,25 @@ impl Socket {
             targets: None,
             half_close: None,
             splice: None,
+            interims: None,
+            interim: Bytes::new(),
             empty_frames: None,
             replacement: None,
         }
     }
 
     /// Prepares for the requests of a client of HTTP/1.1.
-    pub fn serve_http1(&mut self, targets: Arc<Mutex<Targets>>, half_close: HalfClose) -> Splice {
+    pub fn serve_http1(
+        &mut self,
+        targets: Arc<Mutex<Targets>>,
+        half_close: HalfClose,
+        interims: Interims,
+    ) -> Splice {
         let mut ahead = self.ahead.to_vec();
         lock(&targets).scan(&mut ahead);
         self.ahead = ahead.into();
         self.half_close = Some(half_close);
+        self.interims = Some(interims);
         self.peer = Peer::Http1Client;
         self.targets = Some(targets);
         self.splice.insert(Splice::default()).clone()
@@ -129,6 +144,7 @@ impl Socket {
         self.targets = None;
         self.half_close = None;
         self.splice = None;
+        self.interims = None;
     }
 
     /// Puts bytes back in front of the input.
@@ -139,6 +155,39 @@ impl Socket {
     /// Closes with a reset, so that the other end does not take a broken stream for a whole one.
     pub fn abort(self) {
         _ = SockRef::from(self.transport.tcp()).set_linger(Some(Duration::ZERO));
+    }
+
+    /// Writes the rest of the interim responses that have begun.
+    fn poll_interim(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.interim.is_empty() {
+            let poll = Pin::new(&mut self.transport).poll_write(cx, &self.interim);
+            match ready!(self.watch(cx, poll, || 0))? {
+                0 => return Poll::Ready(Err(ErrorKind::WriteZero.into())),
+                count => self.interim.advance(count),
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    /// Writes some slices. One slice is sent with a cheaper system call, so small ones are joined.
+    fn poll_send(
+        &mut self,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let length = slices.iter().map(|slice| slice.len()).sum();
+        let transport = Pin::new(&mut self.transport);
+        let poll = match slices {
+            [bytes] => transport.poll_write(cx, bytes),
+            _ if length <= MAX_JOINED => {
+                let mut joined = [0; MAX_JOINED];
+                let mut buffer = ReadBuf::new(&mut joined);
+                slices.iter().for_each(|slice| buffer.put_slice(slice));
+                transport.poll_write(cx, buffer.filled())
+            }
+            _ => transport.poll_write_vectored(cx, slices),
+        };
+        self.watch(cx, poll, || length)
     }
 
     /// Writes the replacement for the beginning of these bytes, if there is one, and returns how
@@ -241,6 +290,7 @@ impl AsyncWrite for Socket {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        ready!(self.poll_interim(cx))?;
         if let Some(first) = slices.iter().find(|slice| !slice.is_empty()) {
             if self.half_close.as_ref().is_some_and(HalfClose::note_write) {
                 assert_eq!(first[0], b'H', "A status line follows that probe.");
@@ -250,12 +300,7 @@ impl AsyncWrite for Socket {
                 return Poll::Ready(Ok(count));
             }
         }
-        // One slice is sent with a cheaper system call.
-        let poll = match slices {
-            [bytes] => Pin::new(&mut self.transport).poll_write(cx, bytes),
-            _ => Pin::new(&mut self.transport).poll_write_vectored(cx, slices),
-        };
-        self.watch(cx, poll, || slices.iter().map(|slice| slice.len()).sum())
+        self.poll_send(cx, slices)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -265,6 +310,12 @@ impl AsyncWrite for Socket {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if let Some(splice) = &self.splice {
             splice.note_flush();
+        }
+        ready!(self.poll_interim(cx))?;
+        if let Some(heads) = self.interims.as_ref().and_then(|interims| interims.take(cx)) {
+            let is_ahead = self.half_close.as_ref().is_some_and(HalfClose::note_write);
+            self.interim = heads.slice(usize::from(is_ahead)..);
+            ready!(self.poll_interim(cx))?;
         }
         if let Socket { half_close: Some(half_close), transport, .. } = &mut *self
             && half_close.poll_probe(cx, Pin::new(&mut *transport))?.is_ready()

@@ -4,6 +4,9 @@
 //! a request, and keeps the original for the instance. To find the targets, it follows the framing
 //! of the requests. It validates nothing: `hyper` alone decides where a request ends, and closes
 //! the connection after an invalid one.
+//!
+//! On the way, it turns the tabs of a request line and the folds of a field into spaces (RFC 9112,
+//! 3 and 5.2). A fold that two reads divide stays as it is, and `hyper` refuses it.
 
 use std::collections::VecDeque;
 
@@ -35,6 +38,8 @@ enum Part {
     Data(u64),
     ChunkSize,
     Trailer,
+    /// Nothing has followed a request for another protocol.
+    Switching,
     /// The rest may be another protocol, and stays as it is.
     Opaque,
 }
@@ -44,7 +49,7 @@ enum Part {
 struct Framing {
     length: u64,
     is_chunked: bool,
-    is_upgrade: bool,
+    may_switch: bool,
 }
 
 /// Returns the path and the query of a target, which may begin with a scheme and a host.
@@ -87,7 +92,7 @@ impl Targets {
         let mut offset = 0;
         while offset < input.len() {
             let is_target = self.part == Part::Target;
-            let length = self.advance(&input[offset..]);
+            let length = self.advance(&mut input[offset..]);
             if is_target {
                 input[offset..offset + length].iter_mut().for_each(|byte| *byte = mask(byte));
             }
@@ -100,65 +105,107 @@ impl Targets {
         matches!(self.part, Part::Data(1..) | Part::ChunkSize | Part::Trailer)
     }
 
+    /// Notes that the last request has not switched protocols, so another one may follow.
+    pub fn decline_switch(&mut self) {
+        self.framing.may_switch = false;
+        if self.part == Part::Switching {
+            self.part = Part::Method;
+        }
+    }
+
     /// Returns the target of the next request as it was sent, if it was changed.
     pub fn next_original(&mut self) -> Option<Vec<u8>> {
         self.originals.pop_front().flatten()
     }
 
     /// Consumes the bytes that belong to the current part, and returns their number.
-    fn advance(&mut self, input: &[u8]) -> usize {
-        let delimiter = match self.part {
-            Part::Opaque => return input.len(),
+    fn advance(&mut self, input: &mut [u8]) -> usize {
+        let end = match self.part {
+            Part::Switching | Part::Opaque => {
+                self.part = Part::Opaque;
+                return input.len();
+            }
             Part::Data(left) => {
                 let count = left.min(input.len() as u64);
                 self.part = match left - count {
                     0 if self.framing.is_chunked => Part::ChunkSize,
-                    0 => Part::Method,
+                    0 => self.framing.next_part(),
                     left => Part::Data(left),
                 };
                 return count as usize;
             }
-            Part::Method | Part::Target => b' ',
-            Part::Field | Part::ChunkSize | Part::Trailer => b'\n',
+            Part::Method | Part::Target => {
+                input.iter().position(is_blank).inspect(|&end| input[end] = b' ')
+            }
+            Part::Field | Part::ChunkSize | Part::Trailer => {
+                input.iter().position(|byte| *byte == b'\n')
+            }
         };
-        let end = input.iter().position(|byte| *byte == delimiter);
-        let kept = end.unwrap_or(input.len()).min(MAX_HEAD - self.text.len());
+        let is_folded = end.is_some_and(|end| self.unfold(input, end));
+        let length = end.map_or(input.len(), |end| end + usize::from(is_folded));
+        let kept = length.min(MAX_HEAD - self.text.len());
         self.text.extend_from_slice(&input[..kept]);
-        let Some(end) = end else { return input.len() };
+        if end.is_none() || is_folded {
+            return length;
+        }
         self.part = self.finish_part().unwrap_or(Part::Opaque);
         self.text.clear();
-        end + 1
+        length + 1
+    }
+
+    /// Replaces the line end at `end` with spaces if a field goes on after it. Returns whether so.
+    fn unfold(&self, input: &mut [u8], end: usize) -> bool {
+        if self.part != Part::Field || !input.get(end + 1).is_some_and(is_blank) {
+            return false;
+        }
+        let line = input[..end].strip_suffix(b"\r").unwrap_or(&input[..end]).len();
+        // An empty line ends the head, and a body may begin with a space.
+        if line == 0 && (self.text.is_empty() || end == 0) {
+            return false;
+        }
+        input[line..=end].fill(b' ');
+        true
     }
 
     /// Returns the part after the one in `text`, unless that is unknown.
     fn finish_part(&mut self) -> Option<Part> {
         let line = self.text.strip_suffix(b"\r").unwrap_or(&self.text);
         Some(match self.part {
-            Part::Method => Part::Target,
+            Part::Method => {
+                let may_switch = line.trim_ascii() == b"CONNECT";
+                self.framing = Framing { may_switch, ..Framing::default() };
+                Part::Target
+            }
+            Part::Target if line.is_empty() => Part::Target,
             Part::Target => {
                 self.originals.push_back(line.iter().any(needs_escape).then(|| line.to_vec()));
-                self.framing = Framing::default();
                 Part::Field
             }
             Part::Field if !line.is_empty() => {
                 self.framing.read_field(line)?;
                 Part::Field
             }
-            Part::Field if self.framing.is_upgrade => Part::Opaque,
             Part::Field if self.framing.is_chunked => Part::ChunkSize,
-            Part::Field => Part::Data(self.framing.length),
+            Part::Field if self.framing.length > 0 => Part::Data(self.framing.length),
             Part::ChunkSize => match number(line.split(|byte| *byte == b';').next()?, 16)? {
                 0 => Part::Trailer,
                 size => Part::Data(size.checked_add(b"\r\n".len() as u64)?),
             },
-            Part::Trailer if line.is_empty() => Part::Method,
-            Part::Trailer => Part::Trailer,
-            Part::Data(_) | Part::Opaque => unreachable!("These parts have no delimiter."),
+            Part::Trailer if !line.is_empty() => Part::Trailer,
+            Part::Field | Part::Trailer => self.framing.next_part(),
+            Part::Data(_) | Part::Switching | Part::Opaque => {
+                unreachable!("These parts have no delimiter.")
+            }
         })
     }
 }
 
 impl Framing {
+    /// Returns the part after the whole request.
+    fn next_part(&self) -> Part {
+        if self.may_switch { Part::Switching } else { Part::Method }
+    }
+
     /// Notes a line of the head. Returns `None` if it has an invalid length.
     fn read_field(&mut self, line: &[u8]) -> Option<()> {
         let value = |name: &str| {
@@ -170,9 +217,13 @@ impl Framing {
         }
         self.is_chunked |= value("transfer-encoding:").is_some();
         // The proxy never grants an upgrade to HTTP/2.
-        self.is_upgrade |= value("upgrade:").is_some_and(|protocol| protocol != b"h2c");
+        self.may_switch |= value("upgrade:").is_some_and(|protocol| protocol != b"h2c");
         Some(())
     }
+}
+
+fn is_blank(byte: &u8) -> bool {
+    matches!(byte, b' ' | b'\t')
 }
 
 fn needs_escape(byte: &u8) -> bool {

@@ -12,10 +12,27 @@ use tokio::time::Instant;
 use crate::lock;
 use crate::problem::Problem;
 use crate::route::{Place, Route};
+use crate::routing::Session;
 use crate::socket::Socket;
 
 /// The buffer of each direction grows from the first size to the second while reads fill it.
 const BUFFER: (usize, usize) = (4 << 10, 64 << 10);
+
+/// The connection of a client that has asked for another protocol.
+pub struct Upgrade {
+    pub client: OnUpgrade,
+    pub session: Arc<Session>,
+}
+
+impl Upgrade {
+    /// Joins it with that of an instance, once both have switched protocols.
+    pub async fn join(self, instance: OnUpgrade, place: Place) {
+        let Upgrade { client, session } = self;
+        if let (Some(client), Some(instance)) = tokio::join!(socket(client), socket(instance)) {
+            join(client, instance, &place, &session).await;
+        }
+    }
+}
 
 /// Connects to an instance. Nothing is sent yet, so any instance may replace one that refuses.
 pub async fn open(route: &Arc<Route>) -> Result<(Socket, Place), Problem> {
@@ -30,22 +47,18 @@ pub async fn open(route: &Arc<Route>) -> Result<(Socket, Place), Problem> {
     }
 }
 
-/// Joins two connections once both have switched protocols.
-pub async fn join_upgraded(ends: (OnUpgrade, OnUpgrade), place: Place) {
-    if let (Some(client), Some(instance)) = tokio::join!(socket(ends.0), socket(ends.1)) {
-        join(client, instance, &place).await;
-    }
-}
-
 /// Copies until both directions have ended. The end of one is passed on while the other goes on.
-/// An error, or too long a silence in both directions, resets both connections.
-pub async fn join(client: Socket, instance: Socket, place: &Place) {
+/// An error, too long a silence in both directions, or the end of the caller's admission resets
+/// both connections.
+pub async fn join(client: Socket, instance: Socket, place: &Place, session: &Session) {
     let ((mut from_client, mut to_client), (mut from_instance, mut to_instance)) =
         (split(client), split(instance));
     let moved = Mutex::new(Instant::now());
     let up = copy(&mut from_client, &mut to_instance, &moved);
     let down = copy(&mut from_instance, &mut to_client, &moved);
     let is_complete = tokio::select! {
+        biased;
+        () = session.until_revoked() => false,
         result = async { tokio::try_join!(up, down) } => result.is_ok(),
         () = place.wait_until_idle(|| *lock(&moved)) => false,
     };

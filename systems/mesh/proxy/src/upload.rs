@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};
-use hyper::{HeaderMap, Request, StatusCode};
+use hyper::{HeaderMap, Request};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
@@ -127,9 +127,9 @@ impl Upload {
 
     /// Gives a request the body from its beginning, and returns whether that is still possible.
     ///
-    /// With `awaits_continue`, the body waits for the instance's 100 (Continue). The first read
-    /// then sends the client its own, so a refused upload is never transmitted (RFC 9110, 10.1.1).
-    pub fn attach(&self, request: &mut Request<RequestBody>, awaits_continue: bool) -> bool {
+    /// With `wanted`, the body waits for the instance's 100 (Continue). The first read then
+    /// sends the client its own, so a refused upload is never transmitted (RFC 9110, 10.1.1).
+    pub fn attach(&self, request: &mut Request<RequestBody>, wanted: Option<Arc<Notify>>) -> bool {
         let mut state = lock(&self.state);
         state.reader += 1;
         let Some(kept) = &state.kept else { return false };
@@ -141,14 +141,7 @@ impl Upload {
             has_ended: state.has_ended,
             gate: None,
         });
-        if awaits_continue {
-            let wanted = Arc::new(Notify::new());
-            let notifier = wanted.clone();
-            hyper::ext::on_informational(request, move |response| {
-                if response.status() == StatusCode::CONTINUE {
-                    notifier.notify_one();
-                }
-            });
+        if let Some(wanted) = wanted {
             let gate = async move { _ = timeout(CONTINUE_TIMEOUT, wanted.notified()).await };
             reader.gate = Some(Box::pin(gate));
         }

@@ -87,6 +87,7 @@ impl Family<Node> for Proxies {
         (node == FRONT).then(|| match random.below(20) {
             0 => Request::Toggle(NodeId(2 + random.below(lab.nodes as u64 - 2) as u16)),
             1..=3 => Request::Cancel,
+            4 => Request::Reload,
             kind => Request::Call { id: count + 1, service, is_idempotent: kind > 8 },
         })
     }

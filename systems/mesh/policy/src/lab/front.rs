@@ -18,6 +18,8 @@ pub struct Front {
     pub running: BTreeMap<u64, Running>,
     /// The proxy's view of each [`Service`].
     pub upstreams: [Upstream<NodeId>; 2],
+    /// The policy that the next reload brings.
+    next_policy: Policy,
     /// The instances of `reviews` that discovery reports.
     reviews: NodeSet,
     /// Without pools, an instance chooses the outcome of an attempt itself.
@@ -48,7 +50,13 @@ impl Front {
         upstreams[Service::Catalog as usize].set_instances([CATALOG]);
         upstreams[Service::Reviews as usize].set_instances(reviews.iter());
         let (waiting, running, sent) = Default::default();
-        Front { workers, waiting, running, upstreams, reviews, pools: None, sent }
+        let next_policy = Policy {
+            retries: 0,
+            breaker_failures: policy.breaker_failures + 1,
+            max_requests: policy.max_requests.div_ceil(2),
+            ..policy.clone()
+        };
+        Front { workers, waiting, running, upstreams, next_policy, reviews, pools: None, sent }
     }
 
     pub fn request(&mut self, request: Request, out: &mut Out<Node>) {
@@ -69,6 +77,11 @@ impl Front {
                     self.reviews.remove(node);
                 }
                 self.upstreams[Service::Reviews as usize].set_instances(self.reviews.iter());
+            }
+            Request::Reload => {
+                let policy = self.next_policy.clone();
+                self.next_policy = self.upstreams[0].policy.clone();
+                self.upstreams.iter_mut().for_each(|upstream| upstream.set_policy(policy.clone()));
             }
         }
         self.assign_workers(out);

@@ -28,6 +28,8 @@ pub enum Request {
     Cancel,
     /// Discovery removes an instance of `reviews`, or adds it again.
     Toggle(NodeId),
+    /// The proxy changes to its other policy.
+    Reload,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -65,6 +67,7 @@ impl Display for Request {
             }
             Request::Cancel => f.write_str("cancel"),
             Request::Toggle(node) => write!(f, "toggle {node}"),
+            Request::Reload => f.write_str("reload"),
         }
     }
 }

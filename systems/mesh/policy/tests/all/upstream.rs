@@ -158,3 +158,20 @@ fn clients_that_give_up_after_a_long_silence_open_the_breaker() {
         assert_eq!(upstream.in_flight(), 0);
     }
 }
+
+#[test]
+fn a_new_policy_keeps_the_places_and_the_attempts_of_calls_in_flight() {
+    let mut upstream = upstream(Policy { breaker_failures: 1, ..Policy::default() }, 3);
+    let (mut call, _) = begin(&mut upstream, true, second(0));
+    upstream.conclude(&mut call, Outcome::Broken, true, second(0)).unwrap();
+    let strict = Policy { retries: 0, max_requests: 1, ..Policy::default() };
+    upstream.set_policy(strict.clone());
+    assert_eq!(upstream.admit(true, second(0)), Err(Refusal::Full));
+    assert!(upstream.conclude(&mut call, Outcome::Unsent, true, second(0)).is_some());
+    let open = |it: &Upstream<u8>| it.instances().filter(|it| it.breaker.name() == "open").count();
+    assert_eq!(open(&upstream), 1);
+    upstream.set_policy(Policy { breaker_failures: 0, ..strict });
+    assert_eq!(open(&upstream), 0);
+    upstream.release(call);
+    assert!(!begin(&mut upstream, true, second(0)).1.can_retry);
+}

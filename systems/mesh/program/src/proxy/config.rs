@@ -93,6 +93,9 @@ pub struct RouteConfig {
     /// The services that may call an inbound route.
     #[arg(skip)]
     pub allow: Option<Vec<String>>,
+    /// The services that may not call it.
+    #[arg(skip)]
+    deny: Option<Vec<String>>,
     /// Whether the instances of an upstream have proxies with mutual TLS.
     #[arg(skip)]
     pub tls: Option<bool>,
@@ -143,11 +146,15 @@ impl Config {
 
     fn check_inbound(&self, route: &RouteConfig) -> Result<(), String> {
         route.settings(Direction::Inbound)?;
-        route.allow.iter().flatten().try_for_each(|name| identity::check_name(name))?;
+        let mut callers = route.allow.iter().chain(&route.deny).flatten();
+        callers.try_for_each(|name| identity::check_name(name))?;
         let why = match &route.allow {
             _ if route.to.is_none() => "`to` must have the address of the service",
             _ if route.tls.is_some() => "`certificates` decides about TLS: remove `tls`",
             Some(_) if self.certificates.is_none() => "`allow` needs `certificates`",
+            _ if route.deny.is_some() && self.certificates.is_none() => {
+                "`deny` needs `certificates`"
+            }
             Some(names) if names.is_empty() => "`allow` is empty: name the callers, or remove it",
             _ => return Ok(()),
         };
@@ -158,6 +165,7 @@ impl Config {
         route.settings(Direction::Outbound)?;
         let why = match &route.to {
             _ if route.allow.is_some() => "`allow` belongs to [inbound]",
+            _ if route.deny.is_some() => "`deny` belongs to [inbound]",
             _ if route.tls == Some(true) && self.certificates.is_none() => {
                 "`tls` needs `certificates`"
             }
@@ -217,6 +225,8 @@ impl RouteConfig {
             return Err("`fail_fast` needs breakers: set `breaker_failures` above 0".into());
         }
         settings.retry_buffer = self.retry_buffer.unwrap_or(settings.retry_buffer);
+        settings.access.allowed = self.allow.clone();
+        settings.access.denied = self.deny.clone().unwrap_or_default();
         Ok(settings)
     }
 

@@ -11,6 +11,7 @@ use mesh_proxy::{Direction, Protocol, Route, Settings};
 use serde_json::Value;
 use tokio::net::lookup_host;
 use tokio::sync::oneshot;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
@@ -27,15 +28,19 @@ type Endpoint = (String, u16);
 /// may no longer resolve.
 type Addresses = BTreeMap<Endpoint, SocketAddr>;
 
-/// Keeps the instances of a route current, and reports the first answer. While no agent answers,
-/// the last instances stay in use, and their breakers notice those that die.
-pub fn follow(route: Arc<Route>, agents: &[SocketAddr]) -> oneshot::Receiver<()> {
+/// Keeps the instances of a route current in a new task, and reports the first answer. While no
+/// agent answers, the last instances stay in use, and their breakers notice those that die.
+pub fn follow(
+    route: Arc<Route>,
+    agents: &[SocketAddr],
+    tasks: &mut JoinSet<()>,
+) -> oneshot::Receiver<()> {
     let mut settings = Settings::new("agents", Direction::Outbound, Protocol::Http);
     settings.policy.timeout = Duration::from_secs(WAIT_SECONDS + 5);
     // A query that blocks would be a slow probe, and the agents take turns anyway.
     (settings.policy.retries, settings.policy.breaker_failures) = (0, 0);
     let (agents, (answered, answer)) = (Route::new(settings, agents), oneshot::channel());
-    tokio::spawn(async move {
+    tasks.spawn(async move {
         let (service, mut answered) = (&route.settings.service, Some(answered));
         let (mut index, mut last) = (0, None);
         let mut known = Addresses::new();

@@ -5,6 +5,8 @@ pub(crate) mod child;
 mod config;
 mod discovery;
 mod expiry;
+mod plan;
+mod running;
 mod serve;
 mod service;
 

@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
@@ -53,6 +54,8 @@ fn a_file_is_obeyed_or_refused_with_the_reason() {
         ("max_requests", "max_request", 2, "at `max_request = 16`: unknown field"),
         ("certificates =", "# ", 2, "`allow` needs `certificates`"),
         ("[\"gateway\"]", "[]", 2, "`allow` is empty"),
+        ("allow =", "deny = ['Old']\n#", 2, "\"Old\" cannot name a service"),
+        ("tls = false", "deny = []", 2, "`deny` belongs to [inbound]"),
         ("agents =", "# ", 2, "reviews: give the addresses"),
         ("tls = false", "retries = 1", 2, "tcp has no requests"),
         ("[inbound]", "[inbound]\nfail_fast = true", 2, "`fail_fast` needs breakers"),
@@ -205,4 +208,78 @@ fn by_default_a_failed_check_ends_a_silent_request_and_maintenance_does_not() {
     assert!(abandoned.join().unwrap().contains("504"));
     slow.write_all(b"HTTP/1.0 204 No Content\r\n\r\n").unwrap();
     assert!(patient.join().unwrap().contains("204 No Content"));
+}
+
+/// Replaces the file of a proxy, and waits until the proxy has logged one more line with a text.
+fn reload(proxy: &mut Running, file: &Path, config: &str, text: &str) {
+    std::fs::write(file, config).unwrap();
+    let earlier = proxy.log().matches(text).count();
+    let signal = format!("kill -HUP {}", proxy.pid());
+    assert!(Command::new("sh").args(["-c", &signal]).status().unwrap().success());
+    proxy.wait_until(text, |log| log.matches(text).count() > earlier);
+}
+
+#[test]
+fn a_reload_changes_ports_certificates_and_callers_and_fails_no_request() {
+    let (port, folder) = (free_ports(1), tempfile::tempdir().unwrap());
+    let [inbound, added, admin, first, second] = [1, 2, 3, 4, 5].map(|it| port + it);
+    let folder = folder.path();
+    assert_eq!(run(folder, "certify shop front --authority .").0, 0);
+    let _services =
+        [first, second].map(|it| start(&format!("example s{it} --listen 127.0.0.1:{it}")));
+    let route = |listen: u16, to: u16| {
+        format!(
+            "listen = '127.0.0.1:{listen}'\nto = ['127.0.0.1:{to}']\nconnect_timeout = 'none'\n"
+        )
+    };
+    let shop = |to| format!("certificates = 'shop'\n[inbound]\n{}", route(inbound, to));
+    let upstream = |listen| format!("[[upstream]]\nservice = 'shop'\n{}", route(listen, inbound));
+    let front = format!("certificates = 'front'\n{}retries = 0\n", upstream(port));
+    let [(shop_file, mut callee), (front_file, mut caller)] =
+        [("shop.toml", &shop(first)), ("front.toml", &front)].map(|(name, config)| {
+            let file = folder.join(name);
+            std::fs::write(&file, config).unwrap();
+            let proxy = start(&format!("proxy --config {}", file.display()));
+            (file, proxy)
+        });
+    let is_done = Arc::new(AtomicBool::new(false));
+    let clients = [(); 2].map(|()| {
+        let is_done = is_done.clone();
+        thread::spawn(move || {
+            while !is_done.load(Relaxed) {
+                let response = get(port);
+                assert!(response.contains("200 OK"), "{response}");
+            }
+        })
+    });
+    for to in [second, first, second] {
+        assert_eq!(run(folder, "certify shop front --authority .").0, 0);
+        reload(&mut callee, &shop_file, &shop(to), "has reloaded");
+        assert!(get(port).contains(&format!("s{to} at")));
+        let more = format!("admin = '127.0.0.1:{admin}'\n{front}{}", upstream(added));
+        reload(&mut caller, &front_file, &more, "has reloaded");
+        assert!(get(added).contains("200 OK") && get(admin).matches("outbound").count() == 2);
+        reload(&mut caller, &front_file, &front, "has reloaded");
+        wait_for("closed ports", || {
+            [added, admin]
+                .iter()
+                .all(|it| TcpListener::bind(("127.0.0.1", *it)).is_ok())
+                .then_some(())
+        });
+    }
+    for wrong in ["[[upstream]]".into(), format!("certificates = 'front'\n{}", upstream(first))] {
+        reload(&mut caller, &front_file, &wrong, "keeps its previous settings");
+        assert!(get(port).contains("200 OK"));
+    }
+    is_done.store(true, Relaxed);
+    clients.into_iter().for_each(|client| client.join().unwrap());
+    for (rule, status) in [
+        ("allow = ['other']", "502 Bad"),
+        ("allow = ['front']", "200 OK"),
+        ("deny = ['front']", "502 Bad"),
+    ] {
+        reload(&mut callee, &shop_file, &(shop(first) + rule), "has reloaded");
+        assert!(get(port).contains(status), "{rule}");
+    }
+    assert_eq!(callee.stop().code, Some(0));
 }

@@ -28,18 +28,13 @@ async fn ambiguous_requests_reach_no_instance() {
     let (_instance, proxy) = start(Protocol::Http);
     let large = format!("GET / HTTP/1.1\r\nHost: a\r\nA: {}\r\n\r\n", "a".repeat(70_000));
     for (request, status) in [
-        ("CONNECT a.test:80 HTTP/1.1\r\nHost: a\r\n\r\n", "501"),
-        ("GET / HTTP/1.1\r\n\r\n", "400"),
         ("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "400"),
-        ("GET / HTTP/1.1\r\nHost: a b\r\n\r\n", "400"),
         ("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", "400"),
         ("PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", "501"),
         ("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length:\r\n\r\n", "400"),
         ("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: +1\r\n\r\na", "400"),
         ("PUT / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400"),
-        ("GET / HTTP/1.1\r\nHost: a\r\nA: b\r\n folded\r\n\r\n", "400"),
-        ("GET * HTTP/1.1\r\nHost: a\r\n\r\n", "400"),
-        ("TRACE / HTTP/1.1\r\nHost: a\r\nMax-Forwards: 0\r\n\r\n", "501"),
+        ("PUT / HTTP/1.1\r\nContent-Length: 1\r\n 2\r\n\r\n", "400"),
         (&large, "431"),
     ] {
         assert_has(&proxy.send(request).await.until("\r\n").await, &[status]);

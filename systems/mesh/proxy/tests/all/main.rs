@@ -6,6 +6,7 @@ mod half_close;
 mod http1;
 mod http2;
 mod multiplexing;
+mod routing;
 mod support;
 mod tls;
 mod trace;

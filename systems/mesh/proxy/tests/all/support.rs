@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mesh_policy::UNLIMITED;
-use mesh_proxy::{Direction, Port, Protocol, Route, Settings};
+use mesh_proxy::{Direction, Port, Protocol, Route, Routing, Settings};
 use node::tls::Credentials;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -36,6 +36,7 @@ pub async fn soon<T>(event: impl Future<Output = T>) -> T {
 pub struct Proxy {
     pub address: SocketAddr,
     pub route: Arc<Route>,
+    pub routing: Routing,
     pub stop: watch::Sender<()>,
 }
 
@@ -49,8 +50,9 @@ impl Proxy {
             let address = dead_instance().1;
             if let Ok(port) = Port::open(address, routes.clone(), tls.clone()) {
                 let (stop, stopped) = watch::channel(());
+                let routing = port.routing();
                 tokio::spawn(port.serve(stopped));
-                return Proxy { address, route: routes[0].clone(), stop };
+                return Proxy { address, route: routes[0].clone(), routing, stop };
             }
         }
     }

@@ -221,3 +221,72 @@ async fn a_call_is_idle_only_while_both_directions_stand_still() {
     assert!(moved.elapsed() >= idle);
     assert_has(&proxy.refusal(UPLOAD).await, &["408", "stood still"]);
 }
+
+#[tokio::test]
+async fn requests_that_servers_tolerate_reach_the_instance() {
+    let (instance, proxy) = start(Protocol::Http);
+    for (request, expected) in [
+        ("GET / HTTP/1.1\r\n\r\n", "host: shop"),
+        ("GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", "host: a\r\n"),
+        ("GET / HTTP/1.1\r\nHost: /run/bücher.sock\r\n\r\n", "host: /run/bücher.sock"),
+        ("GET\t /\"a\"  HTTP/1.1\r\nHost: a\r\n\r\n", "GET /\"a\" HTTP/1.1"),
+        ("PUT / HTTP/1.1\r\nContent-Length:\r\n\t2\r\nA: b\r\n c\r\n\r\n \"", "\r\n\r\n \""),
+        ("GET / HTTP/1.1\r\nA: b\r\n c\r\n\r\n", "a: b   c\r\n"),
+        ("M-SEARCH * HTTP/1.1\r\nHost: a\r\n\r\n", "M-SEARCH * HTTP/1.1"),
+        ("OPTIONS / HTTP/1.1\r\nMax-Forwards: 0\r\n\r\n", "max-forwards: 0"),
+        ("GET / HTTP/1.1\r\nProxy-Authorization: Basic YQ==\r\n\r\n", "authorization: Basic"),
+    ] {
+        let mut client = proxy.send(request).await;
+        let (mut server, _) = instance.receive(expected).await;
+        server.send("HTTP/1.0 200 OK\r\nContent-Length: 4\r\n\r\ndone").await;
+        client.until("done").await;
+    }
+}
+
+#[tokio::test]
+async fn interim_responses_arrive_at_once_and_in_order() {
+    let (instance, proxy) = start(Protocol::Http);
+    let get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    let hint = "HTTP/1.1 103 Early Hints\r\nlink: </a>\r\n\r\n";
+    let done = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\ndone";
+    let mut client = proxy.send(&get.repeat(2)).await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send("HTTP/1.1 102 Processing\r\n\r\n").await;
+    assert_eq!(client.until("\r\n\r\n").await, "HTTP/1.1 102 Processing\r\n\r\n");
+    server.send(done).await;
+    server.until("\r\n\r\n").await;
+    server.send(&format!("{hint}{done}")).await;
+    for start in ["HTTP/1.1 200".into(), format!("{hint}HTTP/1.1 200")] {
+        assert!(client.until("done").await.starts_with(&start));
+    }
+    client.send("GET / HTTP/1.0\r\n\r\n").await;
+    server.until("\r\n\r\n").await;
+    server.send(&format!("{hint}{done}")).await;
+    assert!(client.until("done").await.starts_with("HTTP/1.0 200"));
+}
+
+#[tokio::test]
+async fn connect_goes_to_the_instance_which_may_open_a_tunnel() {
+    let (instance, proxy) = start(Protocol::Http);
+    // The second is how Go's package `net/rpc` begins.
+    for line in ["CONNECT other.test:443 HTTP/1.1", "CONNECT /_goRPC_ HTTP/1.0"] {
+        let mut client = proxy.send(&format!("{line}\r\n\r\nan \"early\" word")).await;
+        let (mut server, seen) = instance.receive("\r\n\r\n").await;
+        assert!(seen.starts_with(&line[..line.len() - 1]), "{seen}");
+        server.send("HTTP/1.0 200 Connected\r\n\r\nhello").await;
+        assert_has(&client.until("\r\n\r\nhello").await, &["200 Connected"]);
+        assert_eq!(server.until("word").await, "an \"early\" word");
+    }
+}
+
+#[tokio::test]
+async fn a_connection_stays_transparent_after_an_upgrade_is_declined() {
+    let (instance, proxy) = start(Protocol::Http);
+    let request = "GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: TLS/1.2\r\n\r\n";
+    let mut client = proxy.send(request).await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send("HTTP/1.1 426 No\r\nUpgrade: websocket\r\nContent-Length: 0\r\n\r\n").await;
+    assert_has(&client.until("\r\n\r\n").await, &["426", "upgrade: websocket"]);
+    client.send("GET /?a=\"b\" HTTP/1.1\r\nHost: a\r\n\r\n").await;
+    server.until("GET /?a=\"b\" ").await;
+}

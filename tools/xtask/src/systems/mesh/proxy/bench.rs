@@ -15,7 +15,7 @@ use crate::process::{Background, Run, command};
 /// The rates of both proxies.
 pub const PROXY: Benchmark = Benchmark {
     name: "proxy",
-    about: "small GETs through a proxy on one thread to three instances",
+    about: "small GETs through a proxy with its default threads to three instances",
     has_peer: true,
     round: rates,
 };

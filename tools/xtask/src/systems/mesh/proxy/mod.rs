@@ -43,11 +43,12 @@ impl Servers {
         self.start(program, &format!("proxy --config {port}.toml"), port)
     }
 
-    /// Starts HAProxy on one thread, with the options of its `bind` and its `server` lines.
+    /// Starts HAProxy with the options of its `bind` and its `server` lines. It chooses its own
+    /// threads and limits: under a low `maxconn`, it would close the connections that it could reuse.
     fn haproxy(&self, program: &Path, hop: &Hop, bind: &str, server: &str) -> Result<Background> {
         let (port, mode) = (hop.port, hop.protocol);
         let mut config = format!(
-            "global\n nbthread 1\n maxconn 2000\n h1-accept-payload-with-any-method\n\
+            "global\n fd-hard-limit 65536\n h1-accept-payload-with-any-method\n\
              listen hop\n mode {mode}\n balance roundrobin\n \
              timeout connect 1m\n timeout client 1m\n timeout server 1m\n \
              bind 127.0.0.1:{port} {bind}\n"

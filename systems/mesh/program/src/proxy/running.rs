@@ -1,0 +1,191 @@
+//! The ports and the tasks of a running proxy, and the change from one plan to the next.
+//!
+//! A change first opens the new ports, which is all that can fail. The other ports stay open with
+//! their connections, so no request is lost.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use commands::failure::Failure;
+use commands::service::export;
+use mesh_proxy::{Port, Route, Routing, Settings, admin};
+use node::LimitedPort;
+use spans::Exporter;
+use tokio::sync::{oneshot, watch};
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::timeout;
+use tracing::{info, warn};
+
+use super::plan::{Listener, Plan, RoutePlan};
+use super::{discovery, expiry};
+
+/// The time for which new routes wait while no agent answers.
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A running proxy.
+#[derive(Default)]
+pub struct Running {
+    ports: BTreeMap<SocketAddr, OpenPort>,
+    /// The signals of closed ports. Their connections hold the receivers.
+    draining: Vec<watch::Sender<()>>,
+    /// The admin port's address, and its task.
+    admin: Option<(SocketAddr, JoinSet<()>)>,
+    /// The routes that the admin port shows.
+    routes: watch::Sender<Vec<Arc<Route>>>,
+    /// The tasks that follow the agents and the certificate.
+    watchers: JoinSet<()>,
+    export: Option<(spans::Settings, Exporter)>,
+}
+
+struct OpenPort {
+    routing: Routing,
+    routes: Vec<Arc<Route>>,
+    stop: watch::Sender<()>,
+}
+
+impl Running {
+    /// Starts a proxy. Its ports open once it knows the instances.
+    pub async fn start(mut plan: Plan) -> Result<Running, Failure> {
+        let mut running = Running::default();
+        running.set_export(plan.spans.take()).await?;
+        let admin = running.open_admin(plan.admin)?;
+        running.switch(plan, BTreeMap::new(), admin).await?;
+        Ok(running)
+    }
+
+    /// Changes to another plan. Nothing changes if a port cannot be opened.
+    pub async fn reload(&mut self, mut plan: Plan) -> Result<(), Failure> {
+        let mut opened = BTreeMap::new();
+        for &address in plan.listeners.keys().filter(|it| !self.ports.contains_key(it)) {
+            opened.insert(address, open(address)?);
+        }
+        let admin = self.open_admin(plan.admin)?;
+        let spans = plan.spans.take();
+        self.switch(plan, opened, admin).await?;
+        if let Err(why) = self.set_export(spans).await {
+            warn!(event = "tracing", "{why}");
+        }
+        Ok(())
+    }
+
+    /// Closes the ports, and returns once their calls have ended.
+    pub async fn drain(&mut self) {
+        self.close_ports(|_| true);
+        for stop in &self.draining {
+            stop.closed().await;
+        }
+    }
+
+    /// Puts a plan into effect. It fails only for a port that is neither running nor `opened`.
+    async fn switch(
+        &mut self,
+        plan: Plan,
+        mut opened: BTreeMap<SocketAddr, Port>,
+        admin: Option<LimitedPort>,
+    ) -> Result<(), Failure> {
+        plan.warnings.iter().for_each(|warning| warn!(event = "warning", "{warning}"));
+        self.watchers.shutdown().await;
+        if let Some(file) = plan.certificate {
+            self.watchers.spawn(expiry::watch(file));
+        }
+        self.close_ports(|address| !plan.listeners.contains_key(address));
+        let mut answers = Vec::new();
+        let mut tables = Vec::new();
+        for (address, Listener { routes, tls }) in plan.listeners {
+            let make = |route| self.make_route(address, route, &plan.agents, &mut answers);
+            tables.push((address, Vec::from_iter(routes.into_iter().map(make)), tls));
+        }
+        let all_answers = async {
+            for answer in answers {
+                _ = answer.await;
+            }
+        };
+        _ = timeout(DISCOVERY_TIMEOUT, all_answers).await;
+        for (address, routes, tls) in tables {
+            if !self.ports.contains_key(&address) {
+                let port = opened.remove(&address).map_or_else(|| open(address), Ok)?;
+                let (stop, stopped) = watch::channel(());
+                let routing = port.routing();
+                routing.replace(routes.clone(), tls);
+                tokio::spawn(port.serve(stopped));
+                self.ports.insert(address, OpenPort { routing, routes, stop });
+            } else if let Some(port) = self.ports.get_mut(&address) {
+                port.routing.replace(routes.clone(), tls);
+                port.routes = routes;
+            }
+        }
+        self.routes.send_replace(self.ports.values().flat_map(|it| it.routes.clone()).collect());
+        self.admin.take_if(|(address, _)| Some(*address) != plan.admin);
+        if let (Some(address), Some(port)) = (plan.admin, admin) {
+            let mut task = JoinSet::new();
+            task.spawn(admin::serve_current(port, self.routes.subscribe()));
+            self.admin = Some((address, task));
+        }
+        plan.summary.iter().for_each(|line| info!(event = "listening", "listening: {line}"));
+        Ok(())
+    }
+
+    /// Returns a route that succeeds the one to the same service at this port, if there is one.
+    /// `answers` gets the signal that the agents have named its instances.
+    fn make_route(
+        &mut self,
+        address: SocketAddr,
+        RoutePlan { settings, instances }: RoutePlan,
+        agents: &[SocketAddr],
+        answers: &mut Vec<oneshot::Receiver<()>>,
+    ) -> Arc<Route> {
+        let mut earlier = self.ports.get(&address).into_iter().flat_map(|port| &port.routes);
+        let is_same =
+            |it: &Settings| it.service == settings.service && it.direction == settings.direction;
+        let route = match earlier.find(|route| is_same(&route.settings)) {
+            Some(earlier) => earlier.reconfigure(settings),
+            None => Route::new(settings, &[]),
+        };
+        match instances {
+            Some(instances) => route.set_instances(&instances),
+            None => answers.push(discovery::follow(route.clone(), agents, &mut self.watchers)),
+        }
+        route
+    }
+
+    /// Opens the admin port, unless it is open at that address.
+    fn open_admin(&self, address: Option<SocketAddr>) -> Result<Option<LimitedPort>, Failure> {
+        let current = self.admin.as_ref().map(|(address, _)| *address);
+        let Some(address) = address.filter(|address| Some(*address) != current) else {
+            return Ok(None);
+        };
+        let port = LimitedPort::open(address, node::admin::MAX_CONNECTIONS);
+        port.map(Some).map_err(|error| cannot_listen(address, &error))
+    }
+
+    fn close_ports(&mut self, is_closed: impl Fn(&SocketAddr) -> bool) {
+        self.draining.retain(|stop| !stop.is_closed());
+        for (_, port) in self.ports.extract_if(.., |address, _| is_closed(address)) {
+            port.stop.send_replace(());
+            self.draining.push(port.stop);
+        }
+    }
+
+    async fn set_export(&mut self, settings: Option<spans::Settings>) -> Result<(), Failure> {
+        if self.export.as_ref().map(|(current, _)| current) == settings.as_ref() {
+            return Ok(());
+        }
+        if let Some(earlier) = self.export.take() {
+            // It waits for the collector, which must not hold up the requests.
+            _ = spawn_blocking(move || drop(earlier)).await;
+        }
+        self.export = settings.clone().zip(export::start(settings)?);
+        Ok(())
+    }
+}
+
+/// Opens a port that has no routes yet. Its clients wait until it serves.
+fn open(address: SocketAddr) -> Result<Port, Failure> {
+    Port::open(address, Vec::new(), None).map_err(|error| cannot_listen(address, &error))
+}
+
+fn cannot_listen(address: SocketAddr, error: &std::io::Error) -> Failure {
+    Failure::new(format!("cannot listen on {address}: {error}"))
+}

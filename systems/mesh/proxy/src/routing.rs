@@ -1,0 +1,150 @@
+//! The routes and the credentials of a port, which can change while its connections stay open.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::StatusCode;
+use hyper::header::HeaderValue;
+use node::tls::Credentials;
+use tokio::sync::watch;
+use tracing::warn;
+
+use crate::LOG;
+use crate::problem::Problem;
+use crate::route::{Protocol, Route};
+
+/// The handle that changes where a [`Port`](crate::Port) leads.
+#[derive(Clone)]
+pub struct Routing(watch::Sender<Arc<Table>>);
+
+/// The settings of a port at one time.
+pub struct Table {
+    pub routes: Vec<Arc<Route>>,
+    pub tls: Option<Arc<Credentials>>,
+}
+
+/// The right of one connection to use a port. It lasts as long as the connection or its tunnel.
+pub struct Session {
+    routing: Routing,
+    /// The table under which the connection was accepted.
+    accepted: Arc<Table>,
+    /// The services that the caller's certificate names. A connection without TLS has no list.
+    names: Option<Vec<String>>,
+    /// The name under which it was admitted.
+    pub caller: Option<HeaderValue>,
+    /// The port's signal to stop. Its sender sees whether any session is left.
+    stop: watch::Receiver<()>,
+}
+
+impl Routing {
+    pub(crate) fn new(routes: Vec<Arc<Route>>, tls: Option<Arc<Credentials>>) -> Routing {
+        Routing(watch::Sender::new(Arc::new(Table { routes, tls })))
+    }
+
+    /// Sends all later requests to these routes. Requests in flight end on their old ones, but the
+    /// connections of callers that are no longer admitted close at once.
+    pub fn replace(&self, routes: Vec<Arc<Route>>, tls: Option<Arc<Credentials>>) {
+        self.0.send_replace(Arc::new(Table { routes, tls }));
+    }
+
+    pub(crate) fn current(&self) -> Arc<Table> {
+        self.0.borrow().clone()
+    }
+}
+
+impl Table {
+    /// Returns the route of a request for this host.
+    pub fn route(&self, host: Option<&HeaderValue>) -> Result<&Arc<Route>, Problem> {
+        if let [only] = &*self.routes {
+            return Ok(only);
+        }
+        let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
+        let label = host.split(['.', ':']).next().unwrap_or_default();
+        self.routes.iter().find(|it| it.settings.service.eq_ignore_ascii_case(label)).ok_or_else(
+            || {
+                let names = Vec::from_iter(self.routes.iter().map(|it| &*it.settings.service));
+                let why = format!("its host must be one of the services {}", names.join(", "));
+                Problem::of_client(StatusCode::MISDIRECTED_REQUEST, why)
+            },
+        )
+    }
+
+    /// Returns the route of all connections, if the port is for TCP.
+    pub fn tcp_route(&self) -> Option<&Arc<Route>> {
+        self.routes.first().filter(|route| route.settings.protocol == Protocol::Tcp)
+    }
+
+    /// Returns the time for which a client may refuse to read.
+    pub fn stall_timeout(&self) -> Duration {
+        self.routes.iter().map(|route| route.settings.stall_timeout).max().unwrap_or_default()
+    }
+
+    /// Counts a caller that is refused.
+    pub fn count_denial(&self) {
+        self.routes.iter().for_each(|route| _ = route.metrics.count_problem("caller_denied"));
+    }
+
+    /// Returns the name under which a caller is admitted to all routes, or why it is not.
+    fn admit<'a>(&self, names: Option<&'a [String]>) -> Result<Option<&'a str>, String> {
+        let Some(names) = names else {
+            return if self.tls.is_some() { Err("it has no certificate".into()) } else { Ok(None) };
+        };
+        let mut name = None;
+        for route in &self.routes {
+            let service = &route.settings.service;
+            let explain = |why| format!("{} may not call {service}: {why}", names.join(", "));
+            name = route.settings.access.admit(names).map_err(explain)?;
+        }
+        Ok(name)
+    }
+}
+
+impl Session {
+    /// Admits the caller of a connection that was accepted under a table, or says why not.
+    pub fn begin(
+        routing: Routing,
+        accepted: Arc<Table>,
+        names: Option<Vec<String>>,
+        stop: watch::Receiver<()>,
+    ) -> Result<Session, String> {
+        // The routes may have changed during the handshake.
+        let caller = routing.current().admit(names.as_deref())?;
+        let caller = caller.and_then(|name| HeaderValue::from_str(name).ok());
+        Ok(Session { routing, accepted, names, caller, stop })
+    }
+
+    /// Returns the table for the next request.
+    pub fn table(&self) -> Arc<Table> {
+        self.routing.current()
+    }
+
+    /// Returns whether a new connection would differ from this one, which should therefore end. Any
+    /// change counts with TLS, because the trusted certificates may be others.
+    pub fn is_outdated(&self, table: &Arc<Table>) -> bool {
+        let accepted = &self.accepted;
+        !Arc::ptr_eq(accepted, table)
+            && (accepted.tls.is_some()
+                || table.tcp_route().is_some()
+                || accepted.stall_timeout() != table.stall_timeout())
+    }
+
+    pub async fn until_outdated(&self) {
+        _ = self.routing.0.subscribe().wait_for(|table| self.is_outdated(table)).await;
+    }
+
+    /// Returns once the caller is no longer admitted.
+    pub async fn until_revoked(&self) {
+        let is_revoked = |table: &Arc<Table>| {
+            let Err(why) = table.admit(self.names.as_deref()) else { return false };
+            warn!(target: LOG, event = "refused", "closes the connection of a caller: {why}");
+            table.count_denial();
+            true
+        };
+        _ = self.routing.0.subscribe().wait_for(is_revoked).await;
+    }
+
+    /// Returns once the port has stopped.
+    pub async fn until_stop(&self) {
+        _ = self.stop.clone().changed().await;
+    }
+}
