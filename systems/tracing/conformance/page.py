@@ -26,11 +26,11 @@ ROWS = "document.querySelectorAll('#rows .row').length"
 RESULTS = "document.querySelectorAll('#traces tr').length"
 
 
-def export(options, trace, rows):
+def export(options, trace, rows, zero=None):
     def attributes(values):
         return [{"key": key, "value": value} for key, value in values.items()]
 
-    zero, resources = time.time_ns(), []
+    zero, resources = zero or time.time_ns(), []
     for number, (service, name, parent, start, end) in enumerate(rows, 1):
         span = {
             "traceId": f"{trace:032x}", "spanId": f"{number:016x}", "name": name, "kind": 2 if parent < 2 else 1,
@@ -38,6 +38,10 @@ def export(options, trace, rows):
             "startTimeUnixNano": zero + start * 10**6, "endTimeUnixNano": zero + end * 10**6,
             "attributes": attributes({"order.id": {"intValue": 2**60 + trace}}),
         }
+        if name == "send receipt":
+            span.update(kind=3, attributes=attributes({"peer.service": {"stringValue": "smtp"}}))
+        if name == "check fraud" and trace % 3:
+            del span["status"]
         resource = {"attributes": attributes({"service.name": {"stringValue": service}})}
         resources.append({"resource": resource, "scopeSpans": [{"spans": [span]}]})
     body, headers = json.dumps({"resourceSpans": resources}), {"Content-Type": "application/json"}
@@ -54,6 +58,11 @@ def a_search_leads_to_a_waterfall(browser, options):
     browser.screenshot(options.screenshots, "search")
     browser.evaluate("element('more').click()")
     wait_for(browser, RESULTS, 60)
+    expect(browser.evaluate("document.querySelectorAll('#plot circle').length"), 60, "the dots")
+    for longest_first in ["210 ms", "30.0 ms"]:
+        browser.click("th [value=duration]")
+        wait_for(browser, "element('traces').rows[0].cells[2].textContent", longest_first)
+    browser.click("th [value=start]")
     browser.click("[name=attributes]")
     browser.press(*f"order.id={2**60 + 3}", "Enter")
     wait_for(browser, RESULTS, 1)
@@ -62,7 +71,6 @@ def a_search_leads_to_a_waterfall(browser, options):
     browser.click("#rows .row:nth-child(6) .track")
     wait_for(browser, "element('details').querySelector('h3').textContent", "Charge")
     expect(str(2**60 + 3) in browser.evaluate("element('details').textContent"), True, "the ID")
-    browser.screenshot(options.screenshots, "waterfall")
     browser.press("Left")
     wait_for(browser, ROWS, len(ORDER) - 2)
     browser.press("Right", "Enter")
@@ -72,10 +80,41 @@ def a_search_leads_to_a_waterfall(browser, options):
     browser.click("#only-critical")
 
 
+def a_search_within_a_trace_opens_folded_spans(browser, options):
+    chosen = "element('details').querySelector('h3').textContent"
+    browser.click("#rows .row:nth-child(2) .fold")
+    wait_for(browser, ROWS, 3)
+    browser.evaluate("element('unzoom').click()")
+    browser.click("#find")
+    browser.press(*"DATABASE")
+    wait_for(browser, chosen, "UPDATE stock")
+    browser.press("Enter")
+    wait_for(browser, chosen, "INSERT payment")
+    expect(browser.evaluate("element('matches').value"), "match 2 of 2", "the count")
+    expect(browser.evaluate("document.querySelectorAll('.found').length"), 2, "the marks")
+    browser.screenshot(options.screenshots, "waterfall")
+
+
+def dates_and_operations_narrow_a_search(browser, options):
+    browser.call("Emulation.setTimezoneOverride", timezoneId="Asia/Tokyo")
+    export(options, 99, [("payment", "Refund", 0, 0, 9)], zero=1_740_837_600 * 10**9)
+    browser.evaluate("location.hash = 'service=payment'")
+    offered = "[...element('operations').options].map(it => it.value)"
+    wait_for(browser, offered, ["Charge", "Refund", "check fraud"])
+    browser.evaluate("element('conditions').elements.from.value = '2025-03-01T22:59';"
+                     "element('conditions').elements.until.value = '2025-03-01T23:01';"
+                     "element('conditions').requestSubmit()")
+    wait_for(browser, RESULTS, 1)
+    expect("from=2025-03-01T13%3A59" in browser.evaluate("location.hash"), True, "UTC in the link")
+    wait_for(browser, "element('conditions').elements.from.value", "2025-03-01T22:59")
+    browser.click("#plot circle")
+    wait_for(browser, "element('title').textContent", "payment: Refund")
+
+
 def the_map_leads_to_a_search(browser, options):
     browser.click("#to-map")
-    wait_for(browser, "document.querySelectorAll('#graph rect').length", 6)
-    expect(browser.evaluate("element('calls').children.length"), 6, "the calls")
+    wait_for(browser, "document.querySelectorAll('#graph rect').length", 7)
+    expect(browser.evaluate("element('calls').children.length"), 7, "the calls")
     browser.screenshot(options.screenshots, "map")
     browser.click("#graph a[href*=payment] rect")
     wait_for(browser, "element('conditions').elements.service.value", "payment")
@@ -103,6 +142,7 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("port", type=int)
 arguments = driver.parse_options(parser)
 arguments.url = f"http://127.0.0.1:{arguments.port}/"
-CHECKS = [a_search_leads_to_a_waterfall, the_map_leads_to_a_search,
+CHECKS = [a_search_leads_to_a_waterfall, a_search_within_a_trace_opens_folded_spans,
+          dates_and_operations_narrow_a_search, the_map_leads_to_a_search,
           names_stay_text_and_flaws_are_shown, a_large_trace_has_only_visible_rows]
 driver.run_checks(arguments, CHECKS, arguments.url)

@@ -59,7 +59,8 @@ impl Draft<'_> {
     }
 }
 
-fn put_attribute(number: u32, (key, value): (&str, &str), out: &mut Vec<u8>) {
+/// Appends an attribute with a text, as the field with a number.
+pub fn put_attribute(number: u32, (key, value): (&str, &str), out: &mut Vec<u8>) {
     put_message(number, out, |out| {
         Content::Bytes(key.as_bytes()).put(1, out);
         put_message(2, out, |out| Content::Bytes(value.as_bytes()).put(1, out));

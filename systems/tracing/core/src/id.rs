@@ -5,6 +5,9 @@ use core::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+/// The bits in which the two halves of a shared span differ. They are a part of the stored format.
+const SERVER_HALF: u64 = 0x5a17_c0de_9e37_79b9;
+
 /// The ID that all spans of a trace share. 0 is invalid.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
@@ -28,6 +31,14 @@ impl SpanId {
     /// Returns the ID in these bytes, or 0 if they have another length.
     pub fn of(bytes: &[u8]) -> SpanId {
         SpanId(bytes.try_into().map_or(0, u64::from_be_bytes))
+    }
+
+    /// Returns the ID of the server's half of a span that both ends of a call share, as in Zipkin.
+    ///
+    /// That half is stored as a child of the client's. Its own children name the shared ID and may
+    /// arrive first, so a reader gives them to it.
+    pub fn server_half(self) -> SpanId {
+        SpanId(self.0 ^ SERVER_HALF)
     }
 }
 

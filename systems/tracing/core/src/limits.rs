@@ -39,6 +39,12 @@ pub const MAX_RESULTS: usize = 1_000;
 /// The services that a collector lists.
 pub const MAX_SERVICES: usize = 10_000;
 
+/// The operations of a service that a collector lists.
+pub const MAX_OPERATIONS: usize = 10_000;
+
+/// The bytes of the name of such an operation, so the list takes at most 10 MB.
+pub const MAX_OPERATION_BYTES: usize = 1024;
+
 /// The uncompressed bytes after which a search or a map ends: about a million spans, and a fraction
 /// of a second. A search then returns where to continue.
 pub const MAX_SCAN_BYTES: usize = 256 << 20;

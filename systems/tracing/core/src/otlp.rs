@@ -10,6 +10,10 @@ use crate::wire::{Content, fields, last, repeated};
 /// The name that OpenTelemetry gives a service without one.
 const UNKNOWN_SERVICE: &[u8] = b"unknown_service";
 
+/// The attributes with which a span names what it calls, the most specific one first.
+const CALLEE_KEYS: [&str; 5] =
+    ["peer.service", "service.peer.name", "db.system.name", "db.system", "messaging.system"];
+
 /// The process and the library that have made a span.
 #[derive(Clone, Copy, Debug)]
 pub struct Origin<'a> {
@@ -101,6 +105,8 @@ impl<'a> Span<'a> {
     pub const SERVER: u64 = 2;
     /// The kind of a span that makes a call and waits for its response.
     pub const CLIENT: u64 = 3;
+    /// The kind of a span that sends a message.
+    pub const PRODUCER: u64 = 4;
     /// The kind of a span that handles a message, for which the sender does not wait.
     pub const CONSUMER: u64 = 5;
 
@@ -131,6 +137,20 @@ impl<'a> Span<'a> {
     /// Returns whether its status is an error.
     pub fn is_error(&self) -> bool {
         last(self.status, 3).number() == 2
+    }
+
+    /// Returns the name of the service, the database or the broker that it calls, if it has one.
+    pub fn callee(&self) -> Option<&'a [u8]> {
+        if !matches!(self.kind, Span::CLIENT | Span::PRODUCER) {
+            return None;
+        }
+        let names = attributes(self.bytes, 9).filter_map(|(key, value)| match value {
+            Value::Text(name) if !name.is_empty() => {
+                Some((CALLEE_KEYS.iter().position(|it| it.as_bytes() == key)?, name))
+            }
+            _ => None,
+        });
+        names.min().map(|(_, name)| name)
     }
 }
 

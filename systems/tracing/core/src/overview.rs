@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::id::{SpanId, TraceId};
 use crate::question::{Answer, Outline, Position};
+use crate::trace::find_parent;
 
 /// One result of a search. Its times are those that the hosts have reported.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,6 +30,8 @@ pub struct ServiceMap {
     pub services: BTreeMap<Arc<str>, Traffic>,
     /// The spans of the second service whose parents belong to the first.
     pub calls: BTreeMap<(Arc<str>, Arc<str>), Traffic>,
+    /// The calls to each service that has no spans, such as a database, as its callers see them.
+    pub inferred: BTreeMap<Arc<str>, Traffic>,
 }
 
 /// Some spans.
@@ -93,22 +96,48 @@ pub fn summarize(outlines: Vec<Outline>) -> Vec<Found> {
 }
 
 impl ServiceMap {
-    /// Returns the map of these spans.
+    /// Returns the map of the answers to [`Question::Calls`](crate::question::Question::Calls).
     pub fn of(outlines: Vec<Outline>) -> ServiceMap {
-        let (outlines, mut map) = (distinct(outlines), ServiceMap::default());
-        for spans in outlines.chunk_by(|a, b| a.trace == b.trace) {
-            for span in spans {
-                map.services.entry(span.service.clone()).or_default().add(span);
-                if let Some(parent) = parent_of(span, spans).filter(|it| it.service != span.service)
-                {
-                    let pair = (parent.service.clone(), span.service.clone());
-                    map.calls.entry(pair).or_default().add(span);
-                }
+        let mut map = ServiceMap::default();
+        distinct(outlines).chunk_by(|a, b| a.trace == b.trace).for_each(|it| map.add_trace(it));
+        map.inferred.retain(|name, _| !map.services.contains_key(name));
+        let all = map.services.values_mut().chain(map.calls.values_mut());
+        all.chain(map.inferred.values_mut()).for_each(|traffic| traffic.durations.sort_unstable());
+        map
+    }
+
+    /// Adds the sorted outlines of a trace. A callee that a span only names counts unless a span
+    /// of another service stands below that one.
+    fn add_trace(&mut self, outlines: &[Outline]) {
+        let (named, spans) = outlines.split_at(outlines.partition_point(|it| it.id == SpanId(0)));
+        let parents = Vec::from_iter(spans.iter().map(|span| parent_of(span, spans)));
+        let mut is_answered = alloc::vec![false; spans.len()];
+        for (span, parent) in spans.iter().zip(&parents) {
+            self.services.entry(span.service.clone()).or_default().add(span);
+            let Some(parent) = parent.filter(|at| spans[*at].service != span.service) else {
+                continue;
+            };
+            self.add_call(&spans[parent], span);
+            // The walk ends at a marked span, so all of them together take linear time.
+            let mut next = Some(parent);
+            while let Some(at) = next.filter(|at| !is_answered[*at]) {
+                is_answered[at] = true;
+                next = parents[at];
             }
         }
-        let all = map.services.values_mut().chain(map.calls.values_mut());
-        all.for_each(|traffic| traffic.durations.sort_unstable());
-        map
+        for callee in named {
+            if let Some((at, _)) = find(callee.parent, spans)
+                && !is_answered[at]
+                && spans[at].service != callee.service
+            {
+                self.add_call(&spans[at], callee);
+                self.inferred.entry(callee.service.clone()).or_default().add(callee);
+            }
+        }
+    }
+
+    fn add_call(&mut self, from: &Outline, to: &Outline) {
+        self.calls.entry((from.service.clone(), to.service.clone())).or_default().add(to);
     }
 }
 
@@ -131,7 +160,13 @@ fn distinct(mut outlines: Vec<Outline>) -> Vec<Outline> {
     outlines
 }
 
-/// Returns the parent of a span among the sorted spans of its trace.
-fn parent_of<'a>(span: &Outline, spans: &'a [Outline]) -> Option<&'a Outline> {
-    spans.get(spans.partition_point(|it| it.id < span.parent)).filter(|it| it.id == span.parent)
+/// Returns the index of a span's parent among the sorted spans of its trace.
+fn parent_of(span: &Outline, spans: &[Outline]) -> Option<usize> {
+    find_parent(span.id, span.parent, |id| find(id, spans))
+}
+
+/// Returns the index and the parent of the first span with an ID.
+fn find(id: SpanId, spans: &[Outline]) -> Option<(usize, SpanId)> {
+    let at = spans.partition_point(|it| it.id < id);
+    spans.get(at).filter(|it| it.id == id).map(|it| (at, it.parent))
 }

@@ -124,10 +124,14 @@ impl<'a> Trace<'a> {
     /// Finds the parents. The spans are sorted by their IDs.
     fn link_parents(&mut self) {
         let ids = Vec::from_iter(self.nodes.iter().map(|node| node.span.id));
-        for (at, node) in self.nodes.iter_mut().enumerate() {
-            let wanted = SpanId::of(node.span.parent);
+        let parents = Vec::from_iter(self.nodes.iter().map(|node| SpanId::of(node.span.parent)));
+        let find = |wanted: SpanId| {
             let first = ids.partition_point(|id| *id < wanted);
-            node.parent = (wanted.0 != 0 && ids.get(first) == Some(&wanted)).then_some(first);
+            (ids.get(first) == Some(&wanted)).then_some((first, *parents.get(first)?))
+        };
+        for (at, node) in self.nodes.iter_mut().enumerate() {
+            let wanted = parents[at];
+            node.parent = find_parent(ids[at], wanted, find);
             if at > 0 && ids[at - 1] == ids[at] {
                 node.flaw = Some(Flaw::SharedId);
             } else if wanted.0 != 0 && node.parent.is_none() {
@@ -186,5 +190,21 @@ impl<'a> Trace<'a> {
             node.shift = shift;
         }
         self.nodes.iter().any(|node| node.shift != 0)
+    }
+}
+
+/// Returns the place of a span's parent. `find` gives the place and the parent of the span with an
+/// ID. The [server's half](SpanId::server_half) of a shared span gets the children of both.
+pub(crate) fn find_parent(
+    id: SpanId,
+    parent: SpanId,
+    find: impl Fn(SpanId) -> Option<(usize, SpanId)>,
+) -> Option<usize> {
+    if parent == SpanId(0) {
+        return None;
+    }
+    match find(parent.server_half()) {
+        Some((half, above)) if above == parent && id != parent.server_half() => Some(half),
+        _ => find(parent).map(|(at, _)| at),
     }
 }

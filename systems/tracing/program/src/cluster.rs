@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dapper::fan_out::Answers;
-use dapper::question::Question;
+use dapper::question::{Answer, Question};
 use futures_util::future::join_all;
-use hyper::{Request, StatusCode};
+use hyper::{Request, Response, StatusCode};
 use node::Url;
 use serde::de::DeserializeOwned;
 
@@ -33,6 +33,9 @@ const MAX_PEERS: usize = 64;
 
 /// The name of the collector that a client has reached.
 const OWN_NAME: &str = "this collector";
+
+/// What a peer has said, or why it has not.
+type Outcome<T> = std::result::Result<T, String>;
 
 /// A collector, and the others that it knows.
 pub struct Cluster {
@@ -66,10 +69,7 @@ impl Cluster {
             let name = peer.as_ref().map_or(OWN_NAME.into(), |peer| peer.url.to_string());
             let answer = match (question(&name)?, peer) {
                 (question, None) => self.own.answer(question).await.map_err(|it| it.text),
-                (question, Some(peer)) => {
-                    let bytes = postcard::to_allocvec(&question).unwrap_or_default();
-                    self.call(&peer, QUESTION, bytes).await.transpose()?
-                }
+                (question, Some(peer)) => self.ask_peer(&peer, &question).await.transpose()?,
             };
             Some((name, answer))
         };
@@ -84,26 +84,31 @@ impl Cluster {
     /// Returns the name of each collector, with its status or the reason why it has none.
     pub async fn statuses(&self) -> Result<Vec<(String, std::result::Result<Status, String>)>> {
         let ask = async |peer: Remote| {
-            Some((peer.url.to_string(), self.call(&peer, STATUS, Vec::new()).await.transpose()?))
+            let status =
+                self.call(&peer, STATUS, Vec::new()).await.and_then(|it| decode(&peer, it));
+            Some((peer.url.to_string(), status.transpose()?))
         };
         let others = join_all(Vec::from_iter(self.remotes()?.into_iter().map(ask))).await;
         let own = (OWN_NAME.into(), Ok(self.own.status()));
         Ok([own].into_iter().chain(others.into_iter().flatten()).collect())
     }
 
-    /// Returns the answer of a peer, or `None` if it is this collector.
-    async fn call<T: DeserializeOwned>(
-        &self,
-        peer: &Remote,
-        path: &str,
-        body: Vec<u8>,
-    ) -> std::result::Result<Option<T>, String> {
-        let head = Request::post(path).header(ASKER, &self.identity);
-        let response = peer.send(head, Bytes::from(body)).await?;
-        if response.status() == StatusCode::NO_CONTENT {
-            return Ok(None);
+    /// Returns the answer of a peer, or `None` if it is this collector. An earlier release refuses
+    /// a question that it does not know, and then gets its fallback.
+    async fn ask_peer(&self, peer: &Remote, question: &Question) -> Outcome<Option<Answer>> {
+        let encode =
+            |it: &Question| postcard::to_allocvec(it).expect("A question has an encoding.");
+        let mut response = self.call(peer, QUESTION, encode(question)).await?;
+        if response.status() == StatusCode::BAD_REQUEST {
+            let fallback =
+                question.fallback().ok_or("it does not know this question: upgrade it")?;
+            response = self.call(peer, QUESTION, encode(&fallback)).await?;
         }
-        postcard::from_bytes(response.body()).map(Some).map_err(|_| "it is no collector".into())
+        decode(peer, response)
+    }
+
+    async fn call(&self, peer: &Remote, path: &str, body: Vec<u8>) -> Outcome<Response<Bytes>> {
+        peer.fetch(Request::post(path).header(ASKER, &self.identity), Bytes::from(body)).await
     }
 
     fn remotes(&self) -> Result<Vec<Remote>> {
@@ -126,6 +131,15 @@ impl Peers {
         }
         Ok(urls.into_values().map(|url| Remote { url, ..self.template.clone() }).collect())
     }
+}
+
+/// Returns the content of a peer's response, or `None` if that peer is this collector.
+fn decode<T: DeserializeOwned>(peer: &Remote, response: Response<Bytes>) -> Outcome<Option<T>> {
+    let response = peer.check(response)?;
+    if response.status() == StatusCode::NO_CONTENT {
+        return Ok(None);
+    }
+    postcard::from_bytes(response.body()).map(Some).map_err(|_| "it is no collector".into())
 }
 
 fn read_urls(file: &Path) -> std::result::Result<Vec<Url>, String> {

@@ -3,10 +3,10 @@
 //! | module | content |
 //! |---|---|
 //! | `http` | the ports: HTTP/1.1 and HTTP/2, access, and OTLP |
-//! | `json_export` | OTLP's JSON as protobuf |
+//! | `json_export`, `zipkin` | OTLP's JSON and Zipkin's formats as OTLP's protobuf |
 //! | `collector` | the thread that writes |
 //! | `cluster`, `remote` | questions to all collectors, and a client of one |
-//! | `api`, `page` | the answers as JSON, and the page that draws them |
+//! | `api`, `page` | the answers as JSON, also in Jaeger's forms, and the page that draws them |
 //! | `cli` | the commands |
 
 mod api;
@@ -20,5 +20,6 @@ mod json_export;
 mod refusal;
 mod remote;
 mod units;
+mod zipkin;
 
 pub use cli::main;

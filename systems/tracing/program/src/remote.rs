@@ -45,10 +45,19 @@ impl Remote {
 
     /// Sends a request on a connection of its own. A response without success is an error.
     pub async fn send(&self, head: Builder, body: Bytes) -> Result<Response<Bytes>, String> {
+        self.check(self.fetch(head, body).await?)
+    }
+
+    /// Sends a request on a connection of its own, and returns a response with any status.
+    pub async fn fetch(&self, head: Builder, body: Bytes) -> Result<Response<Bytes>, String> {
         let head = self.authorize(head.header(HOST, self.host()));
         let exchange = tokio::time::timeout(self.timeout, self.exchange(head, body)).await;
         let response = exchange.unwrap_or_else(|_| Err("it does not respond in time".into()));
-        let response = response.map_err(|why| format!("cannot reach {}: {why}", self.url))?;
+        response.map_err(|why| format!("cannot reach {}: {why}", self.url))
+    }
+
+    /// Fails with the reason in a response without success.
+    pub fn check(&self, response: Response<Bytes>) -> Result<Response<Bytes>, String> {
         if response.status().is_success() {
             return Ok(response);
         }

@@ -2,15 +2,18 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use time::OffsetDateTime;
-use time::macros::format_description;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
 
 const SECOND: u64 = 1_000_000_000;
 
-const UNITS: [(&str, u64); 8] = [
+/// The micro sign and the Greek letter look alike.
+const UNITS: [(&str, u64); 9] = [
     ("ns", 1),
     ("us", 1_000),
     ("µs", 1_000),
+    ("\u{3bc}s", 1_000),
     ("ms", 1_000_000),
     ("s", SECOND),
     ("m", 60 * SECOND),
@@ -23,23 +26,56 @@ pub fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |it| it.as_nanos() as u64)
 }
 
-/// Returns the nanoseconds of a duration such as `1.5s`.
+/// Returns the nanoseconds of a duration such as `1.5s` or `1h30m`.
 pub fn parse_duration(text: &str) -> Result<u64, String> {
-    let unit = text.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.');
-    let number = text[..text.len() - unit.len()].parse::<f64>().ok();
-    let found = number.zip(UNITS.iter().find(|(name, _)| *name == unit.trim()));
-    let nanos = found.map(|(number, (_, nanos))| (number * *nanos as f64).round() as u64);
-    nanos.ok_or_else(|| "a duration is a number with ns, us, ms, s, m, h or d, as in 250ms".into())
+    let is_numeric = |it: char| it.is_ascii_digit() || it == '.';
+    let mut rest = text;
+    let mut sum = 0_u64;
+    loop {
+        let (number, after) = rest.split_at(rest.find(|it| !is_numeric(it)).unwrap_or(rest.len()));
+        let (unit, after) = after.split_at(after.find(is_numeric).unwrap_or(after.len()));
+        let scale = UNITS.iter().find(|(name, _)| *name == unit.trim());
+        let (Ok(number), Some((_, scale))) = (number.parse::<f64>(), scale) else {
+            return Err(
+                "a duration has numbers with ns, us, ms, s, m, h or d, as in 250ms or 1h30m".into(),
+            );
+        };
+        sum = sum.saturating_add((number * *scale as f64).round() as u64);
+        rest = after;
+        if rest.is_empty() {
+            return Ok(sum);
+        }
+    }
 }
 
-/// Parses a duration before now, or nanoseconds since 1970.
+/// Parses a date, a duration before now, or nanoseconds since 1970.
 pub fn parse_time(text: &str) -> Result<u64, String> {
     // A smaller number is meant as seconds or milliseconds, and would silently match everything.
     let exact = text.parse().ok().filter(|nanos| *nanos == 0 || *nanos >= 10_000_000 * SECOND);
     let time = exact.or_else(|| Some(now().saturating_sub(parse_duration(text).ok()?)));
-    time.ok_or_else(|| {
-        "a time is a duration before now, as in 15m, or nanoseconds since 1970".into()
+    time.or_else(|| parse_date(text).ok()).ok_or_else(|| {
+        "a time is a date, as in 2025-03-01T14:00:00Z, a duration before now, as in 15m, or \
+         nanoseconds since 1970"
+            .into()
     })
+}
+
+/// Returns the nanoseconds since 1970 of a date. Without an offset it is in UTC, as commands print.
+pub fn parse_date(text: &str) -> Result<u64, String> {
+    let wrong = || "write a date such as 2025-03-01T14:00:00Z".to_string();
+    let text = text.trim().trim_end_matches(" UTC");
+    // Digits alone could also be a date in the basic form of ISO 8601.
+    if text.get(4..5) != Some("-") {
+        return Err(wrong());
+    }
+    // A query turns the plus of an offset into a space, unless its sender has escaped it.
+    let text = match text.rsplit_once(' ') {
+        Some((time, offset)) if time.contains(':') => format!("{time}+{offset}"),
+        _ => text.into(),
+    };
+    let in_utc = || Offset::UTC.to_timestamp(text.parse::<DateTime>()?);
+    let time = text.parse::<Timestamp>().or_else(|_| in_utc()).map_err(|_| wrong())?;
+    Ok(time.as_nanosecond().clamp(0, u64::MAX.into()) as u64)
 }
 
 /// Returns a duration with about three digits.
@@ -57,8 +93,6 @@ pub fn duration(nanos: u64) -> String {
 
 /// Returns a time in UTC, to the millisecond.
 pub fn moment(nanos: u64) -> String {
-    let format =
-        format_description!("[year]-[month]-[day] [hour]:[minute]:[second].[subsecond digits:3]");
-    let time = OffsetDateTime::from_unix_timestamp_nanos(nanos.into()).ok();
-    time.and_then(|time| time.format(format).ok()).unwrap_or_default()
+    let time = Timestamp::from_nanosecond(nanos.into()).expect("2^64 ns end in the year 2554.");
+    format!("{}.{:03}", time.strftime("%Y-%m-%d %H:%M:%S"), nanos % SECOND / 1_000_000)
 }

@@ -1,13 +1,16 @@
 //! What readers get: searches, traces and the map as JSON, the page, and parts of a backup.
 
+mod jaeger;
 mod monitoring;
 mod parameters;
 mod search;
 mod trace;
 
+use std::collections::BTreeSet;
+
 use dapper::fan_out::Answers;
 use dapper::overview::{ServiceMap, Traffic};
-use dapper::question::Question;
+use dapper::question::{Operation, Question};
 use hyper::StatusCode;
 use serde_json::{Value, json};
 
@@ -15,6 +18,7 @@ use crate::cluster::Cluster;
 use crate::collector::Workers;
 use crate::http::export::JSON;
 use crate::refusal::{Refusal, Result};
+pub use jaeger::{Query, render_exports};
 pub use monitoring::monitor;
 use parameters::Cursor;
 pub use parameters::Parameters;
@@ -28,7 +32,15 @@ pub const MAX_RESPONSE_BYTES: usize = 128 << 20;
 pub const WARNING: &str = "synod-warning";
 
 const PATHS: &str = "The paths are /, /v1/traces, /api/search, /api/traces/ID, /api/services, \
-    /api/map, /api/backup, /status, /metrics, /health, /livez and /readyz.";
+    /api/operations, /api/map, /api/backup, /status, /metrics, /health, /livez and /readyz. \
+    Jaeger's API is below /jaeger.";
+
+/// The API that a path belongs to. Both have `/api/services` and `/api/traces/ID`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Dialect {
+    Synod,
+    Jaeger,
+}
 
 /// A response.
 pub struct Document {
@@ -38,6 +50,8 @@ pub struct Document {
     pub bytes: Vec<u8>,
     /// The values of the header [`WARNING`].
     pub warnings: Vec<String>,
+    /// The target of a redirect.
+    pub location: Option<String>,
 }
 
 /// Combines the answers of all collectors.
@@ -46,9 +60,36 @@ pub struct Reader<'a> {
     pub workers: &'a Workers,
 }
 
+impl Dialect {
+    /// Returns the dialect of a request at a port that has this one, and its path without the
+    /// prefix that chooses another.
+    pub fn choose(self, path: &str) -> (Dialect, &str) {
+        for (prefix, dialect) in [("/synod", Dialect::Synod), ("/jaeger", Dialect::Jaeger)] {
+            if let Some(rest) = path.strip_prefix(prefix).filter(|rest| rest.starts_with('/')) {
+                return (dialect, rest);
+            }
+        }
+        (self, path)
+    }
+
+    /// Returns the body of an error at a path.
+    pub fn describe(self, path: &str, refusal: &Refusal) -> Value {
+        match self {
+            Dialect::Synod => json!({ "error": refusal.text }),
+            Dialect::Jaeger => jaeger::describe_error(path, refusal),
+        }
+    }
+}
+
 impl Document {
     pub fn new(kind: &'static str, bytes: impl Into<Vec<u8>>) -> Document {
-        Document { status: StatusCode::OK, kind, bytes: bytes.into(), warnings: Vec::new() }
+        Document {
+            status: StatusCode::OK,
+            kind,
+            bytes: bytes.into(),
+            warnings: Vec::new(),
+            location: None,
+        }
     }
 
     pub fn binary(bytes: Vec<u8>) -> Document {
@@ -74,12 +115,20 @@ impl Reader<'_> {
             }
             "/api/services" => {
                 parameters.finish()?;
-                self.services().await
+                let (services, warnings) = self.services().await?;
+                Ok(Document::json(&json!({ "services": services, "warnings": warnings })))
+            }
+            "/api/operations" => {
+                let service = parameters.require("service")?;
+                parameters.finish()?;
+                let (operations, warnings) = self.operations(&service).await?;
+                let names = BTreeSet::from_iter(operations.into_iter().map(|(name, _)| name));
+                Ok(Document::json(&json!({ "operations": names, "warnings": warnings })))
             }
             "/api/map" => {
                 let starts = parameters.starts()?;
                 parameters.finish()?;
-                let answers = self.cluster.ask(|_| Some(Question::Recent(starts))).await?;
+                let answers = self.cluster.ask(|_| Some(Question::Calls(starts))).await?;
                 self.workers.run(|| map(answers)).await
             }
             "/api/backup" => {
@@ -92,12 +141,18 @@ impl Reader<'_> {
         }
     }
 
-    async fn services(&self) -> Result<Document> {
+    /// Returns the names of the services, and the warnings.
+    async fn services(&self) -> Result<(BTreeSet<String>, Vec<String>)> {
         let all = self.cluster.ask(|_| Some(Question::Services)).await?;
-        let names = all.answers.iter().flat_map(|answer| &answer.services);
-        let names = std::collections::BTreeSet::from_iter(names);
         let warnings = all.warnings("Each collector lists only its 10,000 newest services.");
-        Ok(Document::json(&json!({ "services": names, "warnings": warnings })))
+        Ok((all.answers.into_iter().flat_map(|answer| answer.services).collect(), warnings))
+    }
+
+    /// Returns the operations of a service, and the warnings.
+    async fn operations(&self, service: &str) -> Result<(BTreeSet<Operation>, Vec<String>)> {
+        let all = self.cluster.ask(|_| Some(Question::Operations(service.into()))).await?;
+        let warnings = all.warnings("Only the operations of the newest spans are listed.");
+        Ok((all.answers.iter().flat_map(|answer| answer.operations()).collect(), warnings))
     }
 
     /// Returns a line with the cursor of the next part, which is empty at the end, and then blocks.
@@ -120,19 +175,29 @@ fn page() -> Document {
         include_str!("../page/page.css"),
         "</style>"
     );
+    // The block keeps these names apart from those of the script that all consoles share.
     let script = concat!(
+        "{",
         include_str!("../page/common.js"),
+        include_str!("../page/plot.js"),
         include_str!("../page/search.js"),
         include_str!("../page/waterfall.js"),
+        include_str!("../page/find.js"),
         include_str!("../page/map.js"),
         include_str!("../page/page.js"),
+        "}",
     );
     Document::new("text/html; charset=utf-8", node::admin::console::page(html, script))
 }
 
-fn map(all: Answers) -> Document {
+/// Returns the map in the answers to [`Question::Calls`], and the warnings.
+fn combine_map(all: Answers) -> (ServiceMap, Vec<String>) {
     let warnings = all.warnings("The map has only the newest 200,000 spans of each collector.");
-    let map = ServiceMap::of(all.answers.into_iter().flat_map(|it| it.outlines).collect());
+    (ServiceMap::of(all.answers.into_iter().flat_map(|it| it.outlines).collect()), warnings)
+}
+
+fn map(all: Answers) -> Document {
+    let (map, warnings) = combine_map(all);
     let describe = |traffic: &Traffic, mut json: Value| {
         (json["spans"], json["errors"]) = (traffic.durations.len().into(), traffic.errors.into());
         (json["p50_ns"], json["p99_ns"]) = [50, 99].map(|it| traffic.percentile(it).into()).into();
@@ -140,6 +205,12 @@ fn map(all: Answers) -> Document {
     };
     let services = map.services.iter().map(|(name, it)| describe(it, json!({ "name": name })));
     let calls = map.calls.iter().map(|((a, b), it)| describe(it, json!({ "from": a, "to": b })));
-    let (services, calls) = (Vec::from_iter(services), Vec::from_iter(calls));
+    let inferred = map
+        .inferred
+        .iter()
+        .map(|(name, it)| describe(it, json!({ "name": name, "inferred": true })));
+    let mut services = Vec::from_iter(services.chain(inferred));
+    services.sort_by(|a, b| a["name"].as_str().cmp(&b["name"].as_str()));
+    let calls = Vec::from_iter(calls);
     Document::json(&json!({ "services": services, "calls": calls, "warnings": warnings }))
 }

@@ -51,6 +51,12 @@ impl Parameters {
         }
     }
 
+    /// Returns the only value of a parameter that must be there.
+    pub fn require(&mut self, name: &'static str) -> Result<String> {
+        let value = self.take(name, |text| Ok(text.to_string()))?;
+        value.ok_or_else(|| Refusal::invalid(format!("The parameter {name} is missing.")))
+    }
+
     pub fn flag(&mut self, name: &'static str) -> Result<Option<bool>> {
         self.take(name, |text| text.parse().map_err(|_| "write true or false".into()))
     }

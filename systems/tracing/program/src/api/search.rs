@@ -33,10 +33,7 @@ impl Search {
             duration: parameters.range(["min_duration", "max_duration"], parse_duration)?,
             starts: parameters.starts()?,
         };
-        if filter.attributes.len() > MAX_ATTRIBUTES {
-            let why = format!("A search may have at most {MAX_ATTRIBUTES} attributes.");
-            return Err(Refusal::invalid(why));
-        }
+        check_attributes(&filter)?;
         let limit = parameters.take("limit", |text| {
             let limit = text.parse().ok().filter(|limit| (1..=MAX_RESULTS).contains(limit));
             limit.ok_or_else(|| format!("write a number from 1 to {MAX_RESULTS}"))
@@ -65,6 +62,19 @@ impl Reader<'_> {
     }
 }
 
+pub(super) fn check_attributes(filter: &Filter) -> Result<()> {
+    if filter.attributes.len() > MAX_ATTRIBUTES {
+        let why = format!("A search may have at most {MAX_ATTRIBUTES} attributes.");
+        return Err(Refusal::invalid(why));
+    }
+    Ok(())
+}
+
+/// Returns the condition that an attribute has a value of any type.
+pub(super) fn attribute(key: &str, text: &str) -> Attribute {
+    Attribute { key: key.into(), text: text.into(), double: text.parse().ok().map(f64::to_bits) }
+}
+
 fn parse_rank(text: &str) -> Option<Rank> {
     let (start, trace) = text.split_once('.')?;
     let trace = TraceId(u128::from_str_radix(trace, 16).ok()?);
@@ -73,11 +83,7 @@ fn parse_rank(text: &str) -> Option<Rank> {
 
 fn parse_attribute(text: &str) -> std::result::Result<Attribute, String> {
     let (key, text) = text.split_once('=').ok_or("write KEY=VALUE")?;
-    Ok(Attribute {
-        key: key.into(),
-        text: text.into(),
-        double: text.parse().ok().map(f64::to_bits),
-    })
+    Ok(attribute(key, text))
 }
 
 fn describe(Found { root, duration, spans, errors, services }: &Found) -> Value {

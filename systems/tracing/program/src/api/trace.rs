@@ -23,7 +23,7 @@ use crate::units::duration;
 
 /// The events and the links of a span that its JSON has. An SDK keeps 128 of each, and an empty one
 /// takes 300 times its size while it is drawn.
-const MAX_EVENTS: usize = 10_000;
+pub(super) const MAX_EVENTS: usize = 10_000;
 
 impl Reader<'_> {
     pub(super) async fn trace(&self, id: &str, mut parameters: Parameters) -> Result<Document> {
@@ -72,7 +72,7 @@ fn draw(trace: &Trace, mut warnings: Vec<String>) -> Vec<u8> {
             break;
         }
         out.extend((at > 0).then_some(b','));
-        let mut json = describe(node, start);
+        let mut json = describe(node, parent_id(trace, node), start);
         json["service"] = text(trace.resources[node.resource].service).into();
         json["critical_ns"] = own.iter().map(|(from, to)| to - from).sum::<u64>().into();
         json["critical_path"] = own.iter().map(|it| json!([it.0 - start, it.1 - start])).collect();
@@ -93,8 +93,13 @@ fn draw(trace: &Trace, mut warnings: Vec<String>) -> Vec<u8> {
     out
 }
 
-fn describe(node: &Node, zero: u64) -> Json {
-    let (span, parent) = (node.span, SpanId::of(node.span.parent));
+/// Returns the ID of a span's parent in the tree, or else the one that the span names.
+pub(super) fn parent_id(trace: &Trace, node: &Node) -> SpanId {
+    node.parent.map_or(SpanId::of(node.span.parent), |parent| trace.nodes[parent].span.id)
+}
+
+fn describe(node: &Node, parent: SpanId, zero: u64) -> Json {
+    let span = node.span;
     let events = repeated(span.bytes, 11).take(MAX_EVENTS).map(|event| {
         let offset = i128::from(last(event, 1).number()) + node.shift - i128::from(zero);
         let (name, attributes) = (text(last(event, 2).bytes()), attributes(event, 3, 0));
@@ -139,7 +144,7 @@ fn explain(flaw: Flaw) -> (&'static str, &'static str) {
     }
 }
 
-fn explain_flaws(trace: &Trace) -> Vec<String> {
+pub(super) fn explain_flaws(trace: &Trace) -> Vec<String> {
     let mut counts = BTreeMap::<_, usize>::new();
     for node in &trace.nodes {
         let backwards =
@@ -159,7 +164,7 @@ fn attributes(message: &[u8], number: u32, depth: usize) -> Json {
     otlp::attributes(message, number).map(|(key, it)| (text(key), value(it, depth))).collect()
 }
 
-fn value(found: Value, depth: usize) -> Json {
+pub(super) fn value(found: Value, depth: usize) -> Json {
     match found {
         Value::Text(bytes) => text(bytes).into(),
         Value::Boolean(it) => it.into(),
@@ -177,7 +182,7 @@ fn value(found: Value, depth: usize) -> Json {
     }
 }
 
-fn text(bytes: &[u8]) -> Cow<'_, str> {
+pub(super) fn text(bytes: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(bytes)
 }
 

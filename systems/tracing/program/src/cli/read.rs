@@ -80,7 +80,8 @@ pub struct Top {
 
 #[derive(Args)]
 struct Period {
-    /// The earliest start of a span: a duration before now, as in 15m, or nanoseconds since 1970
+    /// The earliest start of a span: a duration before now, as in 1h30m, a date, as in
+    /// "2025-03-01 14:00" (UTC) or 2025-03-01T15:00+01:00, or nanoseconds since 1970
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     since: Option<u64>,
     /// The latest start of a span
@@ -240,7 +241,8 @@ fn list_services(json: &Value) -> String {
         // Both lists are sorted by the name of the service.
         let own = std::iter::from_fn(|| calls.next_if(|call| call["from"] == service["name"]));
         let own = own.map(|call| (format!("  calls {}", name(&call["to"])), call));
-        for (label, it) in [(name(&service["name"]), service)].into_iter().chain(own) {
+        let note = if service["inferred"] == true { " (sends no spans)" } else { "" };
+        for (label, it) in [(name(&service["name"]) + note, service)].into_iter().chain(own) {
             let (median, tail) = (time_of(&it["p50_ns"]), time_of(&it["p99_ns"]));
             table.push([&label, &it["spans"], &it["errors"], &median, &tail]);
         }

@@ -18,6 +18,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::block_on;
 use super::flags::Keys;
+use crate::api::Dialect;
 use crate::cluster::{Cluster, PEER_TIMEOUT, Peers};
 use crate::collector::{Collector, check_is_not_foreign, has_segments};
 use crate::http::{Access, Server};
@@ -28,6 +29,13 @@ const RESERVED_FILES: u64 = 1024;
 
 /// The connections at each port below which a default limit is worth a warning.
 const USUAL_CLIENTS: u32 = 1024;
+
+/// The usual port of OTLP over HTTP. A collector that has it is the one that tools look for.
+const USUAL_PORT: u16 = 4318;
+
+/// The usual ports of Jaeger's query API and of Zipkin.
+const JAEGER_PORT: u16 = 16686;
+const ZIPKIN_PORT: u16 = 9411;
 
 #[derive(Args)]
 pub struct Serve {
@@ -43,6 +51,9 @@ pub struct Serve {
         default_value = "127.0.0.1:4317,127.0.0.1:4318"
     )]
     listen: Vec<SocketAddr>,
+    /// The addresses for Jaeger's query API, which Grafana uses. All others have it below /jaeger
+    #[arg(long, value_name = "IP:PORT,...", value_delimiter = ',')]
+    jaeger_listen: Vec<SocketAddr>,
     /// Other collectors, whose spans this one shows too. The list may name this one
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     peers: Vec<Url>,
@@ -97,12 +108,17 @@ struct Settings {
     /// Can be repeated
     #[arg(long, value_name = "ORIGIN", value_parser = origin)]
     allow_origin: Vec<String>,
+    /// Leave the ports 16686 and 9411 alone. Otherwise, the collector on 4318 takes them if they
+    /// are free, for Jaeger's query API and for the spans of Zipkin
+    #[arg(long)]
+    no_extra_ports: bool,
 }
 
 /// Everything that one collector needs to start.
 struct Plan {
     data: PathBuf,
     addresses: Vec<SocketAddr>,
+    jaeger_addresses: Vec<SocketAddr>,
     peers: Peers,
     access: Access,
     gate: Option<Gate>,
@@ -113,8 +129,9 @@ impl Serve {
     pub fn check(&self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         self.prepare()?;
         warnings.extend(preflight::check_folder(&self.data)?);
-        warnings.extend(self.listen.iter().copied().filter_map(preflight::port_warning));
-        let clients = self.settings.limit_clients(self.listen.len());
+        warnings.extend(self.addresses().filter_map(preflight::port_warning));
+        let extra = self.settings.extra_ports(&self.listen, &self.jaeger_listen);
+        let clients = self.settings.limit_clients(self.addresses().count() + extra.len());
         let (address, data) = (self.listen[0], self.data.display());
         Ok(format!("The collector takes up to {clients} clients at {address}, and fills {data}."))
     }
@@ -149,8 +166,19 @@ impl Serve {
             }
             false => format!("The collector serves at {}", urls.join(" and ")),
         };
-        let plan = Plan { data: self.data, addresses: self.listen, peers, access, gate };
+        let plan = Plan {
+            data: self.data,
+            addresses: self.listen,
+            jaeger_addresses: self.jaeger_listen,
+            peers,
+            access,
+            gate,
+        };
         block_on(self.settings.serve(vec![plan], self.with_parent, &ready))
+    }
+
+    fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        self.listen.iter().chain(&self.jaeger_listen).copied()
     }
 
     fn access(&self, token: Option<net::Token>) -> Result<Access, Failure> {
@@ -158,7 +186,7 @@ impl Serve {
         let authorities = if self.client_cert_auth { trusted_ca_file } else { &None };
         let tls = Credentials::for_port(cert_file, key_file, authorities).map_err(Failure::new)?;
         tls.iter().filter_map(|tls| tls.warning()).for_each(print_notice);
-        match self.listen.iter().find(|address| !address.ip().is_loopback()) {
+        match self.addresses().find(|address| !address.ip().is_loopback()) {
             Some(address) if token.is_none() && !self.client_cert_auth => {
                 return Err(Failure::new(format!(
                     "anybody who reaches {address} could read all traces: add --token-file, and \
@@ -199,6 +227,7 @@ impl Up {
             Plan {
                 data: data(node),
                 addresses: ports(node),
+                jaeger_addresses: Vec::new(),
                 peers,
                 access: access.clone(),
                 gate: None,
@@ -228,6 +257,7 @@ impl Up {
              curl http://{address}/v1/traces -H 'Content-Type: application/json' \
              -d '{export}'\n      \
              synod-tracing search --endpoints {address}\n\
+             Grafana's data source for Jaeger takes http://{address}/jaeger\n\
              Open  http://{address}/ to see the traces. Ctrl-C stops all.",
             String::from_iter(lines)
         )
@@ -240,10 +270,14 @@ impl Settings {
         memory::use_small_pages();
         let mut lifetime = Lifetime::begin(with_parent)?;
         let (failed, mut failures) = mpsc::unbounded_channel();
-        let clients = self.limit_clients(plans.iter().map(|plan| plan.addresses.len()).sum());
-        for Plan { data, addresses, peers, access, gate } in plans {
-            let ports = addresses.into_iter().map(|address| listen(address, clients));
-            let ports = ports.collect::<Result<Vec<_>, _>>()?;
+        let count = |Plan { addresses, jaeger_addresses, .. }: &Plan| {
+            let extra = self.extra_ports(addresses, jaeger_addresses);
+            addresses.len() + jaeger_addresses.len() + extra.len()
+        };
+        let clients = self.limit_clients(plans.iter().map(count).sum());
+        for plan in plans {
+            let ports = self.open_ports(&plan, clients)?;
+            let Plan { data, peers, access, gate, .. } = plan;
             let bounds = Bounds::for_disk(self.max_disk_mib << 20);
             // A large store takes minutes to read, and a signal must not wait for that.
             let (failed, (done, opened)) = (failed.clone(), oneshot::channel());
@@ -253,7 +287,9 @@ impl Settings {
                 opened = opened => opened.expect("Recovery does not panic.")?,
             };
             let server = Server::new(Cluster::new(collector, peers), access);
-            ports.into_iter().for_each(|port| drop(tokio::spawn(server.clone().run(port))));
+            for (port, dialect) in ports {
+                tokio::spawn(server.clone().run(port, dialect));
+            }
         }
         print_or_continue(ready);
         lifetime.report_ready();
@@ -264,6 +300,44 @@ impl Settings {
                 () = tokio::time::sleep(memory::RELEASE_INTERVAL) => memory::release(),
             }
         }
+    }
+
+    fn open_ports(
+        &self,
+        plan: &Plan,
+        clients: usize,
+    ) -> Result<Vec<(LimitedPort, Dialect)>, Failure> {
+        let mut ports = Vec::new();
+        let named = [(&plan.addresses, Dialect::Synod), (&plan.jaeger_addresses, Dialect::Jaeger)];
+        for (addresses, dialect) in named {
+            for &address in addresses {
+                ports.push((listen(address, clients)?, dialect));
+            }
+        }
+        // A Jaeger or a Zipkin may still run on this machine.
+        for (address, dialect) in self.extra_ports(&plan.addresses, &plan.jaeger_addresses) {
+            match LimitedPort::open(address, clients) {
+                Ok(port) => ports.push((port, dialect)),
+                Err(why) => print_notice(format!("this collector does without {address}: {why}")),
+            }
+        }
+        Ok(ports)
+    }
+
+    /// Returns the ports that a collector with these addresses takes if they are free.
+    fn extra_ports(&self, own: &[SocketAddr], jaeger: &[SocketAddr]) -> Vec<(SocketAddr, Dialect)> {
+        let mut extra = Vec::new();
+        if self.no_extra_ports {
+            return extra;
+        }
+        for usual in own.iter().filter(|address| address.port() == USUAL_PORT) {
+            extra.push((SocketAddr::new(usual.ip(), ZIPKIN_PORT), Dialect::Synod));
+            if jaeger.is_empty() {
+                extra.push((SocketAddr::new(usual.ip(), JAEGER_PORT), Dialect::Jaeger));
+            }
+        }
+        extra.retain(|(address, _)| !own.contains(address));
+        extra
     }
 
     /// Returns the connections at each port. They must not take the files that the store needs.

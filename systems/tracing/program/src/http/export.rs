@@ -1,4 +1,5 @@
-//! OTLP: an export over gRPC, or over HTTP in protobuf or JSON, and its response.
+//! OTLP: an export over gRPC, or over HTTP in protobuf or JSON, and its response. Spans in
+//! Zipkin's formats take the same way.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -13,14 +14,18 @@ use percent_encoding::{CONTROLS, utf8_percent_encode};
 use serde_json::json;
 
 use super::body::{Body, MAX_EXPORT_BYTES, too_large};
-use crate::json_export;
 use crate::refusal::{Refusal, Result};
+use crate::{json_export, zipkin};
 
 /// The path of exports over HTTP.
 pub const TRACES: &str = "/v1/traces";
 
 /// The path of exports over gRPC.
 pub const GRPC_TRACES: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
+
+/// The path of Zipkin's API v2, and that of its predecessor, which is refused.
+pub const ZIPKIN: &str = "/api/v2/spans";
+pub const OLD_ZIPKIN: &str = "/api/v1/spans";
 
 pub const PROTOBUF: &str = "application/x-protobuf";
 pub const JSON: &str = "application/json";
@@ -41,6 +46,7 @@ pub enum Compression {
     None,
     Gzip,
     Deflate,
+    Zstd,
 }
 
 impl Format {
@@ -62,7 +68,8 @@ impl Format {
             None | Some(b"" | b"identity") => Ok(Compression::None),
             Some(b"gzip" | b"x-gzip") => Ok(Compression::Gzip),
             Some(b"deflate") => Ok(Compression::Deflate),
-            Some(_) => Err(unsupported("The compression must be gzip, deflate or none.")),
+            Some(b"zstd") => Ok(Compression::Zstd),
+            Some(_) => Err(unsupported("The compression must be gzip, deflate, zstd or none.")),
         }
     }
 
@@ -82,6 +89,16 @@ impl Format {
             _ => Batch::of(&message),
         };
         batch.map_err(Refusal::invalid)
+    }
+
+    /// Does the same for a body of Zipkin. It has no partial success, so one invalid span is a
+    /// reason to refuse all.
+    pub fn decode_zipkin(self, compression: Compression, body: &[u8]) -> Result<Batch> {
+        let translate =
+            if self == Format::Json { zipkin::from_json } else { zipkin::from_protobuf };
+        let batch = translate(&compression.expand(body)?).and_then(|export| Batch::of(&export));
+        let batch = batch.map_err(Refusal::invalid)?;
+        batch.reason.map_or(Ok(batch), |why| Err(Refusal::invalid(why)))
     }
 
     /// Returns an `ExportTraceServiceResponse`, with the number of invalid spans and a reason.
@@ -133,7 +150,7 @@ impl Format {
         let head = match self {
             Format::Grpc => Response::builder()
                 .header(CONTENT_TYPE, GRPC)
-                .header("grpc-accept-encoding", "gzip,deflate,identity"),
+                .header("grpc-accept-encoding", "gzip,deflate,zstd,identity"),
             Format::Protobuf => Response::builder().header(CONTENT_TYPE, PROTOBUF),
             Format::Json => Response::builder().header(CONTENT_TYPE, JSON),
         };
@@ -144,16 +161,18 @@ impl Format {
 impl Compression {
     /// Decompresses a message, up to the limit of an export.
     pub fn expand(self, bytes: &[u8]) -> Result<Cow<'_, [u8]>> {
+        let failed = |why| Refusal::invalid(format!("The body cannot be decompressed: {why}."));
         let reader: Box<dyn Read> = match self {
             Compression::None => return Ok(bytes.into()),
             Compression::Gzip => Box::new(MultiGzDecoder::new(bytes)),
             Compression::Deflate => Box::new(ZlibDecoder::new(bytes)),
+            Compression::Zstd => Box::new(zstd::Decoder::with_buffer(bytes).map_err(failed)?),
         };
         let mut expanded = Vec::new();
         match reader.take(MAX_EXPORT_BYTES as u64 + 1).read_to_end(&mut expanded) {
             Ok(0..=MAX_EXPORT_BYTES) => Ok(expanded.into()),
             Ok(_) => Err(too_large()),
-            Err(why) => Err(Refusal::invalid(format!("The body cannot be decompressed: {why}."))),
+            Err(why) => Err(failed(why)),
         }
     }
 }

@@ -3,21 +3,22 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use dapper::batch::Batch;
 use hyper::body::Incoming;
 use hyper::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_ORIGIN,
     ACCESS_CONTROL_REQUEST_HEADERS, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, EXPECT,
-    HeaderValue, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
+    HeaderValue, LOCATION, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
 };
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use net::http::Connection;
-use serde_json::json;
+use serde_json::Value;
 
 use super::body::{Body, drain};
-use super::export::{Format, GRPC_TRACES, JSON, TRACES, unsupported};
+use super::export::{Format, GRPC_TRACES, JSON, OLD_ZIPKIN, TRACES, ZIPKIN, unsupported};
 use super::server::Server;
-use crate::api::{self, Document, Parameters};
+use crate::api::{self, Dialect, Document, Parameters};
 use crate::cluster::{ASKER, QUESTION, STATUS};
 use crate::refusal::{Refusal, Result};
 
@@ -34,22 +35,22 @@ impl Server {
         &self,
         request: Request<Incoming>,
         connection: &Connection,
+        dialect: Dialect,
     ) -> Response<Body> {
         let (request, mut body) = request.into_parts();
         let format = Format::of(&request);
-        let is_export = format == Some(Format::Grpc) || request.uri.path().starts_with("/v1");
+        let (dialect, path) = dialect.choose(request.uri.path());
+        let is_zipkin = [ZIPKIN, OLD_ZIPKIN].contains(&path);
+        let is_otlp = format == Some(Format::Grpc) || path.starts_with("/v1");
+        let is_export = is_otlp || is_zipkin;
         let result = match is_export {
             true if request.method == Method::OPTIONS => self.preflight(&request),
-            true => self.export(&request, format, &mut body).await,
-            false => self.read(&request, &mut body).await.and_then(|document| {
-                let bytes = self.budget.hold(document.bytes, connection)?;
-                let body = Body { bytes, trailers: None };
-                let mut response = response(document.status, document.kind, body);
-                for warning in document.warnings.into_iter().flat_map(HeaderValue::try_from) {
-                    response.headers_mut().append(api::WARNING, warning);
-                }
-                Ok(response)
-            }),
+            true if is_otlp => self.export(&request, format, &mut body).await,
+            true => self.export_zipkin(&request, path, format, &mut body).await,
+            false => {
+                let document = self.read(&request, dialect, path, &mut body).await;
+                document.and_then(|document| self.deliver(document, connection))
+            }
         };
         let mut response = match result {
             Ok(response) => response,
@@ -58,7 +59,8 @@ impl Server {
                     drain(&mut body).await;
                 }
                 self.cluster.own.refused.fetch_add(is_export.into(), Relaxed);
-                refuse(refusal, is_export.then(|| format.unwrap_or(Format::Json)))
+                let format = is_otlp.then(|| format.unwrap_or(Format::Json));
+                refuse(refusal, format, |refusal| dialect.describe(path, refusal))
             }
         };
         if let Some(origin) = self.access.allowed_origin(&request).filter(|_| is_export) {
@@ -81,16 +83,42 @@ impl Server {
             let why = format!("This collector takes only traces, at {path}.");
             return Err(Refusal::new(StatusCode::NOT_FOUND, why));
         }
-        if request.method != Method::POST {
-            return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "An export is a POST."));
-        }
-        let why = "The content type must be application/x-protobuf or application/json.";
-        let format = format.ok_or_else(|| unsupported(why))?;
+        let format = check_post(request, format)?;
         let compression = format.compression(request)?;
+        let rejected = self.store(body, move |bytes| format.decode(compression, bytes)).await?;
+        Ok(format.accept(rejected))
+    }
+
+    async fn export_zipkin(
+        &self,
+        request: &Parts,
+        path: &str,
+        format: Option<Format>,
+        body: &mut Incoming,
+    ) -> Result<Response<Body>> {
+        self.access.check_export(request)?;
+        if path != ZIPKIN {
+            let why = format!("This collector takes only Zipkin's API v2, at {ZIPKIN}.");
+            return Err(Refusal::new(StatusCode::NOT_FOUND, why));
+        }
+        // Zipkin reads a body without a type as JSON, and browsers' beacons call it plain text.
+        let kind = request.headers.get(CONTENT_TYPE);
+        let is_untyped = kind.is_none_or(|kind| kind.as_bytes().starts_with(b"text/plain"));
+        let format = check_post(request, if is_untyped { Some(Format::Json) } else { format })?;
+        let compression = format.compression(request)?;
+        self.store(body, move |bytes| format.decode_zipkin(compression, bytes)).await?;
+        Ok(response(StatusCode::ACCEPTED, JSON, Body::default()))
+    }
+
+    /// Makes the valid spans of a body durable. Returns the number of the others, with a reason.
+    async fn store(
+        &self,
+        body: &mut Incoming,
+        decode: impl FnOnce(&[u8]) -> Result<Batch> + Send + 'static,
+    ) -> Result<Option<(u64, &'static str)>> {
         let held = Arc::new(self.budget.receive(body).await?);
         let bytes = held.clone();
-        let decode = move || format.decode(compression, (*bytes).as_ref());
-        let batch = self.decoders.run(decode).await??;
+        let batch = self.decoders.run(move || decode((*bytes).as_ref())).await??;
         let (rejected, reason) = (batch.rejected, batch.reason);
         if batch.accepted > 0 {
             self.cluster.own.append(batch).await?;
@@ -98,7 +126,18 @@ impl Server {
         // The claim of the body has covered its blocks while they waited for room in the queue.
         drop(held);
         self.cluster.own.rejected.fetch_add(rejected, Relaxed);
-        Ok(format.accept(reason.map(|reason| (rejected, reason))))
+        Ok(reason.map(|reason| (rejected, reason)))
+    }
+
+    fn deliver(&self, document: Document, connection: &Connection) -> Result<Response<Body>> {
+        let bytes = self.budget.hold(document.bytes, connection)?;
+        let mut response = response(document.status, document.kind, Body { bytes, trailers: None });
+        for warning in document.warnings.into_iter().flat_map(HeaderValue::try_from) {
+            response.headers_mut().append(api::WARNING, warning);
+        }
+        let location = document.location.and_then(|it| HeaderValue::try_from(it).ok());
+        response.headers_mut().extend(location.map(|it| (LOCATION, it)));
+        Ok(response)
     }
 
     /// Answers the question of a browser whether a page may send spans.
@@ -110,9 +149,14 @@ impl Server {
         Ok(response)
     }
 
-    async fn read(&self, request: &Parts, body: &mut Incoming) -> Result<Document> {
-        let (path, own) = (request.uri.path(), &self.cluster.own);
-        if request.method == Method::POST && [QUESTION, STATUS].contains(&path) {
+    async fn read(
+        &self,
+        request: &Parts,
+        dialect: Dialect,
+        path: &str,
+        body: &mut Incoming,
+    ) -> Result<Document> {
+        if request.method == Method::POST && [QUESTION, STATUS].contains(&request.uri.path()) {
             self.access.check_read(request)?;
             return self.answer_peer(request, body).await;
         }
@@ -120,13 +164,17 @@ impl Server {
             let why = format!("Spans go to {TRACES}. All other paths take only GET.");
             return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, why));
         }
-        if let Some(document) = api::monitor(path, own) {
+        if let Some(document) = api::monitor(path, &self.cluster.own) {
             return Ok(document);
         }
         self.access.check_read(request)?;
         let _turn = self.reads.acquire().await;
         let parameters = Parameters::of(request.uri.query().unwrap_or_default());
-        api::Reader { cluster: &self.cluster, workers: &self.renderers }.get(path, parameters).await
+        let reader = api::Reader { cluster: &self.cluster, workers: &self.renderers };
+        match dialect {
+            Dialect::Synod => reader.get(path, parameters).await,
+            Dialect::Jaeger => reader.get_as_jaeger(path, parameters).await,
+        }
     }
 
     async fn answer_peer(&self, request: &Parts, body: &mut Incoming) -> Result<Document> {
@@ -147,10 +195,24 @@ impl Server {
     }
 }
 
-fn refuse(mut refusal: Refusal, format: Option<Format>) -> Response<Body> {
+/// Returns the format of an export, if its method and its content type are right.
+fn check_post(request: &Parts, format: Option<Format>) -> Result<Format> {
+    if request.method != Method::POST {
+        return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "An export is a POST."));
+    }
+    let why = "The content type must be application/x-protobuf or application/json.";
+    format.ok_or_else(|| unsupported(why))
+}
+
+/// Returns the response to a request that fails. Without a format of OTLP, `describe` has its body.
+fn refuse(
+    mut refusal: Refusal,
+    format: Option<Format>,
+    describe: impl FnOnce(&Refusal) -> Value,
+) -> Response<Body> {
     refusal.text.truncate(refusal.text.floor_char_boundary(MAX_REASON_BYTES));
     let mut response = format.map(|format| format.refuse(&refusal)).unwrap_or_else(|| {
-        let bytes = json!({ "error": refusal.text }).to_string().into();
+        let bytes = describe(&refusal).to_string().into();
         response(refusal.status, JSON, Body { bytes, trailers: None })
     });
     if refusal.status == StatusCode::UNAUTHORIZED {

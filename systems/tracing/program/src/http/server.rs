@@ -8,6 +8,7 @@ use tokio::sync::Semaphore;
 
 use super::access::Access;
 use super::body::Budget;
+use crate::api::Dialect;
 use crate::cluster::Cluster;
 use crate::collector::Workers;
 
@@ -36,11 +37,11 @@ impl Server {
     }
 
     /// Serves a port forever. A connection above its limit is closed, which exporters retry.
-    pub async fn run(self: Arc<Self>, port: LimitedPort) {
+    pub async fn run(self: Arc<Self>, port: LimitedPort, dialect: Dialect) {
         let tls = self.access.tls.clone().map(Credentials::acceptor);
         let respond = move |request, connection| {
             let server = self.clone();
-            async move { server.respond(request, &connection).await }
+            async move { server.respond(request, &connection, dialect).await }
         };
         net::http::Server::api().with_tls(tls).serve_with_http2(port, respond).await;
     }

@@ -1,5 +1,5 @@
 /* global element, make */
-/* exported duration, moment, colour, service, say, load, link, formValues */
+/* exported duration, moment, colour, service, say, load, link, shape, formValues, fillForm, period */
 
 /** Returns a duration in nanoseconds with about three digits. */
 function duration(nanos) {
@@ -38,18 +38,43 @@ function say(text, className = "") {
 }
 
 /** Returns the JSON at a path, and shows its warnings. Integers above 2^53 become exact strings. */
-async function load(path, signal) {
+async function load(path, signal, showsWarnings = true) {
   // A URL with a login in it cannot be fetched.
   const response = await fetch(new URL(path, location.origin + location.pathname), { signal });
   const exact = (_, value, context) =>
     Number.isInteger(value) && !Number.isSafeInteger(value) ? (context?.source ?? value) : value;
   const json = JSON.parse(await response.text(), exact);
   if (!response.ok) throw new Error(json.error);
-  json.warnings.forEach((text) => say(text));
+  if (showsWarnings) json.warnings.forEach((text) => say(text));
   return json;
 }
 
 /** Returns the address of a view. */
 const link = (values) => `#${new URLSearchParams(values)}`;
 
-const formValues = (form) => [...new FormData(form)].filter(([, value]) => value !== "");
+function shape(name, attributes, ...children) {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", name);
+  Object.entries(attributes).forEach(([key, value]) => made.setAttribute(key, value));
+  made.append(...children);
+  return made;
+}
+
+const isDate = (input) => input.type === "datetime-local";
+
+/** Returns the fields of a form. Dates are in UTC, so that a link means the same everywhere. */
+function formValues(form) {
+  return [...new FormData(form)].filter(([, value]) => value !== "").map(([name, value]) =>
+    [name, isDate(form.elements[name]) ? new Date(value).toISOString() : value]);
+}
+
+function fillForm(form, state) {
+  for (const input of form.querySelectorAll("input")) {
+    const value = state.get(input.name) ?? "";
+    if (input.type === "checkbox") input.checked = value === "true";
+    else if (isDate(input) && value) input.value = new Date(value).toLocaleString("sv").replace(" ", "T");
+    else input.value = value;
+  }
+}
+
+/** Returns the parameters of the API for the time that a view covers. */
+const period = (state) => ({ since: state.get("from") ?? state.get("since") ?? "", until: state.get("until") ?? "" });

@@ -1,4 +1,4 @@
-/* global element, make, cell, count, duration, colour, service, say, load, link */
+/* global element, make, cell, count, duration, colour, service, say, load, link, shape, fillForm, period */
 /* exported showMap */
 
 /** The services in the picture, and the calls in the table. More would not be readable. */
@@ -8,16 +8,16 @@ const [MAX_DRAWN, MAX_LISTED] = [100, 1000];
 const BOX = { width: 170, height: 62, column: 280, row: 96 };
 
 async function showMap(state, signal) {
-  const since = state.get("since") ?? "";
-  element("period").elements.since.value = since;
-  const { services, calls } = await load(`api/map?${new URLSearchParams({ since })}`, signal);
+  fillForm(element("period"), state);
+  const { services, calls } = await load(`api/map?${new URLSearchParams(period(state))}`, signal);
+  const times = Object.fromEntries([...state].filter(([name]) => ["since", "from", "until"].includes(name)));
   if (!services.length) say("There are no spans in this time.");
   if (services.length > MAX_DRAWN) say(`The picture has only the ${MAX_DRAWN} busiest services.`);
   if (calls.length > MAX_LISTED) say(`The table has only the ${MAX_LISTED} most frequent calls.`);
   const busiest = (all, limit) => all.sort((a, b) => b.spans - a.spans).slice(0, limit);
   const nodes = new Map(busiest(services, MAX_DRAWN).map((it) => [it.name, it]));
   const edges = calls.filter((call) => nodes.has(call.from) && nodes.has(call.to));
-  element("graph").replaceChildren(drawGraph(nodes, edges, since));
+  element("graph").replaceChildren(drawGraph(nodes, edges, times));
   element("calls").replaceChildren(...busiest(calls, MAX_LISTED).map((call) =>
     make("tr", {}, cell(service(call.from)), cell(service(call.to)),
       cell(count(call.spans), "number"), cell(count(call.errors), call.errors ? "number error" : "number"),
@@ -46,14 +46,7 @@ function arrange(nodes, edges) {
   return columns;
 }
 
-function shape(name, attributes, ...children) {
-  const made = document.createElementNS("http://www.w3.org/2000/svg", name);
-  Object.entries(attributes).forEach(([key, value]) => made.setAttribute(key, value));
-  made.append(...children);
-  return made;
-}
-
-function drawGraph(nodes, edges, since) {
+function drawGraph(nodes, edges, times) {
   const columns = arrange(nodes, edges);
   const rows = Math.max(0, ...columns.map((column) => column.length));
   columns.forEach((column) => column.forEach((node, row) => {
@@ -68,7 +61,7 @@ function drawGraph(nodes, edges, since) {
   const size = { width: columns.length * BOX.column, height: 70 + rows * BOX.row };
   return shape("svg", { ...size, role: "group", "aria-label": "The services and their calls" }, arrow,
     ...edges.map((edge) => drawCall(edge, nodes.get(edge.from), nodes.get(edge.to), most)),
-    ...[...nodes.values()].map((node) => drawService(node, since)));
+    ...[...nodes.values()].map((node) => drawService(node, times)));
 }
 
 function drawCall(edge, from, to, most) {
@@ -86,15 +79,16 @@ function drawCall(edge, from, to, most) {
   return shape("g", {}, line, shape("text", { ...middle, class: "note count" }, count(edge.spans)));
 }
 
-function drawService(node, since) {
+function drawService(node, times) {
   const line = (y, kind, text) => shape("text", { x: BOX.width / 2, y, class: kind }, text);
   const name = node.name.length > 19 ? `${node.name.slice(0, 18)}…` : node.name;
-  const spans = node.spans === 1 ? "1 span" : `${count(node.spans)} spans`;
+  const spans = `${count(node.spans)} ${node.inferred ? "call" : "span"}${node.spans === 1 ? "" : "s"}`;
   const errors = node.errors ? `, ${count(node.errors)} failed` : "";
   const box = shape("g", { transform: `translate(${node.x} ${node.y})` },
-    shape("title", {}, node.name), shape("rect", { width: BOX.width, height: BOX.height, rx: 8 }),
+    shape("title", {}, node.inferred ? `${node.name} sends no spans; its callers name it` : node.name),
+    shape("rect", { width: BOX.width, height: BOX.height, rx: 8, class: node.inferred ? "inferred" : "" }),
     line(20, "name", name), line(37, "note", spans + errors),
     line(52, "note", `median ${duration(node.p50_ns)}`));
   box.style.setProperty("--colour", colour(node.name));
-  return shape("a", { href: link({ service: node.name, since }) }, box);
+  return node.inferred ? box : shape("a", { href: link({ service: node.name, ...times }) }, box);
 }

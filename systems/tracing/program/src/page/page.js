@@ -24,6 +24,12 @@ for (const [id, fixed] of [["conditions", []], ["jump", []], ["period", [["map",
   };
 }
 
+// A period begins either at a date or some time before now.
+for (const { elements: { since, from } } of [element("conditions"), element("period")]) {
+  since.oninput = () => (from.value = "");
+  from.oninput = () => (since.value = "");
+}
+
 addEventListener("unhandledrejection", (event) => {
   event.preventDefault();
   if (event.reason.name !== "AbortError") say(event.reason.message, "error");

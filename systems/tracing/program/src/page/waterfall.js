@@ -1,4 +1,4 @@
-/* global element, make, count, duration, moment, colour, service, load, link */
+/* global element, make, count, duration, moment, colour, service, load, link, findSpans */
 /* exported showTrace */
 
 /** The height of a row in pixels. Only the visible rows exist, so a trace can be large. */
@@ -17,14 +17,15 @@ async function showTrace(state, signal) {
   for (const span of trace.spans) {
     [span.offset_ns, span.duration_ns] = [Number(span.offset_ns), Number(span.duration_ns)];
     ancestors[span.depth] = span;
-    if (span.depth > 0) ancestors[span.depth - 1].hasChildren = true;
+    span.parent = ancestors[span.depth - 1];
+    if (span.parent) span.parent.hasChildren = true;
     // Walks up only until a marked span, so all spans together take linear time.
     for (let at = span.depth; span.critical_ns > 0 && at >= 0 && !ancestors[at].isCritical; at--) {
       ancestors[at].isCritical = true;
     }
   }
   const wanted = trace.spans.find((span) => span.span_id === state.get("span"));
-  Object.assign(view, { trace, chosen: wanted ?? root });
+  view.trace = trace;
   element("title").textContent = `${root.service}: ${root.name}`;
   const sums = criticalTimes(trace.spans);
   const [own, all] = [root, trace].map((it) => duration(it.duration_ns));
@@ -38,6 +39,9 @@ async function showTrace(state, signal) {
     location.hash = link({ trace: trace.trace_id, ...(isRaw ? {} : { raw: true }) });
   };
   element("trace").hidden = false;
+  element("find").value = state.get("find") ?? "";
+  const [match] = findSpans();
+  view.chosen = wanted ?? match ?? root;
   findVisible();
   zoom(null);
   choose(view.chosen);
@@ -121,6 +125,7 @@ function drawRow(span, index) {
     make("span", { className: hasFailed ? "error" : "" }, span.name), span.flaw ? " ⚠" : "");
   name.style.paddingLeft = `min(${0.8 * span.depth}rem, 45%)`;
   const row = make("div", { className: span === view.chosen ? "row chosen" : "row" }, name, track);
+  row.classList.toggle("found", span.isFound);
   row.style.top = `${ROW * index}px`;
   row.onclick = (event) => {
     if (event.target.className === "fold") fold(span, !span.isFolded);

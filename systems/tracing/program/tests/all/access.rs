@@ -109,3 +109,41 @@ fn a_node_of_synod_sends_the_token_with_its_spans() {
         found.to_string().contains("gfs").then_some(())
     });
 }
+
+#[test]
+fn a_node_of_synod_sends_its_spans_with_mutual_tls_and_only_to_a_trusted_collector() {
+    let folder = tempfile::tempdir().unwrap();
+    let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_string()]).unwrap();
+    let [certificate, key] = ["cert", "key"].map(|it| folder.path().join(it).display().to_string());
+    fs::write(&certificate, own.cert.pem()).unwrap();
+    fs::write(&key, own.signing_key.serialize_pem()).unwrap();
+    let keys =
+        format!("--trusted-ca-file={certificate} --cert-file={certificate} --key-file={key}");
+    let server = Server::start(&folder.path().join("a"), &format!("{keys} --client-cert-auth"));
+    let mesh =
+        std::path::Path::new(env!("CARGO_BIN_EXE_synod-tracing")).with_file_name("synod-mesh");
+    let mesh = if mesh.exists() { mesh.display().to_string() } else { "synod-mesh".into() };
+    for (scheme, trusted) in [("https", ""), ("https", &certificate), ("grpcs", &certificate)] {
+        let port = testkit::free_ports(1);
+        let words = format!(
+            "OTEL_EXPORTER_OTLP_CERTIFICATE={trusted} OTEL_EXPORTER_OTLP_CLIENT_KEY={key} \
+             OTEL_EXPORTER_OTLP_TRACES_CLIENT_CERTIFICATE={certificate} {mesh} proxy --with-parent \
+             --listen=127.0.0.1:{port} --service={scheme} --to=127.0.0.1:{} --trace-one-in=1 \
+             --otlp-endpoint={scheme}://127.0.0.1:{}",
+            port + 1,
+            server.port
+        );
+        let words = Vec::from_iter(words.split(' ').map(String::from));
+        let mut proxy = testkit::Running::spawn("env", &words);
+        proxy.wait_for("listening");
+        request(port, "GET /", &[], &[]);
+        let has_arrived =
+            || server.run(&format!("search {keys}")).1.contains(&format!("GET {scheme}"));
+        if trusted.is_empty() {
+            proxy.wait_for("cannot send spans");
+            assert!(!has_arrived());
+        } else {
+            testkit::wait_for("the span", || has_arrived().then_some(()));
+        }
+    }
+}

@@ -1,8 +1,10 @@
 //! Tests of real collectors. They form one program, which is linked once.
 
 mod access;
+mod jaeger;
 mod operations;
 mod otlp;
 mod parsers;
 mod reading;
 mod server;
+mod zipkin;

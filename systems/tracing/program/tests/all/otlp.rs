@@ -109,7 +109,10 @@ fn a_wrong_export_is_refused_with_its_reason() {
         .expect(400, "for traceId at line");
     server.post(&[JSON], br#"{"resourceSpans": {}}"#).expect(400, "an array of objects");
     server.post(&[], &valid).expect(415, "content type");
-    server.post(&[PROTOBUF, "Content-Encoding: zstd"], &valid).expect(415, "gzip");
+    server.post(&[PROTOBUF, "Content-Encoding: br"], &valid).expect(415, "gzip");
+    server.post(&[PROTOBUF, "Content-Encoding: zstd"], &valid).expect(400, "decompressed");
+    let expanding = zstd::encode_all(&[0; 1 << 20][..], 1).unwrap().repeat(65);
+    server.post(&[PROTOBUF, "Content-Encoding: zstd"], &expanding).expect(413, "64 MiB");
     server.post(&[PROTOBUF, "Content-Encoding: gzip"], &valid).expect(400, "decompressed");
     let announced = [PROTOBUF, "Content-Length: 70000000", "Expect: 100-continue"];
     server.post(&announced, &[]).expect(413, "64 MiB");

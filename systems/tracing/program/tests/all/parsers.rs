@@ -7,6 +7,7 @@ use synod_tracing::fuzzing::decode;
 use crate::operations::SEGMENT;
 use crate::otlp::{EXPORT, gzip};
 use crate::server::span;
+use crate::zipkin;
 
 #[test]
 fn no_change_of_a_valid_input_panics() {
@@ -15,7 +16,11 @@ fn no_change_of_a_valid_input_panics() {
     let samples = [&protobuf, EXPORT.as_bytes(), &gzip(&protobuf), query.as_bytes(), SEGMENT];
     let traceparent = b"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     let mut random = Random::new(1);
-    for sample in samples.into_iter().chain([&b"\0\0\0\0\x02ab"[..], traceparent]) {
+    let jaeger =
+        "service=a&tags={\"k\":\"v\"}&maxDuration=1m2s&query.start_time_min=2025-03-01T14:00Z";
+    let zstd = zstd::encode_all(&protobuf[..], 1).unwrap();
+    let foreign = [zipkin::SPANS.as_bytes(), &zipkin::protobuf(), jaeger.as_bytes(), &zstd];
+    for sample in samples.into_iter().chain(foreign).chain([&b"\0\0\0\0\x02ab"[..], traceparent]) {
         assert!(decode(sample) > 0, "{sample:?}");
         let refused = (0..400).filter(|_| {
             let mut bytes = sample.to_vec();

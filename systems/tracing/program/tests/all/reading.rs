@@ -126,3 +126,27 @@ fn fields_of_a_span_are_found_under_the_names_of_their_tags() {
     assert_eq!(find("error=false"), ["plain"]);
     assert!(find("span.kind=client").is_empty());
 }
+
+#[test]
+fn a_time_is_a_date_in_any_usual_form_and_a_duration_has_several_units() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let start = 1_740_837_600_000_000_000;
+    server.send(&[Draft { times: (start, start + 5_400_000_000_000), ..span(1, 1, 0, "a") }]);
+    for date in [
+        "2025-03-01T14:00:00Z",
+        "2025-03-01+14:00:00.000",
+        "2025-03-01+14:00+UTC",
+        "2025-03-01T15:00:00%2B01:00",
+        "2025-03-01T09:00-05:00",
+    ] {
+        server.get(&format!("/api/search?since={date}&until={date}")).expect(200, "trace_id");
+    }
+    let found =
+        |flags| server.run(&format!("search {flags}")).1.contains("2025-03-01 14:00:00.000");
+    assert!(found("--since=2025-03-01 --min-duration=1h30m --max-duration=1h29m60s"));
+    assert!(!found("--until=2025-03-01") && !found("--min-duration=1h30m1ms"));
+    for wrong in ["2025-02-30", "20250301", "1h30", "01.03.2025"] {
+        server.get(&format!("/api/search?since={wrong}")).expect(400, "a time is");
+    }
+}

@@ -1,4 +1,4 @@
-//! OpenTelemetry's SDK for Python as an exporter, and Chromium as a reader.
+//! OpenTelemetry's SDK for Python as an exporter, Chromium as a reader, and Jaeger as a reference.
 
 use crate::install;
 use crate::process::{Run, command};
@@ -6,6 +6,7 @@ use crate::system::Check;
 use crate::workspace::in_root;
 
 use super::collector::Collector;
+use super::jaeger::{self, Jaeger};
 
 /// The SDK over both protocols, and random exports that its protobuf library encodes and compares.
 pub const PYTHON_SDK: Check = Check {
@@ -28,5 +29,22 @@ pub const PAGE: Check = Check {
         let collector = Collector::start(program)?;
         let mut script = in_root("python3", "-B systems/tracing/conformance/page.py");
         script.arg((collector.port + 1).to_string()).run()
+    },
+};
+
+/// Jaeger's query API. Without conda-forge, Jaeger would take minutes to build.
+pub const JAEGER: Check = Check {
+    name: "jaeger",
+    about: "random spans of Zipkin and the queries of Grafana, here and in Jaeger",
+    run: |program| {
+        if !jaeger::is_available()? {
+            println!("Skipped: Jaeger comes from conda-forge, so install micromamba.");
+            return Ok(());
+        }
+        let jaeger = Jaeger::start(&jaeger::install()?, "memory")?;
+        let collectors = Collector::start_with(command(program, "up"), 2)?;
+        let ports = [jaeger.zipkin_port(), jaeger.query_port(), collectors.port];
+        let mut script = in_root("python3", "-B systems/tracing/conformance/jaeger.py");
+        script.args(ports.map(|port| port.to_string())).run()
     },
 };

@@ -1,5 +1,6 @@
 //! Jaeger from conda-forge, with every port on loopback.
 
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -34,6 +35,11 @@ pub struct Jaeger {
     _folder: TempDir,
 }
 
+/// Returns whether [`install`] has all that it needs.
+pub fn is_available() -> Result<bool> {
+    Ok(kept_folder("jaeger")?.join("conda/bin").exists() || find_program("micromamba").is_ok())
+}
+
 /// Returns the program `jaeger-all-in-one`.
 pub fn install() -> Result<PathBuf> {
     let folder = kept_folder("jaeger")?.join("conda");
@@ -49,9 +55,10 @@ pub fn install() -> Result<PathBuf> {
 impl Jaeger {
     /// Starts it with a storage: `badger`, which it does not sync, or `memory` for 10,000 traces.
     pub fn start(program: &Path, storage: &str) -> Result<Jaeger> {
-        let (port, folder) = (ports::reserve(PORTS.len() as u16), tempfile::tempdir()?);
+        let (port, folder) = (ports::reserve(PORTS.len() as u16 + 1), tempfile::tempdir()?);
         let mut jaeger = command(program, "--log-level=error --collector.queue-size=20000");
         jaeger.args(PORTS.iter().zip(port..).map(|(flag, it)| format!("--{flag}=127.0.0.1:{it}")));
+        jaeger.arg(format!("--collector.zipkin.host-port=127.0.0.1:{}", port + PORTS.len() as u16));
         match storage {
             "memory" => jaeger.arg("--memory.max-traces=10000"),
             _ => jaeger.arg("--badger.ephemeral=false").args(["key", "value"].map(|kind| {
@@ -62,6 +69,18 @@ impl Jaeger {
         jaeger.env("JAEGER_DISABLED", "true").env("SPAN_STORAGE_TYPE", storage);
         let mut process = jaeger.stdout(Stdio::null()).stderr(Stdio::null()).start()?;
         process.wait_for(PATIENCE, || get(port + 1, "/"))?;
-        Ok(Jaeger { port, process, _folder: folder })
+        let mut jaeger = Jaeger { port, process, _folder: folder };
+        let (query, zipkin) = (jaeger.query_port(), jaeger.zipkin_port());
+        jaeger.process.wait_for(PATIENCE, || get(query, "/api/services"))?;
+        jaeger.process.wait_for(PATIENCE, || Ok(TcpStream::connect(("127.0.0.1", zipkin))?))?;
+        Ok(jaeger)
+    }
+
+    pub fn query_port(&self) -> u16 {
+        self.port + PORTS.len() as u16 - 1
+    }
+
+    pub fn zipkin_port(&self) -> u16 {
+        self.port + PORTS.len() as u16
     }
 }

@@ -14,7 +14,7 @@ pub const SYSTEM: System = System {
     package: "synod-tracing",
     tested_program: "synod-tracing",
     generators: &[],
-    conformance: &[checks::PYTHON_SDK, checks::PAGE],
+    conformance: &[checks::PYTHON_SDK, checks::PAGE, checks::JAEGER],
     suite: Some(systems::send_to_jaeger),
     peer_name: "jaeger",
     peer: jaeger::install,

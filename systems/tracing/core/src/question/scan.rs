@@ -1,4 +1,4 @@
-//! What one collector answers from its own segments. A reader combines the answers of all.
+//! Reads the blocks that a question needs, as far as the index and the limits allow.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -6,163 +6,40 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use files::{Error, Files};
-use serde::{Deserialize, Serialize};
 
+use super::{Answer, Match, Operation, Outline, Position, Question, Rank, anchor_key};
 use crate::block::{self, Stored};
 use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::index::{Extent, Index, Key};
 use crate::limits::{
-    BACKUP_PART_BYTES, MAX_OUTLINE_NAME_BYTES, MAX_OUTLINES, MAX_RESULTS, MAX_SCAN_BYTES,
-    MAX_SERVICES, MAX_TRACE_BYTES, MAX_TRACE_SPANS,
+    BACKUP_PART_BYTES, MAX_OPERATION_BYTES, MAX_OPERATIONS, MAX_OUTLINE_NAME_BYTES, MAX_OUTLINES,
+    MAX_RESULTS, MAX_SCAN_BYTES, MAX_SERVICES, MAX_TRACE_BYTES, MAX_TRACE_SPANS,
 };
 use crate::otlp::{self, Encoder, Origin, Span};
 use crate::store::file_name;
 
-/// A question to a collector. All are answered from the newest spans to the oldest.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub enum Question {
-    /// Asks for the spans of a trace, as an export in [`Answer::bytes`].
-    Spans(TraceId),
-    /// Asks for at most this many traces with a matching span before a position, in the order of
-    /// arrival. Only collectors of the first release ask this.
-    Matches(Filter, Position, usize),
-    /// Asks for the outlines of these traces.
-    Outlines(Vec<TraceId>),
-    /// Asks for the outlines of the newest spans that start in this range.
-    Recent((u64, u64)),
-    /// Asks for the names of the services.
-    Services,
-    /// Asks for whole blocks before a position, in [`Answer::bytes`].
-    Blocks(Position),
-    /// Asks for the highest ranks that matching traces may have below a rank, at most this many.
-    /// [`Answer::next`] holds the rank down to which [`Answer::matches`] is complete.
-    Candidates(Filter, Rank, usize),
-    /// Asks for the outlines of the spans that may give these traces their ranks.
-    Anchors(Filter, Vec<TraceId>),
-}
-
-/// The place of a trace in the results of a search, which list the highest first. Its *anchor*
-/// decides: the root if that matches, and otherwise the earliest matching span.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Rank {
-    /// The start of the anchor.
-    pub start: u64,
-    /// The trace, which breaks a tie.
-    pub trace: TraceId,
-}
-
-/// The place of a span: its segment, the offset of its block, and its index in the block.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Position(pub u64, pub u64, pub u64);
-
-/// The answer to a question. Each question fills only its own fields.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-pub struct Answer {
-    /// An export, or blocks.
-    pub bytes: Vec<u8>,
-    /// Matching spans, the newest first.
-    pub matches: Vec<Match>,
-    /// The outlines of spans, with repeats.
-    pub outlines: Vec<Outline>,
-    /// The names of services.
-    pub services: BTreeSet<String>,
-    /// The position before which the question can continue, if it has not reached the oldest span.
-    pub next: Option<Position>,
-    /// Whether a limit has left something out that no further question can get.
-    pub is_cut: bool,
-    /// The damaged bytes that recovery or this question has met.
-    pub damaged: u64,
-}
-
-/// A span that matches a filter.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Match {
-    /// Its trace.
-    pub trace: TraceId,
-    /// Its start.
-    pub start: u64,
-    /// Its place.
-    pub position: Position,
-}
-
-/// A span without its attributes. Repeats of a span are equal.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Outline {
-    /// Its trace.
-    pub trace: TraceId,
-    /// Its own ID.
-    pub id: SpanId,
-    /// The ID of its parent.
-    pub parent: SpanId,
-    /// Its start.
-    pub start: u64,
-    /// Its nanoseconds.
-    pub duration: u64,
-    /// Its service.
-    pub service: Arc<str>,
-    /// The beginning of its name.
-    pub name: Arc<str>,
-    /// Whether its status is an error.
-    pub is_error: bool,
-}
-
-impl Position {
-    /// The position after all spans.
-    pub const NEWEST: Position = Position(u64::MAX, 0, 0);
-}
-
-impl Rank {
-    /// The rank below which a search begins.
-    pub const TOP: Rank = Rank::new(u64::MAX, TraceId(u128::MAX));
-
-    /// Returns the rank of a trace whose anchor starts at this time.
-    pub const fn new(start: u64, trace: TraceId) -> Rank {
-        Rank { start, trace }
-    }
-
-    /// Returns the rank in [`Answer::next`].
-    pub(crate) fn unpack(Position(start, high, low): Position) -> Rank {
-        Rank::new(start, TraceId(u128::from(high) << 64 | u128::from(low)))
-    }
-
-    fn pack(self) -> Position {
-        Position(self.start, (self.trace.0 >> 64) as u64, self.trace.0 as u64)
-    }
-}
-
-/// Returns a key that is least for the anchor among the matching spans of a trace.
-pub(crate) fn anchor_key(parent: SpanId, start: u64) -> (bool, u64) {
-    (parent != SpanId(0), start)
-}
-
-impl Question {
-    /// Answers from the files that an index describes. A segment may have been deleted since.
-    ///
-    /// # Errors
-    /// Fails if the disk does.
-    pub fn answer(&self, index: &Index, files: &impl Files) -> Result<Answer, Error> {
-        let answer = Answer { damaged: index.totals().damaged, ..Answer::default() };
-        let mut scan = Scan { index, files, answer, texts: BTreeSet::new() };
-        match self {
-            Question::Spans(trace) => scan.spans(*trace)?,
-            Question::Matches(filter, before, limit) => scan.matches(filter, *before, *limit)?,
-            Question::Outlines(traces) => {
-                scan.outlines(&traces[..traces.len().min(MAX_RESULTS)])?
-            }
-            Question::Recent(starts) => scan.recent(*starts)?,
-            Question::Services => scan.services(),
-            Question::Blocks(before) => scan.blocks(*before)?,
-            Question::Candidates(filter, below, limit) => {
-                scan.candidates(filter, *below, (*limit).clamp(1, MAX_RESULTS))?
-            }
-            Question::Anchors(filter, traces) => {
-                scan.anchors(filter, &traces[..traces.len().min(MAX_RESULTS)])?
-            }
+pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<Answer, Error> {
+    let answer = Answer { damaged: index.totals().damaged, ..Answer::default() };
+    let mut scan = Scan { index, files, answer, texts: BTreeSet::new() };
+    match question {
+        Question::Spans(trace) => scan.spans(&[*trace])?,
+        Question::Traces(traces) => scan.spans(&traces[..traces.len().min(MAX_RESULTS)])?,
+        Question::Operations(service) => scan.operations(service)?,
+        Question::Calls(starts) => scan.recent(*starts, true)?,
+        Question::Matches(filter, before, limit) => scan.matches(filter, *before, *limit)?,
+        Question::Outlines(traces) => scan.outlines(&traces[..traces.len().min(MAX_RESULTS)])?,
+        Question::Recent(starts) => scan.recent(*starts, false)?,
+        Question::Services => scan.services(),
+        Question::Blocks(before) => scan.blocks(*before)?,
+        Question::Candidates(filter, below, limit) => {
+            scan.candidates(filter, *below, (*limit).clamp(1, MAX_RESULTS))?
         }
-        Ok(scan.answer)
+        Question::Anchors(filter, traces) => {
+            scan.anchors(filter, &traces[..traces.len().min(MAX_RESULTS)])?
+        }
     }
+    Ok(scan.answer)
 }
 
 struct Scan<'a, F> {
@@ -173,22 +50,47 @@ struct Scan<'a, F> {
     texts: BTreeSet<Arc<str>>,
 }
 
+/// The amount of some spans.
+#[derive(Default)]
+struct Size {
+    spans: usize,
+    bytes: usize,
+}
+
+impl Size {
+    fn add(&mut self, bytes: usize) {
+        self.spans += 1;
+        self.bytes += bytes;
+    }
+
+    /// Returns whether it is below one of this many equal parts of an answer's limit.
+    fn is_below_share(&self, parts: usize) -> bool {
+        self.spans < MAX_TRACE_SPANS / parts && self.bytes < MAX_TRACE_BYTES / parts
+    }
+}
+
 impl<F: Files> Scan<'_, F> {
-    fn spans(&mut self, trace: TraceId) -> Result<(), Error> {
-        let (key, mut encoder, mut count) = (Key::trace(trace), Encoder::default(), 0);
-        let is_wanted = |extent: &Extent| extent.may_have(key);
+    /// Once the answer is full, each trace still gets its share, so that a giant hides no other.
+    fn spans(&mut self, traces: &[TraceId]) -> Result<(), Error> {
+        let keys = Vec::from_iter(traces.iter().map(|trace| Key::trace(*trace)));
+        let mut sizes = BTreeMap::from_iter(traces.iter().map(|trace| (*trace, Size::default())));
+        let mut total = Size::default();
+        let mut encoder = Encoder::default();
+        let is_wanted = |extent: &Extent| keys.iter().any(|key| extent.may_have(*key));
         self.visit(Position::NEWEST, is_wanted, |scan, block| {
-            let export = scan.open(block, &[key]);
+            let export = scan.open(block, &keys);
             encoder.change_source();
-            for (origin, span) in otlp::spans(&export).filter(|it| Span::of(it.1).trace == trace) {
-                if count == MAX_TRACE_SPANS || encoder.bytes().len() >= MAX_TRACE_BYTES {
+            for (origin, span) in otlp::spans(&export) {
+                let Some(own) = sizes.get_mut(&Span::of(span).trace) else { continue };
+                if !total.is_below_share(1) && !own.is_below_share(2 * traces.len()) {
                     scan.answer.is_cut = true;
-                    return false;
+                    continue;
                 }
-                count += 1;
                 encoder.push(&origin, span);
+                own.add(encoder.bytes().len() - total.bytes);
+                total.add(encoder.bytes().len() - total.bytes);
             }
-            true
+            !scan.answer.is_cut || traces.len() > 1
         })?;
         self.answer.bytes = encoder.finish();
         Ok(())
@@ -318,7 +220,7 @@ impl<F: Files> Scan<'_, F> {
         })
     }
 
-    fn recent(&mut self, starts: (u64, u64)) -> Result<(), Error> {
+    fn recent(&mut self, starts: (u64, u64), adds_callees: bool) -> Result<(), Error> {
         let (filter, mut scanned) = (Filter { starts, ..Filter::ANY }, 0);
         let is_wanted = |extent: &Extent| filter.may_match(extent);
         self.visit(Position::NEWEST, is_wanted, |scan, block| {
@@ -331,9 +233,41 @@ impl<F: Files> Scan<'_, F> {
             let spans = otlp::spans(&export).map(|(origin, span)| (origin, Span::of(span)));
             for (origin, span) in spans.filter(|(_, span)| filter.matches(span, &[])) {
                 scan.add_outline(&origin, &span);
+                if adds_callees && let Some(name) = span.callee() {
+                    let service = &name[..name.len().min(MAX_OUTLINE_NAME_BYTES)];
+                    let call = scan.outline(&Origin { service, ..origin }, &span);
+                    scan.answer.outlines.push(Outline { id: SpanId(0), parent: span.id, ..call });
+                }
             }
             true
         })
+    }
+
+    fn operations(&mut self, service: &str) -> Result<(), Error> {
+        let filter = Filter { service: Some(service.into()), ..Filter::ANY };
+        let mut found = BTreeSet::<Operation>::new();
+        let mut scanned = 0;
+        let is_wanted = |extent: &Extent| filter.may_match(extent);
+        self.visit(Position::NEWEST, is_wanted, |scan, block| {
+            if scanned >= MAX_SCAN_BYTES {
+                scan.answer.is_cut = true;
+                return false;
+            }
+            let export = scan.open_if_matching(block, &filter, &[]);
+            scanned += export.len().max(block.bytes.len());
+            let spans = filter.select(&export).into_iter().map(|(_, _, it)| (it.name, it.kind));
+            for (name, kind) in BTreeSet::from_iter(spans) {
+                let operation = (String::from_utf8_lossy(name).into(), kind);
+                if found.len() < MAX_OPERATIONS && name.len() <= MAX_OPERATION_BYTES {
+                    found.insert(operation);
+                } else if !found.contains(&operation) {
+                    scan.answer.is_cut = true;
+                }
+            }
+            true
+        })?;
+        self.answer.bytes = postcard::to_allocvec(&found).expect("A set has an encoding.");
+        Ok(())
     }
 
     fn services(&mut self) {

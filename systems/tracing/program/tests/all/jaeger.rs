@@ -1,0 +1,141 @@
+//! Jaeger's query API. `cargo xtask conformance tracing` compares it with Jaeger.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+
+use dapper::draft::{Draft, export};
+use dapper::question::{Answer, Question};
+use serde_json::{Value, json};
+
+use crate::otlp::EXPORT;
+use crate::server::{JSON, PROTOBUF, Server, request, span};
+
+#[test]
+fn a_span_has_the_tags_and_the_logs_of_jaeger_and_returns_unchanged_in_the_api_v3() {
+    let folder = tempfile::tempdir().unwrap();
+    let port = testkit::free_ports(1);
+    let server = Server::start(folder.path(), &format!("--jaeger-listen=127.0.0.1:{port}"));
+    let get = |path: &str| request(port, &format!("GET {path}"), &[], &[]);
+    server.post(&[JSON], EXPORT.as_bytes()).expect(200, "");
+    let trace = &get("/api/traces/ab?start=1&end=2").json()["data"][0];
+    assert_eq!(trace["traceID"], "00000000000000ab");
+    assert_eq!(trace["processes"], json!({ "p1": { "serviceName": "shop", "tags": [] } }));
+    let span = &trace["spans"][0];
+    let tags = span["tags"].as_array().unwrap().iter();
+    let tags = Value::from_iter(tags.map(|it| json!([it["key"], it["type"], it["value"]])));
+    let expected = json!([
+        ["int", "int64", "-9223372036854775808"],
+        ["nan", "string", "NaN"],
+        ["bytes", "binary", "/+8="],
+        ["map", "string", "{\"a\":null}"],
+        ["list", "string", "[true,2.0]"],
+        ["otel.scope.name", "string", "library"],
+        ["otel.scope.version", "string", "1"],
+        ["span.kind", "string", "server"],
+        ["otel.status_code", "string", "ERROR"],
+        ["otel.status_description", "string", "declined"],
+        ["error", "bool", true],
+    ]);
+    assert_eq!(tags, expected);
+    let fields = json!([{ "key": "event", "type": "string", "value": "retry" }]);
+    assert_eq!(span["logs"], json!([{ "timestamp": 1_700_000_000_000_000_u64, "fields": fields }]));
+
+    // Grafana does not escape the plus of an offset.
+    let period = "query.start_time_min=2023-11-14T23:13:00+01:00&query.start_time_max=2023-11-15";
+    let result = &get(&format!("/api/v3/traces?query.service_name=shop&{period}")).json()["result"];
+    assert_eq!(*result, get("/api/v3/traces/ab").json()["result"]);
+    let span = &result["resourceSpans"][0]["scopeSpans"][0]["spans"][0];
+    assert_eq!(
+        [&span["kind"], &span["endTimeUnixNano"]],
+        [&json!(2), &json!("1700000000000000101")]
+    );
+    let other = Server::start(&folder.path().join("other"), "");
+    other.post(&[JSON], result.to_string().as_bytes()).expect(200, "");
+    assert_eq!(other.get("/api/traces/ab").json(), get("/synod/api/traces/ab").json());
+    let operations = json!({ "operations": [{ "name": "pay", "spanKind": "server" }] });
+    assert_eq!(get("/api/v3/operations?service=shop").json(), operations);
+    get("/api/v3/traces/1").expect(404, "\"httpCode\":404");
+    get("/trace/ab").expect(302, "location: /synod/#trace=000000000000000000000000000000ab");
+    get("/synod/").expect(200, "<title>Synod tracing");
+}
+
+#[test]
+fn a_search_returns_whole_traces_from_all_collectors_beyond_one_page() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "--nodes=2");
+    for (port, id, service) in [(0, 1, "a/b c"), (10, 2, "back"), (0, 2, "back")] {
+        let drafts = Vec::from_iter((1..=1_100).map(|trace| span(trace, id, id - 1, service)));
+        request(server.port + port, "POST /v1/traces", &[PROTOBUF], &export(&drafts))
+            .expect(200, "");
+    }
+    let get = |path: &str| server.get(&format!("/jaeger/api/{path}")).json();
+    let found = get("traces?service=back&start=0&limit=1050&lookback=custom");
+    let traces = found["data"].as_array().unwrap();
+    let ids = traces.iter().map(|it| it["traceID"].as_str().unwrap().to_string());
+    assert!(ids.eq((51..=1_100).rev().map(|it| format!("{it:016x}"))));
+    assert!(traces.iter().all(|it| it["spans"].as_array().unwrap().len() == 2));
+    assert_eq!(get("traces?service=back")["data"], json!([]), "The default is two days.");
+    assert_eq!(get("services/a%2Fb+c/operations")["data"], json!(["work"]));
+    let calls = json!([{ "parent": "a/b c", "child": "back", "callCount": 1_100 }]);
+    assert_eq!(get("dependencies?endTs=1000&lookback=1000")["data"], calls);
+    assert_eq!(get("traces?traceID=1&traceID=fff")["errors"][0]["traceID"], "0000000000000fff");
+}
+
+#[test]
+fn a_silent_collector_is_a_warning_beside_spans_and_an_error_without_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let server =
+        Server::start(folder.path(), &format!("--peers=127.0.0.1:{}", testkit::free_ports(1)));
+    server.send(&[span(1, 1, 0, "a")]);
+    for path in ["traces/1", "traces?service=a&start=0"] {
+        let trace = &server.get(&format!("/jaeger/api/{path}")).json()["data"][0];
+        assert!(trace["spans"][0]["warnings"][0].as_str().unwrap().contains("are missing"));
+    }
+    for path in ["traces/2", "traces?service=b", "dependencies", "v3/traces/1"] {
+        server.get(&format!("/jaeger/api/{path}")).expect(503, "are missing");
+    }
+}
+
+#[test]
+fn the_map_names_a_callee_only_if_it_sends_no_span_and_asks_an_earlier_release_as_before() {
+    let folder = tempfile::tempdir().unwrap();
+    let earlier = TcpListener::bind("127.0.0.1:0").unwrap();
+    let server =
+        Server::start(folder.path(), &format!("--peers={}", earlier.local_addr().unwrap()));
+    std::thread::spawn(move || {
+        for stream in earlier.incoming().flatten() {
+            let mut input = BufReader::new(&stream);
+            let lines = input.by_ref().lines().map(Result::unwrap);
+            let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
+            let length = head.iter().find_map(|it| it.strip_prefix("content-length: ")).unwrap();
+            let mut question = vec![0; length.parse().unwrap()];
+            input.read_exact(&mut question).unwrap();
+            let is_known = matches!(postcard::from_bytes(&question), Ok(Question::Recent(_)));
+            let head = format!("HTTP/1.0 {} X\r\n\r\n", if is_known { 200 } else { 400 });
+            let answer = postcard::to_allocvec(&Answer::default()).unwrap();
+            (&stream).write_all(&[head.as_bytes(), &answer].concat()).unwrap();
+        }
+    });
+    let call =
+        |id, parent, attributes| Draft { kind: 3, attributes, ..span(1, id, parent, "shop") };
+    server.send(&[
+        span(1, 1, 0, "shop"),
+        call(2, 1, &[("db.system", "postgresql"), ("peer.service", "orders")]),
+        call(3, 1, &[("db.system", "redis")]),
+        call(4, 1, &[("peer.service", "alias")]),
+        call(5, 4, &[]),
+        span(1, 6, 5, "pay"),
+        call(7, 1, &[("peer.service", "pay")]),
+    ]);
+    let map = server.get("/api/map").json();
+    let list = |name: &str, fields: [&str; 2]| {
+        Value::from_iter(
+            map[name].as_array().unwrap().iter().map(|it| fields.map(|key| it[key].clone())),
+        )
+    };
+    assert_eq!(list("calls", ["to", "spans"]), json!([["orders", 1], ["pay", 2], ["redis", 1]]));
+    let services = json!([["orders", true], ["pay", null], ["redis", true], ["shop", null]]);
+    assert_eq!(list("services", ["name", "inferred"]), services);
+    assert_eq!(map["warnings"], json!([]));
+    server.get("/api/operations?service=shop").expect(200, "upgrade it");
+}
