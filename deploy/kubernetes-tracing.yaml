@@ -12,6 +12,8 @@ spec:
   ports:
     - {name: grpc, port: 4317}
     - {name: http, port: 4318}
+    - {name: zipkin, port: 9411}
+    - {name: jaeger-query, port: 16686}
 ---
 apiVersion: v1
 kind: Service

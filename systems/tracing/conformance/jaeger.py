@@ -3,6 +3,7 @@
 The arguments are Jaeger's ports for Zipkin and for queries, and the base port of `synod-tracing up`.
 """
 
+import difflib
 import json
 import random
 import sys
@@ -18,8 +19,8 @@ TAGS = {"region": ["eu", "us"], "url": ["http://a:1/b", "a b"], "code": ["200", 
 TRACES, SEARCHES = 80, 400
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 NOW = time.time_ns() // 1000
-# Jaeger adds the format by which a span has come, and we name the status twice, as its later releases do.
-IGNORED_TAGS = {"internal.span.format", "otel.status_code"}
+# Jaeger adds the first two to spans of Zipkin. We add the last, as its later releases do.
+IGNORED_TAGS = {"internal.span.format", "component", "otel.status_code"}
 
 
 def fetch(url, body=None):
@@ -46,7 +47,8 @@ def make_trace(draw, number):
         }
         if draw.random() < 0.2:
             span["tags"]["error"] = "true"
-        if kind := draw.choice([None, "CLIENT", "SERVER", "PRODUCER", "CONSUMER"]):
+        # This release of Jaeger drops Zipkin's other kinds.
+        if kind := draw.choice([None, "CLIENT", "SERVER"]):
             span["kind"] = kind
         if parent:
             span["parentId"] = parent["id"]
@@ -66,6 +68,7 @@ def normalize(item):
         span["process"] = item["processes"][span.pop("processID")]
         span["tags"] = ordered(tag for tag in span["tags"] if tag["key"] not in IGNORED_TAGS)
         span.pop("flags", None)
+        span["warnings"] = [it for it in span["warnings"] or [] if "adjustment disabled" not in it]
     return {**item, "spans": sorted(item["spans"], key=lambda span: span["spanID"]), "processes": None}
 
 
@@ -80,7 +83,9 @@ def compare(path, **parameters):
     path += "?" + urllib.parse.urlencode(parameters, doseq=True)
     theirs = read(f"http://127.0.0.1:{QUERY}", path)
     ours = read(f"http://127.0.0.1:{OURS + 10}/jaeger", path)
-    assert ours == theirs, f"{path} gives\n{ours}\nand in Jaeger\n{theirs}"
+    if ours != theirs:
+        lines = (json.dumps(it, indent=1, sort_keys=True).splitlines() for it in (theirs, ours))
+        sys.exit("\n".join([path, *difflib.unified_diff(*lines, "Jaeger", "Synod", lineterm="")]))
     return ours[1]
 
 

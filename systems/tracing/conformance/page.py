@@ -1,6 +1,7 @@
 """Uses the page of a collector in Chromium. The argument is the collector's port."""
 
 import argparse
+import functools
 import importlib
 import json
 import sys
@@ -138,6 +139,15 @@ def a_large_trace_has_only_visible_rows(browser, options):
     expect(browser.evaluate(ROWS) < 100, True, "few rows")
 
 
+def without_icons(check):
+    """Ignores the icon that Chromium itself loads for the field of a date."""
+    @functools.wraps(check)
+    def run(browser, options):
+        check(browser, options)
+        browser.errors[:] = [it for it in browser.errors if "fetches data:image/svg" not in str(it)]
+    return run
+
+
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("port", type=int)
 arguments = driver.parse_options(parser)
@@ -145,4 +155,4 @@ arguments.url = f"http://127.0.0.1:{arguments.port}/"
 CHECKS = [a_search_leads_to_a_waterfall, a_search_within_a_trace_opens_folded_spans,
           dates_and_operations_narrow_a_search, the_map_leads_to_a_search,
           names_stay_text_and_flaws_are_shown, a_large_trace_has_only_visible_rows]
-driver.run_checks(arguments, CHECKS, arguments.url)
+driver.run_checks(arguments, map(without_icons, CHECKS), arguments.url)

@@ -78,7 +78,7 @@ pub async fn serve(session: Arc<Session>, mut socket: Socket) {
         tokio::spawn(http1.insert(client).clone().serve(socket, closing))
     };
     let watching = async {
-        // Closing an idle connection of HTTP/1.1 races with its next request, so a response does it.
+        // In HTTP/1.1, a close would race with the next request, so a response announces it.
         tokio::select! {
             () = session.until_stop() => {}
             () = session.until_outdated(), if is_http2 => {}

@@ -21,7 +21,7 @@ pub struct Interims(Arc<Mutex<State>>);
 struct State {
     /// The number of the request that is being served.
     request: u64,
-    /// The heads that the socket has not taken. Beyond [`MAX_HEAD`] bytes, further ones are dropped.
+    /// The heads that the socket has not taken. Those beyond [`MAX_HEAD`] bytes are dropped.
     queued: Vec<u8>,
     /// The task of the client's connection.
     task: Option<Waker>,

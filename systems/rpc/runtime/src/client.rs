@@ -45,6 +45,8 @@ pub struct Client {
 struct Attempt<'a> {
     header: Call,
     arguments: &'a Encoded,
+    /// The context of its trace, which only a server of this library gets.
+    traceparent: Option<Bytes>,
     deadline: Instant,
     interval: Duration,
 }
@@ -123,7 +125,7 @@ impl Client {
         let now = Instant::now();
         let (credential, deadline) = (self.credential.clone(), now + self.timeout);
         let header = Call { xid: 0, program, version, procedure, credential, stamp: None };
-        self.check_size(&header, arguments).map_err(CallError::NotExecuted)?;
+        let room = self.check_size(&header, arguments).map_err(CallError::NotExecuted)?;
         if now - self.used > PAUSE {
             self.link.take_if(|link| link.is_closed());
             if self.address.transport() == Transport::Udp {
@@ -136,7 +138,14 @@ impl Client {
             (_, semantics) => semantics,
         });
         let span = trace::call(program, version, procedure);
-        let result = self.run(Attempt { header, arguments, deadline, interval: FIRST_INTERVAL });
+        let traceparent = trace::traceparent(&span, room);
+        let result = self.run(Attempt {
+            header,
+            arguments,
+            traceparent,
+            deadline,
+            interval: FIRST_INTERVAL,
+        });
         self.used = Instant::now();
         trace::finish(span, result)
     }
@@ -155,14 +164,15 @@ impl Client {
     }
 
     /// Checks that every form of a call can be sent, before the first one counts as sent.
-    fn check_size(&self, header: &Call, arguments: &Encoded) -> Result<(), Cause> {
+    /// Returns the bytes that are left.
+    fn check_size(&self, header: &Call, arguments: &Encoded) -> Result<usize, Cause> {
         let header = match header.credential {
             Credential::None => 40,
             _ => header.encode(&Encoded::default()).map_err(Cause::BadArguments)?.len(),
         };
         // A stamp takes 36 bytes.
         let limit = self.address.transport().limit();
-        if header + 36 + arguments.len() > limit { Err(Cause::TooLarge(limit)) } else { Ok(()) }
+        limit.checked_sub(header + 36 + arguments.len()).ok_or(Cause::TooLarge(limit))
     }
 
     fn run(&mut self, mut attempt: Attempt) -> Result<Bytes, CallError> {
@@ -205,7 +215,8 @@ impl Client {
         let left = deadline.saturating_duration_since(sent);
         let lease = if is_datagram { left.min(DATAGRAM_LEASE) } else { left };
         if let Some(transmission) = self.core.transmit(lease.as_millis() as u32) {
-            let message = attempt.message(transmission).map_err(Cause::BadArguments)?;
+            let is_local = matches!(link, Link::Local(_));
+            let message = attempt.message(transmission, is_local).map_err(Cause::BadArguments)?;
             link.send(&message, deadline).map_err(failure)?;
         }
         loop {
@@ -235,12 +246,18 @@ impl Client {
 }
 
 impl Attempt<'_> {
-    fn message(&mut self, transmission: Transmission) -> Result<Encoded, xdr::Error> {
+    fn message(
+        &mut self,
+        transmission: Transmission,
+        is_local: bool,
+    ) -> Result<Encoded, xdr::Error> {
         match transmission {
             Transmission::Open { xid, session } => Call::open(xid).encode(&xdr::encode(&session)?),
             Transmission::Call { xid, stamp } => {
                 (self.header.xid, self.header.stamp) = (xid, stamp);
-                self.header.encode(self.arguments)
+                let is_own_server = is_local || stamp.is_some();
+                let traceparent = if is_own_server { self.traceparent.as_ref() } else { None };
+                self.header.encode_traced(self.arguments, traceparent)
             }
         }
     }

@@ -1,20 +1,26 @@
-//! The spans of calls. ONC RPC has no field for a trace's context, so a client's span continues the
-//! trace of its thread, and a server samples by itself.
+//! The spans of calls. A client's span continues the trace of its thread. A server's continues that
+//! of a client of this library, and is sampled otherwise.
 
 use std::fmt::Display;
 
+use bytes::Bytes;
+use rpc::message::Call;
 use spans::{Kind, Span};
-
-use crate::Caller;
 
 /// Begins the span of a client's call, if the current request is recorded.
 pub fn call(program: u32, version: u32, procedure: u32) -> Span {
     describe(Span::here("", Kind::Client), program, version, procedure)
 }
 
+/// Returns the context that a call carries, unless it needs more than `room` bytes.
+pub fn traceparent(span: &Span, room: usize) -> Option<Bytes> {
+    let text = span.context()?.to_string();
+    (text.len().next_multiple_of(4) <= room).then(|| text.into())
+}
+
 /// Begins the span of a procedure that a server executes.
-pub fn execution(caller: &Caller) -> Span {
-    describe(Span::server("", None), caller.program, caller.version, caller.procedure)
+pub fn execution(call: &Call, traceparent: Option<&[u8]>) -> Span {
+    describe(Span::server("", traceparent), call.program, call.version, call.procedure)
 }
 
 /// Ends a span, and returns the result of its work.
@@ -39,14 +45,13 @@ fn describe(mut span: Span, program: u32, version: u32, procedure: u32) -> Span 
 
 #[cfg(test)]
 mod tests {
-    use bytes::Bytes;
     use xdr::Encoded;
 
     use super::*;
-    use crate::{Client, Refusal, Server, Service};
+    use crate::{Caller, Client, Refusal, Semantics, Server, Service};
 
     #[test]
-    fn a_call_has_a_span_at_each_end() {
+    fn a_call_has_a_span_at_each_end_and_only_a_session_carries_its_trace() {
         let refuse = |_: &Caller, _: Bytes| {
             drop(Span::here("inner", Kind::Internal));
             Err(Refusal::SystemError)
@@ -55,14 +60,17 @@ mod tests {
         let listener = server.listen_tcp("127.0.0.1:0".parse().unwrap()).unwrap();
         spans::record_next();
         let request = Span::server("request", None);
-        spans::record_next();
-        let mut client = Client::tcp(listener.address());
-        request.run(|| client.call_encoded(7, 2, 3, &Encoded::default())).unwrap_err();
-        let [inner, execution, call] = spans::recent().try_into().unwrap();
-        assert_eq!(inner.parent, execution.context.span);
-        assert_eq!(call.parent, request.context().unwrap().span);
-        for (span, kind) in [(execution, Kind::Server), (call, Kind::Client)] {
-            assert_eq!((&*span.name, span.kind, span.error.is_some()), ("7.2/3", kind, true));
+        for (semantics, is_carried) in [(Semantics::AtMostOnce, true), (Semantics::Maybe, false)] {
+            spans::record_next();
+            let mut client = Client::tcp(listener.address()).with_semantics(semantics);
+            request.run(|| client.call_encoded(7, 2, 3, &Encoded::default())).unwrap_err();
+            let [.., inner, execution, call] = &spans::recent()[..] else { unreachable!() };
+            assert_eq!(inner.parent, execution.context.span);
+            assert_eq!(execution.parent == call.context.span, is_carried);
+            assert_eq!(call.parent, request.context().unwrap().span);
+            for (span, kind) in [(execution, Kind::Server), (call, Kind::Client)] {
+                assert_eq!((&*span.name, span.kind, span.error.is_some()), ("7.2/3", kind, true));
+            }
         }
     }
 }

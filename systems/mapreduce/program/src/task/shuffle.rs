@@ -101,7 +101,7 @@ fn describe_failure(outcome: &Outcome<Vec<Run>>) -> Option<&'static str> {
         Outcome::Fetched(_) => None,
         Outcome::Missing => Some("the worker lacks an output"),
         Outcome::Damaged => Some("an output is damaged"),
-        Outcome::Disconnected => Some("the connection has failed"),
+        _ => Some("the connection has failed"),
     }
 }
 

@@ -172,11 +172,13 @@ impl Running {
         if self.export.as_ref().map(|(current, _)| current) == settings.as_ref() {
             return Ok(());
         }
-        if let Some(earlier) = self.export.take() {
-            // It waits for the collector, which must not hold up the requests.
-            _ = spawn_blocking(move || drop(earlier)).await;
-        }
-        self.export = settings.clone().zip(export::start(settings)?);
+        let earlier = self.export.take();
+        // The earlier one waits for its collector, which must not hold up the requests.
+        let replace = move || {
+            drop(earlier);
+            export::start(settings.clone()).map(|exporter| settings.zip(exporter))
+        };
+        self.export = spawn_blocking(replace).await.expect("Starting an export does not panic.")?;
         Ok(())
     }
 }

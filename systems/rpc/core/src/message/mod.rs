@@ -23,6 +23,9 @@ const RPC_VERSION: u32 = 2;
 /// The size of a credential or a verifier in bytes, by RFC 5531 §8.2.
 const MAX_AUTH: u32 = 400;
 
+/// The flavour of a verifier whose body is a `traceparent`. Earlier releases skip any verifier.
+const AUTH_TRACED: u32 = 0x0053_594f;
+
 /// The header of a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Call {
@@ -75,12 +78,30 @@ impl Call {
     /// # Errors
     /// Fails if the credential is too large.
     pub fn encode(&self, arguments: &Encoded) -> Result<Encoded, Error> {
+        self.encode_traced(arguments, None)
+    }
+
+    /// Returns the message of this call with the context of its trace. Other implementations may
+    /// refuse that, so it is only for a server that has sessions.
+    ///
+    /// # Errors
+    /// Fails if the credential or the context is too large.
+    pub fn encode_traced(
+        &self,
+        arguments: &Encoded,
+        traceparent: Option<&Bytes>,
+    ) -> Result<Encoded, Error> {
         let mut output = Encoder::default();
         let words = [self.xid, CALL, RPC_VERSION, self.program, self.version, self.procedure];
         words.iter().for_each(|word| word.encode(&mut output));
         credential::encode(&self.credential, self.stamp, &mut output)?;
-        // The verifier is AUTH_NONE.
-        output.fixed(&[0; 8]);
+        if let Some(traceparent) = traceparent {
+            AUTH_TRACED.encode(&mut output);
+            output.opaque(traceparent, MAX_AUTH);
+        } else {
+            // The verifier is AUTH_NONE.
+            output.fixed(&[0; 8]);
+        }
         output.append(arguments);
         output.finish()
     }
@@ -90,6 +111,14 @@ impl Call {
     /// # Errors
     /// Fails with what the server must do instead.
     pub fn decode(message: Bytes) -> Result<(Call, Bytes), BadCall> {
+        Call::decode_traced(message).map(|(call, arguments, _)| (call, arguments))
+    }
+
+    /// Returns the header of a message, its arguments, and the context of its trace if it has one.
+    ///
+    /// # Errors
+    /// Fails with what the server must do instead.
+    pub fn decode_traced(message: Bytes) -> Result<(Call, Bytes, Option<Bytes>), BadCall> {
         let mut input = Decoder::new(message);
         let mut word = || input.value::<u32>().map_err(|_| BadCall::NotACall);
         let (xid, CALL) = (word()?, word()?) else { return Err(BadCall::NotACall) };
@@ -99,8 +128,12 @@ impl Call {
         let (program, version, procedure) = (word()?, word()?, word()?);
         let refuse = |error| BadCall::Refused(xid, Refusal::Auth(error));
         let (credential, stamp) = credential::decode(&mut input).map_err(refuse)?;
-        skip_verifier(&mut input).map_err(|_| refuse(AuthError::BadVerifier))?;
-        Ok((Call { xid, program, version, procedure, credential, stamp }, input.rest()))
+        let traceparent = read_verifier(&mut input).map_err(|_| refuse(AuthError::BadVerifier))?;
+        Ok((
+            Call { xid, program, version, procedure, credential, stamp },
+            input.rest(),
+            traceparent,
+        ))
     }
 
     /// Returns the position of the call's program and version among those that a server has.
@@ -151,7 +184,9 @@ impl Reply {
     }
 }
 
-fn skip_verifier(input: &mut Decoder) -> Result<(), Error> {
-    input.value::<u32>()?;
-    input.opaque(MAX_AUTH).map(drop)
+/// Reads a verifier of any flavour, and returns the context in it, if it has one.
+fn read_verifier(input: &mut Decoder) -> Result<Option<Bytes>, Error> {
+    let flavour = input.value::<u32>()?;
+    let body = input.opaque(MAX_AUTH)?;
+    Ok((flavour == AUTH_TRACED).then_some(body))
 }

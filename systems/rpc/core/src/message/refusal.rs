@@ -65,7 +65,7 @@ impl Refusal {
     pub(super) fn decode(input: &mut Decoder) -> Result<Option<Refusal>, Error> {
         let status: u32 = input.value()?;
         if status == ACCEPTED {
-            super::skip_verifier(input)?;
+            super::read_verifier(input)?;
         }
         Ok(Some(match (status, input.value::<u32>()?) {
             (ACCEPTED, 0) => return Ok(None),

@@ -9,9 +9,11 @@ use std::time::{Duration, Instant};
 use clap::{Args, Subcommand, value_parser};
 use commands::failure::Failure;
 use commands::print::print_line;
+use commands::service::export::{self, ExportFlags};
 use model::Named;
 use rpc_runtime::{CallError, Client, Semantics, Server, Transport};
 pub use server::Counter;
+use spans::Span;
 use stubs::{Delayed, Sum, Term, counter};
 
 use crate::fail;
@@ -36,6 +38,9 @@ pub enum Command {
         /// Register with this binder
         #[arg(long = "endpoints", visible_alias = "binder", value_name = "IP:PORT")]
         binder: Option<SocketAddr>,
+        /// Where its spans go
+        #[command(flatten)]
+        spans: ExportFlags,
     },
     /// Add numbers to the counter, and print it
     Add {
@@ -48,6 +53,9 @@ pub enum Command {
         /// How to call
         #[command(flatten)]
         flags: ClientFlags,
+        /// Where its spans go
+        #[command(flatten)]
+        spans: ExportFlags,
     },
     /// Print the calls per second of one client
     Bench {
@@ -95,9 +103,15 @@ pub struct ClientFlags {
 impl Command {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match self {
-            Command::Serve { listen, local, binder } => serve(listen, local, binder),
-            Command::Add { numbers, delay, flags } => {
-                match add(&mut flags.client()?, &numbers, delay).map_err(fail)? {
+            Command::Serve { listen, local, binder, spans } => {
+                let _exporter = export::start(spans.settings("counter", listen))?;
+                serve(listen, local, binder)
+            }
+            Command::Add { numbers, delay, flags, spans } => {
+                let _exporter = export::start(spans.settings("client", std::process::id()))?;
+                let mut client = flags.client()?;
+                let span = Span::server("add", None);
+                match span.run(|| add(&mut client, &numbers, delay)).map_err(fail)? {
                     Sum::Counted(sum) => print_line(sum),
                     Sum::Default(_) => return Err(fail("the sum would not fit into 64 bits")),
                 }

@@ -105,7 +105,7 @@ impl Server {
 
     fn answer(&self, message: Bytes, origin: &Origin) -> Answer {
         let reply = |xid, it| Answer::Reply(Reply::encode(xid, &it, origin.transport.limit()));
-        let (mut call, arguments) = match Call::decode(message) {
+        let (mut call, arguments, traceparent) = match Call::decode_traced(message) {
             Ok(call) => call,
             Err(BadCall::NotACall) => return Answer::Nothing,
             Err(BadCall::Refused(xid, refusal)) => return reply(xid, Err(refusal)),
@@ -142,7 +142,10 @@ impl Server {
             }
             Admission::Forgotten => Err(Refusal::SystemError),
             Admission::Execute => {
-                self.execute(service, call, arguments, origin, identity.map(|(id, _)| id))
+                let span = trace::execution(&call, traceparent.as_deref());
+                let id = identity.map(|(id, _)| id);
+                let result = span.run(|| self.execute(service, call, arguments, origin, id));
+                trace::finish(span, result)
             }
         };
         reply(xid, result)
@@ -172,10 +175,8 @@ impl Server {
         }
         // A result may be a slice of the arguments, and then keeps all of them in memory.
         let held = arguments.len() + REPLY_OVERHEAD;
-        let span = trace::execution(&caller);
-        let call = AssertUnwindSafe(|| service?.call(&caller, arguments));
-        let result = span.run(|| catch_unwind(call)).unwrap_or(Err(Refusal::SystemError));
-        let result = match trace::finish(span, result) {
+        let result = catch_unwind(AssertUnwindSafe(|| service?.call(&caller, arguments)));
+        let result = match result.unwrap_or(Err(Refusal::SystemError)) {
             // A client would take these two for the loss of its session, and repeat the call.
             Err(Refusal::Auth(AuthError::RejectedCredential | AuthError::BadCredential))
                 if matches!(id, Some(CallId::Stamped(..))) =>

@@ -39,8 +39,8 @@ pub enum Question {
     Traces(Vec<TraceId>),
     /// Asks for the [operations](Answer::operations) among the newest spans of a service.
     Operations(String),
-    /// Asks as [`Question::Recent`] does. A span that names its [callee](crate::otlp::Span::callee) also gets a
-    /// child of that service with the ID 0, which stands for the span that the callee may not send.
+    /// Asks as [`Question::Recent`] does. A span that names its callee also gets a child of that
+    /// service with the ID 0, which stands for the span that the callee may not send.
     Calls((u64, u64)),
 }
 

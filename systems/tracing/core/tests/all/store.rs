@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use dapper::batch::Batch;
 use dapper::draft::{Draft, export};
 use dapper::filter::{Attribute, Filter};
-use dapper::limits::MAX_SCAN_BYTES;
+use dapper::limits::{MAX_SCAN_BYTES, MAX_TRACE_SPANS};
 use dapper::overview::choose;
 use dapper::question::{Answer, Position, Question, Rank};
 use dapper::search::Page;
@@ -206,4 +206,16 @@ fn a_search_that_exceeds_its_scan_continues_in_order() {
         cursor = next;
     }
     assert_eq!(cursor, None);
+}
+
+#[test]
+fn a_giant_trace_hides_no_other_one_of_the_same_answer() {
+    let mut disk = Disk::with_traces(1, Bounds::for_disk(64 << 20));
+    let giant =
+        (1..=MAX_TRACE_SPANS as u64 + 1).map(|id| Draft { trace: 2, id, ..Draft::default() });
+    disk.add(&Vec::from_iter(giant));
+    let answer = disk.ask(Question::Traces(vec![TraceId(2), TraceId(1)]));
+    let traces = Vec::from_iter(otlp::spans(&answer.bytes).map(|it| otlp::Span::of(it.1).trace));
+    assert_eq!((answer.is_cut, traces.len()), (true, MAX_TRACE_SPANS + 1));
+    assert_eq!(traces.last(), Some(&TraceId(1)));
 }

@@ -257,8 +257,8 @@ impl Up {
              curl http://{address}/v1/traces -H 'Content-Type: application/json' \
              -d '{export}'\n      \
              synod-tracing search --endpoints {address}\n\
-             Grafana's data source for Jaeger takes http://{address}/jaeger\n\
-             Open  http://{address}/ to see the traces. Ctrl-C stops all.",
+             Open  http://{address}/ to see the traces. Ctrl-C stops all.\n      \
+             In Grafana, add a data source of Jaeger with the URL http://{address}/jaeger",
             String::from_iter(lines)
         )
     }

@@ -39,7 +39,7 @@ async function showSearch(state, signal) {
     element("more").hidden = !query.get("next");
     element("nothing").hidden = found.size > 0;
     const which = query.get("next") ? `The newest ${count(found.size)}` : `All ${count(found.size)}`;
-    element("listed").textContent = `${which} matching traces, by duration and start. A ring has errors.`;
+    element("listed").textContent = `${which} matching traces, by duration and start. Rings mark those with errors.`;
   };
   listTraces();
   element("more").onclick = more;

@@ -125,7 +125,8 @@ impl Reader<'_> {
             let calls = calls.map(|((from, to), traffic)| {
                 json!({ "parent": from, "child": to, "callCount": traffic.durations.len() })
             });
-            list(calls, warnings)
+            // Jaeger counts only names.
+            envelope(&calls.collect::<Vec<_>>(), 0, warnings)
         };
         self.workers.run(render).await
     }
@@ -177,12 +178,15 @@ fn render_v3(Traces { exports, mut warnings, .. }: Traces) -> Document {
     Document { warnings, ..Document::new(JSON, out) }
 }
 
-/// Returns a list in Jaeger's envelope, which gains the field `warnings`.
 fn list(items: impl IntoIterator<Item = impl Into<Value>>, warnings: Vec<String>) -> Document {
-    let data = Vec::from_iter(items.into_iter().map(Into::<Value>::into));
+    let data = Vec::from_iter(items.into_iter().map(Into::into));
+    envelope(&data, data.len(), warnings)
+}
+
+/// Returns Jaeger's envelope, which gains the field `warnings`.
+fn envelope(data: &[Value], total: usize, warnings: Vec<String>) -> Document {
     let json = json!({
-        "total": data.len(), "data": data, "limit": 0, "offset": 0, "errors": null,
-        "warnings": warnings,
+        "data": data, "total": total, "limit": 0, "offset": 0, "errors": null, "warnings": warnings,
     });
     Document { warnings, ..Document::json(&json) }
 }

@@ -44,7 +44,7 @@ impl Servers {
     }
 
     /// Starts HAProxy with the options of its `bind` and its `server` lines. It chooses its own
-    /// threads and limits: under a low `maxconn`, it would close the connections that it could reuse.
+    /// threads and limits: under a low `maxconn`, it would close connections that it could reuse.
     fn haproxy(&self, program: &Path, hop: &Hop, bind: &str, server: &str) -> Result<Background> {
         let (port, mode) = (hop.port, hop.protocol);
         let mut config = format!(
