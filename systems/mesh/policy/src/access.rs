@@ -28,6 +28,8 @@ pub enum Denial {
     Denied,
     /// None of its names is allowed.
     NotAllowed,
+    /// It has no name, so it may be a service that is denied.
+    Unnamed,
 }
 
 impl Access {
@@ -39,6 +41,9 @@ impl Access {
     pub fn admit<'a>(&self, names: &'a [String]) -> Result<Option<&'a str>, Denial> {
         if find_listed(names, &self.denied).is_some() {
             return Err(Denial::Denied);
+        }
+        if names.is_empty() && !self.denied.is_empty() {
+            return Err(Denial::Unnamed);
         }
         match &self.allowed {
             Some(allowed) => find_listed(names, allowed).map(Some).ok_or(Denial::NotAllowed),
@@ -52,6 +57,7 @@ impl Display for Denial {
         f.write_str(match self {
             Denial::Denied => "`deny` names it",
             Denial::NotAllowed => "`allow` does not name it",
+            Denial::Unnamed => "with `deny`, a certificate must name its service",
         })
     }
 }

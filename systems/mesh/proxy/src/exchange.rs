@@ -104,6 +104,10 @@ impl Exchange<'_> {
         if head.status == StatusCode::SWITCHING_PROTOCOLS && !self.head.is_upgrade {
             return Err(broken("http_upgrade_failed", "switches protocols unasked"));
         }
+        let is_connected = self.head.method == Method::CONNECT && head.status.is_success();
+        if is_connected && headers::announces_body(&head.headers) {
+            return Err(broken("http_upgrade_failed", "has a body, so it opens no tunnel"));
+        }
         let outcome = match head.status.as_u16() {
             // TLS shows that a proxy speaks, and a proxy passes on no such field of its service.
             502.. if settings.tls.is_some() && head.headers.contains_key(UNSENT) => Outcome::Unsent,

@@ -118,6 +118,10 @@ impl Head {
         settings: &Settings,
     ) -> Result<Head, Problem> {
         let Parts { method, uri, version, mut headers, .. } = request;
+        if method == Method::CONNECT && !settings.allows_connect {
+            let why = "this route passes CONNECT on only with `connect = true`";
+            return Err(Problem::of_client(StatusCode::NOT_IMPLEMENTED, why));
+        }
         // An upgrade to HTTP/2 would turn all later requests into one tunnel, past the breakers.
         let upgrade = headers.get(UPGRADE).filter(|_| version == Version::HTTP_11).cloned();
         let upgrade = upgrade.filter(|_| lists(&headers, CONNECTION, "upgrade"));
@@ -234,6 +238,12 @@ pub fn remove_hop_by_hop(headers: &mut HeaderMap) {
     named.iter().chain(&HOP_BY_HOP).for_each(|name| _ = headers.remove(name));
 }
 
+/// Returns whether a head announces a body that is not empty.
+pub fn announces_body(headers: &HeaderMap) -> bool {
+    headers.contains_key(TRANSFER_ENCODING)
+        || headers.get(CONTENT_LENGTH).is_some_and(|it| it != "0")
+}
+
 /// Returns whether a message has a transfer coding that the proxy does not undo.
 pub fn has_other_coding(headers: &HeaderMap) -> bool {
     let mut codings = elements(headers, TRANSFER_ENCODING);
@@ -257,6 +267,10 @@ fn target(uri: &Uri, host: Option<&HeaderValue>) -> Result<Uri, Problem> {
         false => path.clone(),
     };
     let Some(host) = host else { return Ok(path.into()) };
+    // RFC 9113, 8.3.1: an authority has no user.
+    if host.as_bytes().contains(&b'@') {
+        return Err(invalid());
+    }
     let builder = Uri::builder().scheme("http").authority(host.as_bytes());
     builder.path_and_query(path).build().map_err(|_| invalid())
 }

@@ -84,10 +84,11 @@ pub(crate) fn host(service: &str) -> String {
     format!("{service}{DOMAIN}")
 }
 
-/// Returns the services that a certificate names.
+/// Returns the services that a certificate names, in small letters.
 pub(crate) fn services_of(certificate: &CertificateDer<'_>) -> Vec<String> {
     let hosts = Certificate::parse(certificate).map(|it| it.hosts()).unwrap_or_default();
-    hosts.iter().filter_map(|host| host.strip_suffix(DOMAIN)).map(String::from).collect()
+    let name = |host: &String| host.to_ascii_lowercase().strip_suffix(DOMAIN).map(String::from);
+    hosts.iter().filter_map(name).collect()
 }
 
 fn write_certificate(

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
+use hyper::header::CONTENT_LENGTH;
 use hyper::{HeaderMap, StatusCode};
 
 use crate::headers::remove_hop_by_hop;
@@ -69,6 +70,8 @@ impl Sink {
     pub fn push(&self, status: StatusCode, headers: &HeaderMap) {
         let mut headers = headers.clone();
         remove_hop_by_hop(&mut headers);
+        // RFC 9110, 8.6.
+        headers.remove(CONTENT_LENGTH);
         let reason = status.canonical_reason().unwrap_or_default();
         let mut head = format!("HTTP/1.1 {} {reason}\r\n", status.as_u16()).into_bytes();
         for (name, value) in &headers {

@@ -70,6 +70,9 @@ pub struct Settings {
     pub tls: Option<Arc<Credentials>>,
     /// The services that may call, if the route's port has TLS.
     pub access: Access,
+    /// Whether CONNECT is passed on. A service that ignores the method would open a tunnel by
+    /// mistake, in which the caller could write any `Synod-Caller`.
+    pub allows_connect: bool,
 }
 
 impl Settings {
@@ -94,6 +97,7 @@ impl Settings {
             retry_buffer: 256 << 10,
             tls: None,
             access: Access::default(),
+            allows_connect: direction == Direction::Outbound,
         }
     }
 }
@@ -131,8 +135,8 @@ impl Route {
     /// Returns the route that replaces this one. It has the same instances, breakers, calls in
     /// flight and metrics, and opens new connections.
     ///
-    /// A route to another service, or with TLS turned on or off, only keeps the metrics. An earlier
-    /// call could otherwise put a connection of the wrong kind into its pools.
+    /// A route to another service, or with TLS turned on or off, gets new pools and breakers. An
+    /// earlier call could otherwise put a connection of the wrong kind into them.
     pub fn reconfigure(&self, settings: Settings) -> Arc<Route> {
         let policy = settings.policy.clone();
         let is_same = settings.service == self.settings.service
@@ -141,7 +145,11 @@ impl Route {
             self.upstream().set_policy(policy);
             (self.upstream.clone(), self.failures.clone())
         } else {
-            (Arc::new(Mutex::new(Upstream::new(policy, None))), Arc::default())
+            let mut upstream = Upstream::new(policy, None);
+            let addresses =
+                Vec::from_iter(self.upstream().instances().map(|it| it.address.address));
+            upstream.set_instances(addresses.into_iter().map(|it| Arc::new(Pool::new(it))));
+            (Arc::new(Mutex::new(upstream)), Arc::default())
         };
         let metrics = self.metrics.clone();
         let generation = self.generation + 1;

@@ -11,6 +11,7 @@ fn a_denial_outweighs_a_permission_and_a_list_denies_all_others() {
     for (allowed, denied, names, expected) in [
         (None, "", "a b", Ok(Some("a"))),
         (None, "", "", Ok(None)),
+        (None, "b", "", Err(Denial::Unnamed)),
         (None, "b", "a", Ok(Some("a"))),
         (None, "b", "a B", Err(Denial::Denied)),
         (None, "b", "*", Err(Denial::Denied)),

@@ -96,6 +96,9 @@ pub struct RouteConfig {
     /// The services that may not call it.
     #[arg(skip)]
     deny: Option<Vec<String>>,
+    /// Whether CONNECT is passed on.
+    #[arg(skip)]
+    connect: Option<bool>,
     /// Whether the instances of an upstream have proxies with mutual TLS.
     #[arg(skip)]
     pub tls: Option<bool>,
@@ -225,6 +228,7 @@ impl RouteConfig {
             return Err("`fail_fast` needs breakers: set `breaker_failures` above 0".into());
         }
         settings.retry_buffer = self.retry_buffer.unwrap_or(settings.retry_buffer);
+        settings.allows_connect = self.connect.unwrap_or(settings.allows_connect);
         settings.access.allowed = self.allow.clone();
         settings.access.denied = self.deny.clone().unwrap_or_default();
         Ok(settings)

@@ -12,6 +12,7 @@ use commands::failure::Failure;
 use commands::service::export;
 use mesh_proxy::{Port, Route, Routing, Settings, admin};
 use node::LimitedPort;
+use node::tls::Credentials;
 use spans::Exporter;
 use tokio::sync::{oneshot, watch};
 use tokio::task::{JoinSet, spawn_blocking};
@@ -45,6 +46,13 @@ struct OpenPort {
     stop: watch::Sender<()>,
 }
 
+impl OpenPort {
+    fn replace(&mut self, routes: Vec<Arc<Route>>, tls: Option<Arc<Credentials>>) {
+        self.routing.replace(routes.clone(), tls);
+        self.routes = routes;
+    }
+}
+
 impl Running {
     /// Starts a proxy. Its ports open once it knows the instances.
     pub async fn start(mut plan: Plan) -> Result<Running, Failure> {
@@ -59,6 +67,7 @@ impl Running {
     pub async fn reload(&mut self, mut plan: Plan) -> Result<(), Failure> {
         let mut opened = BTreeMap::new();
         for &address in plan.listeners.keys().filter(|it| !self.ports.contains_key(it)) {
+            self.check_is_apart(address)?;
             opened.insert(address, open(address)?);
         }
         let admin = self.open_admin(plan.admin)?;
@@ -92,10 +101,16 @@ impl Running {
         }
         self.close_ports(|address| !plan.listeners.contains_key(address));
         let mut answers = Vec::new();
-        let mut tables = Vec::new();
+        let mut waiting = Vec::new();
         for (address, Listener { routes, tls }) in plan.listeners {
+            let awaited = answers.len();
             let make = |route| self.make_route(address, route, &plan.agents, &mut answers);
-            tables.push((address, Vec::from_iter(routes.into_iter().map(make)), tls));
+            let routes = Vec::from_iter(routes.into_iter().map(make));
+            // Its earlier routes already have the new policy and the new instances.
+            match self.ports.get_mut(&address) {
+                Some(port) if answers.len() == awaited => port.replace(routes, tls),
+                _ => waiting.push((address, routes, tls)),
+            }
         }
         let all_answers = async {
             for answer in answers {
@@ -103,18 +118,17 @@ impl Running {
             }
         };
         _ = timeout(DISCOVERY_TIMEOUT, all_answers).await;
-        for (address, routes, tls) in tables {
-            if !self.ports.contains_key(&address) {
-                let port = opened.remove(&address).map_or_else(|| open(address), Ok)?;
-                let (stop, stopped) = watch::channel(());
-                let routing = port.routing();
-                routing.replace(routes.clone(), tls);
-                tokio::spawn(port.serve(stopped));
-                self.ports.insert(address, OpenPort { routing, routes, stop });
-            } else if let Some(port) = self.ports.get_mut(&address) {
-                port.routing.replace(routes.clone(), tls);
-                port.routes = routes;
+        for (address, routes, tls) in waiting {
+            if let Some(port) = self.ports.get_mut(&address) {
+                port.replace(routes, tls);
+                continue;
             }
+            let port = opened.remove(&address).map_or_else(|| open(address), Ok)?;
+            let (stop, stopped) = watch::channel(());
+            let routing = port.routing();
+            routing.replace(routes.clone(), tls);
+            tokio::spawn(port.serve(stopped));
+            self.ports.insert(address, OpenPort { routing, routes, stop });
         }
         self.routes.send_replace(self.ports.values().flat_map(|it| it.routes.clone()).collect());
         self.admin.take_if(|(address, _)| Some(*address) != plan.admin);
@@ -128,7 +142,7 @@ impl Running {
     }
 
     /// Returns a route that succeeds the one to the same service at this port, if there is one.
-    /// `answers` gets the signal that the agents have named its instances.
+    /// `answers` gets the signal that the agents have named its instances, if it needs that.
     fn make_route(
         &mut self,
         address: SocketAddr,
@@ -139,13 +153,20 @@ impl Running {
         let mut earlier = self.ports.get(&address).into_iter().flat_map(|port| &port.routes);
         let is_same =
             |it: &Settings| it.service == settings.service && it.direction == settings.direction;
-        let route = match earlier.find(|route| is_same(&route.settings)) {
+        let earlier = earlier.find(|route| is_same(&route.settings));
+        // With TLS, the instances may have other ports.
+        let knows_instances =
+            earlier.is_some_and(|it| it.settings.tls.is_some() == settings.tls.is_some());
+        let route = match earlier {
             Some(earlier) => earlier.reconfigure(settings),
             None => Route::new(settings, &[]),
         };
         match instances {
             Some(instances) => route.set_instances(&instances),
-            None => answers.push(discovery::follow(route.clone(), agents, &mut self.watchers)),
+            None => {
+                let answer = discovery::follow(route.clone(), agents, &mut self.watchers);
+                answers.extend((!knows_instances).then_some(answer));
+            }
         }
         route
     }
@@ -156,8 +177,22 @@ impl Running {
         let Some(address) = address.filter(|address| Some(*address) != current) else {
             return Ok(None);
         };
+        self.check_is_apart(address)?;
         let port = LimitedPort::open(address, node::admin::MAX_CONNECTIONS);
         port.map(Some).map_err(|error| cannot_listen(address, &error))
+    }
+
+    /// Refuses an address that overlaps one of this proxy, which would have to close first.
+    fn check_is_apart(&self, new: SocketAddr) -> Result<(), Failure> {
+        let overlaps = |old: &&SocketAddr| {
+            old.port() == new.port()
+                && (old.ip() == new.ip() || old.ip().is_unspecified() || new.ip().is_unspecified())
+        };
+        match self.ports.keys().chain(self.admin.iter().map(|(address, _)| address)).find(overlaps)
+        {
+            Some(old) => Err(Failure::new(format!("{new} can replace {old} only by a restart"))),
+            None => Ok(()),
+        }
     }
 
     fn close_ports(&mut self, is_closed: impl Fn(&SocketAddr) -> bool) {

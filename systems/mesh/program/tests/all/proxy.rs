@@ -271,6 +271,8 @@ fn a_reload_changes_ports_certificates_and_callers_and_fails_no_request() {
         reload(&mut caller, &front_file, &wrong, "keeps its previous settings");
         assert!(get(port).contains("200 OK"));
     }
+    let everywhere = front.replacen("127.0.0.1", "0.0.0.0", 1);
+    reload(&mut caller, &front_file, &everywhere, "only by a restart");
     is_done.store(true, Relaxed);
     clients.into_iter().for_each(|client| client.join().unwrap());
     for (rule, status) in [

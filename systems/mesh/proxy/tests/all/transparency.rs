@@ -290,3 +290,15 @@ async fn a_connection_stays_transparent_after_an_upgrade_is_declined() {
     client.send("GET /?a=\"b\" HTTP/1.1\r\nHost: a\r\n\r\n").await;
     server.until("GET /?a=\"b\" ").await;
 }
+
+#[tokio::test]
+async fn a_service_that_ignores_the_method_gives_no_caller_a_tunnel() {
+    let connect = "CONNECT / HTTP/1.1\r\nHost: a\r\n\r\n";
+    let (instance, proxy) = start(Protocol::Http);
+    let inbound = Settings::new("shop", Direction::Inbound, Protocol::Http);
+    assert_has(&Proxy::new(inbound, &[instance.address]).refusal(connect).await, &["501"]);
+    let mut client = proxy.send(connect).await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send(OK).await;
+    assert_has(&client.until(".\n").await, &["502", "opens no tunnel"]);
+}

@@ -30,6 +30,9 @@ const RESERVED_FILES: u64 = 1024;
 /// The connections at each port below which a default limit is worth a warning.
 const USUAL_CLIENTS: u32 = 1024;
 
+/// The connections at an extra port if no file is left: a sixteenth of the reserved ones.
+const MIN_EXTRA_CLIENTS: u64 = 64;
+
 /// The usual port of OTLP over HTTP. A collector that has it is the one that tools look for.
 const USUAL_PORT: u16 = 4318;
 
@@ -114,6 +117,13 @@ struct Settings {
     no_extra_ports: bool,
 }
 
+/// The connections at each port.
+struct ClientLimits {
+    named: usize,
+    /// The two extra ports share the files that the others leave.
+    extra: usize,
+}
+
 /// Everything that one collector needs to start.
 struct Plan {
     data: PathBuf,
@@ -130,8 +140,7 @@ impl Serve {
         self.prepare()?;
         warnings.extend(preflight::check_folder(&self.data)?);
         warnings.extend(self.addresses().filter_map(preflight::port_warning));
-        let extra = self.settings.extra_ports(&self.listen, &self.jaeger_listen);
-        let clients = self.settings.limit_clients(self.addresses().count() + extra.len());
+        let clients = self.settings.limit_clients(self.addresses().count()).named;
         let (address, data) = (self.listen[0], self.data.display());
         Ok(format!("The collector takes up to {clients} clients at {address}, and fills {data}."))
     }
@@ -270,13 +279,10 @@ impl Settings {
         memory::use_small_pages();
         let mut lifetime = Lifetime::begin(with_parent)?;
         let (failed, mut failures) = mpsc::unbounded_channel();
-        let count = |Plan { addresses, jaeger_addresses, .. }: &Plan| {
-            let extra = self.extra_ports(addresses, jaeger_addresses);
-            addresses.len() + jaeger_addresses.len() + extra.len()
-        };
+        let count = |plan: &Plan| plan.addresses.len() + plan.jaeger_addresses.len();
         let clients = self.limit_clients(plans.iter().map(count).sum());
         for plan in plans {
-            let ports = self.open_ports(&plan, clients)?;
+            let ports = self.open_ports(&plan, &clients)?;
             let Plan { data, peers, access, gate, .. } = plan;
             let bounds = Bounds::for_disk(self.max_disk_mib << 20);
             // A large store takes minutes to read, and a signal must not wait for that.
@@ -305,18 +311,18 @@ impl Settings {
     fn open_ports(
         &self,
         plan: &Plan,
-        clients: usize,
+        clients: &ClientLimits,
     ) -> Result<Vec<(LimitedPort, Dialect)>, Failure> {
         let mut ports = Vec::new();
         let named = [(&plan.addresses, Dialect::Synod), (&plan.jaeger_addresses, Dialect::Jaeger)];
         for (addresses, dialect) in named {
             for &address in addresses {
-                ports.push((listen(address, clients)?, dialect));
+                ports.push((listen(address, clients.named)?, dialect));
             }
         }
         // A Jaeger or a Zipkin may still run on this machine.
         for (address, dialect) in self.extra_ports(&plan.addresses, &plan.jaeger_addresses) {
-            match LimitedPort::open(address, clients) {
+            match LimitedPort::open(address, clients.extra) {
                 Ok(port) => ports.push((port, dialect)),
                 Err(why) => print_notice(format!("this collector does without {address}: {why}")),
             }
@@ -341,13 +347,17 @@ impl Settings {
     }
 
     /// Returns the connections at each port. They must not take the files that the store needs.
-    fn limit_clients(&self, ports: usize) -> usize {
+    fn limit_clients(&self, ports: usize) -> ClientLimits {
         let files = open_files::raise();
         let possible = (files - RESERVED_FILES.min(files / 2)) / ports as u64;
         if possible < self.max_clients.unwrap_or(USUAL_CLIENTS).into() {
             print_notice(format!("ulimit -n is {files}, so a port takes only {possible} clients"));
         }
-        possible.min(self.max_clients.unwrap_or(open_files::MAX_DEFAULT_CLIENTS).into()) as usize
+        let named =
+            possible.min(self.max_clients.unwrap_or(open_files::MAX_DEFAULT_CLIENTS).into());
+        let spare = (possible - named) * ports as u64 / 2;
+        let extra = spare.max(MIN_EXTRA_CLIENTS).min(named);
+        ClientLimits { named: named as usize, extra: extra as usize }
     }
 }
 

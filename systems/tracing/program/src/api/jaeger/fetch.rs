@@ -29,6 +29,8 @@ pub struct Traces {
     pub warnings: Vec<String>,
     /// Those warnings that name a silent collector.
     pub failures: Vec<String>,
+    /// Whether a limit has left spans or traces out.
+    pub is_cut: bool,
     /// The collectors that have answered so far. A silent one would delay each further question.
     pub answering: Option<Vec<String>>,
 }
@@ -57,6 +59,7 @@ impl Reader<'_> {
         {
             let bytes: usize = traces.exports.iter().map(|(_, export)| export.len()).sum();
             if began.elapsed() >= SEARCH_TIME || bytes >= MAX_RESPONSE_BYTES / 2 {
+                traces.is_cut = true;
                 traces.warn([UNFINISHED.into()]);
                 traces.failures.extend(seen.is_empty().then(|| UNFINISHED.into()));
                 break;
@@ -86,6 +89,7 @@ impl Reader<'_> {
             _ => Question::Traces(ids.clone()),
         };
         let all = self.ask(question, traces).await?;
+        traces.is_cut |= all.answers.iter().any(|answer| answer.is_cut);
         traces.warn(all.warnings(CUT));
         traces.exports.extend(self.workers.run(move || split(&ids, &all)).await?);
         Ok(())

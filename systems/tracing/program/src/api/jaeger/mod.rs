@@ -90,8 +90,11 @@ impl Reader<'_> {
         if let Some(why) = traces.failures.first() {
             return Err(Refusal::unavailable(why));
         }
+        if traces.is_cut {
+            return Err(incomplete(&traces.warnings.join(" ")));
+        }
         let traces = traces.or_absent()?;
-        self.workers.run(|| render_v3(traces)).await
+        self.workers.run(|| render_v3(traces)).await?
     }
 
     async fn operations_of_kind(
@@ -144,7 +147,7 @@ pub fn describe_error(path: &str, Refusal { status, text }: &Refusal) -> Value {
 /// Returns both forms of any bytes that stand for the spans of a trace.
 pub fn render_exports(export: &[u8]) -> [Vec<u8>; 2] {
     let traces = || Traces { exports: vec![(TraceId(1), export.into())], ..Traces::default() };
-    [render(traces()).bytes, render_v3(traces()).bytes]
+    [render(traces()).bytes, render_v3(traces()).map_or(b"{}".into(), |it| it.bytes)]
 }
 
 /// Writes one trace at a time. A trace that was asked for by its ID and is absent is an error.
@@ -169,13 +172,19 @@ fn render(Traces { exports, mut warnings, .. }: Traces) -> Document {
     Document { warnings, ..Document::new(JSON, out) }
 }
 
-fn render_v3(Traces { exports, mut warnings, .. }: Traces) -> Document {
+fn render_v3(Traces { exports, warnings, .. }: Traces) -> Result<Document> {
     let mut out = b"{\"result\":{\"resourceSpans\":[".to_vec();
     if !exports.iter().all(|(_, export)| otlp_json::write_trace(export, &mut out)) {
-        warnings.push(TOO_LARGE.into());
+        return Err(incomplete(TOO_LARGE));
     }
     out.extend(b"]}}");
-    Document { warnings, ..Document::new(JSON, out) }
+    Ok(Document { warnings, ..Document::new(JSON, out) })
+}
+
+/// Returns the refusal of a result that the API v3 could not mark as incomplete.
+fn incomplete(why: &str) -> Refusal {
+    let why = format!("{why} Ask for less, or use /api/traces, which returns a part.");
+    Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, why)
 }
 
 fn list(items: impl IntoIterator<Item = impl Into<Value>>, warnings: Vec<String>) -> Document {
