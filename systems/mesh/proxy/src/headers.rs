@@ -122,10 +122,7 @@ impl Head {
             let why = "this route passes CONNECT on only with `connect = true`";
             return Err(Problem::of_client(StatusCode::NOT_IMPLEMENTED, why));
         }
-        // An upgrade to HTTP/2 would turn all later requests into one tunnel, past the breakers.
-        let upgrade = headers.get(UPGRADE).filter(|_| version == Version::HTTP_11).cloned();
-        let upgrade = upgrade.filter(|_| lists(&headers, CONNECTION, "upgrade"));
-        let upgrade = upgrade.filter(|_| !lists(&headers, UPGRADE, "h2c"));
+        let upgrade = wanted_protocol(&headers, version);
         let takes_trailers = lists(&headers, TE, "trailers");
         remove_hop_by_hop(&mut headers);
         let is_grpc = version == Version::HTTP_2
@@ -256,6 +253,14 @@ pub fn has_other_coding(headers: &HeaderMap) -> bool {
 pub fn has_type(headers: &HeaderMap, prefix: &str) -> bool {
     let start = headers.get(CONTENT_TYPE).and_then(|it| it.as_bytes().get(..prefix.len()));
     start.is_some_and(|start| start.eq_ignore_ascii_case(prefix.as_bytes()))
+}
+
+/// Returns the protocol to which a request may upgrade. An upgrade to HTTP/2 would turn all later
+/// requests into one tunnel, past the breakers.
+fn wanted_protocol(headers: &HeaderMap, version: Version) -> Option<HeaderValue> {
+    let protocol = headers.get(UPGRADE)?;
+    let is_valid = version == Version::HTTP_11 && lists(headers, CONNECTION, "upgrade");
+    (is_valid && !lists(headers, UPGRADE, "h2c")).then(|| protocol.clone())
 }
 
 /// Returns the target for an instance: a path, after a host if it is for HTTP/2.

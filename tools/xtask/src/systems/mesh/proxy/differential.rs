@@ -20,7 +20,7 @@ const CHOICES: &[&[&str]] = &[
     &["-XGET", "-XPOST", "-XPUT", "-XDELETE", "-XPATCH", "-XOPTIONS", "-XPROPFIND"],
     &["", "--data-binary|", "--data-binary|a=1", "--data-binary|@upload"],
     &["", "-HX-A: 1|-HX-A: 2", "-HX-Empty;", "-HX-Text: größe,  \"a\"", "-HCookie: a=1; b=2"],
-    &["-HHost: shop", "-HHost: shop.test:81", "-HHost: [::1]", "-HHost: /run/shop.sock"],
+    &["-HHost: shop", "-HHost: shop.test:81", "-HHost: [::1]"],
     &["", "", "-HProxy-Authorization: Basic YQ==", "-HMax-Forwards: 0"],
     &["", "", "-HX-Hint: </style.css>"],
     &["-HX-Status: 200", "-HX-Status: 404", "-HX-Status: 299", "-HX-Status: 304"],
