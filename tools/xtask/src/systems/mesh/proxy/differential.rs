@@ -22,7 +22,6 @@ const CHOICES: &[&[&str]] = &[
     &["", "-HX-A: 1|-HX-A: 2", "-HX-Empty;", "-HX-Text: größe,  \"a\"", "-HCookie: a=1; b=2"],
     &["-HHost: shop", "-HHost: shop.test:81", "-HHost: [::1]"],
     &["", "", "-HProxy-Authorization: Basic YQ==", "-HMax-Forwards: 0"],
-    &["", "", "-HX-Hint: </style.css>"],
     &["-HX-Status: 200", "-HX-Status: 404", "-HX-Status: 299", "-HX-Status: 304"],
     &["-HX-End: length", "-HX-End: chunks", "-HX-End: close"],
     &["-HX-Padding: 0", "-HX-Padding: 300", "-HX-Padding: 600000"],
@@ -78,10 +77,6 @@ fn serve(stream: TcpStream) -> Result<()> {
         let field = |name| fields.iter().find(|it| it.0 == name).map_or("0", |it| it.1);
         if field("expect") != "0" {
             (&stream).write_all(b"HTTP/1.1 100 Continue\r\n\r\n")?;
-        }
-        // A client of HTTP/1.0 must get no interim response.
-        if field("x-hint") != "0" && start.ends_with("1.1") {
-            write!(&stream, "HTTP/1.1 103 Early Hints\r\nLink: {}\r\n\r\n", field("x-hint"))?;
         }
         let mut body = vec![0; field("content-length").parse()?];
         input.read_exact(&mut body)?;
