@@ -20,7 +20,7 @@ use rpc::server::{Admission, CallId, Fingerprint, Limits};
 use xdr::Encoded;
 
 use crate::local::Lender;
-use crate::{Caller, Service, Transport};
+use crate::{Caller, Service, Transport, trace};
 
 /// The lease of a datagram without a stamp. The C library gives up after 25 s.
 const PLAIN_LEASE: Duration = Duration::from_secs(30);
@@ -105,7 +105,7 @@ impl Server {
 
     fn answer(&self, message: Bytes, origin: &Origin) -> Answer {
         let reply = |xid, it| Answer::Reply(Reply::encode(xid, &it, origin.transport.limit()));
-        let (mut call, arguments) = match Call::decode(message) {
+        let (mut call, arguments, traceparent) = match Call::decode_traced(message) {
             Ok(call) => call,
             Err(BadCall::NotACall) => return Answer::Nothing,
             Err(BadCall::Refused(xid, refusal)) => return reply(xid, Err(refusal)),
@@ -142,7 +142,10 @@ impl Server {
             }
             Admission::Forgotten => Err(Refusal::SystemError),
             Admission::Execute => {
-                self.execute(service, call, arguments, origin, identity.map(|(id, _)| id))
+                let span = trace::execution(&call, traceparent.as_deref());
+                let id = identity.map(|(id, _)| id);
+                let result = span.run(|| self.execute(service, call, arguments, origin, id));
+                trace::finish(span, result)
             }
         };
         reply(xid, result)
