@@ -1,14 +1,10 @@
 //! The text of `--version`: the release, the commit, and the versions of the formats.
 
-use std::sync::OnceLock;
-
-static COMMIT: OnceLock<&str> = OnceLock::new();
-
 /// Notes the commit from which this program is built. Only the first call has an effect.
 ///
 /// The `main` of a program calls this, so that no library changes with each commit.
 pub fn set_commit(hash: &'static str) {
-    let _ = COMMIT.set(hash);
+    node::program::set_commit(hash);
 }
 
 /// Returns what `--version` prints after the name of the program. The first line is that of `-V`.
@@ -25,7 +21,7 @@ pub fn describe(system_formats: &[(&str, u64)]) -> String {
 
 /// Returns what `--version` prints after the name of a program that has neither a log nor peers.
 pub fn describe_without_log(formats: &[(&str, u64)]) -> String {
-    let commit = COMMIT.get().unwrap_or(&"unknown");
+    let commit = node::program::commit();
     let lines: String =
         formats.iter().map(|(name, version)| format!("\n{name}: {version}")).collect();
     format!("{}\ncommit: {commit}{lines}", env!("CARGO_PKG_VERSION"))

@@ -32,6 +32,7 @@ class Browser:
 
         flags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe",
                  "--disable-background-networking", "--no-first-run", "--force-color-profile=srgb",
+                 "--disable-quic", "--disable-component-update", "--disable-sync",
                  f"--user-data-dir={self.profile.name}", f"--window-size={width},{height}"]
         self.process = subprocess.Popen(
             [path, *flags, "about:blank"], preexec_fn=connect, close_fds=False,

@@ -82,7 +82,8 @@ def check_console(browser, options):
         wait_for(browser, "document.querySelectorAll('#members tr').length", 4)
         wait_for(browser, "document.querySelector('#keys .value')?.textContent", "<b>hello</b>")
         wait_for(browser, "document.querySelectorAll('.waterfall .track i').length > 0", True)
-        wait_for(browser, "document.querySelectorAll('#charts time').length", 9)
+        wait_for(browser, "document.querySelectorAll('#charts figure').length", 4)
+        wait_for(browser, "document.querySelector('#gaps').textContent", "")
         wait_for(browser, "document.querySelectorAll('#contacts tr').length", 3)
         wait_for(browser, "document.querySelector('#leases .value')?.textContent", "leased")
         wait_for(browser, "document.querySelector('#watchers .value')?.textContent", "greeting")
@@ -96,8 +97,10 @@ def check_console(browser, options):
                 theme = "dark" if dark else "light"
                 browser.screenshot(options.screenshots, f"console-{theme}-{width}")
         os.kill(third, signal.SIGKILL)
-        silent = "document.querySelector('#health').textContent.includes('n2 did not respond')"
-        wait_for(browser, silent, True)
+        health = "document.querySelector('#health').textContent"
+        wait_for(browser, f"/n2 is down.*etcdctl member remove/.test({health})", True)
+        browser.resize(1200, 1500)
+        browser.screenshot(options.screenshots, "console-node-down")
         wait_for(browser, "document.querySelector('#members .dead')?.cells[1].textContent", "dead")
         watcher.close()
         browser.open("about:blank")
@@ -135,7 +138,8 @@ def check_login(browser, options):
         expect_form("The user or the password is wrong.")
         browser.screenshot(options.screenshots, "console-login")
         log_in("root", "secret")
-        wait_for(browser, text_of("#health") + ".startsWith('All members respond')", True)
+        wait_for(browser, text_of("#summary") + ".startsWith('3 of 3 nodes are up')", True)
+        wait_for(browser, text_of("#gaps"), "")
         wait_for(browser, text_of("#keys .value"), "hello")
         browser.click("#logout")
         expect_form("")

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use exhibit::Entry;
 use model::Random;
-use node::admin::Page;
+use node::admin::{Content, Page, Profile};
 use node::peers::Question;
 use node::{Config, Engine, Handle, Protocol};
 use replica::joiner::Place;
@@ -32,6 +32,8 @@ pub trait System: Args + 'static {
     const ABOUT: &'static str;
     /// The gauges of its process that only rise. Its metrics have a counter for each.
     const COUNTERS: &'static [&'static str] = &[];
+    /// The gauges that its console shows first, and those that mean trouble.
+    const CONSOLE: Profile = Profile::new(&[], &[]);
     /// A number that no other system has. Logs and peers carry it, so it never changes.
     const NUMBER: u8;
     /// The usual port for clients. The next one is for peers, and the one after it for operators.
@@ -145,6 +147,17 @@ pub trait System: Args + 'static {
         state: &<Self::Replication as Replication>::State,
     ) -> Option<Page> {
         self.page(node, state)
+    }
+
+    /// Adds further pages, or its own latencies or findings, to the console. The rule of
+    /// [`System::page`] holds for those pages, unless the console has a password.
+    fn extend_console(
+        &self,
+        console: &mut Content,
+        node: &Handle<<Self::Replication as Replication>::Process>,
+        state: &<Self::Replication as Replication>::State,
+    ) {
+        let _ = (console, node, state);
     }
 
     /// Returns the bytes that tell a client why the node closes its new connection.

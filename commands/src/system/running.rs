@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use node::admin::{self, Description};
+use node::admin::{self, Admin, Content, Description};
 use node::{Config, Error, Event, Handle, LimitedPort};
 use replica::Member;
 use replica::joiner::Place;
@@ -104,21 +104,34 @@ impl Setup {
         };
         let state = &replication.state(handle.clone(), own, config);
         let mut serving = std::pin::pin!(serve_clients(system, client_port, &handle, state));
-        let password = self.console_password.clone();
-        let page = if password.is_some() { S::full_page } else { S::page };
-        let page = page(system, &handle, state);
-        let console =
-            admin::serve_with_password(admin_port, description, handle.clone(), page, password);
+        let console = Admin::new(description, handle.clone(), self.content(system, &handle, state));
+        let answering = answer_questions(system, config, &handle, state, &moves, &console);
         let ended = tokio::select! {
             ended = node.run() => ended,
             never = moves.search() => match never {},
             never = &mut serving => match never {},
-            never = answer_questions(system, config, &handle, state, &moves) => match never {},
-            never = console => match never {},
+            never = answering => match never {},
+            never = console.clone().serve(admin_port) => match never {},
             ended = stopping => ended,
         };
         let _ = timeout(SHUTDOWN_TIMEOUT, serving).await;
         ended
+    }
+
+    /// Returns what the system shows in the console.
+    fn content<S: System>(&self, system: &S, node: &NodeOf<S>, state: &StateOf<S>) -> Content {
+        let full_page = system.full_page(node, state);
+        let has_page = full_page.is_some();
+        let page =
+            if self.console_password.is_some() { full_page } else { system.page(node, state) };
+        let mut content = Content::default();
+        content.profile = S::CONSOLE;
+        content.hides_pages = has_page && page.is_none();
+        content.pages.extend(page);
+        content.password.clone_from(&self.console_password);
+        content.config = Some(self.config.clone());
+        system.extend_console(&mut content, node, state);
+        content
     }
 }
 
@@ -174,6 +187,7 @@ async fn answer_questions<S: System>(
     node: &NodeOf<S>,
     state: &StateOf<S>,
     moves: &Moves<'_, <S::Replication as Replication>::Process>,
+    console: &Admin<<S::Replication as Replication>::Process>,
 ) -> Infallible {
     let mut open = FuturesUnordered::new();
     loop {
@@ -183,6 +197,7 @@ async fn answer_questions<S: System>(
                     return question.answer(S::Replication::PROTOCOL.to_string().as_bytes());
                 }
                 let Some(question) = security::admit(system, question) else { return };
+                let Some(question) = console.adopt(question).await else { return };
                 let Some(question) = S::Replication::adopt(question, state) else { return };
                 let Some(question) = moves.adopt(question) else { return };
                 let answer = S::Replication::answer(&question.bytes, config, node).await;

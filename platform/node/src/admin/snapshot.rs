@@ -8,6 +8,9 @@ use served::{Report, Served};
 
 use crate::handle::Handle;
 
+/// The problem of a node that needs a leader, and knows none.
+pub(super) const NO_LEADER: &str = "no leader is known";
+
 /// What does not change while a node runs.
 #[derive(Clone, Debug)]
 pub struct Description {
@@ -94,7 +97,7 @@ impl Snapshot {
             () if !is_live => Some("the event loop does not respond, perhaps because of the disk"),
             () if obstacle.is_some() => obstacle.as_deref(),
             () if !status.is_ready() => Some("this node waits for the state of the cluster"),
-            () if it.needs_leader && leader.is_none() => Some("no leader is known"),
+            () if it.needs_leader && leader.is_none() => Some(NO_LEADER),
             () => problem,
         };
         let member = |member: served::Member| MemberState {

@@ -126,6 +126,13 @@ impl Health {
         if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
     }
 
+    /// Returns the subject and the reason of each problem that leaves the node ready.
+    pub(crate) fn impairments(&self) -> Vec<(String, String)> {
+        let state = lock(&self.state);
+        let impaired = state.problems.iter().filter(|it| matches!(it.1, Problem::Impaired(_)));
+        impaired.map(|(subject, why)| (subject.to_string(), why.to_string())).collect()
+    }
+
     /// Returns why clients should use another node.
     pub(crate) fn obstacle(&self) -> Option<String> {
         let state = lock(&self.state);

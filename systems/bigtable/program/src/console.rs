@@ -7,8 +7,9 @@ use bigtable::{Call, Node, Overview, Reply, ServerStatus, TabletStatus};
 use commands::cluster::top::bytes;
 use model::NodeId;
 use node::Handle;
-use node::admin::Page;
-use node::admin::console::{self, escape};
+use node::admin::Measure::Sum;
+use node::admin::console::{self, escape, table};
+use node::admin::{Page, Profile};
 
 use crate::operator::{Summary, kind_name, table_id};
 
@@ -16,6 +17,18 @@ use crate::operator::{Summary, kind_name, table_id};
 const LISTED_TABLETS: usize = 200;
 const LISTED_COMPACTIONS: usize = 8;
 const SHOWN_KEY_BYTES: usize = 32;
+
+/// The figures of Bigtable. The counters begin with each server's start.
+pub const PROFILE: Profile = Profile::new(
+    &[
+        ("Tablets", Sum("tablets")),
+        ("Rows read", Sum("rows_read")),
+        ("Rows written", Sum("rows_written")),
+        ("Memtables", Sum("memtable_bytes")),
+        ("Block caches", Sum("cache_bytes")),
+    ],
+    &[],
+);
 
 /// The overview, and how it is shown.
 struct View<'a> {
@@ -36,7 +49,7 @@ pub fn page(node: Handle<Node>) -> Page {
                 Ok(Reply::Response(Err(why))) => error(why.message),
                 _ => error("The master does not answer.".into()),
             };
-            console::page(&format!(include_str!("console.html"), content = content), "")
+            console::styled(include_str!("console.css"), &content)
         }) as _
     };
     Page { name: "tablets", render: Box::new(render) }
@@ -44,20 +57,21 @@ pub fn page(node: Handle<Node>) -> Page {
 
 impl View<'_> {
     fn render(&self) -> String {
-        let mut html = format!(
-            "<h2>Servers</h2>{}",
-            table(
-                "server|name|#tablets|#rows read|#rows written|#cache hits|#write amplification|\
-                 role",
-                self.overview.servers.iter().map(|server| self.server(server)),
-            )
-        );
+        let mut html = String::new();
+        if self.overview.tablets.is_empty() {
+            html += "<h2>Tables</h2><p class='note'>There is none yet.</p>";
+        }
         for tablets in self.overview.tablets.chunk_by(|a, b| a.table == b.table) {
             html += &self.table(tablets);
         }
         if let omitted @ 1.. = self.overview.omitted_tablets {
             _ = write!(html, "<p class='note'>{omitted} further tablets are not shown.</p>");
         }
+        html += "<h2>Tablet servers</h2>";
+        html += &table(
+            "server|name|#tablets|#rows read|#rows written|#cache hits|#write amplification|role",
+            self.overview.servers.iter().map(|server| self.server(server)),
+        );
         html + &self.compactions()
     }
 
@@ -177,20 +191,4 @@ fn runs(tablet: &TabletStatus, largest: u64) -> String {
         html += "</span>";
     }
     html + "</div>"
-}
-
-/// Returns a table of HTML. `|` separates the titles, and `#` begins that of a column of numbers.
-fn table(titles: &str, lines: impl Iterator<Item = Vec<String>>) -> String {
-    let class = |title: &str| if title.starts_with('#') { " class='number'" } else { "" };
-    let mut html = String::from("<div class='wide'><table><tr>");
-    for title in titles.split('|') {
-        _ = write!(html, "<th{}>{}", class(title), title.trim_start_matches('#'));
-    }
-    for line in lines {
-        html += "<tr>";
-        for (title, cell) in titles.split('|').zip(line) {
-            _ = write!(html, "<td{}>{cell}", class(title));
-        }
-    }
-    html + "</table></div>"
 }

@@ -5,6 +5,7 @@ mod backup;
 mod budget;
 mod client;
 mod console;
+mod departures;
 mod flags;
 mod front;
 pub mod fuzzing;

@@ -12,7 +12,7 @@ use commands::system::{DrillProfile, KeyRecords, Logins, Replication, Surroundin
 use exhibit::Entry;
 use gfs_beside::faults;
 use model::Random;
-use node::admin::Page;
+use node::admin::{Content, Page};
 use node::peers::Question;
 use node::{Config, DEFAULT_CHECKPOINT_BYTES, Handle, Protocol};
 use replica::Member;
@@ -58,6 +58,7 @@ impl System for Bigtable {
         "lost_locks",
     ];
     const NUMBER: u8 = 6;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 8086;
     const SPARE_PORT: Option<u16> = Some(8186);
     const SHARED_PORT: Option<(u16, u16)> = Some((8088, 8188));
@@ -124,6 +125,10 @@ impl System for Bigtable {
 
     fn full_page(&self, node: &Handle<Node>, _: &Running) -> Option<Page> {
         Some(console::page(node.clone()))
+    }
+
+    fn extend_console(&self, console: &mut Content, node: &Handle<Node>, _: &Running) {
+        console.inspect = Some(crate::departures::watch(node.clone()));
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

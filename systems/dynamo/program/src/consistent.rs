@@ -40,6 +40,7 @@ impl System for Consistent {
     const NAME: &str = Dynamo::NAME;
     const ABOUT: &str = Dynamo::ABOUT;
     const NUMBER: u8 = Dynamo::NUMBER;
+    const CONSOLE: node::admin::Profile = databases::PROFILE;
     const PORT: u16 = Dynamo::PORT;
     const FORMATS: &[(&str, u64)] = Dynamo::FORMATS;
     const COUNTERS: &'static [&'static str] = &["evicted_keys"];

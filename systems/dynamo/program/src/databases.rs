@@ -2,10 +2,22 @@
 
 use std::fmt::Write;
 
-use node::admin::{Page, console};
+use node::admin::Measure::Replicated;
+use node::admin::{Page, Profile};
 
 use crate::modes;
 use crate::redis::{Census, Cluster};
+
+/// The figures of this mode.
+pub const PROFILE: Profile = Profile::new(
+    &[
+        ("Keys", Replicated("keys")),
+        ("Data", Replicated("state_bytes")),
+        ("Evictions", Replicated("evicted_keys")),
+        ("Scripts", Replicated("scripts")),
+    ],
+    &[],
+);
 
 /// Returns the page.
 pub fn page(cluster: Cluster) -> Page {
@@ -17,8 +29,7 @@ pub fn page(cluster: Cluster) -> Page {
                 None => "<p class='error'>The node does not answer.</p>".into(),
             };
             let mode = modes::paragraph(modes::CONSISTENT);
-            let html = format!(include_str!("databases.html"), mode = mode, content = content);
-            console::page(&html, "")
+            format!("<h2>Keys</h2>{mode}{content}")
         }) as _
     };
     Page { name: "keys", render: Box::new(render) }

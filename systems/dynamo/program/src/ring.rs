@@ -7,7 +7,8 @@ use dynamo::node::{Call, Holding, Overview, Repairs, Reply, Status};
 use dynamo::roster::{Member, Stage};
 use model::NodeId;
 use node::Handle;
-use node::admin::{Page, console};
+use node::admin::Measure::Sum;
+use node::admin::{Alert, Page, Profile, Severity, console};
 
 use crate::disk::RingNode;
 use crate::modes;
@@ -20,6 +21,32 @@ const LEGEND: &str = "\
     Each slice is a partition, with its primaries from the outside in. A pale one is suspected. \
     Outside, this node marks its hints in red, and in grey the partitions that it still \
     fills or repairs.";
+
+/// The figures and the troubles of the leaderless mode.
+pub const PROFILE: Profile = Profile::new(
+    &[
+        ("Replicas of keys", Sum("keys")),
+        ("Hints", Sum("hints")),
+        ("Read repairs", Sum("read_repairs")),
+        ("Evictions", Sum("evicted_keys")),
+    ],
+    &[
+        Alert::new(
+            Sum("filling_partitions"),
+            Severity::Warning,
+            "Partitions that {nodes} must still fill: {count}.",
+            "Those replicas count for no quorum yet. Stop no node meanwhile. See the members:",
+            "{program} members {peers}",
+        ),
+        Alert::new(
+            Sum("hints"),
+            Severity::Notice,
+            "Keys that {nodes} keep for another node: {count}.",
+            "They are handed off once that node is back. See the members:",
+            "{program} members {peers}",
+        ),
+    ],
+);
 
 /// Returns the page.
 pub fn page(node: Handle<RingNode>) -> Page {
@@ -36,7 +63,8 @@ pub fn page(node: Handle<RingNode>) -> Page {
                 _ => "<p class='error'>The node does not answer.</p>".into(),
             };
             let mode = modes::paragraph(modes::LEADERLESS);
-            console::page(&format!(include_str!("ring.html"), mode = mode, content = content), "")
+            let html = format!("<h2>Ring</h2>{mode}<div class='beside-ring'>{content}</div>");
+            console::styled(include_str!("ring.css"), &html)
         }) as _
     };
     Page { name: "ring", render: Box::new(render) }

@@ -43,6 +43,7 @@ impl System for Dynamo {
         "lossy_repairs",
     ];
     const NUMBER: u8 = 2;
+    const CONSOLE: node::admin::Profile = ring::PROFILE;
     const PORT: u16 = 6379;
     const FORMATS: &[(&str, u64)] = &[
         ("store format", dynamo::FORMAT),

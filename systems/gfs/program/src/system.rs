@@ -27,6 +27,7 @@ impl System for Gfs {
     const ABOUT: &str = "A file system for large files, which Hadoop's clients use through WebHDFS";
     const COUNTERS: &'static [&'static str] = &["damaged_replicas"];
     const NUMBER: u8 = 3;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 9870;
     const SPARE_PORT: Option<u16> = Some(9970);
     const FORMATS: &[(&str, u64)] = &[

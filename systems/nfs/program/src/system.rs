@@ -35,6 +35,7 @@ impl System for Nfs {
     const ABOUT: &str = "Gateways that export GFS to clients of NFS versions 3 and 4.1";
     const COUNTERS: &'static [&'static str] = &["calls", "lost_writes"];
     const NUMBER: u8 = 10;
+    const CONSOLE: node::admin::Profile = crate::console::PROFILE;
     const PORT: u16 = 2049;
     const FORMATS: &[(&str, u64)] = &[("namespace format", gfs_names::FORMAT)];
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use node::peers::Question;
 use node::request_queue::lock;
-use node::{Config, Handle, Url};
+use node::{Config, Handle, Histogram, Url};
 use spanner::{Node, StoredNode};
 use spanner_sql::{Database, Error, Limits};
 
@@ -34,6 +34,8 @@ const HEALTH_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Front {
     pub database: Database,
     pub sessions: Sessions,
+    /// The latencies of statements.
+    pub durations: Arc<Histogram>,
     ranges: Arc<Ranges>,
     buffers: Arc<Buffers>,
     /// The long answers about sessions, which must not displace the steps of a backup.
@@ -62,6 +64,7 @@ impl Front {
         Front {
             database,
             sessions: Sessions::new(config.me),
+            durations: Arc::default(),
             ranges,
             buffers: Arc::default(),
             answers: Arc::default(),

@@ -9,7 +9,7 @@ use commands::system::{
     DrillProfile, Logins, OverRaft, Replication, System, answer_member_question,
 };
 use exhibit::Entry;
-use node::admin::Page;
+use node::admin::{Content, Page};
 use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
@@ -22,7 +22,7 @@ use crate::flags::{ClockSource, Spanner, ticks};
 use crate::front::{CANCEL, Front};
 use crate::protocol::backend;
 use crate::threads::Threads;
-use crate::{backup, client, connection, disk, machine_time, map, page};
+use crate::{backup, client, connection, console, disk, machine_time, map};
 
 /// Ranges, each with a consensus group of its own, and SQL over them on every node.
 pub struct Sharding(Arc<Spanner>);
@@ -53,6 +53,7 @@ impl System for Spanner {
         "stalls",
     ];
     const NUMBER: u8 = 8;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 5432;
     const FORMATS: &[(&str, u64)] = &[
         ("range format", spanner::FORMAT as u64),
@@ -91,11 +92,19 @@ impl System for Spanner {
         // This page has no login, so it shows no keys if clients need one.
         let is_open = self.access.logins().is_none();
         let database = if is_open { Some(running.front.database.clone()) } else { None };
-        Some(page::page(node.clone(), database))
+        Some(console::ranges::page(node.clone(), database))
     }
 
     fn full_page(&self, node: &Handle<StoredNode>, running: &Running) -> Option<Page> {
-        Some(page::page(node.clone(), Some(running.front.database.clone())))
+        Some(console::ranges::page(node.clone(), Some(running.front.database.clone())))
+    }
+
+    fn extend_console(&self, content: &mut Content, node: &Handle<StoredNode>, running: &Running) {
+        let may_show = self.access.logins().is_none() || content.password.is_some();
+        let database = if may_show { Some(running.front.database.clone()) } else { None };
+        content.pages.insert(0, console::database::page(node.clone(), database));
+        content.durations = Some(running.front.durations.clone());
+        content.inspect = Some(console::inspection(node.clone()));
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

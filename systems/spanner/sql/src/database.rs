@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use spanner_keys::{Read, Refusal, Request, SessionNumber, Timestamp, View};
 
-use crate::activity::Registry;
+use crate::activity::{Registry, SlowStatements};
 use crate::login::Login;
 use crate::notify::{Listeners, MAX_QUEUED_BYTES, Slots};
 use crate::session::{PACKET_BYTES, Prepared};
@@ -114,6 +114,7 @@ pub struct Shared {
     pub(crate) sizes: Sizes,
     pub(crate) statistics: Statistics,
     pub(crate) registry: Registry,
+    pub(crate) slow_statements: SlowStatements,
     pub(crate) listeners: Listeners,
     pub(crate) slots: Slots,
     /// The time of the node's start.
@@ -152,6 +153,7 @@ impl Database {
             sizes,
             statistics: Statistics::default(),
             registry: Registry::default(),
+            slow_statements: SlowStatements::default(),
             listeners: Listeners::default(),
             slots: Slots::default(),
             temporary_schemas: Mutex::default(),

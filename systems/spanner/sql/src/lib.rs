@@ -26,6 +26,7 @@ mod system;
 mod temporary;
 
 pub use account::Accounts;
+pub use activity::{SLOW, SessionSummary, SlowStatement, TableSummary};
 pub use copy::fuzz_copy;
 pub use database::{Database, Sizes};
 pub use encoding::Encoding;

@@ -4,8 +4,9 @@ use std::fmt::Write;
 
 use form_urlencoded::byte_serialize;
 use node::Handle;
-use node::admin::Page;
+use node::admin::Measure::{Replicated, Sum};
 use node::admin::console::{self, escape};
+use node::admin::{Page, Profile};
 use zookeeper::path;
 use zookeeper::response::{Content, Error, Response, Stat};
 use zookeeper::server::{BROWSED_CHILDREN, Call, Reply};
@@ -14,6 +15,18 @@ use crate::front::Process;
 
 /// The bytes of data that the page shows.
 const SHOWN_BYTES: usize = 16 << 10;
+
+/// The figures of ZooKeeper.
+pub const PROFILE: Profile = Profile::new(
+    &[
+        ("Znodes", Replicated("znodes")),
+        ("Ephemeral znodes", Replicated("ephemeral_znodes")),
+        ("Sessions", Replicated("sessions")),
+        ("Watches", Sum("watches")),
+        ("Data", Replicated("state_bytes")),
+    ],
+    &[],
+);
 
 /// Returns the page. Its query has the `path` of a znode, and the name of the `first` child to
 /// list.
@@ -43,11 +56,13 @@ fn html(path: &str, reply: Option<Reply>) -> String {
         |path: &str| escape(path.rsplit('/').next().filter(|it| !it.is_empty()).unwrap_or("root"));
     let trail =
         ancestors.iter().map(|path| format!("<a href='{}'>{}</a>", url(path, ""), name(path)));
-    let (trail, title) = (Vec::from_iter(trail).join(" / "), escape(path));
-    console::page(
-        &format!(include_str!("browser.html"), title = title, trail = trail, content = content),
-        "",
-    )
+    let html = format!(
+        "<form class='browse'><input name='path' value='{}' aria-label='Path'>\
+         <button>Show</button></form><nav class='trail'>{}</nav>{content}",
+        escape(path),
+        Vec::from_iter(trail).join(" / "),
+    );
+    console::styled(include_str!("browser.css"), &html)
 }
 
 fn section(path: &str, part: &Response) -> String {

@@ -38,6 +38,7 @@ impl System for ZooKeeper {
     const ABOUT: &str =
         "A server for ZooKeeper's clients: a tree of small files, sessions and watches";
     const NUMBER: u8 = 1;
+    const CONSOLE: node::admin::Profile = browser::PROFILE;
     const PORT: u16 = 2181;
     const FORMATS: &[(&str, u64)] = &[("database format", zookeeper::database::FORMAT)];
 

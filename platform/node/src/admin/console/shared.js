@@ -15,7 +15,7 @@ const heading = (text, kind = "") => make("th", { className: kind }, text);
 const count = (number) => number.toLocaleString("en");
 
 function bytes(number) {
-  const units = ["B", "KiB", "MiB", "GiB"];
+  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
   let unit = 0;
   for (; number >= 1024 && unit + 1 < units.length; unit++) number /= 1024;
   return `${number < 10 && unit ? number.toFixed(1) : Math.round(number)} ${units[unit]}`;
@@ -26,7 +26,7 @@ const time = (micros) => {
   return `${millis < 10 ? millis.toFixed(2) : Math.round(millis)} ms`;
 };
 
-/** Draws one number of the history over time. */
+/** Draws one number of a history, for pages without the frame. Those within it have `plot`. */
 function chart(title, history, index, format) {
   const values = history.map((record) => record[index]);
   const highest = Math.max(...values, 1);

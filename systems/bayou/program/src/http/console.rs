@@ -1,8 +1,12 @@
 //! What operators see of a replica: a page, and metrics.
 
 use bayou::View;
+use node::admin::Severity::{Critical, Warning};
+use node::admin::console::{self, escape};
+use node::admin::{Finding, quote};
 use node::health::Space;
 use node::metrics::Metrics;
+use serde_json::json;
 
 use crate::api;
 use crate::error::Result;
@@ -18,10 +22,65 @@ pub fn page(folder: &Folder) -> Result<String> {
     let tentative = format!("SELECT {columns} FROM bayou_tentative ORDER BY stamp DESC LIMIT 20");
     let committed =
         format!("SELECT number, {columns} FROM bayou_committed ORDER BY 1 DESC LIMIT 20");
-    Ok(include_str!("console.html")
-        .replace("{status}", &escape(&status.to_string()))
-        .replace("{tentative}", &table(folder, &tentative)?)
-        .replace("{committed}", &table(folder, &committed)?))
+    let html = format!(
+        "<div data-view=''><h2>The last tentative writes</h2>\
+         <p class='note'>Their order and their outcomes can still change.</p>{}\
+         <h2>The last commits</h2>{}</div>\
+         <div data-view='internals'><h2>This replica</h2><pre>{}</pre></div>",
+        table(folder, &tentative)?,
+        table(folder, &committed)?,
+        escape(&status.to_string()),
+    );
+    let figures = [
+        ("Commits", status.commit),
+        ("Tentative writes", status.tentative as u64),
+        ("Failed writes", status.failed as u64),
+        ("Replicas", status.vector.len() as u64),
+    ];
+    let health = json!({
+        "summary": format!("This is the {} replica {}.", status.role, status.replica),
+        "findings": findings(folder, &status),
+        "figures": figures.map(|(label, value)| json!({ "label": label, "value": value })),
+    });
+    let tabs = [("Overview", "#"), ("Internals", "#internals")];
+    Ok(console::rendered("bayou", &tabs, &health, &html))
+}
+
+/// Returns the problems of this replica. Others may be offline at any time, so that is none.
+fn findings(folder: &Folder, status: &api::Status) -> Vec<Finding> {
+    let data = quote(&folder.path.display().to_string());
+    let command = |name: &str| format!("synod-bayou {name} --data {data}");
+    let mut findings = Vec::new();
+    if status.superseded {
+        let advice = "It takes no writes. List those that only it has, given a current replica:";
+        findings.push(
+            Finding::new(Critical, "This directory is an outdated copy of its replica.")
+                .suggest(advice, command("stranded") + " CURRENT"),
+        );
+    }
+    if let Err(why) = folder.peers.check() {
+        findings.push(Finding::new(Critical, "Its peers refuse it.").advise(why.to_string()));
+    }
+    if folder.check_room().is_err() {
+        let advice = "It refuses most writes. Its files do not shrink, so free other space:";
+        let finding = Finding::new(Critical, "The disk is full.");
+        findings.push(finding.suggest(advice, format!("df -h {data}")));
+    }
+    if status.role == "incomplete" {
+        let finding = Finding::new(Critical, "The creation of this replica is not complete.");
+        findings
+            .push(finding.suggest("Synchronise it with another one:", command("sync") + " URL"));
+    } else if status.primary.is_none() {
+        let advice = "Writes stay tentative. Promote exactly one replica:";
+        let finding = Finding::new(Warning, "The database has no primary.");
+        findings.push(finding.suggest(advice, command("promote")));
+    }
+    if status.failed > 0 {
+        let summary = format!("Accepted writes that have had no effect: {}.", status.failed);
+        let advice = "List them. The command retry then repeats or discards each one:";
+        findings.push(Finding::new(Warning, summary).suggest(advice, command("failed")));
+    }
+    findings
 }
 
 pub fn metrics(folder: &Folder) -> Result<String> {
@@ -49,18 +108,12 @@ fn table(folder: &Folder, query: &str) -> Result<String> {
     let table = folder
         .with(|it| it.storage_mut().reader(View::Tentative)?.query(query, &Parameters::new()))?;
     if table.rows.is_empty() {
-        return Ok("<p>There are none.</p>".into());
+        return Ok("<p class='note'>There are none.</p>".into());
     }
     let cell = |value: &Value| match value {
-        Value::Null => "<td>".into(),
-        value => format!("<td>{}", escape(&value.to_string())),
+        Value::Null => String::new(),
+        value => escape(&value.to_string()),
     };
-    let rows =
-        table.rows.iter().map(|row| format!("<tr>{}", String::from_iter(row.iter().map(cell))));
-    Ok(format!("<table><tr><th>{}{}</table>", table.columns.join("<th>"), String::from_iter(rows)))
-}
-
-/// Escapes markup, and the braces of the page's placeholders.
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('{', "&#123;")
+    let rows = table.rows.iter().map(|row| Vec::from_iter(row.iter().map(cell)));
+    Ok(console::table(&table.columns.join("|"), rows))
 }

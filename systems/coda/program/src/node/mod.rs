@@ -2,6 +2,7 @@
 
 mod blobs;
 mod client;
+mod console;
 mod flags;
 mod port;
 mod replication;
@@ -28,6 +29,7 @@ impl System for Coda {
     const ABOUT: &str = "A file system over GFS that goes on working offline";
     const COUNTERS: &'static [&'static str] = &["coda_clients"];
     const NUMBER: u8 = 11;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = surroundings::PORT;
     const FORMATS: &[(&str, u64)] = &[
         ("volume format", coda::volume::FORMAT),

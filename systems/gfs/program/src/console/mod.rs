@@ -6,14 +6,53 @@ use std::fmt::Write;
 
 use gfs_names::path::{SNAPSHOTS, child};
 use gfs_names::{Caller, Query, Read, Reply, Status};
-use node::admin::Page;
+use node::admin::Measure::{Replicated, Sum};
 use node::admin::console::{self, escape};
+use node::admin::{Alert, Page, Profile, Severity};
 
 use crate::cluster::FileSystem;
 use crate::units::{count, minute, permissions, size};
 
 /// The chunks on one page: 4 GiB of a usual file.
 const CHUNKS_PER_PAGE: usize = 64;
+
+/// The figures and the troubles of GFS. Only the master counts chunks that lack replicas.
+pub const PROFILE: Profile = Profile::new(
+    &[
+        ("Files", Replicated("files")),
+        ("Directories", Replicated("directories")),
+        ("Chunks", Replicated("chunks")),
+        ("Under-replicated", Sum("endangered_chunks")),
+        ("Missing", Sum("missing_chunks")),
+    ],
+    &[
+        Alert::new(
+            Sum("missing_chunks"),
+            Severity::Critical,
+            "Chunks without a live replica: {count}.",
+            "Their files cannot be read. Start the nodes that are down, and remove none. This \
+             command names the files:",
+            FSCK,
+        ),
+        Alert::new(
+            Sum("endangered_chunks"),
+            Severity::Warning,
+            "Under-replicated chunks: {count}.",
+            "The master copies them once a server without a replica has room. Stop no further \
+             node. This command names the files:",
+            FSCK,
+        ),
+        Alert::new(
+            Sum("damaged_replicas"),
+            Severity::Warning,
+            "Replicas with a wrong checksum since the start of {nodes}: {count}.",
+            "The master replaces them from sound replicas. Check that disk, and then all files:",
+            FSCK,
+        ),
+    ],
+);
+
+const FSCK: &str = "{program} fsck --endpoints {clients}";
 
 /// Returns the page. It shows what `caller` may see.
 pub fn page(files: FileSystem, caller: Caller) -> Page {
@@ -43,10 +82,13 @@ impl View {
         let content = self.content().await;
         let content =
             content.unwrap_or_else(|why| format!("<p class='error'>{}</p>", escape(&why)));
-        let (title, trail) = (escape(&self.path), self.trail());
-        let html =
-            format!(include_str!("page.html"), title = title, trail = trail, content = content);
-        console::page(&html, "")
+        let html = format!(
+            "<form class='browse'><input name='path' value='{}' aria-label='Path'>\
+             <button>Show</button></form><nav class='trail'>{}</nav>{content}",
+            escape(&self.path),
+            self.trail(),
+        );
+        console::styled(include_str!("page.css"), &html)
     }
 
     async fn content(&self) -> Result<String, String> {

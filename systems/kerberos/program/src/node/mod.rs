@@ -1,5 +1,6 @@
 //! A node of a cluster: a replica of the database, and a KDC in front of it.
 
+mod console;
 mod flags;
 mod ports;
 mod replication;
@@ -32,6 +33,7 @@ impl System for Kerberos {
     const COUNTERS: &'static [&'static str] =
         &["kerberos_logins", "kerberos_wrong_passwords", "kerberos_lockouts", "kerberos_replays"];
     const NUMBER: u8 = 12;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 8800;
     const FORMATS: &[(&str, u64)] = &[
         ("database format", kerberos::database::FORMAT as u64),

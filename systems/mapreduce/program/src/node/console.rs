@@ -8,10 +8,11 @@ use std::fmt::Write;
 use mapreduce::interface::{Query, Reply};
 use mapreduce::master::TIMELINE_ATTEMPTS;
 use mapreduce::names::{AttemptId, JobId};
-use mapreduce::status::{Attempt, Fate, JobState, Status, Summary};
+use mapreduce::status::{Attempt, Fate, Status, Summary};
 use node::Handle;
-use node::admin::Page;
+use node::admin::Measure::Replicated;
 use node::admin::console::{self, escape};
+use node::admin::{Page, Profile};
 use replica::{Operation, ReplicatedQuery, ReplicatedReply};
 
 use super::replication::Process;
@@ -20,6 +21,18 @@ const LEGEND: &str = "<div class='path'><ul class='note'><li><i class='map'></i>
     <li><i class='reduce'></i>reduce<li><i class='publish'></i>publish, clean\
     <li><i class='stopped'></i>no longer needed<li><i class='lost'></i>lost\
     <li><i class='failed'></i>failed<li>* backup</ul></div>";
+
+/// The figures of MapReduce.
+pub const PROFILE: Profile = Profile::new(
+    &[
+        ("Active jobs", Replicated("mapreduce_active_jobs")),
+        ("All jobs", Replicated("mapreduce_submitted_jobs")),
+        ("Running attempts", Replicated("mapreduce_running_attempts")),
+        ("Slots", Replicated("mapreduce_slots")),
+        ("Workers", Replicated("mapreduce_workers")),
+    ],
+    &[],
+);
 
 /// Whether the page shows the names that clients have given their jobs.
 #[derive(Clone, Copy)]
@@ -56,7 +69,7 @@ async fn ask(node: &Handle<Process>, query: Query) -> Option<Reply> {
 
 async fn html(node: &Handle<Process>, named: Option<JobId>, names: Names) -> String {
     let problem = |text: &str| format!("<p class='error'>{}</p>", escape(text));
-    let (mut timeline, mut is_busy) = (String::new(), true);
+    let mut timeline = String::new();
     let jobs = match ask(node, Query::Jobs).await {
         Some(Reply::Jobs(jobs)) => {
             if let Some(job) = named.or(jobs.last().map(|it| it.job)) {
@@ -65,15 +78,11 @@ async fn html(node: &Handle<Process>, named: Option<JobId>, names: Names) -> Str
                     _ => problem(&format!("This node does not know {job}.")),
                 };
             }
-            is_busy = jobs.iter().any(|it| matches!(it.state, JobState::Running(_)));
             list(&jobs, names)
         }
         _ => problem("The node does not answer."),
     };
-    let refresh = if is_busy { "<meta http-equiv='refresh' content='2'>" } else { "" };
-    let html =
-        format!(include_str!("console.html"), refresh = refresh, timeline = timeline, jobs = jobs);
-    console::page(&html, "")
+    console::styled(include_str!("console.css"), &(timeline + &jobs))
 }
 
 fn list(jobs: &[Summary], names: Names) -> String {

@@ -29,6 +29,7 @@ impl System for MapReduce {
     const ABOUT: &str = "Runs jobs of Hadoop streaming, on one machine or on a cluster";
     const COUNTERS: &'static [&'static str] = &["mapreduce_submitted_jobs"];
     const NUMBER: u8 = 4;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = surroundings::PORT;
     const SPARE_PORT: Option<u16> = Some(8288);
     const SHARED_PORT: Option<(u16, u16)> = Some((Self::PORT, 8288));

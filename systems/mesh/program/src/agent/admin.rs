@@ -2,8 +2,10 @@
 //!
 //! | path | content |
 //! |---|---|
-//! | `/` | the console: members and services |
-//! | `/status` | the same as JSON |
+//! | `/` | the console |
+//! | `/status` | problems, members and services as JSON |
+//! | `/history` | the counts of instances and members in the last hour |
+//! | `/service?NAME` | the instances of a service with their checks, only for this machine |
 //! | `/metrics` | counts for Prometheus |
 //! | `/livez` | 200 while the agent runs |
 //! | `/readyz` | 200 once it knows catalogue and group, else 503 with the reason |
@@ -17,30 +19,47 @@ use mesh::gossip::State;
 use mesh::{Agent, Health};
 use net::http::{JSON, Server, TEXT, response};
 use node::LimitedPort;
-use node::admin::console;
+use node::admin::{ONLY_LOCAL, is_local};
+use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use super::Running;
+use super::console::{self, Console};
 
-pub async fn serve(running: Arc<Running>, port: LimitedPort) {
-    let serving = Server::admin().serve(port, move |request, _| {
+pub async fn serve(running: Arc<Running>, port: LimitedPort, console: Console) {
+    let console = Arc::new(console);
+    let shared = (running.clone(), console.clone());
+    let serving = Server::admin().serve(port, move |request, connection| {
+        let (running, console) = &shared;
         let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
         let path = if is_read { request.uri().path() } else { "" };
-        std::future::ready(running.read(|agent| respond(&running, agent, path)))
+        std::future::ready(running.read(|agent| match path {
+            "/service" if is_local(connection.remote(), request.headers()) => {
+                let name = percent_decode_str(request.uri().query().unwrap_or_default());
+                response(200, JSON, console.service(agent, &name.decode_utf8_lossy()).to_string())
+            }
+            "/service" => response(403, TEXT, ONLY_LOCAL.into()),
+            _ => respond(running, console, agent, path),
+        }))
     });
-    serving.await;
+    tokio::select! {
+        never = serving => match never {},
+        () = console.record(&running) => {}
+    }
 }
 
-fn respond(running: &Running, agent: &Agent, path: &str) -> Response<String> {
+fn respond(running: &Running, console: &Console, agent: &Agent, path: &str) -> Response<String> {
     let problem = problem(agent);
     let obstacle = problem.as_deref();
     let readiness = if obstacle.is_some() { 503 } else { 200 };
     match path {
-        "/" => {
-            let page = console::page(include_str!("console.html"), include_str!("console.js"));
-            response(200, "text/html; charset=utf-8", page)
+        "/" => response(200, "text/html; charset=utf-8", console::page()),
+        "/status" => {
+            let mut status = status(agent);
+            status["findings"] = json!(console.findings(agent, obstacle));
+            response(200, JSON, status.to_string())
         }
-        "/status" => response(200, JSON, status(agent).to_string()),
+        "/history" => response(200, JSON, console.history().to_string()),
         "/metrics" => response(200, "text/plain; version=0.0.4", metrics(running, agent)),
         "/livez" => response(200, TEXT, "ok\n".into()),
         "/readyz" => response(readiness, TEXT, format!("{}\n", obstacle.unwrap_or("ok"))),
@@ -70,8 +89,7 @@ fn status(agent: &Agent) -> Value {
         })
     });
     let services = agent.services().map(|name| {
-        let count = |health| agent.locate(name).filter(|it| it.health == health).count();
-        let [passing, warning, critical] = Health::ALL.map(count);
+        let [passing, warning, critical] = console::count(agent, name);
         json!({ "name": name, "passing": passing, "warning": warning, "critical": critical })
     });
     json!({

@@ -1,6 +1,7 @@
 //! A running agent: the core, its timers, and the tasks that carry out its outputs.
 
 mod admin;
+mod console;
 mod dns;
 mod flags;
 mod gossip;

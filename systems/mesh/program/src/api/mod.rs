@@ -75,6 +75,11 @@ impl From<String> for Refusal {
 }
 
 impl AccessFlags {
+    /// Returns whether even a query needs a certificate.
+    pub fn needs_certificates(&self) -> bool {
+        self.trusted_ca_file.is_some()
+    }
+
     /// Returns whether a change needs a token or a certificate.
     pub fn has_logins(&self) -> bool {
         self.token_file.is_some() || self.trusted_ca_file.is_some()

@@ -2,6 +2,7 @@
 
 mod changes;
 mod client;
+mod console;
 mod datagrams;
 mod ipv6_loopback;
 mod procedures;
@@ -45,6 +46,7 @@ impl System for Flags {
     const NAME: &str = "rpc";
     const ABOUT: &str = "Remote procedure calls: a generator of stubs, and a replicated binder";
     const NUMBER: u8 = 9;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 7111;
     const FORMATS: &[(&str, u64)] = &[("registrations", rpc::binder::FORMAT)];
 
@@ -60,6 +62,10 @@ impl System for Flags {
         let dispatch =
             async |caller: &Caller, arguments| node.call(caller, arrival, arguments).await;
         tasks::serve_within(MAX_CALL, stream, SERVED, dispatch).await
+    }
+
+    fn page(&self, handle: &Handle<Process>, _: &Arc<Node>) -> Option<node::admin::Page> {
+        Some(console::page(handle.clone()))
     }
 
     /// ONC RPC has no message that is not the reply to a call, so the connection only closes.

@@ -2,8 +2,9 @@
 
 use std::convert::Infallible;
 use std::pin::{Pin, pin};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use node::Histogram;
 use spanner_sql::{Canceller, Error, Session, Status, code};
 use spans::Span;
 use tokio::task::coop::consume_budget;
@@ -12,6 +13,7 @@ use tokio::time::{sleep, timeout};
 use super::peer::Peer;
 use super::socket::Input;
 use super::{End, encoding, statement_span};
+use crate::front::Front;
 use crate::protocol::{Bind, CancelKey, Frame, Message, Target, backend};
 
 /// The time for which a statement goes on after its client has closed the connection. A client may
@@ -29,28 +31,30 @@ struct Connection<'a> {
     session: Session,
     canceller: Canceller,
     peer: Peer<'a>,
+    durations: &'a Histogram,
     /// Whether a message of the extended protocol has failed since the last Sync.
     is_discarding: bool,
     /// The `traceparent` of the last Parse, until an Execute takes it.
     caller: Option<String>,
 }
 
-/// Serves the messages of a client that has logged in, one at a time. An idle connection ends with
-/// `stopping`.
-pub(super) async fn serve(
+/// Serves the messages of a client that has logged in, one at a time. An idle connection ends when
+/// the node stops.
+pub(super) async fn serve<'a>(
     session: Session,
-    peer: Peer<'_>,
+    peer: Peer<'a>,
     key: CancelKey,
-    stopping: impl Future<Output = ()>,
+    front: &'a Front,
 ) -> Result<Infallible, End> {
     let canceller = session.canceller();
+    let durations = &*front.durations;
     let mut connection =
-        Connection { session, canceller, peer, is_discarding: false, caller: None };
+        Connection { session, canceller, peer, durations, is_discarding: false, caller: None };
     connection.report_parameters();
     backend::cancel_key(&mut connection.peer.output.buffer, key);
     connection.report_ready().await?;
     connection.peer.output.flush().await?;
-    let mut stopping = pin!(stopping);
+    let mut stopping = pin!(front.stopping());
     loop {
         let frame = tokio::select! {
             biased;
@@ -114,7 +118,12 @@ impl Connection<'_> {
         let result = match message {
             Ok(message) => {
                 let mut span = self.begin_span(&message);
+                let is_statement = matches!(message, Message::Query(_) | Message::Execute { .. });
+                let began = Instant::now();
                 let result = span.around(pin!(self.dispatch(message))).await?;
+                if is_statement {
+                    self.durations.add(began.elapsed());
+                }
                 result.inspect_err(|error| span.fail(format_args!("SQLSTATE {}", error.code)))
             }
             Err(error) => self.refuse(error),

@@ -137,7 +137,7 @@ async fn run_session(
     };
     registration.attach(session.canceller());
     let peer = Peer::new(input, output, flags.max_message_bytes as usize);
-    let Err(end) = messages::serve(session, peer, registration.key, front.stopping()).await;
+    let Err(end) = messages::serve(session, peer, registration.key, front).await;
     end
 }
 

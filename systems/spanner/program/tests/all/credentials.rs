@@ -33,6 +33,7 @@ fn backups_changes_of_members_and_the_console_need_a_credential() {
     assert!(!text.contains("port for clients"), "{text}");
 
     assert!(get(cluster.base_port(), "/ranges").starts_with("HTTP/1.1 401"));
+    assert!(get(cluster.base_port(), "/database").starts_with("HTTP/1.1 401"));
     let headers = format!("host: localhost\r\nauthorization: Bearer {PASSWORD}");
     let request = format!("GET /ranges HTTP/1.1\r\n{headers}\r\nconnection: close\r\n\r\n");
     let mut console = Client::open(&format!("127.0.0.1:{}", cluster.base_port() + 2));

@@ -77,6 +77,8 @@ fn only_the_current_password_logs_in() {
         Some(get(cluster.base_port(), "/ranges")).filter(|page| !page.contains("Ranges: 1<"))
     });
     assert!(page.contains("hidden<") && !page.contains("secret"));
+    let page = get(cluster.base_port(), "/database");
+    assert!(page.contains("Clients must log in") && !page.contains("secret"));
 
     log_in("app", "other")
         .1

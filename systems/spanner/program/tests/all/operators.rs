@@ -23,6 +23,20 @@ fn the_console_shows_ranges_and_waits_with_names_as_text() {
 }
 
 #[test]
+fn the_console_shows_the_slow_statements_of_other_nodes_without_their_constants() {
+    let cluster = cluster(2, &[]);
+    let mut client = Client::new(&cluster.endpoint(1));
+    client.rows(r"SELECT pg_sleep(0.1), 'geheim', E'geheim\'', $a$geheim$a$ /* geheim */ < 'b'");
+    client.rows(&format!("SELECT pg_sleep(0.1), '{}'", "geheim".repeat(200)));
+    let page = wait_for("both statements on the page", || {
+        let page = get(cluster.base_port(), "/database");
+        (page.matches("SELECT pg_sleep(?),").count() >= 2).then_some(page)
+    });
+    assert!(page.contains(">SELECT pg_sleep(?), ?, ?, ? &lt; ?<"), "{page}");
+    assert!(page.contains(">SELECT pg_sleep(?), …<") && !page.contains("geheim"), "{page}");
+}
+
+#[test]
 fn a_new_node_replaces_a_founder_while_a_client_writes() {
     let (mut cluster, folder, port) =
         (cluster(3, &[]), tempfile::tempdir().unwrap(), free_ports(1));

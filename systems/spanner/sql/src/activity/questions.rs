@@ -9,6 +9,7 @@ use spanner_values::error;
 
 use super::IndexBuild;
 use super::registry::Activity;
+use super::slow::SlowStatement;
 use crate::catalog::{decode, encode};
 use crate::store::within;
 use crate::{CATALOG_END, Database};
@@ -25,6 +26,8 @@ pub(super) enum Question {
     Interrupt(SessionNumber, i64, Interruption),
     /// Its answer is a list of the sessions that build an index, each with that build.
     IndexBuilds,
+    /// Its answer is a list of slow statements.
+    SlowStatements,
 }
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -37,6 +40,9 @@ pub enum Interruption {
 pub(super) struct Answer {
     pub sessions: Vec<Activity>,
     pub locks: Locks,
+    /// Nodes of earlier releases do not know it, so it travels alone.
+    #[serde(skip)]
+    pub slow: Vec<SlowStatement>,
 }
 
 impl Database {
@@ -49,6 +55,9 @@ impl Database {
             let builds = answer.sessions.iter().filter_map(|it| Some((it, it.build?)));
             return Some(encode(&Vec::from_iter(builds)).into());
         }
+        if let Question::SlowStatements = question {
+            return Some(encode(&answer.slow).into());
+        }
         Some(encode(&answer).into())
     }
 
@@ -59,6 +68,9 @@ impl Database {
                 return self.answer_here(question).await;
             }
             let bytes = self.map.ask(node, encode(&question).into()).await?;
+            if let Question::SlowStatements = question {
+                return Some(Answer { slow: decode(&bytes).ok()?, ..Answer::default() });
+            }
             let Question::IndexBuilds = question else { return decode(&bytes).ok() };
             let builds: Vec<(Activity, IndexBuild)> = decode(&bytes).ok()?;
             let sessions =
@@ -77,6 +89,7 @@ impl Database {
         let mut answer = Answer::default();
         match question {
             Question::Sessions | Question::IndexBuilds => answer.sessions = self.registry.all(),
+            Question::SlowStatements => answer.slow = self.slow_statements.recent(self.clock()),
             Question::SessionsAndLocks => {
                 let locks = self.map.call(Request::Locks(CATALOG_END.into())).await;
                 let Ok(Response::Locks(locks)) = locks else { return None };

@@ -64,6 +64,18 @@ struct Entry {
     activity: Mutex<Activity>,
 }
 
+impl State {
+    /// Returns its name in `pg_stat_activity`.
+    pub fn name(self) -> &'static str {
+        match self {
+            State::Idle => "idle",
+            State::Active => "active",
+            State::InTransaction => "idle in transaction",
+            State::InFailedTransaction => "idle in transaction (aborted)",
+        }
+    }
+}
+
 impl Registry {
     pub(super) fn all(&self) -> Vec<Activity> {
         let current = |entry: &Arc<Entry>| Activity {

@@ -10,6 +10,7 @@ use spanner_keys::report::Name;
 use super::locks::{Lockable, SessionLock};
 use super::questions::{Answer, Interruption, Question};
 use super::registry::Activity;
+use super::slow::SlowStatement;
 use crate::Database;
 
 /// A session with its node.
@@ -28,6 +29,8 @@ pub struct Survey {
     pub held: BTreeSet<(Option<i32>, SessionLock)>,
     /// The waits of each session. A call can wait in several ranges.
     pub waits: BTreeMap<i32, Vec<Wait>>,
+    /// The slow statements of each node, if they were asked for.
+    pub slow: Vec<SlowStatement>,
     /// A sentence for each node whose answer is missing.
     pub gaps: Vec<String>,
 }
@@ -55,7 +58,7 @@ impl Survey {
     fn add_locks(&mut self, answers: &[(u16, Answer)]) {
         let mut transactions = BTreeMap::new();
         let mut calls = BTreeMap::new();
-        for (_, Answer { sessions, locks }) in answers {
+        for (_, Answer { sessions, locks, .. }) in answers {
             let ids = BTreeMap::from_iter(sessions.iter().map(|it| (it.session, it.process_id)));
             let with_id = |(name, session): &(Name, u64)| Some((*name, *ids.get(session)?));
             transactions.extend(locks.transactions.iter().filter_map(with_id));
@@ -116,7 +119,7 @@ impl Database {
         answer.is_some_and(|answer| answer.sessions.iter().all(is_other))
     }
 
-    async fn ask_all(
+    pub(super) async fn ask_all(
         &self,
         question: Question,
         suffices: &(dyn Fn(&Activity) -> bool + Sync),
@@ -150,6 +153,7 @@ impl Database {
         for (node, answer) in answers {
             let found = answer.sessions.into_iter().map(|activity| Found { node, activity });
             survey.sessions.extend(found);
+            survey.slow.extend(answer.slow);
         }
         survey.sessions.sort_by_key(|it| (it.activity.process_id, it.node));
         survey

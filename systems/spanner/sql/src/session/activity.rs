@@ -39,6 +39,16 @@ impl Session {
         });
     }
 
+    /// Remembers the statement that has just run, if it was slow.
+    pub(super) fn note_end(&self) {
+        let Some(registration) = &self.registration else { return };
+        let now = self.context.clock();
+        registration.update(|activity| {
+            let start = activity.query_start.unwrap_or(now);
+            self.database.slow_statements.note(&activity.query, start, now);
+        });
+    }
+
     /// Notes that the session waits for its client.
     pub(super) fn show_idle(&self) {
         self.update_activity(|activity| {

@@ -144,6 +144,7 @@ impl Session {
         self.close_portal("");
         self.show_statement(text);
         let result = self.run_query(text, client).await;
+        self.note_end();
         let result = self.settle(result);
         self.show_idle();
         result
@@ -276,6 +277,7 @@ impl Session {
         self.show_statement(taken.origin.as_ref().map_or("", |it| &it.text));
         let limit = if max_rows == 0 { usize::MAX } else { max_rows as usize };
         let result = self.run(&mut taken, &mut Output::new(client, false, limit), is_last).await;
+        self.note_end();
         if result.is_ok() && (self.block != Block::Closed || taken.outlives(false)) {
             self.portals.insert(portal.into(), taken);
         }

@@ -71,6 +71,11 @@ impl Statistics {
         }
     }
 
+    /// Returns the estimated number of a table's rows, if the node has one.
+    pub fn rows(&self, oid: u32) -> Option<u64> {
+        Some(lock(&self.0).get(&oid)?.figures.as_ref()?.rows as u64)
+    }
+
     /// Scans the tables that plans have asked for and that are due, and forgets dropped ones.
     pub async fn refresh(&self, map: &dyn Map, catalog: &Catalog) {
         for oid in self.take_due(catalog, map.now()) {

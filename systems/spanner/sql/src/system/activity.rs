@@ -59,12 +59,6 @@ fn session(
         _ if it.state != State::Active => Some(("Client", "ClientRead")),
         wait => wait.map(|wait| ("Lock", wait.lock.object.name())),
     };
-    let state = match it.state {
-        State::Idle => "idle",
-        State::Active => "active",
-        State::InTransaction => "idle in transaction",
-        State::InFailedTransaction => "idle in transaction (aborted)",
-    };
     let address = it.client.map(|client| Type::Inet.parse(&client.ip().to_string(), environment));
     row.extend(row![
         address.transpose()?,
@@ -75,7 +69,7 @@ fn session(
         it.state_change,
         wait.map(|(kind, _)| kind),
         wait.map(|(_, event)| event),
-        state,
+        it.state.name(),
         &it.query,
         "client backend",
     ]);

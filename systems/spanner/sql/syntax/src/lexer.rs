@@ -253,3 +253,23 @@ pub fn template(text: &str) -> Option<Template> {
         .extend(template.literals.iter().map(|it| (b'd' as i16 + it.0.size()) as u8 as char));
     Some(template)
 }
+
+/// Returns a statement without its comments, and with `?` for each constant, because those may be
+/// secrets. It ends with `…` where the text is cut or invalid.
+pub fn mask_constants(text: &str) -> String {
+    let mut lexer = Lexer { text, offset: 0 };
+    let mut masked = String::new();
+    loop {
+        let end = lexer.offset;
+        let Ok((token, span)) = lexer.next() else { return masked + " …" };
+        let shown = match token {
+            Token::End => return masked,
+            Token::String(_) | Token::Number(_) => "?",
+            _ => &text[span.clone()],
+        };
+        if span.start > end && !masked.is_empty() {
+            masked.push(' ');
+        }
+        masked += shown;
+    }
+}

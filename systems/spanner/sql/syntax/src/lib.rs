@@ -30,7 +30,7 @@ mod triggers;
 mod types;
 mod window;
 
-pub use lexer::{Template, template};
+pub use lexer::{Template, mask_constants, template};
 pub use outputs::{Output, select_lists};
 pub use parser::{
     MAX_DEPTH, parse, parse_among, parse_bare_types, parse_expression, parse_name, parse_signature,

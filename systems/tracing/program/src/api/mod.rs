@@ -1,5 +1,6 @@
 //! What readers get: searches, traces and the map as JSON, the page, and parts of a backup.
 
+mod console;
 mod monitoring;
 mod parameters;
 mod search;
@@ -87,6 +88,7 @@ impl Reader<'_> {
                 parameters.finish()?;
                 self.backup(cursor).await
             }
+            "/console" => Ok(console::page(&self.cluster.statuses().await?)),
             "/status" => Ok(monitoring::status(self.cluster.statuses().await?)),
             _ => Err(Refusal::new(StatusCode::NOT_FOUND, PATHS)),
         }

@@ -164,6 +164,18 @@ async fn respond(request: Request<Body>, service: Arc<EtcdService>) -> Response<
                 Err(status) => failure(&status),
             }
         }
+        (&Method::GET, "/console/cluster") => {
+            match service.cluster_for(request.headers(), console::window(request.uri())).await {
+                Ok(cluster) => json(StatusCode::OK, &cluster),
+                Err(status) => failure(&status),
+            }
+        }
+        (&Method::GET, console::REPORT) => {
+            match service.report_for(request.headers(), console::window(request.uri())) {
+                Ok(report) => json(StatusCode::OK, &report),
+                Err(status) => failure(&status),
+            }
+        }
         (method, path) if path.starts_with("/console") => match console::route(path) {
             Some(route) if method == Method::POST => gateway::call(route, request, service).await,
             _ => not_found(),

@@ -10,7 +10,7 @@ use spans::{Context, Span};
 use tonic::Code;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 
-use node::histogram::Histogram;
+use node::histogram::{Distribution, Histogram};
 
 use crate::maps::map_of;
 
@@ -70,6 +70,15 @@ impl CallMetrics {
         let methods = self.0.iter().filter(|(path, _)| path.starts_with("/etcdserverpb.KV/"));
         let totals = methods.map(|(_, method)| method.latencies.totals());
         totals.fold((0, Duration::ZERO), |all, one| (all.0 + one.0, all.1 + one.1))
+    }
+
+    /// Returns the latencies of those calls.
+    pub fn kv_latencies(&self) -> Distribution {
+        let mut all = Distribution::default();
+        for (_, method) in self.0.iter().filter(|(path, _)| path.starts_with("/etcdserverpb.KV/")) {
+            all.merge(&method.latencies.distribution());
+        }
+        all
     }
 
     /// Returns the metrics of every method.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
-use node::admin::{History, Totals};
+use node::admin::{History, Load, Sample, Totals};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
 use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
@@ -37,6 +37,7 @@ pub struct EtcdService {
     pub(crate) watches: Arc<Watches>,
     pub(crate) handled: Arc<RequestCounts>,
     pub(crate) history: Arc<History>,
+    pub(crate) load: Arc<Load>,
     pub(crate) memory: ResponseMemory,
     pub(crate) requests: RequestMemory,
     pub(crate) workers: Workers,
@@ -73,6 +74,7 @@ impl EtcdService {
             watches,
             handled,
             history,
+            load: Arc::default(),
             memory: ResponseMemory::new(),
             requests: RequestMemory::default(),
             workers: Workers::default(),
@@ -221,7 +223,17 @@ impl EtcdService {
             let durations = self.handled.calls.kv_totals();
             Totals { requests: durations.0, durations, size: self.status.size() }
         };
-        self.history.record(totals).await;
+        let total = || {
+            let latencies = self.handled.calls.kv_latencies();
+            let mut total = Sample::total(&self.status.node, latencies, self.queue.failed());
+            total.size = self.status.size();
+            total.applied = self.status.applied_slot();
+            total
+        };
+        tokio::select! {
+            never = self.history.record(totals) => match never {},
+            never = self.load.record(total) => match never {},
+        }
     }
 
     /// Returns the revision of this node's own state. The event loop publishes it before it

@@ -20,6 +20,8 @@ fn the_console_needs_a_user() {
     let range = json!({ "key": encode("own") }).to_string();
     for (target, body, for_user) in [
         ("GET /console", "", None),
+        ("GET /console/cluster", "", None),
+        ("GET /console/report", "", None),
         ("GET /console/watchers", "", Some(DENIED)),
         ("POST /console/v3/kv/range", &range, None),
         ("POST /console/v3/lease/leases", "{}", None),

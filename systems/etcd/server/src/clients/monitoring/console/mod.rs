@@ -4,6 +4,8 @@
 //! browser needs to reach only one of them. With authentication, the state needs a user, as the
 //! list of members does. The page reads keys through the JSON API, which checks permissions.
 
+mod cluster;
+
 use std::time::Duration;
 
 use api::etcd::etcdserverpb::maintenance_server::Maintenance;
@@ -19,6 +21,7 @@ use tonic::codegen::http::HeaderMap;
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Extensions, Request, Status};
 
+pub use self::cluster::{REPORT, window};
 use crate::clients::auth::Caller;
 use crate::clients::services::maintenance::VERSION;
 use crate::clients::shared::EtcdService;
@@ -33,7 +36,8 @@ const METHODS: [&str; 4] =
 
 /// Returns the page with its style and its program.
 pub fn page() -> String {
-    admin::console::page_with_activity(include_str!("page.html"), include_str!("page.js"))
+    let tabs = [("Overview", "#"), ("Internals", "#internals")];
+    admin::console::frame("etcd", &tabs, include_str!("page.html"), include_str!("page.js"))
 }
 
 /// Returns the method of the JSON API that the page calls under this path.

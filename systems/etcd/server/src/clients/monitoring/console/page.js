@@ -1,26 +1,4 @@
-"use strict";
-
 const isDead = (member) => !member.report && !member.refusal;
-
-function showHealth(state) {
-  const silent = state.members.filter(isDead).map((member) => member.name);
-  const refusals = state.members.filter((member) => member.refusal)
-    .map((member) => `${member.name} refuses to report (${member.refusal})`);
-  const alarms = state.members.flatMap((member) =>
-    (member.report?.errors ?? [])
-      .filter((error) => error.includes("alarm:"))
-      .map((error) => `${member.name} has the alarm ${error.split("alarm:")[1]}`));
-  const problems = [...alarms, ...refusals];
-  if (!state.is_ready) problems.push("this node waits for its state, and shows only itself");
-  if (!state.leader) problems.push("no leader is known, so writes wait");
-  if (silent.length) problems.push(`${silent.join(", ")} did not respond`);
-  const health = element("health");
-  health.className = problems.length ? "error" : "";
-  health.textContent = problems.length
-    ? `${problems.join("; ")}.`
-    : `All members respond. ${state.leader} leads term ${state.term}.`;
-  document.title = problems.length ? "Synod: problems" : "Synod";
-}
 
 function showMembers(state) {
   const rows = state.members.map((member) => {
@@ -63,11 +41,9 @@ function showContacts(state) {
     heading("last message", "number"), heading("longest silence", "number"))] : []), ...rows);
 }
 
-function showCharts(state) {
-  element("charts").replaceChildren(
-    chart("Requests a second", state.history, 1, count),
-    chart("Mean latency", state.history, 2, time),
-    chart("Data", state.history, 3, bytes));
+function showOverview(cluster) {
+  const series = [{ label: "largest replica", colour: COLOURS.blue, value: (point) => point.size }];
+  showCluster(cluster, [plot("Data", cluster.load, series, bytes, true)]);
 }
 
 function showEvents(state) {
@@ -114,7 +90,7 @@ function askForLogin(reason) {
   const isAsking = !element("login").hidden && document.querySelector("main").hidden && !token;
   if (!isAsking) {
     [token, session, isChangingUser] = ["", session + 1, false];
-    for (const part of document.querySelectorAll("main :is(table, ol, div, p)[id], #name")) {
+    for (const part of document.querySelectorAll("main :is(table, ol, div, p)[id], #name, #figures")) {
       part.replaceChildren();
     }
     document.querySelector("main").hidden = element("session").hidden = true;
@@ -122,9 +98,7 @@ function askForLogin(reason) {
     element("refusal").textContent = reason;
     element("user").focus();
   }
-  element("health").className = "";
-  element("health").textContent = "This cluster needs a login.";
-  document.title = "Synod";
+  showVerdict("", "Login", "This cluster needs a login.");
 }
 
 function showSession(state) {
@@ -139,23 +113,14 @@ function showSession(state) {
 
 async function showState() {
   try {
-    const state = await call("");
-    const parts = [showHealth, showMembers, showContacts, showCharts, showEvents];
-    for (const show of [showSession, ...parts]) show(state);
+    const [state, cluster] = await Promise.all([call(""), call(`/cluster?minutes=${chartMinutes}`)]);
+    for (const show of [showSession, showMembers, showContacts, showEvents]) show(state);
     showActivity(state.activity, (number) => state.names[number] ?? `n${number}`);
-    document.querySelector("main").className = "";
+    showOverview(cluster);
   } catch (error) {
-    document.querySelector("main").className = "stale";
-    if (error instanceof Refusal && (!error.message || LOGIN_REASONS.has(error.message))) return;
-    element("health").className = "error";
-    element("health").textContent =
-      error instanceof Refusal ? error.message : "This node does not respond.";
+    if (!(error instanceof Refusal)) throw error;
+    if (error.message && !LOGIN_REASONS.has(error.message)) showFailure(error.message);
   }
-}
-
-async function refresh() {
-  await showState();
-  setTimeout(refresh, 2000);
 }
 
 const encode = (text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
@@ -261,4 +226,5 @@ element("logout").addEventListener("click", () => {
   element("user").focus();
 });
 
-refresh();
+document.querySelector("header").append(element("session"));
+prepareCharts("Load of the cluster", poll(showState));

@@ -26,7 +26,7 @@ pub fn page(node: Handle<StoredNode>, database: Option<Database>) -> Page {
                 Ok(Reply::Overview(it)) => time(&it) + &waits(&it.waits, name) + &ranges(&it, name),
                 _ => "<p class='error'>The node does not answer.</p>".into(),
             };
-            console::page(&format!(include_str!("page.html"), content = content), "")
+            console::styled(include_str!("page.css"), &content)
         }) as _
     };
     Page { name: "ranges", render: Box::new(render) }

@@ -1,0 +1,187 @@
+//! The load of a node in its last hour, in a form that can be added to that of other nodes.
+//!
+//! Percentiles cannot be added, so a sample keeps whole distributions. All nodes end their samples
+//! at the same times of the wall clock.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::convert::Infallible;
+use std::sync::Mutex;
+use std::time::{Duration, Instant, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use super::snapshot::millis;
+use crate::histogram::Distribution;
+use crate::request_queue::lock;
+use crate::status::Status;
+
+/// The time that one sample covers, in milliseconds.
+pub(super) const INTERVAL: u64 = 5000;
+
+const MINUTE: u64 = 60_000;
+
+/// The points of a chart, whatever its window is.
+const POINTS: u64 = 60;
+
+/// The samples of an hour. Each has at most 1.3 KiB, and that of an idle node 100 bytes.
+const MAX_SAMPLES: usize = (60 * MINUTE / INTERVAL) as usize;
+
+/// The samples of the last hour, oldest first.
+#[derive(Debug, Default)]
+pub struct Load(Mutex<VecDeque<Sample>>);
+
+/// The work of a node in some time.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Sample {
+    /// The start of that time, in milliseconds since 1970.
+    pub(super) at: u64,
+    /// Its length.
+    pub(super) millis: u64,
+    /// The latencies of the requests that got a response.
+    pub(super) requests: Distribution,
+    /// The number of requests that got none in time.
+    pub(super) failed: u64,
+    pub(super) syncs: Distribution,
+    /// The size of the state at the end, in bytes.
+    pub size: u64,
+    /// The position in the replicated log at the end.
+    pub applied: u64,
+}
+
+/// The time that the charts show: 5, 15 or 60 minutes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Window {
+    minutes: u64,
+}
+
+impl Window {
+    /// Reads `minutes=N` in the query of a URL. It takes the next longer window, or the longest.
+    pub fn from_query(query: &str) -> Window {
+        let wanted = query.split('&').find_map(|it| it.strip_prefix("minutes=")?.parse().ok());
+        let wanted: u64 = wanted.unwrap_or_default();
+        Window { minutes: [5, 15].into_iter().find(|it| wanted <= *it).unwrap_or(60) }
+    }
+
+    /// Returns the query that names this window.
+    pub fn query(self) -> String {
+        format!("minutes={}", self.minutes)
+    }
+
+    pub(super) fn millis(self) -> u64 {
+        self.minutes * MINUTE
+    }
+
+    /// Returns the milliseconds between two points.
+    pub(super) fn step(self) -> u64 {
+        self.millis() / POINTS
+    }
+}
+
+impl Sample {
+    /// Returns the work of a node since its start.
+    pub fn total(status: &Status, requests: Distribution, failed: u64) -> Sample {
+        Sample {
+            requests,
+            failed,
+            syncs: status.syncs.distribution(),
+            size: status.size(),
+            applied: status.committed(),
+            ..Sample::default()
+        }
+    }
+
+    /// Adds a later sample of the same node.
+    pub(super) fn append(&mut self, later: &Sample) {
+        self.millis = self.millis.saturating_add(later.millis);
+        self.requests.merge(&later.requests);
+        self.failed = self.failed.saturating_add(later.failed);
+        self.syncs.merge(&later.syncs);
+        self.size = later.size;
+        self.applied = later.applied;
+    }
+
+    /// Returns a count as a rate for each second of this sample.
+    pub(super) fn rate(&self, count: u64) -> f64 {
+        1e3 * count as f64 / self.millis.max(1) as f64
+    }
+}
+
+impl Load {
+    /// Records how the [totals](Sample::total) change, forever.
+    pub async fn record(&self, total: impl Fn() -> Sample) -> Infallible {
+        let mut before = total();
+        let mut began = Instant::now();
+        loop {
+            // A timer may end a little early, so times are rounded to the nearest boundary.
+            let phase = (millis(SystemTime::now()) + INTERVAL / 2) % INTERVAL;
+            tokio::time::sleep(Duration::from_millis(INTERVAL + INTERVAL / 2 - phase)).await;
+            let boundary = (millis(SystemTime::now()) + INTERVAL / 2) / INTERVAL;
+            let now = total();
+            self.push(Sample {
+                at: boundary.saturating_sub(1) * INTERVAL,
+                millis: began.elapsed().as_millis() as u64,
+                requests: now.requests.since(&before.requests),
+                failed: now.failed.saturating_sub(before.failed),
+                syncs: now.syncs.since(&before.syncs),
+                size: now.size,
+                applied: now.applied,
+            });
+            before = now;
+            began = Instant::now();
+        }
+    }
+
+    /// Returns one sample for each step of a window that ends now.
+    pub(super) fn samples(&self, window: Window, now: u64) -> Vec<Sample> {
+        let mut steps: BTreeMap<u64, Sample> = BTreeMap::new();
+        for sample in lock(&self.0).iter().filter(|it| it.at + window.millis() >= now) {
+            let at = sample.at - sample.at % window.step();
+            steps.entry(at).or_insert_with(|| Sample { at, ..Sample::default() }).append(sample);
+        }
+        steps.into_values().collect()
+    }
+
+    pub(super) fn last_minute(&self) -> Sample {
+        let samples = lock(&self.0);
+        let mut sum = Sample::default();
+        for sample in samples.range(samples.len().saturating_sub((MINUTE / INTERVAL) as usize)..) {
+            sum.append(sample);
+        }
+        sum
+    }
+
+    /// Returns the position in the log of one to two intervals ago.
+    pub(super) fn applied_earlier(&self) -> u64 {
+        lock(&self.0).iter().nth_back(1).map_or(0, |sample| sample.applied)
+    }
+
+    fn push(&self, sample: Sample) {
+        let mut samples = lock(&self.0);
+        if samples.len() == MAX_SAMPLES {
+            samples.pop_front();
+        }
+        samples.push_back(sample);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_window_has_sixty_points_and_loses_no_request() {
+        let load = Load::default();
+        let end = 120 * MINUTE;
+        for at in (0..end).step_by(INTERVAL as usize) {
+            load.push(Sample { at, millis: INTERVAL, failed: 10, ..Sample::default() });
+        }
+        for (query, minutes) in [("", 5), ("a=1&minutes=6", 15), ("minutes=999", 60)] {
+            let samples = load.samples(Window::from_query(query), end);
+            assert_eq!((samples.len(), samples[0].at), (60, end - minutes * MINUTE));
+            assert!(samples.iter().all(|it| it.rate(it.failed) == 2.0));
+        }
+        assert_eq!(load.last_minute().failed, 120);
+    }
+}

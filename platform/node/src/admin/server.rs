@@ -1,0 +1,197 @@
+//! Answers the requests at the admin port of a node.
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+use hyper::http::request::Parts;
+use hyper::{Method, Response, StatusCode};
+use net::LimitedPort;
+use net::http::{HTML, JSON, Server, TEXT};
+use serde_json::json;
+use served::Served;
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+
+use super::activity::activity;
+use super::content::Content;
+use super::diagnosis::diagnose;
+use super::history::{History, Totals};
+use super::load::{Load, Sample, Window};
+use super::page::{self, Page};
+use super::report::NodeReport;
+use super::responses::{health, probe, refuse_method, response};
+use super::snapshot::{Description, Snapshot, millis};
+use super::{console, metrics, survey};
+use crate::handle::Handle;
+use crate::peers::{MAX_QUESTION, Question};
+
+/// The time for which all browsers get the same view of the cluster.
+const CACHE_TIME: Duration = Duration::from_secs(1);
+
+const INSPECTION_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The time for a page. Its connection is closed after 10 s.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(8);
+
+const PATHS: &str =
+    "The paths are /, /cluster, /status, /activity, /metrics, /health, /livez and /readyz.\n";
+
+/// The admin port of a node.
+pub struct Admin<P: Served> {
+    description: Description,
+    node: Handle<P>,
+    content: Content,
+    history: History,
+    load: Load,
+    /// The last view of the cluster. Its lock lets only one survey run at a time.
+    last_survey: Mutex<Option<(Instant, Window, String)>>,
+}
+
+impl<P: Served + Send> Admin<P> {
+    /// Returns the admin port of a node that has started.
+    pub fn new(description: Description, node: Handle<P>, content: Content) -> Arc<Admin<P>> {
+        Arc::new(Admin {
+            description,
+            node,
+            content,
+            history: History::default(),
+            load: Load::default(),
+            last_survey: Mutex::default(),
+        })
+    }
+
+    /// Answers requests and records the load, forever.
+    pub async fn serve(self: Arc<Self>, port: LimitedPort) -> Infallible {
+        let shared = self.clone();
+        let accept = Server::admin().serve(port, move |request, connection| {
+            let admin = shared.clone();
+            let (head, _) = request.into_parts();
+            async move { admin.respond(&head, connection.remote()).await }
+        });
+        tokio::select! {
+            never = accept => never,
+            never = self.history.record(|| self.totals()) => never,
+            never = self.load.record(|| self.total_load()) => never,
+        }
+    }
+
+    /// Answers the question of another member's console, and returns any other question.
+    pub async fn adopt(&self, question: Question) -> Option<Question> {
+        if !survey::asks_for_report(&question.bytes) {
+            return Some(question);
+        }
+        let report = self.report(&self.snapshot().await, survey::window_of(&question.bytes)).await;
+        question.answer(&report.encode(MAX_QUESTION));
+        None
+    }
+
+    fn totals(&self) -> Totals {
+        let status = self.node.status();
+        let requests = self.node.queue().submitted();
+        Totals { requests, durations: status.syncs.totals(), size: status.size() }
+    }
+
+    fn total_load(&self) -> Sample {
+        let queue = self.node.queue();
+        let durations = self.content.durations.as_ref().unwrap_or(queue.durations());
+        Sample::total(self.node.status(), durations.distribution(), queue.failed())
+    }
+
+    async fn snapshot(&self) -> Snapshot {
+        Snapshot::take(&self.description, &self.node).await
+    }
+
+    async fn report(&self, snapshot: &Snapshot, window: Window) -> NodeReport {
+        let data = self.content.config.as_ref().map(|config| config.data.as_path());
+        let mut report =
+            NodeReport::new(&self.description, self.node.status(), data, &self.load, window);
+        report.add_snapshot(snapshot);
+        if let Some(inspect) = &self.content.inspect {
+            report.findings = timeout(INSPECTION_TIMEOUT, inspect()).await.unwrap_or_default();
+        }
+        report
+    }
+
+    /// Returns the JSON of the whole cluster.
+    async fn survey(&self, window: Window) -> String {
+        let mut last = self.last_survey.lock().await;
+        if let Some((at, shown, json)) = &*last
+            && *shown == window
+            && at.elapsed() < CACHE_TIME
+        {
+            return json.clone();
+        }
+        let Admin { description, content, node, .. } = self;
+        let snapshot = self.snapshot().await;
+        let own = self.report(&snapshot, window).await;
+        // The samples are those of the start, even if a silent member delays the end.
+        let now = millis(SystemTime::now());
+        let cluster =
+            survey::gather(description, content, node.detours(), snapshot.members, own, window)
+                .await;
+        let json = cluster.to_json(&diagnose(&cluster), window, now).to_string();
+        *last = Some((Instant::now(), window, json.clone()));
+        json
+    }
+
+    async fn respond(&self, request: &Parts, remote: Option<SocketAddr>) -> Response<String> {
+        if !matches!(request.method, Method::GET | Method::HEAD) {
+            return refuse_method();
+        }
+        let Admin { description, content, node, .. } = self;
+        let path = request.uri.path();
+        if let Some(page) = content.pages.iter().find(|it| path.get(1..) == Some(it.name)) {
+            return show(page, description.system, content, request, remote).await;
+        }
+        let ok = |kind, body| response(StatusCode::OK, kind, body);
+        match path {
+            "/" => ok(HTML, console::overview(description.system, content)),
+            "/cluster" => {
+                let window = Window::from_query(request.uri.query().unwrap_or_default());
+                ok(JSON, self.survey(window).await)
+            }
+            "/status" => {
+                let mut status = json!(self.snapshot().await);
+                status["history"] = json!(self.history.records());
+                ok(JSON, status.to_string())
+            }
+            "/activity" => ok(JSON, activity(description.me, node.status()).to_string()),
+            "/metrics" => {
+                let snapshot = self.snapshot().await;
+                ok(metrics::CONTENT_TYPE, metrics::encode(snapshot, node.clone()))
+            }
+            "/livez" => {
+                let snapshot = self.snapshot().await;
+                probe(if snapshot.is_live { None } else { snapshot.problem })
+            }
+            "/readyz" => probe(self.snapshot().await.problem),
+            "/health" => {
+                let problem = self.snapshot().await.problem;
+                health(problem.or_else(|| node.status().health().problem()))
+            }
+            _ => response(StatusCode::NOT_FOUND, TEXT, PATHS.into()),
+        }
+    }
+}
+
+/// Returns a page with the data of clients, if the request may see it.
+async fn show(
+    page: &Page,
+    system: &str,
+    content: &Content,
+    request: &Parts,
+    remote: Option<SocketAddr>,
+) -> Response<String> {
+    if !page::is_local(remote, &request.headers) {
+        return response(StatusCode::FORBIDDEN, TEXT, page::ONLY_LOCAL.into());
+    }
+    if content.password.as_ref().is_some_and(|it| !it.admits_request(&request.headers)) {
+        return page::ask_for_password(&request.headers);
+    }
+    let rendering = (page.render)(request.uri.query().unwrap_or_default());
+    let html = timeout(PAGE_TIMEOUT, rendering).await;
+    let html = html.unwrap_or_else(|_| "<p class='error'>The cluster does not answer.</p>".into());
+    response(StatusCode::OK, HTML, console::framed_page(system, content, html))
+}
