@@ -122,9 +122,7 @@ fn list_tables(tables: &[TableSummary], overview: &Overview) -> String {
     });
     let note = match tables {
         [] => "There is none yet.",
-        _ => {
-            "A size is that of the table's ranges, which other tables may share. ANALYZE counts rows."
-        }
+        _ => "A size is that of the ranges, which tables may share. ANALYZE counts the rows.",
     };
     format!(
         "<section id='tables'><h2>Tables</h2>{}<p class='note'>{note}</p></section>",
