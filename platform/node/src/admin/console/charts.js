@@ -72,7 +72,7 @@ function plot(title, { from, to, step, points }, series, format, isSize = false)
       shape("text", { x: `${x(at)}%`, y: "100%", dy: 18, "text-anchor": "middle", class: "time" }, clock(at)),
     ]),
     shape("svg", { viewBox: "0 0 100 100", preserveAspectRatio: "none" },
-      ...series.flatMap((one) => line(shown, one, step, x, y))),
+      ...series.toReversed().flatMap((one) => line(shown, one, step, x, y))),
     values.length ? cursor : shape("text", { x: "50%", y: "50%", "text-anchor": "middle" }, "none in this time"));
   const legend = make("ul");
   const moment = make("small");

@@ -30,7 +30,7 @@ function showLoad({ load, members }, further) {
     { label: "timed out", colour: COLOURS.red, value: (point) => point.failed },
   ];
   const charts = [
-    plot(`${load.requests} a second`, load, rates.toReversed(), rate),
+    plot(`${load.requests} a second`, load, rates, rate),
     plot(`Latency of ${load.requests.toLowerCase()}`, load, percentiles("latency"), latency),
     plot("Syncs of the logs", load, percentiles("sync"), latency),
   ];
