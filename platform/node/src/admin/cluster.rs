@@ -110,6 +110,7 @@ impl Cluster {
             "cluster": format!("{:016x}", self.description.cluster),
             "node": self.member(self.description.me).map(Member::name),
             "leader": self.leader().map(Member::name),
+            "workers": self.measure(Measure::Replicated("registered_workers")),
             "findings": findings,
             "figures": Vec::from_iter(figures),
             "members": Vec::from_iter(self.members.iter().map(|it| self.describe(it))),

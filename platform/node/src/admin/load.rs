@@ -53,24 +53,29 @@ pub struct Sample {
 /// The time that the charts show: 5, 15 or 60 minutes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Window {
-    minutes: u64,
+    /// The place of its length in [`Window::MINUTES`].
+    pub(super) index: usize,
 }
 
 impl Window {
+    /// The lengths that a window can have.
+    pub(super) const MINUTES: [u64; 3] = [5, 15, 60];
+
     /// Reads `minutes=N` in the query of a URL. It takes the next longer window, or the longest.
     pub fn from_query(query: &str) -> Window {
         let wanted = query.split('&').find_map(|it| it.strip_prefix("minutes=")?.parse().ok());
         let wanted: u64 = wanted.unwrap_or_default();
-        Window { minutes: [5, 15].into_iter().find(|it| wanted <= *it).unwrap_or(60) }
+        let long_enough = Window::MINUTES.iter().position(|minutes| wanted <= *minutes);
+        Window { index: long_enough.unwrap_or(Window::MINUTES.len() - 1) }
     }
 
     /// Returns the query that names this window.
     pub fn query(self) -> String {
-        format!("minutes={}", self.minutes)
+        format!("minutes={}", Window::MINUTES[self.index])
     }
 
     pub(super) fn millis(self) -> u64 {
-        self.minutes * MINUTE
+        Window::MINUTES[self.index] * MINUTE
     }
 
     /// Returns the milliseconds between two points.

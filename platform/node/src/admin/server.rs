@@ -22,10 +22,11 @@ use super::load::{Load, Sample, Window};
 use super::page::{self, Page};
 use super::report::NodeReport;
 use super::responses::{health, probe, refuse_method, response};
-use super::snapshot::{Description, Snapshot, millis};
+use super::snapshot::{Description, MemberState, Snapshot, millis};
 use super::{console, metrics, survey};
 use crate::handle::Handle;
 use crate::peers::{MAX_QUESTION, Question};
+use crate::request_queue::lock;
 
 /// The time for which all browsers get the same view of the cluster.
 const CACHE_TIME: Duration = Duration::from_secs(1);
@@ -45,8 +46,10 @@ pub struct Admin<P: Served> {
     content: Content,
     history: History,
     load: Load,
-    /// The last view of the cluster. Its lock lets only one survey run at a time.
-    last_survey: Mutex<Option<(Instant, Window, String)>>,
+    /// The last view of the cluster for each window. Its lock lets all browsers share one survey.
+    last_surveys: [Mutex<Option<(Instant, String)>>; Window::MINUTES.len()],
+    /// The members that the process has last named. It names none while it hangs or waits for room.
+    last_members: std::sync::Mutex<Vec<MemberState>>,
 }
 
 impl<P: Served + Send> Admin<P> {
@@ -58,7 +61,8 @@ impl<P: Served + Send> Admin<P> {
             content,
             history: History::default(),
             load: Load::default(),
-            last_survey: Mutex::default(),
+            last_surveys: Default::default(),
+            last_members: Default::default(),
         })
     }
 
@@ -100,7 +104,11 @@ impl<P: Served + Send> Admin<P> {
     }
 
     async fn snapshot(&self) -> Snapshot {
-        Snapshot::take(&self.description, &self.node).await
+        let snapshot = Snapshot::take(&self.description, &self.node).await;
+        if !snapshot.members.is_empty() {
+            lock(&self.last_members).clone_from(&snapshot.members);
+        }
+        snapshot
     }
 
     async fn report(&self, snapshot: &Snapshot, window: Window) -> NodeReport {
@@ -116,9 +124,8 @@ impl<P: Served + Send> Admin<P> {
 
     /// Returns the JSON of the whole cluster.
     async fn survey(&self, window: Window) -> String {
-        let mut last = self.last_survey.lock().await;
-        if let Some((at, shown, json)) = &*last
-            && *shown == window
+        let mut last = self.last_surveys[window.index].lock().await;
+        if let Some((at, json)) = &*last
             && at.elapsed() < CACHE_TIME
         {
             return json.clone();
@@ -126,13 +133,13 @@ impl<P: Served + Send> Admin<P> {
         let Admin { description, content, node, .. } = self;
         let snapshot = self.snapshot().await;
         let own = self.report(&snapshot, window).await;
+        let members = lock(&self.last_members).clone();
         // The samples are those of the start, even if a silent member delays the end.
         let now = millis(SystemTime::now());
         let cluster =
-            survey::gather(description, content, node.detours(), snapshot.members, own, window)
-                .await;
+            survey::gather(description, content, node.detours(), members, own, window).await;
         let json = cluster.to_json(&diagnose(&cluster), window, now).to_string();
-        *last = Some((Instant::now(), window, json.clone()));
+        *last = Some((Instant::now(), json.clone()));
         json
     }
 

@@ -22,7 +22,7 @@ function prepareCharts(title, refresh) {
     make("div", { id: "charts" }), make("p", { id: "gaps", className: "note" }));
 }
 
-function showLoad({ load, members }, further) {
+function showLoad({ load, members, workers }, further) {
   const percentiles = (field) => [["p50", COLOURS.green], ["p90", COLOURS.blue], ["p99", COLOURS.amber]]
     .map(([label, colour]) => ({ label, colour, value: (point) => point[field]?.[label] }));
   const rates = [
@@ -37,6 +37,7 @@ function showLoad({ load, members }, further) {
   // A new chart would lose the values under the pointer.
   if (!element("charts").querySelector(".area:hover")) element("charts").replaceChildren(...charts, ...further);
   const missing = members.filter((member) => !member.report).map((member) => member.name);
+  if (workers) missing.push(`the workers (${workers}), whose own consoles have their load and their disks`);
   element("gaps").textContent = missing.length ? `The figures and charts lack ${missing.join(", ")}.` : "";
 }
 

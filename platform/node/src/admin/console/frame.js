@@ -109,8 +109,8 @@ function poll(refresh) {
     isRunning = true;
     try {
       await refresh();
-    } catch {
-      showFailure();
+    } catch (error) {
+      showFailure(error.cause ? `This node answers with the error ${error.cause}: ${error.message}` : undefined);
     }
     isRunning = false;
     if (isDue || !document.hidden) timer = setTimeout(run, isDue ? 0 : POLL_INTERVAL);
@@ -148,6 +148,8 @@ function showTimes(parent) {
 async function refreshContent(path) {
   const response = await get(path);
   const text = await response.text();
+  // Otherwise the page would go on showing the health that it has last carried.
+  if (!response.ok && "health" in element("content").dataset) throw new Error(text, { cause: response.status });
   const fresh = response.ok && new DOMParser().parseFromString(text, "text/html").getElementById("content");
   if (!fresh) {
     const link = make("a", { href: path }, "Open the page");

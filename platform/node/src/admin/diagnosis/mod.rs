@@ -47,9 +47,6 @@ pub fn diagnose(cluster: &Cluster) -> Vec<Finding> {
     let leadership = leadership(cluster);
     let has_leader = leadership.is_none();
     let mut findings = Vec::from_iter(leadership);
-    for member in cluster.members.iter().filter(|member| !member.is_up()) {
-        findings.push(absence(cluster, member, has_leader));
-    }
     findings.extend(obstacles(cluster, has_leader));
     findings.extend(impairments(cluster));
     findings.extend(disks(cluster));
@@ -66,6 +63,11 @@ pub fn diagnose(cluster: &Cluster) -> Vec<Finding> {
     let alerts = cluster.profile.alerts.iter().chain(COMMON_ALERTS);
     findings.extend(alerts.filter_map(|it| alert(cluster, it)));
     findings.extend([quota, timeouts, elections, versions].iter().filter_map(|it| it(cluster)));
+    findings.extend(cluster.members.iter().filter_map(unknown));
+    // A removal needs a majority, and the absent member may have the last copy of some data.
+    let may_remove = findings.iter().all(|finding| finding.severity != Critical);
+    let absent = cluster.members.iter().filter(|member| !member.is_up());
+    findings.splice(..0, absent.map(|member| absence(cluster, member, may_remove)));
     findings.sort_by_key(|finding| finding.severity);
     findings
 }
@@ -105,7 +107,7 @@ fn leadership(cluster: &Cluster) -> Option<Finding> {
     Some(Finding::new(Critical, "The cluster has no leader.").suggest(advice, read_log(cluster)))
 }
 
-fn absence(cluster: &Cluster, member: &Member, has_leader: bool) -> Finding {
+fn absence(cluster: &Cluster, member: &Member, may_remove: bool) -> Finding {
     let name = member.name();
     if matches!(member.contact, Contact::Silent) {
         let advice = "It is connected, so its process may hang or wait for the disk. Read its log:";
@@ -117,13 +119,25 @@ fn absence(cluster: &Cluster, member: &Member, has_leader: bool) -> Finding {
     let finding = Finding::new(Warning, format!("{name} {state}."))
         .suggest("Start it with its directory, and stop no further node. On its machine:", start);
     match &member.removal {
-        // A removal needs a majority.
-        Some(removal) if has_leader => finding.suggest(
+        Some(removal) if may_remove => finding.suggest(
             "If its data is lost for good, remove it, and let an empty node join:",
             removal,
         ),
         _ => finding,
     }
+}
+
+/// Reports a member that is up and has sent no report. Some problems show only at a leader.
+fn unknown(member: &Member) -> Option<Finding> {
+    let leads = ["leader", "master"].contains(&member.state.role.as_str());
+    let severity = match member.contact {
+        Contact::Unasked | Contact::OtherRelease if leads => Warning,
+        Contact::Unasked => Notice,
+        _ => return None,
+    };
+    let finding = Finding::new(severity, format!("The state of {} is unknown.", member.name()))
+        .advise("It sends no report, so its problems are missing here. Look at its own /health.");
+    Some(finding)
 }
 
 fn obstacles(cluster: &Cluster, has_leader: bool) -> Vec<Finding> {
@@ -148,6 +162,8 @@ fn impairments(cluster: &Cluster) -> Vec<Finding> {
         let finding = Finding::new(Warning, format!("{}: {why}.", names.join(", ")));
         match subject.as_str() {
             "clock" => finding.suggest("Check whether the clock is synchronised:", "timedatectl"),
+            "ranges" => Finding::new(Critical, finding.summary)
+                .advise("Requests for their data fail. Start the missing nodes, and remove none."),
             "gfs" => finding.advise("Open the console of GFS, which has the cause."),
             "chunks" => finding.suggest("Look at the disks:", "df -h"),
             _ => finding.suggest("Some requests may fail. Read the log:", read_log(cluster)),

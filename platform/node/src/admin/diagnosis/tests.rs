@@ -108,6 +108,23 @@ fn a_removal_is_suggested_only_while_it_can_succeed() {
 }
 
 #[test]
+fn no_removal_is_suggested_while_data_is_unavailable() {
+    let mut cluster = healthy();
+    cluster.members[2].contact = Contact::Down;
+    report(&mut cluster, 0).impairments.push(("ranges".into(), "no majority".into()));
+    assert_eq!(diagnose(&cluster)[0].severity, Critical);
+    assert_eq!(commands(&cluster), ["systemctl start synod-test"]);
+}
+
+#[test]
+fn a_leader_without_a_report_is_not_taken_for_healthy() {
+    let mut cluster = healthy();
+    cluster.members[0].contact = Contact::OtherRelease;
+    let worst = diagnose(&cluster).remove(0);
+    assert_eq!((worst.severity, worst.summary.as_str()), (Warning, "The state of n0 is unknown."));
+}
+
+#[test]
 fn an_address_stays_one_word_of_a_command() {
     let mut cluster = healthy();
     report(&mut cluster, 1).gauges.insert("lost".into(), 1);

@@ -33,14 +33,19 @@ pub async fn serve(running: Arc<Running>, port: LimitedPort, console: Console) {
         let (running, console) = &shared;
         let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
         let path = if is_read { request.uri().path() } else { "" };
-        std::future::ready(running.read(|agent| match path {
+        // DNS needs the agent's lock too, so the long answers are encoded outside it.
+        std::future::ready(match path {
+            "/" => response(200, "text/html; charset=utf-8", console::page()),
+            "/history" => response(200, JSON, console.history().to_string()),
             "/service" if is_local(connection.remote(), request.headers()) => {
                 let name = percent_decode_str(request.uri().query().unwrap_or_default());
-                response(200, JSON, console.service(agent, &name.decode_utf8_lossy()).to_string())
+                let name = name.decode_utf8_lossy();
+                let service = running.read(|agent| console.service(agent, &name));
+                response(200, JSON, service.to_string())
             }
             "/service" => response(403, TEXT, ONLY_LOCAL.into()),
-            _ => respond(running, console, agent, path),
-        }))
+            _ => running.read(|agent| respond(running, console, agent, path)),
+        })
     });
     tokio::select! {
         never = serving => match never {},
@@ -53,13 +58,11 @@ fn respond(running: &Running, console: &Console, agent: &Agent, path: &str) -> R
     let obstacle = problem.as_deref();
     let readiness = if obstacle.is_some() { 503 } else { 200 };
     match path {
-        "/" => response(200, "text/html; charset=utf-8", console::page()),
         "/status" => {
             let mut status = status(agent);
             status["findings"] = json!(console.findings(agent, obstacle));
             response(200, JSON, status.to_string())
         }
-        "/history" => response(200, JSON, console.history().to_string()),
         "/metrics" => response(200, "text/plain; version=0.0.4", metrics(running, agent)),
         "/livez" => response(200, TEXT, "ok\n".into()),
         "/readyz" => response(readiness, TEXT, format!("{}\n", obstacle.unwrap_or("ok"))),
