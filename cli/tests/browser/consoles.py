@@ -30,6 +30,11 @@ PORT = int(os.environ.get("BASE_PORT", "10490"))
 CONSOLE = f"http://127.0.0.1:{PORT + 2}/"
 MARKUP = "<img src=x onerror=console.log(1)>"
 PASSWORD = "the-password-of-the-console"
+# A page refreshes every 2 s, and whenever it becomes visible. The checks wait only half a second.
+HURRY = """if (performance.now() - (window.hurried ??= 0) > 500) {
+  window.hurried = performance.now();
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
 
 
 @contextlib.contextmanager
@@ -61,7 +66,7 @@ def wait_for_text(browser, selector, text, is_present=True):
     shown = (f"[...document.querySelectorAll({json.dumps(selector)})]"
              ".filter((it) => it.checkVisibility()).map((it) => it.textContent).join()")
     is_right = f"shown.includes({json.dumps(text)}) === {json.dumps(is_present)}"
-    wait_for(browser, f"((shown) => {is_right} || shown)({shown})", True)
+    wait_for(browser, f"{HURRY}; ((shown) => {is_right} || shown)({shown})", True)
 
 
 def follow(browser, selector):
