@@ -152,7 +152,9 @@ def check_gfs(browser, options):
     with tempfile.TemporaryDirectory() as directory:
         password = Path(directory) / "password"
         password.write_text(PASSWORD)
-        with cluster(browser, options, "gfs", f"--console-password-file={password}") as pids:
+        # The killed node may be the master. A new one counts chunks only after the repair delay.
+        flags = [f"--console-password-file={password}", "--repair-delay=2"]
+        with cluster(browser, options, "gfs", *flags) as pids:
             put = [options.synod, "gfs", "put", "-", f"/{MARKUP}", f"--endpoints=127.0.0.1:{PORT}"]
             subprocess.run(put, input=b"content", check=True)
             browser.open(CONSOLE)
