@@ -6,6 +6,7 @@
 
 mod access;
 mod client;
+mod console;
 mod driver;
 mod flags;
 mod holders;

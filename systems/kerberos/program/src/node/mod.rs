@@ -2,6 +2,7 @@
 
 mod audit_log;
 mod centre;
+mod console;
 mod flags;
 mod kadmin_port;
 mod master_change;
@@ -37,6 +38,7 @@ impl System for Kerberos {
     const COUNTERS: &'static [&'static str] =
         &["kerberos_logins", "kerberos_wrong_passwords", "kerberos_lockouts", "kerberos_replays"];
     const NUMBER: u8 = 12;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 8800;
     const FORMATS: &[(&str, u64)] = &[
         ("database format", kerberos::database::FORMAT as u64),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Request;
-use mesh::MAINTENANCE;
+use mesh::{MAINTENANCE, NODE_MAINTENANCE};
 use mesh_proxy::{Direction, Protocol, Route, Settings};
 use serde_json::Value;
 use tokio::net::lookup_host;
@@ -110,7 +110,7 @@ fn report_health(route: &Route, entries: &[Value], known: &mut Addresses) {
         let Some(endpoint) = endpoint(entry, route) else { continue };
         let Some(&address) = earlier.get(&endpoint) else { continue };
         known.insert(endpoint, address);
-        if critical_checks(entry).all(|id| id.starts_with(MAINTENANCE)) {
+        if critical_checks(entry).all(|id| id.starts_with(MAINTENANCE) || id == NODE_MAINTENANCE) {
             alive.push(address);
         } else {
             failed.push(address);

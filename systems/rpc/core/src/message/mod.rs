@@ -13,6 +13,7 @@
 //! `unsigned hyper` that counts the calls, a lease in milliseconds, and the caller's own
 //! credential. A server that does not have the session answers `AUTH_REJECTEDCRED`. If a procedure
 //! itself returns that or `AUTH_BADCRED`, a caller in a session gets `AUTH_FAILED`.
+//! A traced call in a session has a verifier of flavour `0x53594f`, whose body is a `traceparent`.
 
 mod credential;
 mod refusal;
