@@ -178,7 +178,11 @@ impl Storage for Files {
         write: &Write<Operation>,
         number: Option<u64>,
     ) -> Result<Execution> {
-        self.database(view).execute(write, number)
+        let database = match view {
+            View::Committed => &mut self.committed,
+            View::Tentative => &mut self.tentative,
+        };
+        database.execute(write, number, &|id| self.log.is_committed_before(id, number))
     }
 
     fn confirm(&mut self, id: &WriteId, number: u64) -> Result<()> {

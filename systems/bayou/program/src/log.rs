@@ -15,7 +15,7 @@ use crate::sql::operation::Operation;
 
 /// The version of the log. Since format 5, it keeps the digests of truncated commits. Each later
 /// format can hold writes of the format before its number. The state of format 8 has a term.
-pub const FORMAT: u32 = 9;
+pub const FORMAT: u32 = 10;
 
 const SCHEMA: &str = "\
 CREATE TABLE replica (id INTEGER PRIMARY KEY, content BLOB);
@@ -111,6 +111,18 @@ impl Log {
 
     pub fn committed_write(&self, number: u64) -> Result<Write<Operation>> {
         self.read("SELECT write FROM log WHERE number = ?", [number as i64], "a committed write")
+    }
+
+    /// Returns whether a write is committed before a commit in the log. Without its number, any
+    /// commit counts. The answer does not depend on how far the log is truncated.
+    pub fn is_committed_before(&self, id: &WriteId, number: Option<u64>) -> Result<bool> {
+        if !self.load()?.1.committed.vector.contains(id) {
+            return Ok(false);
+        }
+        let Some(number) = number else { return Ok(true) };
+        let (stamp, replica) = key(id);
+        let later = "SELECT 1 FROM log WHERE number >= ? AND stamp = ? AND replica = ?";
+        Ok(!own(&self.connection, later)?.exists((number as i64, stamp, replica))?)
     }
 
     pub fn digest(&self, number: u64) -> Result<Option<u64>> {

@@ -21,10 +21,10 @@ use crate::log::Identity;
 use crate::sql::operation::{MAX_WRITE_BYTES, Operation};
 
 /// The first line. Its number is the version of the format.
-const MAGIC: &[u8] = b"synod-bayou transfer 8\n";
+const MAGIC: &[u8] = b"synod-bayou transfer 9\n";
 
 /// Those of earlier formats, whose writes have fewer premises or none.
-const OLD_MAGICS: [&[u8]; 7] = [
+const OLD_MAGICS: [&[u8]; 8] = [
     b"synod-bayou transfer 1\n",
     b"synod-bayou transfer 2\n",
     b"synod-bayou transfer 3\n",
@@ -32,6 +32,7 @@ const OLD_MAGICS: [&[u8]; 7] = [
     b"synod-bayou transfer 5\n",
     b"synod-bayou transfer 6\n",
     b"synod-bayou transfer 7\n",
+    b"synod-bayou transfer 8\n",
 ];
 
 /// The last line of a backup, which keeps `export` and `invite` from replacing it.

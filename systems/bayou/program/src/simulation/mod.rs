@@ -378,7 +378,9 @@ impl Run<'_> {
         let commit = self.machines[index].state()?.known.commit;
         for (number, id) in (1..).zip(self.order(index)?) {
             let number = (number <= commit).then_some(number);
-            while fresh.execute(&self.log[&id], number)? == bayou::Execution::Aborted {}
+            // Only a salvage asks for the earlier commits, and this workload has none.
+            let earlier = &|_: &WriteId| Ok(false);
+            while fresh.execute(&self.log[&id], number, earlier)? == bayou::Execution::Aborted {}
             fresh.publish()?;
         }
         let redone = self.machines[index].open(View::Tentative)?;

@@ -48,7 +48,13 @@ impl Database {
                 None => environment.has_recursion = false,
             }
         };
-        let notes = [Note::Format5, Note::Format6, Note::Format7(environment), Note::Format8];
+        let notes = [
+            Note::Format5,
+            Note::Format6,
+            Note::Format7(environment),
+            Note::Format8,
+            Note::Format9,
+        ];
         intent.premises.extend(notes.map(Premise::Note));
         intent.premises.extend(how.original.cloned().map(Note::Retries).map(Premise::Note));
         if how.is_final || operation.statements().any(changes_schema) {

@@ -10,7 +10,7 @@ use rusqlite::{CachedStatement, Connection, OpenFlags};
 use crate::error::{Error, Result};
 
 /// The version of a replica's tables in both databases. Snapshots carry it to other replicas.
-pub const FORMAT: u32 = 8;
+pub const FORMAT: u32 = 9;
 
 /// Marks the files of a replica: "BAYU".
 pub const APPLICATION_ID: u32 = 0x4241_5955;

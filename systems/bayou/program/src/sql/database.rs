@@ -39,6 +39,9 @@ CREATE TABLE bayou_tentative (
   stamp INTEGER, replica TEXT, outcome TEXT, alternative INTEGER, error TEXT, touched BLOB,
   PRIMARY KEY (stamp, replica)) WITHOUT ROWID";
 
+/// Returns whether a write is committed before the one that is being executed.
+pub type EarlierCommits<'a> = &'a dyn Fn(&WriteId) -> Result<bool>;
+
 pub struct Database {
     pub connection: Connection,
     pub(super) sandbox: Sandbox,
@@ -95,11 +98,16 @@ impl Database {
         Ok(own(&self.connection, query)?.query_row(key(id), read).optional()?)
     }
 
-    pub fn execute(&mut self, write: &Write<Operation>, number: Option<u64>) -> Result<Execution> {
+    pub fn execute(
+        &mut self,
+        write: &Write<Operation>,
+        number: Option<u64>,
+        earlier: EarlierCommits<'_>,
+    ) -> Result<Execution> {
         self.begin()?;
         self.tracker.forget_write();
         let (result, journal) = match &write.action {
-            Action::Update(operation) => match self.apply(&write.id, operation)? {
+            Action::Update(operation) => match self.apply(&write.id, operation, earlier)? {
                 Some(applied) => applied,
                 None => return Ok(Execution::Aborted),
             },
@@ -256,6 +264,7 @@ impl Database {
         &mut self,
         id: &WriteId,
         operation: &Operation,
+        earlier: EarlierCommits<'_>,
     ) -> Result<Option<(Outcome, Option<Journal>)>> {
         // Only a salvaged write has an outcome before it runs.
         if let Some(outcome) = history::deviation(&self.connection, id)? {
@@ -289,6 +298,11 @@ impl Database {
         if is_first {
             self.tracker.touch_everything();
         }
+        if let Some(intent) = &intent
+            && !outcome.is_failure()
+        {
+            self.add_salvaged(intent, earlier)?;
+        }
         let journal = self.add_to_history(id, operation, intent.as_ref(), &outcome)?;
         Ok(Some((outcome, intent.is_some().then_some(journal))))
     }
@@ -314,10 +328,12 @@ impl Database {
             self.tracker.unwatch(&self.connection)?;
             connection::reload_schema(&self.connection)?;
         }
+        self.sandbox.has_format_9 = intent.is_some_and(|it| it.has_note(Note::Format9));
         let outcome =
             self.attempt(operation, intent.map_or(Mode::Format1, |it| Mode::Checked(id, it)));
         self.sandbox.leave();
         self.sandbox.allowance = 1;
+        self.sandbox.has_format_9 = true;
         let outcome = outcome?;
         if !intent.is_some_and(|it| it.has_note(Note::Format8)) {
             return Ok(Some(outcome));
@@ -383,8 +399,8 @@ impl Database {
         match note {
             Note::ExtendsHistory | Note::Format4 | Note::Format5 | Note::Format6 => {}
             Note::Rebuilds { .. } | Note::ListsValues(_) | Note::CopiesKeys { .. } => {}
-            Note::Format7(_) | Note::Format8 | Note::Retries(_) => {}
-            Note::Salvages(salvaged) => self.add_salvaged(salvaged)?,
+            Note::Format7(_) | Note::Format8 | Note::Format9 => {}
+            Note::Retries(_) | Note::Salvages(_) => {}
             Note::GivesKeys { table: name, keys } => {
                 let Some(table) = self.tracker.tables.get(name) else { return Ok(()) };
                 let present = self.inspect(|executed| given_keys::find(executed, table))?;

@@ -2,7 +2,7 @@
 //!
 //! Outcomes depend on these rules, so they must not change within a format.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{Connection, Result};
 
@@ -24,6 +24,8 @@ pub struct Features {
     pub may_replace: bool,
     /// The last rowid of SQLite's schema that these describe.
     pub last_entry: i64,
+    /// The names that each view, virtual table or trigger may read unseen by SQLite's authorizer.
+    pub sources: BTreeMap<String, BTreeSet<String>>,
     /// The names of the views, in lower case.
     views: Vec<String>,
     /// The definitions of the tables of FTS5, in lower case.
@@ -59,8 +61,12 @@ impl Features {
             let all = source.all();
             let tokens = all.tokens();
             self.may_replace |= replaces(tokens);
+            let sources = sources(tokens);
+            if !sources.is_empty() {
+                self.sources.entry(name.clone()).or_default().extend(sources);
+            }
             if module(tokens).as_deref() == Some("fts5") {
-                let has_fixed_layout = !tokens.iter().any(|it| it.name() == "contentless_delete");
+                let has_fixed_layout = !has_contentless_delete(tokens);
                 self.full_text.insert(name, FullText { has_fixed_layout });
                 self.full_text_sql += &sql.to_ascii_lowercase();
             } else if lexer::creates(tokens, "VIEW") {
@@ -79,6 +85,12 @@ impl Features {
     /// Returns whether a table of FTS5 may take its content from a view.
     pub fn may_index_view(&self) -> bool {
         self.views.iter().any(|view| self.full_text_sql.contains(view))
+    }
+
+    /// Returns whether this is a table of FTS5 that takes its content from a view.
+    pub fn indexes_view(&self, table: &str) -> bool {
+        let mut sources = self.sources.get(table).into_iter().flatten();
+        self.full_text.contains_key(table) && sources.any(|source| self.views.contains(source))
     }
 
     /// Returns the table of FTS5 that stores its index in this one, if there is one.
@@ -108,4 +120,33 @@ pub fn is_supported(module: &str) -> bool {
 /// Returns whether some tokens have the keyword `REPLACE`, and not only the function.
 pub fn replaces(tokens: &[Token<'_>]) -> bool {
     tokens.windows(2).any(|pair| pair[0].is("REPLACE") && !pair[1].is("("))
+}
+
+/// Returns whether some tokens may join by the names of columns. SQLite does not tell its
+/// authorizer that it reads those columns.
+pub fn joins_by_name(tokens: &[Token<'_>]) -> bool {
+    tokens.iter().any(|token| token.is_any(&["NATURAL", "USING"]))
+}
+
+/// Returns the [`Features::sources`] of a definition.
+fn sources(tokens: &[Token<'_>]) -> Vec<String> {
+    if module(tokens).as_deref() == Some("fts5") {
+        return tokens.windows(2).filter(|it| it[0].is("=")).map(|it| it[1].name()).collect();
+    }
+    if lexer::creates(tokens, "VIEW") || lexer::creates(tokens, "VIRTUAL") || joins_by_name(tokens)
+    {
+        return tokens.iter().map(Token::name).collect();
+    }
+    Vec::new()
+}
+
+/// Returns whether the definition of a table of FTS5 names that option. FTS5 accepts any prefix of
+/// an option's name, and tries `content` first.
+fn has_contentless_delete(tokens: &[Token<'_>]) -> bool {
+    const OPTION: &str = "contentless_delete";
+    tokens.windows(2).any(|pair| {
+        let name = pair[0].name();
+        name == OPTION
+            || (pair[1].is("=") && name.len() > "content".len() && OPTION.starts_with(&name))
+    })
 }

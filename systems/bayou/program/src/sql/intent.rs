@@ -136,6 +136,9 @@ pub enum Note {
     Format8,
     /// The write lists another one as failed, which its log could not deliver.
     Salvages(Salvaged),
+    /// The write salvages no write that any earlier commit has delivered, and its statements keep
+    /// the rules for `contentless_delete`.
+    Format9,
 }
 
 /// A write of a replica that can no longer synchronise.

@@ -18,6 +18,7 @@ mod given_keys;
 mod given_rows;
 pub mod history;
 mod implied_lookups;
+mod index_use;
 mod inference;
 mod inline_rows;
 mod intent;

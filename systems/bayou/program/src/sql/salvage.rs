@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use bayou::{VersionVector, WriteId};
 
 use super::acceptance::Acceptance;
-use super::database::{self, Database, KEPT_OUTCOMES};
+use super::database::{self, Database, EarlierCommits, KEPT_OUTCOMES};
 pub use super::intent::Salvaged;
 use super::intent::{Intent, Note, Premise};
 use super::operation::{Document, Operation};
@@ -61,11 +61,18 @@ impl Database {
         Ok(carrier)
     }
 
-    /// Adds a salvaged write to the failed ones, unless it is listed or executed already.
-    pub(super) fn add_salvaged(&self, salvaged: &Salvaged) -> Result<()> {
-        let Salvaged { id, content, original } = salvaged;
+    /// Adds the write that an intent carries, if any, to the failed ones, unless that write is
+    /// listed or executed already.
+    pub(super) fn add_salvaged(&self, intent: &Intent, earlier: EarlierCommits<'_>) -> Result<()> {
+        let Some(Salvaged { id, content, original }) = carried(intent) else { return Ok(()) };
         let Database { connection, tracker, .. } = self;
-        if history::deviation(connection, id)?.is_some() || self.has_executed(id)? {
+        let has_executed = if intent.has_note(Note::Format9) {
+            // The database forgets old commits, and the log's version vector does not.
+            matches!(self.outcome(id)?, Some((None, _))) || earlier(id)?
+        } else {
+            self.has_executed_recently(id)?
+        };
+        if has_executed || history::deviation(connection, id)?.is_some() {
             return Ok(());
         }
         let damaged = || Error::Damaged("the content of a salvaged write cannot be read".into());
@@ -78,9 +85,10 @@ impl Database {
         Ok(())
     }
 
-    /// Returns whether a write is among the last [`KEPT_OUTCOMES`] executed ones. Whether a
-    /// database still lists an earlier one depends on its batches, so that must not count.
-    fn has_executed(&self, id: &WriteId) -> Result<bool> {
+    /// Returns whether a write is among the last [`KEPT_OUTCOMES`] executed ones, which is the
+    /// rule of format 8. Whether a database still lists an earlier one depends on its batches, so
+    /// that must not count.
+    fn has_executed_recently(&self, id: &WriteId) -> Result<bool> {
         let Some((number, _)) = self.outcome(id)? else { return Ok(false) };
         let tentative = self.executed()?;
         let later_writes = match number {
@@ -91,13 +99,18 @@ impl Database {
     }
 }
 
+fn carried(intent: &Intent) -> Option<&Salvaged> {
+    intent.notes().find_map(|note| match note {
+        Note::Salvages(salvaged) => Some(salvaged),
+        _ => None,
+    })
+}
+
 /// Returns the work in a write. That of a carrier is the write that it carries.
 fn unpack(id: &WriteId, operation: &Operation) -> Result<Salvaged> {
     let intent = Intent::of(operation)?.unwrap_or_default();
-    for note in intent.notes() {
-        if let Note::Salvages(carried) = note {
-            return Ok(carried.clone());
-        }
+    if let Some(salvaged) = carried(&intent) {
+        return Ok(salvaged.clone());
     }
     let content = seal(&operation.without_intent());
     Ok(Salvaged { id: id.clone(), content, original: intent.original().cloned() })

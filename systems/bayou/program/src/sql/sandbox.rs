@@ -8,6 +8,7 @@
 //! caches and on what the connection has run before. So an interruption fails a write only if the
 //! write's own steps exceed the limit. Otherwise it runs again with a larger *allowance*.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
@@ -21,10 +22,10 @@ use rusqlite::{CachedStatement, Connection, ErrorCode, Row, Rows, StatementStatu
 use super::environment::{Environment, Position, Running};
 use super::features::{self, Features};
 use super::functions::{self, MAX_VALUE_BYTES, SharedEnvironment, lock};
-use super::math;
 use super::operation::{Check, changes_schema, has_prefix};
 use super::value::{Parameters, Value};
 use super::watchdog::Watchdog;
+use super::{index_use, math};
 use crate::error::Error;
 
 /// The bytes of a row that count as one step. The default of 100 million steps thus allows 1 GB.
@@ -72,6 +73,8 @@ pub struct Sandbox {
     pub allowance: i64,
     /// The allowance with which the last write must run again, because it has no outcome.
     pub next_allowance: Option<i64>,
+    /// Whether statements must keep the rules of [`index_use`].
+    pub has_format_9: bool,
     environment: SharedEnvironment,
     /// The place of the SQL that runs next.
     pub position: Position,
@@ -88,6 +91,10 @@ struct Shared {
     features: Arc<Mutex<Features>>,
     /// The `MATCH` operators in the compiled statement that have yet to name a table.
     open_matches: AtomicI64,
+    /// The names that the authorizer has seen, while they are wanted.
+    names: Mutex<Option<BTreeSet<String>>>,
+    /// Whether the compiled statement is known to use `contentless_delete`, and no index of a view.
+    is_unlimited: AtomicBool,
     ticks_left: AtomicI64,
     /// Whether the ticks of the running statement have run out.
     has_interrupted: AtomicBool,
@@ -131,6 +138,7 @@ impl Sandbox {
             steps_left: 0,
             allowance: 1,
             next_allowance: None,
+            has_format_9: true,
             environment,
             position: Position::default(),
             has_recursion: true,
@@ -203,7 +211,7 @@ impl Sandbox {
         if !sql.starts_with(|first: char| first.is_ascii_alphabetic()) {
             return Err(Stop::Fails("a statement must begin with a keyword".into()));
         }
-        let mut statement = self.confine(sql, || connection.prepare_cached(sql))?;
+        let mut statement = self.compile(connection, sql)?;
         for index in 1..=statement.parameter_count() {
             let name = statement.parameter_name(index).unwrap_or("?");
             let value = name.strip_prefix(':').and_then(|name| parameters.get(name));
@@ -256,7 +264,7 @@ impl Sandbox {
                  --max-steps: split it"
             ));
         }
-        if self.allowance < MAX_VIEW_ALLOWANCE || !lock(&self.shared.features).may_index_view() {
+        if self.allowance < MAX_VIEW_ALLOWANCE || !self.has_view_limit() {
             self.next_allowance = Some(self.allowance.saturating_mul(ALLOWANCE_GROWTH));
         }
         stop
@@ -271,7 +279,7 @@ impl Sandbox {
         values: &[Value],
         parameters: &Parameters,
     ) -> Result<Option<Vec<Vec<Value>>>, Stop> {
-        let mut statement = match self.confine(sql, || connection.prepare_cached(sql)) {
+        let mut statement = match self.compile(connection, sql) {
             Err(Stop::Fails(_)) => return Ok(None),
             result => result?,
         };
@@ -322,11 +330,40 @@ impl Sandbox {
         })
     }
 
+    fn compile<'a>(
+        &self,
+        connection: &'a Connection,
+        sql: &str,
+    ) -> Result<CachedStatement<'a>, Stop> {
+        let Shared { features, names, is_unlimited, .. } = &*self.shared;
+        is_unlimited.store(false, Relaxed);
+        let has_unfixed_layout = lock(features).full_text.values().any(|it| !it.has_fixed_layout);
+        if self.has_format_9 && has_unfixed_layout && !changes_schema(sql) {
+            // The authorizer would not see a statement from the cache.
+            *lock(names) = Some(BTreeSet::new());
+            let compiled = self.confine(sql, || connection.prepare(sql).map(drop));
+            let seen = lock(names).take().unwrap_or_default();
+            compiled?;
+            let is_used = index_use::check(&lock(features), sql, seen).map_err(Stop::Fails)?;
+            is_unlimited.store(is_used, Relaxed);
+        }
+        self.confine(sql, || connection.prepare_cached(sql))
+    }
+
+    /// Returns whether the allowance of the compiled statement ends at [`MAX_VIEW_ALLOWANCE`].
+    fn has_view_limit(&self) -> bool {
+        !self.shared.is_unlimited.load(Relaxed) && lock(&self.shared.features).may_index_view()
+    }
+
     fn confine<T>(&self, sql: &str, work: impl FnOnce() -> rusqlite::Result<T>) -> Result<T, Stop> {
         let has_full_text = !lock(&self.shared.features).full_text.is_empty();
         let factor = if has_full_text { FULL_TEXT_FACTOR } else { 1 };
         let ticks = factor * (self.steps_left + SLACK) / TICK;
-        self.shared.ticks_left.store(ticks.saturating_mul(self.allowance), Relaxed);
+        // Another statement of the write may have raised the allowance, on this replica alone.
+        let is_cut =
+            self.has_format_9 && self.allowance > MAX_VIEW_ALLOWANCE && self.has_view_limit();
+        let allowance = if is_cut { MAX_VIEW_ALLOWANCE } else { self.allowance };
+        self.shared.ticks_left.store(ticks.saturating_mul(allowance), Relaxed);
         self.shared.has_interrupted.store(false, Relaxed);
         self.shared.open_matches.store(0, Relaxed);
         self.shared.mode.store(if changes_schema(sql) { SCHEMA } else { ROWS }, Relaxed);
@@ -342,6 +379,10 @@ impl Shared {
         let mode = self.mode.load(Relaxed);
         if mode == REPLICA {
             return Authorization::Allow;
+        }
+        if let Some(names) = lock(&self.names).as_mut() {
+            names.extend(table_of(context).map(str::to_ascii_lowercase));
+            names.extend(context.accessor.map(str::to_ascii_lowercase));
         }
         let is_shadow = |table| lock(&self.features).owner(table).is_some();
         let is_full_text =
@@ -401,6 +442,16 @@ impl Shared {
             true => Ok(()),
             false => Err(functions::failure("the rows are too large".into())),
         }
+    }
+}
+
+/// Returns the table or view whose rows an action uses.
+fn table_of<'a>(context: &AuthContext<'a>) -> Option<&'a str> {
+    use AuthAction::*;
+    match context.action {
+        Read { table_name, .. } | Insert { table_name } => Some(table_name),
+        Update { table_name, .. } | Delete { table_name } => Some(table_name),
+        _ => None,
     }
 }
 

@@ -130,3 +130,54 @@ fn the_steps_of_the_index_itself_decide_no_outcome() {
     assert_eq!(it.rows("a", &["SELECT rowid FROM search('600000')"]), "1");
     it.refuses("a", &["write", rebuild], "--max-steps");
 }
+
+/// An index of a view, and one whose pages can differ between replicas.
+const TWO_KINDS: &str = "CREATE TABLE notes (id INTEGER PRIMARY KEY, text);
+    CREATE VIEW shown AS SELECT * FROM notes;
+    CREATE VIRTUAL TABLE search USING fts5 (text, content = 'Shown', content_rowid = id);
+    CREATE VIRTUAL TABLE bare USING fts5 (text, content = '', contentless_delete = 1)";
+
+#[test]
+fn no_statement_uses_both_an_index_of_a_view_and_one_with_contentless_delete() {
+    let indirect = "CREATE VIRTUAL TABLE words USING fts5vocab (bare, row);
+        CREATE VIEW terms AS SELECT 1 AS rowid, term FROM words;
+        CREATE VIRTUAL TABLE nested USING fts5 (term, content = terms);
+        CREATE VIRTUAL TABLE short USING fts5 (text, content = '', contentless = 1);
+        CREATE TABLE events (text); CREATE TRIGGER joined AFTER DELETE ON events
+        BEGIN SELECT 1 FROM search JOIN bare USING (text); END";
+    let it = Workspace::with_writes(&[TWO_KINDS, indirect]);
+    let primary = it.open("p");
+    for (sql, why) in [
+        ("INSERT INTO bare SELECT text FROM search", "search, which indexes a view, and bare"),
+        ("SELECT count(*) FROM SEARCH, short", "and short"),
+        ("SELECT 1 FROM search NATURAL JOIN bare", "and bare"),
+        ("INSERT INTO nested (nested) VALUES ('rebuild')", "nested, which indexes a view"),
+        ("DELETE FROM events", "and bare"),
+        ("INSERT INTO events SELECT block FROM bare_data", "cannot read bare_data"),
+    ] {
+        let error = primary.write(&[sql]).unwrap_err().to_string();
+        assert!(error.contains(why), "{sql}: {error}");
+    }
+    let apart = "INSERT INTO events VALUES ('bare'); INSERT INTO notes VALUES (1, 'search');
+        INSERT INTO search (search) VALUES ('rebuild'); INSERT INTO bare SELECT text FROM shown";
+    primary.write(&[apart]).unwrap();
+    assert_eq!(primary.read("SELECT text FROM search('search')").unwrap(), [["search"]]);
+}
+
+#[test]
+fn a_write_fails_everywhere_if_a_new_trigger_makes_it_use_both_kinds_of_index() {
+    let trigger = |table: &str| {
+        format!(
+            "CREATE TRIGGER to_{table} AFTER INSERT ON notes
+             BEGIN INSERT INTO {table} (rowid, text) VALUES (new.id, new.text); END"
+        )
+    };
+    let it = Workspace::with_writes(&[TWO_KINDS, &trigger("search")]);
+    it.write("a", &["INSERT INTO notes (text) VALUES ('fox')"]);
+    it.write("p", &[&trigger("bare")]);
+    it.settle();
+    assert!(it.ok("a", &["failed"]).contains("contentless_delete"));
+    it.write("a", &["DROP TRIGGER to_bare"]);
+    it.ok("a", &["retry", "--all"]);
+    assert_eq!(it.rows("a", &["SELECT text FROM search('fox')"]), "fox");
+}

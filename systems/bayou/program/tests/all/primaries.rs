@@ -244,3 +244,27 @@ fn a_lost_write_does_not_run_beside_a_salvaged_retry_of_its_retry() {
         assert_eq!(it.rows("p", &[NOTES]), "x third");
     }
 }
+
+#[test]
+fn a_write_whose_outcome_is_forgotten_is_not_salvaged() {
+    let it = truncate_both();
+    fs::rename(it.path("a"), it.path("old")).unwrap();
+    it.open("p").invite(&it.path("a")).unwrap();
+    it.ok("a", &["salvage", "old"]);
+    it.refuses("a", &["retry", "--all"], "--force");
+    it.send("b", "p");
+    it.write("p", &[&add("later")]);
+    it.ok("p", &["truncate"]);
+    // A further 100,000 commits would delete these rows.
+    let forget = "DELETE FROM bayou_committed
+        WHERE number < (SELECT max(number) FROM bayou_committed)";
+    for file in ["p/committed.db", "p/tentative.db"] {
+        rusqlite::Connection::open(it.path(file)).unwrap().execute(forget, []).unwrap();
+    }
+    it.send("p", "a");
+    let tentative = it.rows("a", &[NOTES]);
+    it.settle();
+    assert_eq!(it.rows("p", &[NOTES]), "x offline later");
+    assert_eq!(tentative, "x offline later");
+    assert!(!it.ok("a", &["failed"]).contains("'offline'"));
+}

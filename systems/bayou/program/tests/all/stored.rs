@@ -1,4 +1,4 @@
-//! Files of formats 1 to 9, which every later release must open.
+//! Files of formats 1 to 10, which every later release must open.
 //!
 //! The replica `r0.2` has a truncated log and one tentative write. The transfer is its backup, and
 //! the session has made that write.
@@ -177,6 +177,19 @@ fn a_write_of_format_8_keeps_the_write_that_it_has_salvaged() {
     for replica in ["v8", "v9"] {
         it.ok(replica, &["retry", "--all"]);
         assert_eq!(it.rows(replica, &["SELECT * FROM notes"]), "offline");
+    }
+}
+
+#[test]
+fn a_write_of_format_8_may_use_both_kinds_of_index_and_one_of_format_9_fails() {
+    // All three samples have the same tentative insertion, and triggers that reach both indexes.
+    let it = Workspace::empty();
+    it.ok("v8", &["restore", &source("program/tests/samples/v8-indexes.transfer")]);
+    assert_eq!(it.rows("v8", &["SELECT search.text FROM search('fox'), bare('fox')"]), "fox");
+    it.ok("v9", &["restore", &source("program/tests/samples/v9.transfer")]);
+    it.copy(source("program/tests/samples/v10"), "v10");
+    for replica in ["v9", "v10"] {
+        assert!(it.ok(replica, &["failed"]).contains("contentless_delete"));
     }
 }
 

@@ -46,13 +46,7 @@ impl Local {
         let (address, host, token) = (ADDRESS.to_string(), String::new(), Token::ephemeral());
         let dialer = Dialer { token: token.clone(), tls: None };
         let driver = Driver::start(Setup {
-            peers: Peers {
-                own: address.clone(),
-                dialer,
-                timeout: Duration::ZERO,
-                has_cluster: false,
-            }
-            .into(),
+            peers: Peers { own: address.clone(), dialer, timeout: Duration::ZERO }.into(),
             profile: Profile { id: WorkerId(0), address, host, slots, timeout: 10_000 },
             master: master.clone(),
             storage,

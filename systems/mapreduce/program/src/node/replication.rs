@@ -145,13 +145,8 @@ fn start_worker(
         profile: Profile { id, address: address.into(), host, slots, timeout },
         master: port.master.clone(),
         storage: settings.storage.clone(),
-        peers: Peers {
-            own: address.into(),
-            dialer,
-            timeout: Duration::from_millis(timeout),
-            has_cluster: true,
-        }
-        .into(),
+        peers: Peers { own: address.into(), dialer, timeout: Duration::from_millis(timeout) }
+            .into(),
         scratch,
         jobs: port.jobs.clone(),
         is_master_remote: is_worker(config.me),

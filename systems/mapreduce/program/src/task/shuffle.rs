@@ -27,8 +27,6 @@ pub struct Peers {
     pub dialer: Dialer,
     /// The time after which a silent worker counts as lost.
     pub timeout: Duration,
-    /// Whether it belongs to a cluster, and not to one command.
-    pub has_cluster: bool,
 }
 
 /// A connection to a worker, and the file into which its runs are copied.
