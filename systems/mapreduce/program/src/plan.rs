@@ -76,6 +76,10 @@ pub struct Plan {
     /// They follow the snapshots in format 2.
     #[serde(skip)]
     pub extras: Extras,
+    /// Whether tasks may have side files. Format 3 says so, and keeps out the workers that would
+    /// drop them.
+    #[serde(skip)]
+    pub allows_side_files: bool,
 }
 
 /// A file that every program finds in its working folder.
@@ -152,7 +156,8 @@ impl Fingerprint {
 impl Plan {
     /// Returns the lowest format in which no worker would ignore one of its settings.
     pub fn format(&self) -> u8 {
-        if matches!(self.extras.input.framing, Framing::Objects { .. })
+        if self.allows_side_files
+            || matches!(self.extras.input.framing, Framing::Objects { .. })
             || matches!(self.extras.output.container, Container::NumberedSequence(_))
         {
             return FORMAT;
@@ -180,8 +185,15 @@ impl Plan {
                     if trailer.is_empty() { None } else { postcard::from_bytes(trailer)? };
                 Ok(Plan { snapshots, ..plan })
             }),
-            [EXTRAS_FORMAT | FORMAT, bytes @ ..] => postcard::from_bytes::<(Plan, _, _)>(bytes)
-                .map(|(plan, snapshots, extras)| Plan { snapshots, extras, ..plan }),
+            [format @ (EXTRAS_FORMAT | FORMAT), bytes @ ..] => {
+                let allows_side_files = *format == FORMAT;
+                postcard::from_bytes::<(Plan, _, _)>(bytes).map(|(plan, snapshots, extras)| Plan {
+                    snapshots,
+                    extras,
+                    allows_side_files,
+                    ..plan
+                })
+            }
             _ => return Err("the job comes from a later version: upgrade this worker".into()),
         };
         decoded.map_err(|error| error.to_string())

@@ -15,10 +15,10 @@ use super::log;
 use super::site::Site;
 use crate::driver::{MAX_SLOTS, usual_slots};
 use crate::job::options::{DEFAULT_FS, Options};
-use crate::job::{self, Prepared};
+use crate::job::{self, Prepared, Workers};
 use crate::net::token::Token;
 use crate::net::wire::Request;
-use crate::plan::{FIRST_FORMAT, Plan};
+use crate::plan::{FIRST_FORMAT, FORMAT, Plan};
 use crate::storage::Storage;
 use crate::task::tracker::TAIL_HEADING;
 
@@ -88,13 +88,23 @@ impl Job {
         let choice = site.choose_fs(uri, style == Style::Hadoop, self.options.paths())?;
         let (mut target, storage, token) = self.connect(site, choice.uses_gfs, style)?;
         self.options.qualify(&choice.settle(&storage), &storage).map_err(fail)?;
-        let is_workers_user = target.has_user_of(&storage);
+        let are_current = match &mut target {
+            Target::Local(_) => true,
+            Target::Cluster(it) => {
+                it.refusal(FORMAT, is_interrupted).map_err(Failure::new)?.is_none()
+            }
+        };
+        if !are_current {
+            style.notify("a node runs an earlier release, so this job cannot have side files");
+        }
+        let workers = Workers { have_same_user: target.has_user_of(&storage), are_current };
         // From here on, Ctrl-C must leave time to clean up.
         commands::watch::interrupt();
         let Prepared { plan, submission, notices } =
-            job::prepare(&self.options, &storage, &token, is_workers_user).map_err(fail)?;
+            job::prepare(&self.options, &storage, &token, workers).map_err(fail)?;
         notices.iter().for_each(|notice| style.notify(notice));
         if let Target::Cluster(cluster) = &mut target
+            && !are_current
             && plan.format() > FIRST_FORMAT
             && let Err(why) = cluster.check_nodes(plan.format(), is_interrupted)
         {

@@ -32,13 +32,21 @@ pub struct Prepared {
     pub notices: Vec<String>,
 }
 
-/// Checks a job against its files, and creates its staging folder. `is_workers_user` says that
-/// the workers have the same user in GFS as `storage`.
+/// The facts that a client knows about the workers.
+#[derive(Clone, Copy)]
+pub struct Workers {
+    /// Whether they have the same user in GFS as the client.
+    pub have_same_user: bool,
+    /// Whether all that run now know the latest format of plans.
+    pub are_current: bool,
+}
+
+/// Checks a job against its files, and creates its staging folder.
 pub fn prepare(
     options: &Options,
     storage: &Storage,
     token: &Token,
-    is_workers_user: bool,
+    workers: Workers,
 ) -> io::Result<Prepared> {
     let nonce = u64::from_le_bytes(random());
     let Settings { mut plan, name, policy, division, has_ranges, notices } =
@@ -47,11 +55,13 @@ pub fn prepare(
         let why = format!("the output {} exists: remove it, or choose another", plan.output);
         return Err(io::Error::other(why));
     }
+    // Any program may leave side files.
+    plan.allows_side_files = workers.are_current;
     let mut files = inputs::find(&options.input, division.subdirectories, storage)?;
     let mut codecs = files.iter().filter_map(|file| Codec::of(&file.location));
     plan.extras.has_later_codecs = codecs.any(|codec| !codec.is_in_first_format());
     let staged = staging::create(&mut plan, options, storage).and_then(|()| {
-        snapshots::take(&mut plan, &mut files, storage, is_workers_user)?;
+        snapshots::take(&mut plan, &mut files, storage, workers.have_same_user)?;
         let mut splits = inputs::divide(&files, &division, &plan, storage)?;
         for (index, split) in (0..).zip(&mut splits) {
             split.place = token.seal_split(&plan, index, &split.place);
@@ -79,6 +89,8 @@ pub fn prepare(
 mod tests {
     use super::*;
 
+    const MIXED: Workers = Workers { have_same_user: true, are_current: false };
+
     /// A job that has a setting of each kind that format 2 has added.
     const LATER_JOB: &str = "-input /in -output /out -inputformat NLineInputFormat -mapper cat \
         -reducer aggregate -outputformat SequenceFileOutputFormat -lazyOutput -partitioner fields \
@@ -99,7 +111,7 @@ mod tests {
         let format = |more: &str| {
             let words = format!("-input @in -output @out {more}").replace('@', &path(""));
             let options = Options::parse(&Vec::from_iter(words.split(' '))).unwrap();
-            let job = prepare(&options, &Storage::default(), &Token::ephemeral(), true).unwrap();
+            let job = prepare(&options, &Storage::default(), &Token::ephemeral(), MIXED).unwrap();
             job.plan.encode()[0]
         };
         let tuned = "-input @in.gz -files @a.zip -D mapreduce.map.memory.mb=1 \
@@ -148,7 +160,7 @@ mod tests {
         std::fs::write(&input, "a\n").unwrap();
         let options = Options::parse(&["-input", &input, "-output", &output, "-mapper", "cat"]);
         let Prepared { plan, submission, .. } =
-            prepare(&options.unwrap(), &Storage::default(), &token, true).unwrap();
+            prepare(&options.unwrap(), &Storage::default(), &token, MIXED).unwrap();
         let mut sealed = submission.splits[0].place.to_vec();
         assert_eq!(token.open_split(&plan, 0, &sealed).unwrap()[0].file.path, input);
         assert!(token.open_split(&plan, 1, &sealed).is_err());

@@ -122,6 +122,7 @@ fn plan(options: &Options, nonce: u64, given: &mut Properties) -> Result<Plan, S
         checks_exit_code: given.switch("stream.non.zero.exit.is.failure", true)?,
         environment: Vec::new(),
         snapshots: None,
+        allows_side_files: false,
         files: Vec::new(),
         marker: Default::default(),
         extras,

@@ -77,11 +77,22 @@ impl Remote {
 
     /// Fails if a running node of the cluster cannot run plans of this format.
     pub fn check_nodes(&mut self, format: u8, gives_up: impl Fn() -> bool) -> Result<(), String> {
+        self.refusal(format, gives_up)?.map_or(Ok(()), Err)
+    }
+
+    /// Returns why plans of this format must be refused, if they must. Fails without an answer.
+    pub fn refusal(
+        &mut self,
+        format: u8,
+        gives_up: impl Fn() -> bool,
+    ) -> Result<Option<String>, String> {
         // A node of an earlier release would not understand the request below.
-        versions::check(&self.dialer, &[self.node().into()], format)?;
+        if let Err(why) = versions::check(&self.dialer, &[self.node().into()], format) {
+            return Ok(Some(why));
+        }
         match self.call(&Request::CheckNodes(format), gives_up)? {
-            Reply::Refused(why) => Err(why),
-            _ => Ok(()),
+            Reply::Refused(why) => Ok(Some(why)),
+            _ => Ok(None),
         }
     }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::{env, fs, io};
 
@@ -27,8 +26,6 @@ pub struct LocalJob {
     pub outputs: Mutex<BTreeMap<AttemptId, Arc<MapOutput>>>,
     /// Whether the error output of programs is copied to that of this process.
     pub is_verbose: bool,
-    /// Whether all nodes have confirmed that they publish side files.
-    pub may_have_side_files: AtomicBool,
     folder: TempDir,
     has_shipped_files: Mutex<bool>,
 }
@@ -51,7 +48,6 @@ impl LocalJob {
             storage,
             outputs: Mutex::default(),
             is_verbose: false,
-            may_have_side_files: AtomicBool::new(false),
             folder,
             has_shipped_files: Mutex::default(),
         })

@@ -35,12 +35,12 @@ pub fn run(job: &LocalJob, id: AttemptId, work: &Work, peers: &Peers, tracker: &
             let splits = peers.dialer.token.open_split(&job.plan, id.task.index, place)?;
             let context = Context::new(job, id, &splits, tracker)?;
             map::run(&context, &splits)?;
-            side_files::stage(&context, peers)
+            side_files::stage(&context)
         }
         Work::Reduce(sources) => {
             let context = Context::new(job, id, &[], tracker)?;
             reduce::run(&context, shuffle::fetch(&context, sources, peers)?)?;
-            side_files::stage(&context, peers)
+            side_files::stage(&context)
         }
         Work::Publish(parts) => publish(job, parts, tracker).map(|found| obstacle = found),
         Work::Clean => clean_up(job),

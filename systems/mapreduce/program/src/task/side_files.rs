@@ -9,18 +9,15 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::atomic::Ordering::Relaxed;
 
 use mapreduce::names::{AttemptId, Stage};
 use mapreduce::publication::Place;
 
 use super::context::{Context, LocalJob};
 use super::shipped::copy_file;
-use super::shuffle::Peers;
 use super::tracker::Tracker;
-use crate::net::remote::Remote;
-use crate::plan::{FORMAT, MARKER, Plan};
-use crate::storage::{Entry, Location, UNAVAILABLE, if_present};
+use crate::plan::{MARKER, Plan};
+use crate::storage::{Entry, Location, if_present};
 
 /// The maximum number of files and folders of one attempt. The publisher may move each on its own.
 const MAX_ENTRIES: usize = 10_000;
@@ -29,7 +26,7 @@ const MAX_ENTRIES: usize = 10_000;
 const CHOSEN: &str = ".chosen";
 
 /// Copies the side files of an attempt into the staging folder, if it has some.
-pub fn stage(context: &Context<'_>, peers: &Peers) -> io::Result<()> {
+pub fn stage(context: &Context<'_>) -> io::Result<()> {
     let Context { job, plan, id, .. } = *context;
     let storage = &job.storage;
     let source = Location { is_in_gfs: false, path: context.side_folder().display().to_string() };
@@ -42,7 +39,13 @@ pub fn stage(context: &Context<'_>, peers: &Peers) -> io::Result<()> {
             format!("{name} in mapreduce_task_output_dir is a name that the job needs itself");
         return Err(io::Error::other(why));
     }
-    check_publishers(job, peers)?;
+    // A node of an earlier release could publish this job, and would leave the files out.
+    if !plan.allows_side_files {
+        return Err(io::Error::other(
+            "files in mapreduce_task_output_dir need plan format 3: upgrade all nodes and the \
+             client, and submit the job again",
+        ));
+    }
     let target = copy_of(plan, id);
     let copied = copy(context, &source, &target, &mut 0);
     // A late attempt has created the staging folder again.
@@ -85,17 +88,6 @@ fn copy_of(plan: &Plan, attempt: AttemptId) -> Location {
 fn is_reserved(plan: &Plan, name: &str) -> bool {
     let index = name.strip_prefix("part-").and_then(|rest| rest.split('.').next()?.parse().ok());
     name == MARKER || index.is_some_and(|index| plan.locate(Place::Part(index)).name() == name)
-}
-
-/// Fails while a node of an earlier release runs, which would publish the output without the files.
-fn check_publishers(job: &LocalJob, peers: &Peers) -> io::Result<()> {
-    if peers.has_cluster && !job.may_have_side_files.load(Relaxed) {
-        let connected = Remote::connect(vec![peers.own.clone()], peers.dialer.clone());
-        let mut node = connected.map_err(|why| io::Error::new(UNAVAILABLE, why))?;
-        node.check_nodes(FORMAT, || false).map_err(io::Error::other)?;
-        job.may_have_side_files.store(true, Relaxed);
-    }
-    Ok(())
 }
 
 /// Copies a file or a tree, and counts its entries. It follows links.
@@ -160,4 +152,44 @@ fn merge(
     }
     storage.sync_folder(target)?;
     Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use mapreduce::names::JobId;
+
+    use super::*;
+    use crate::job::options::Options;
+    use crate::job::{Workers, prepare};
+    use crate::net::token::Token;
+    use crate::plan::{FIRST_FORMAT, FORMAT};
+    use crate::storage::Storage;
+
+    #[test]
+    fn a_job_has_side_files_only_if_no_earlier_release_can_read_its_plan() {
+        let folder = tempfile::tempdir().unwrap();
+        let [input, output] = ["in", "out"].map(|it| format!("{}/{it}", folder.path().display()));
+        fs::write(&input, "a\n").unwrap();
+        let options = Options::parse(&["-input", &input, "-output", &output, "-mapper", "cat"]);
+        let options = options.unwrap();
+        for (are_current, format) in [(false, FIRST_FORMAT), (true, FORMAT)] {
+            let workers = Workers { have_same_user: true, are_current };
+            let prepared = prepare(&options, &Storage::default(), &Token::ephemeral(), workers);
+            let encoded = prepared.unwrap().plan.encode();
+            assert_eq!(encoded[0], format);
+            let plan = Plan::decode(&encoded).unwrap();
+            let job = LocalJob::new(plan, Storage::default(), folder.path()).unwrap();
+            let tracker = Tracker::default();
+            let id = AttemptId::new(JobId(1), Stage::Map, 0, 0);
+            let context = Context::new(&job, id, &[], &tracker).unwrap();
+            stage(&context).unwrap();
+            fs::write(context.side_folder().join("extra"), "b").unwrap();
+            match stage(&context) {
+                Ok(()) => assert!(are_current),
+                Err(error) => assert!(!are_current && error.to_string().contains("upgrade")),
+            }
+        }
+    }
 }
