@@ -134,7 +134,7 @@ pub fn read_header(input: &mut dyn Read) -> Result<Header> {
     input.take(MAGIC.len() as u64).read_to_end(&mut magic)?;
     match magic.starts_with(&MAGIC[..MAGIC.len() - 2]) {
         true if magic == MAGIC || OLD_MAGICS.contains(&&magic[..]) => read_frame(input),
-        true => Err(invalid("the transfer has another format than 1 to 8: use a newer program")),
+        true => Err(invalid("the transfer has another format than 1 to 9: use a newer program")),
         false => {
             Err(invalid("this is no transfer: the commands export, invite and backup make one"))
         }
