@@ -11,6 +11,9 @@ const COLUMNS: usize = 100;
 const IMPURE: &[&str] =
     &["HashMap", "HashSet", "Instant", "SystemTime", "f32", "f64", "dyn ", "async "];
 
+/// The one file of `gss` that reads the clock and the keytab.
+const GSS_SERVICE: &str = "platform/gss/src/service.rs";
+
 /// The folders of pure crates.
 const PURE: &[&str] = &[
     "model/",
@@ -19,6 +22,7 @@ const PURE: &[&str] = &[
     "platform/served/",
     "platform/replica/",
     "platform/storage/",
+    "platform/gss/",
     "systems/etcd/core/",
     "systems/zookeeper/core/",
     "systems/gfs/names/",
@@ -132,7 +136,8 @@ fn pure_crates_use_nothing_impure() {
 /// Returns whether a file belongs to a pure crate, and is not an exhibit.
 fn is_pure(file: &str) -> bool {
     let is_exhibit = file.contains("/src/lab/") || file.ends_with("/exhibit.rs");
-    PURE.iter().any(|folder| file.starts_with(folder)) && file.contains("/src/") && !is_exhibit
+    let is_exempt = is_exhibit || file == GSS_SERVICE;
+    PURE.iter().any(|folder| file.starts_with(folder)) && file.contains("/src/") && !is_exempt
 }
 
 /// Returns whether `code` contains `word` as a whole word.

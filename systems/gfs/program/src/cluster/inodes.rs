@@ -12,6 +12,7 @@ use gfs_names::inodes::{self, Access, Reply, Turns};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
+use super::hints::{FileState, Hints};
 use super::{Failure, FileSystem, lock, unexpected};
 
 /// The time for which requests wait for format 9, which a new cluster has after a second.
@@ -33,6 +34,7 @@ pub struct Queues {
     turns: Turns,
     last: u64,
     waiting: HashMap<u64, oneshot::Sender<()>>,
+    hints: Hints,
     has_format_9: bool,
     /// The moment at which a request has first missed that format.
     awaited_since: Option<Instant>,
@@ -142,10 +144,21 @@ impl FileSystem {
     }
 
     /// Reads at most one piece. It is shorter if the file ends.
-    pub async fn read_at(&self, file: FileId, offset: u64, length: u32) -> Result<Bytes, Failure> {
-        let read = Read { file, offset, length, only: None, hint: None };
+    pub async fn read_at(
+        &self,
+        state: FileState,
+        offset: u64,
+        length: u32,
+    ) -> Result<Bytes, Failure> {
+        let hint = lock(&self.0.queues).hints.get(state);
+        let read = Read { file: state.file, offset, length, only: None, hint };
         match self.begin(Task::Read(read), None).wait().await? {
-            Outcome::Read(bytes, _) => Ok(bytes),
+            Outcome::Read(bytes, hint) => {
+                if let Some(source) = hint {
+                    lock(&self.0.queues).hints.note(state, source);
+                }
+                Ok(bytes)
+            }
             other => Err(unexpected(&other)),
         }
     }

@@ -2,6 +2,7 @@
 
 mod disk;
 mod disk_array;
+mod hints;
 mod inodes;
 mod links;
 mod reader;
@@ -38,6 +39,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use disk::{Disk, replica_files};
 use disk_array::Disks;
 pub use gfs::Failure;
+pub use hints::FileState;
 pub use links::GREETING;
 use links::Links;
 pub use reader::Reader;

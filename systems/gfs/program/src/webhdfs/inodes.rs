@@ -20,7 +20,7 @@ use super::call::Call;
 use super::error::{Error, Result};
 use super::response::{self, BYTES, Response};
 use super::transfer::next;
-use crate::cluster::{Failure, FileSystem};
+use crate::cluster::{Failure, FileState, FileSystem};
 
 /// A file, and the user for whom a gateway asks.
 struct Target {
@@ -122,11 +122,13 @@ impl Target {
     /// Reads the attributes before the bytes, so that the bytes are at least as new.
     async fn read(&self, offset: u64, count: u32) -> Result<Response> {
         let mut reply = self.query(Read::MayRead).await?;
-        let length = reply.own.after.as_ref().filter(|_| reply.result.is_ok());
-        let rest = length.map_or(0, |it| it.length.saturating_sub(offset));
         let mut data = Bytes::new();
-        if let count @ 1.. = rest.min(count.into()).min(PIECE as u64) {
-            match self.files.read_at(self.file, offset, count as u32).await {
+        if let (Ok(_), Some(attributes)) = (&reply.result, &reply.own.after)
+            && let rest = attributes.length.saturating_sub(offset)
+            && let count @ 1.. = rest.min(count.into()).min(PIECE as u64)
+        {
+            let state = FileState { file: self.file, changed: attributes.changed };
+            match self.files.read_at(state, offset, count as u32).await {
                 Ok(bytes) => data = bytes,
                 Err(failure) => reply.result = Err(refusal(failure)?),
             }
