@@ -46,6 +46,8 @@ pub(super) struct Healing {
     postponed: BTreeMap<ChunkId, Ticks>,
     /// The numbers of endangered and of missing chunks, in this pass and in the last one.
     counts: [(u64, u64); 2],
+    /// Whether a pass has ended. The first one waits for the reports of all chunkservers.
+    pub has_counted: bool,
     /// The tick at which this pass began, unless it has met a chunk that waits for a copy.
     whole_from: Option<Ticks>,
     /// The same for the last pass that has met none.
@@ -105,6 +107,7 @@ impl Master {
         self.healing.cursor = chunks.next().map_or(0, |(id, _)| id);
         if self.healing.cursor == 0 {
             self.healing.counts = [(0, 0), self.healing.counts[0]];
+            self.healing.has_counted = true;
             self.healing.last_whole_from =
                 self.healing.last_whole_from.max(self.healing.whole_from);
         }

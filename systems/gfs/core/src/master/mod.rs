@@ -130,12 +130,14 @@ impl Master {
         }
     }
 
-    /// Returns numbers for metrics and the console.
-    pub fn gauges(&self) -> [(&'static str, &'static str, i64); 3] {
+    /// Returns numbers for metrics and the console, given the number of all chunks.
+    pub fn gauges(&self, chunks: u64) -> [(&'static str, &'static str, i64); 4] {
         let (endangered, missing) = self.healing.counts();
+        let uncounted = if self.healing.has_counted { 0 } else { chunks };
         [
             ("endangered_chunks", "The chunks with too few replicas.", endangered as i64),
             ("missing_chunks", "The chunks without a live replica.", missing as i64),
+            ("uncounted_chunks", "The chunks that these two do not cover yet.", uncounted as i64),
             ("leases", "The chunks that have a primary.", self.leases.len() as i64),
         ]
     }

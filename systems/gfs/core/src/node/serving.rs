@@ -22,7 +22,9 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Node<O> {
             ("pushed_bytes", "The bytes that wait for a primary.", server.pushed_bytes as i64),
             ("tasks", "The reads and writes of its clients.", tasks as i64),
         ]);
-        report.gauges.extend(self.roles.master.iter().flat_map(|master| master.gauges()));
+        if let Some(master) = &self.roles.master {
+            report.gauges.extend(master.gauges(self.metadata().table.totals.chunks));
+        }
         if !self.roles.readiness.is_ready() {
             report.problem = Some("this node does not hold its share of the replicas yet");
         }

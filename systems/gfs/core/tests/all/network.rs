@@ -163,6 +163,11 @@ impl Network {
         self.nodes[usize::from(node)].status().problem.is_none()
     }
 
+    pub fn master(&self) -> Option<u16> {
+        let counts = |node: &Server| node.status().gauges.iter().any(|it| it.0 == "missing_chunks");
+        self.nodes.iter().position(counts).map(|node| node as u16)
+    }
+
     pub fn gauge(&self, node: u16, name: &str) -> i64 {
         let gauges = self.nodes[usize::from(node)].status().gauges;
         gauges.into_iter().find(|gauge| gauge.0 == name).unwrap().2

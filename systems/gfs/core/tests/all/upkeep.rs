@@ -74,3 +74,17 @@ fn read_errors_are_damage_only_if_they_last() {
         assert_eq!(network.gauge(2, "damaged_replicas") > 0, is_damage, "{millis} ms");
     }
 }
+
+#[test]
+fn a_new_master_says_that_it_has_not_counted_the_replicas_yet() {
+    let mut network = Network::new(None);
+    network.call(0, stream(1));
+    assert_eq!(network.gauge(0, "uncounted_chunks"), 0);
+    network.holds = |packet| packet.starts_with("n2>");
+    network.restart(0, network.files(0));
+    network.run_until(|network| network.master().is_some());
+    let master = network.master().unwrap();
+    assert!(network.gauge(master, "uncounted_chunks") > 0);
+    network.run_until(|network| network.gauge(master, "endangered_chunks") > 0);
+    assert_eq!(network.gauge(master, "uncounted_chunks"), 0);
+}

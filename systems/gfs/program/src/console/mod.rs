@@ -43,6 +43,14 @@ pub const PROFILE: Profile = Profile::new(
             FSCK,
         ),
         Alert::new(
+            Sum("uncounted_chunks"),
+            Severity::Warning,
+            "Chunks whose replicas the new master has not counted yet: {count}.",
+            "It waits until each node has reported, or has been silent for --repair-delay. Until \
+             then, any chunk may lack replicas, so remove no node. This command looks now:",
+            FSCK,
+        ),
+        Alert::new(
             Sum("damaged_replicas"),
             Severity::Warning,
             "Replicas with a wrong checksum since the start of {nodes}: {count}.",
