@@ -190,7 +190,13 @@ def check_mesh(browser, options):
     def put(agent, path, body):
         url = f"http://127.0.0.1:{PORT + 10 * agent}/v1/agent/{path}"
         request = urllib.request.Request(url, json.dumps(body).encode(), method="PUT")
-        urllib.request.urlopen(request, timeout=60).read()
+        # An agent gives up after 5 s on a slow store, and these requests are idempotent.
+        for attempts_left in reversed(range(12)):
+            try:
+                return urllib.request.urlopen(request, timeout=60).read()
+            except urllib.error.HTTPError as error:
+                if error.code != 503 or not attempts_left:
+                    raise
 
     with cluster(browser, options, "mesh", "--no-example") as pids:
         check = {"CheckID": "alive", "Name": MARKUP, "TTL": "1h", "Status": "passing"}

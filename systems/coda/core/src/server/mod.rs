@@ -20,7 +20,7 @@ use bytes::Bytes;
 use replica::{Machine, Operation};
 
 use crate::Volume;
-use crate::interface::{Command, Query, Reply};
+use crate::interface::{Command, Query, Refusal, Reply};
 use crate::object::{Object, PIECE_BYTES};
 use crate::transaction::PART_BYTES;
 pub use callbacks::Callbacks;
@@ -34,10 +34,6 @@ use upload::Upload;
 /// The size of a part beyond which it is refused: the usual one, and a change of 1,000 long names
 /// before and after, twice over.
 const MAX_PART_BYTES: usize = 6 * PART_BYTES;
-
-/// The response to a backup of format 6 that reaches an extended attribute.
-const OLD_BACKUP: &str = "the volume has extended attributes, which this program would leave out: \
-    take the backup with a newer synod-coda";
 
 /// The state that the jobs of a server share. A crash loses it, which only repeats some steps.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -182,7 +178,8 @@ impl Server {
             (State::Saving, Ok(Outcome::Reply(Reply::Page(page))))
                 if page.objects.iter().flat_map(|it| &it.1).any(Object::has_xattrs) =>
             {
-                return Step::Respond(Err(OLD_BACKUP.into()));
+                // After an error, the backup would go on at another server, as if it were a mount.
+                Response::Reply(Reply::Refused(Refusal::Malformed))
             }
             (State::Calling | State::Saving, Ok(Outcome::Reply(reply))) => Response::Reply(reply),
             (state, Ok(outcome)) => panic!("{outcome:?} is no result of a step of {state:?}."),

@@ -90,6 +90,7 @@ fn an_older_backup_is_refused_once_it_would_lack_attributes_and_an_older_mount_i
         let begun = server.begin_for(&mut peer, Request::Call(Operation::Read(pull.clone())), 0);
         let (mut job, Step::Volume(Operation::Read(query))) = begun else { panic!() };
         let last = server.resume(&mut job, Ok(Outcome::Reply(servers.volume.query(&query))));
-        assert_eq!(matches!(last, Step::Respond(Ok(_))), is_served, "{earlier_requests:?}");
+        let Step::Respond(Ok(coda::server::Response::Reply(reply))) = last else { panic!() };
+        assert_eq!(matches!(reply, Reply::Page(_)), is_served, "{earlier_requests:?}");
     }
 }

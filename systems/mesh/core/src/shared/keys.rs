@@ -14,7 +14,7 @@ use super::draft::{Draft, PENDING};
 use super::operation::Mutant;
 use super::rows::{Key, Row, Select, Span, Value};
 
-/// The maximum number of operations in a transaction. It is Consul's.
+/// The maximum number of operations in a transaction. It is that of Consul 1.7.
 pub const MAX_OPERATIONS: usize = 64;
 
 /// The maximum length of a key in bytes. A commit names it up to six times, so 64 of them and

@@ -21,6 +21,9 @@ const MAX_DEPTH: usize = 32;
 /// The maximum size of a compiled pattern in bytes.
 const MAX_PATTERN: usize = 64 << 10;
 
+/// The maximum number of patterns in an expression. A blocking query keeps them while it waits.
+const MAX_PATTERNS: usize = 16;
+
 /// An expression. Its fields exist in the rows for which it was parsed.
 pub enum Filter {
     Any(Vec<Filter>),
@@ -40,6 +43,7 @@ struct Parser<'a> {
     rest: &'a str,
     /// A row with every field. A map there has the key `*`, and a list one element.
     sample: &'a Value,
+    patterns: usize,
 }
 
 impl Filter {
@@ -48,7 +52,7 @@ impl Filter {
         if text.len() > MAX_LENGTH {
             return Err(format!("a filter has at most {MAX_LENGTH} bytes"));
         }
-        let mut parser = Parser { rest: text, sample };
+        let mut parser = Parser { rest: text, sample, patterns: 0 };
         let parsed = parser.either(0).and_then(|filter| match parser.rest.trim() {
             "" => Ok(filter),
             _ => Err(parser.expected("`and` or `or`")),
@@ -166,6 +170,10 @@ impl Parser<'_> {
         } else if self.word("contains") {
             Ok((first, Test::Contains(self.value()?), is_negated))
         } else if self.word("matches") {
+            self.patterns += 1;
+            if self.patterns > MAX_PATTERNS {
+                return Err(format!("it has more than {MAX_PATTERNS} patterns"));
+            }
             let pattern = RegexBuilder::new(&self.value()?).size_limit(MAX_PATTERN).build();
             Ok((first, Test::Matches(pattern.map_err(|error| error.to_string())?), is_negated))
         } else {
@@ -253,5 +261,18 @@ fn parse_truth(text: &str) -> Option<bool> {
         "1" | "t" | "T" | "true" | "True" | "TRUE" => Some(true),
         "0" | "f" | "F" | "false" | "False" | "FALSE" => Some(false),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expression_has_a_limited_number_of_patterns() {
+        let sample = serde_json::json!({ "ID": "" });
+        let parse = |count| Filter::parse(&vec!["ID matches `a`"; count].join(" or "), &sample);
+        assert!(parse(MAX_PATTERNS).is_ok());
+        assert!(parse(MAX_PATTERNS + 1).is_err_and(|why| why.contains("16 patterns")));
     }
 }
