@@ -263,16 +263,3 @@ fn parse_truth(text: &str) -> Option<bool> {
         _ => None,
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_expression_has_a_limited_number_of_patterns() {
-        let sample = serde_json::json!({ "ID": "" });
-        let parse = |count| Filter::parse(&vec!["ID matches `a`"; count].join(" or "), &sample);
-        assert!(parse(MAX_PATTERNS).is_ok());
-        assert!(parse(MAX_PATTERNS + 1).is_err_and(|why| why.contains("16 patterns")));
-    }
-}

@@ -120,6 +120,11 @@ fn checks_of_nodes_and_external_instances_reach_a_consistent_query() {
     );
     let found = b.get("catalog/service/web?consistent&filter=ServicePort==80");
     assert_eq!((&found[0]["Address"], &found[1]), (&json!("db.test"), &Value::Null));
+    for (patterns, status) in [(16, 200), (17, 400)] {
+        let filter = vec!["ServiceID%20matches%20far"; patterns].join("%20or%20");
+        let request = format!("GET catalog/service/web?filter={filter}");
+        assert_eq!(b.ask(&request, Value::Null).0, status);
+    }
     b.expect("node-meta=rack:r1", &["own"]);
     let tagged = json!({ "Service": "web", "ID": "own", "Tags": ["primary"] });
     a.ask(
