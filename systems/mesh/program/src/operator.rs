@@ -24,7 +24,7 @@ pub struct Members {
     /// The HTTP APIs of some agents. The first that can be reached is asked
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', conflicts_with = "address")]
     endpoints: Vec<Address>,
-    /// Remove the instances of this agent from the catalogue. It must have failed or left
+    /// Remove the instances of this agent from the catalog. It must have failed or left
     #[arg(long, value_name = "NAME")]
     remove: Option<String>,
     /// A file with the token of the agents
