@@ -1,4 +1,4 @@
-//! What the audit log says about a request.
+//! The audit log's entry for a request.
 
 use alloc::string::String;
 use core::net::IpAddr;

@@ -144,7 +144,7 @@ impl Head {
         let uri = if method == Method::CONNECT {
             uri
         } else {
-            target(&uri, host.as_ref().filter(|_| is_http2))?
+            target(&uri, if is_http2 { host.as_ref() } else { None })?
         };
         let mut head = Head {
             method,

@@ -99,7 +99,7 @@ struct Run<'a> {
     report: &'a mut Report,
 }
 
-/// What the clients and operators of a run do.
+/// The actions of the clients and operators of a run.
 #[derive(Clone, Copy, ValueEnum)]
 pub enum Workload {
     /// Write to random tables by their keys, through crashes

@@ -32,7 +32,7 @@ pub struct Write {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Stamp([u8; 16]);
 
-/// What happens to a record.
+/// The change of a record.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Update {
     /// It is added or replaced, with the wrong passwords that the new one has.

@@ -26,7 +26,7 @@ pub enum Task {
     Admin(Request),
 }
 
-/// What a task needs next.
+/// The next step of a task.
 pub enum Plan {
     Respond(Response),
     /// It reads the page after this name.

@@ -56,8 +56,9 @@ impl Deputy<'_> {
         let others = FORWARDED | PROXY | POSTDATED | RENEW | VALIDATE | ENC_TKT_IN_SKEY;
         let is_plain = !self.body.options.has(others) && !is_built_in(service);
         let text = "delegation gives only a plain ticket, to a service of this realm";
-        let record = self.record.filter(|_| is_plain);
-        let record = record.ok_or_else(|| Refusal::new(code::BADOPTION, text))?;
+        let (Some(record), true) = (self.record, is_plain) else {
+            return Err(Refusal::new(code::BADOPTION, text));
+        };
         match for_user {
             Some(item) if !is_proxy => self.for_itself(kdc, item, service).map(Some),
             _ => self.for_another(kdc, record, service, now).map(Some),

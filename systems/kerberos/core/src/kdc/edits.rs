@@ -212,7 +212,9 @@ impl View<'_> {
             choices.into_iter().find(|kinds| !kinds.is_empty()).unwrap_or_default().to_vec()
         };
         let mut history = core::mem::take(&mut record.account.history);
-        if let Some(key) = record.keys.first().filter(|_| record.principal.has_password) {
+        if record.principal.has_password
+            && let Some(key) = record.keys.first()
+        {
             history.push((*key, record.account.salts.get(&key.kind()).cloned()));
         }
         let forbidden = policy.map_or(0, |policy| policy.history as usize);

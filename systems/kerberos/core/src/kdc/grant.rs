@@ -123,7 +123,7 @@ impl Grant {
             return Ok(self.read());
         };
         let accepted = self.authenticate(kdc, request, ticket)?;
-        let client = client.filter(|_| accepted.ticket.realm == kdc.realm);
+        let client = if accepted.ticket.realm == kdc.realm { client } else { None };
         let mut order = self.admit_client(kdc, accepted, &issuer, client.as_ref(), now)?;
         self.admit_service(kdc, request, &mut order, &issuer, service)?;
         let deputy = Deputy {

@@ -42,7 +42,7 @@ pub struct Issue<'a> {
     pub login: Option<LoginReply>,
 }
 
-/// What only the response to a login says.
+/// The parts that only the response to a login has.
 pub struct LoginReply {
     /// How the client's key follows from its password.
     pub recipe: Preauthentication,
@@ -77,7 +77,9 @@ impl Issue<'_> {
         if let Some(login) = self.login {
             content.key_version = self.identity.map(|client| client.version.into());
             items.push(login.recipe);
-            if let Some((armor, _)) = armor.filter(|_| login.has_challenge) {
+            if login.has_challenge
+                && let Some((armor, _)) = armor
+            {
                 items.push(armor.answer_challenge(&client_key, self.terms.login_time, entropy));
             }
         }

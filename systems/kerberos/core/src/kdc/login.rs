@@ -63,7 +63,7 @@ struct Guess {
     refusal: Refusal,
 }
 
-/// What the node has read about the client and the service.
+/// The records that the node has read for the client and the service.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Parties {
     client: Identity,

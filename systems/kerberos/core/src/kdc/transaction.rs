@@ -20,7 +20,7 @@ use crate::fault::{Fault, Reason};
 use crate::password_policy::PasswordPolicy;
 use crate::principal::Principal;
 
-/// What a request has read and derived so far.
+/// The records and keys that a request has read and derived so far.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Transaction {
     author: Identity,
@@ -148,8 +148,11 @@ impl View<'_> {
 
     /// Returns a principal that must exist.
     pub fn principal(&self, name: &str) -> Result<Record, Stop> {
-        let stored = self.stored(name)?.filter(|_| PasswordPolicy::name_in(name).is_none());
-        Ok(self.kdc.record(name, stored.ok_or_else(|| Fault::unknown(name))?)?)
+        let is_policy = PasswordPolicy::name_in(name).is_some();
+        let (Some(stored), false) = (self.stored(name)?, is_policy) else {
+            return Err(Fault::unknown(name).into());
+        };
+        Ok(self.kdc.record(name, stored)?)
     }
 
     pub fn policy(&self, name: &str) -> Result<Option<PasswordPolicy>, Stop> {

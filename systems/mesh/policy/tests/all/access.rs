@@ -1,4 +1,4 @@
-//! Who may call.
+//! The rules that admit callers.
 
 use mesh_policy::{Access, Denial};
 

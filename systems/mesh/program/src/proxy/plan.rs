@@ -13,7 +13,7 @@ use spans::Rate;
 
 use super::config::{Config, RouteConfig, resolve};
 
-/// Where the settings come from.
+/// The source of the settings.
 pub enum Source {
     File(PathBuf),
     Flags(Box<Config>),
@@ -88,7 +88,7 @@ impl Plan {
         }
         for route in &config.upstream {
             let mut settings = route.settings(Direction::Outbound)?;
-            settings.tls = tls.clone().filter(|_| config.has_tls(route));
+            settings.tls = if config.has_tls(route) { tls.clone() } else { None };
             plan.add(route, settings, None)?;
         }
         plan.spans = config.collector()?.map(|endpoint| spans::Settings {

@@ -22,8 +22,9 @@ pub async fn log_in(
     backend::authentication(&mut output.buffer, backend::GSS, "");
     output.flush().await?;
     let frame = input.next(MAX_TOKEN).await?;
-    let token = frame.body.ok().filter(|_| frame.tag == b'p');
-    let token = token.ok_or_else(|| End::fatal("08P01", "expected a token of GSSAPI"))?;
+    let (b'p', Ok(token)) = (frame.tag, frame.body) else {
+        return Err(End::fatal("08P01", "expected a token of GSSAPI"));
+    };
     let login = service.accept(&token).map_err(|refusal| fail(&refusal.text))?;
     let principal = login.client.to_string();
     if *user != principal && names.user(&login.client, &login.service).as_ref() != Some(user) {

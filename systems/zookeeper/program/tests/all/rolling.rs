@@ -16,7 +16,9 @@ fn assert_has_the_data(site: &Site, id: u16) {
 
 #[test]
 fn three_servers_grow_to_five_and_move_to_the_last_three() {
-    let (mut site, all, last) = (founded(&[1, 2, 3]), [1, 2, 3, 4, 5], [3, 4, 5]);
+    let mut site = founded(&[1, 2, 3]);
+    let all = [1, 2, 3, 4, 5];
+    let last = [3, 4, 5];
     // Two new servers and one old one are a majority of the new list, and must found nothing.
     for id in [4, 5, 3] {
         site.start_among(id, &all);

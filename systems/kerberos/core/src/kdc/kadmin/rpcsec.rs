@@ -43,7 +43,7 @@ pub struct Channel {
     last_sequence: Option<u32>,
 }
 
-/// What a reply needs of its call.
+/// The parts of a call that its reply needs.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Header {
     pub xid: u32,

@@ -148,7 +148,7 @@ fn new_password(database: &Database) -> Change {
     let Reply::Snapshot(realm, found) = database.query(&Query::Snapshot(vec![name.clone()])) else {
         unreachable!("The realm is founded.")
     };
-    let Some(old) = found[0].as_ref().filter(|_| realm.format >= 3) else {
+    let (Some(old), 3..) = (&found[0], realm.format) else {
         return Change::Keys { name, keys, has_password: true };
     };
     let new =
