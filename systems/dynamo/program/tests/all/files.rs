@@ -59,6 +59,27 @@ fn filled_cluster() -> Cluster {
     cluster
 }
 
+/// Kills a node whose log names all its files, and returns them. A crash can also leave the output
+/// of a flush, or the files that it has replaced. A start removes those, and repairs none.
+fn kill_between_flushes(cluster: &mut Cluster, node: u16) -> Vec<PathBuf> {
+    let data = cluster.node_data(node);
+    let port = ports(cluster)[usize::from(node)];
+    cluster.kill(node);
+    wait_for("a run without a flush", || {
+        let before = data_files(&data);
+        cluster.restart(node).unwrap();
+        wait_for("the removal of unnamed files", || {
+            let size = |path: &PathBuf| fs::metadata(path).ok().map(|it| it.len());
+            let sizes: Vec<u64> = data_files(&data).iter().map(size).collect::<Option<_>>()?;
+            let is_tidy = sizes.iter().sum::<u64>() == gauge(&[port], "file_bytes");
+            (is_tidy && !sizes.contains(&0)).then_some(())
+        });
+        cluster.kill(node);
+        let after = data_files(&data);
+        after.iter().all(|path| before.contains(path)).then_some(after)
+    })
+}
+
 #[test]
 fn keys_in_files_change_and_outlast_a_crash_and_a_backup_of_the_directory() {
     let data = tempfile::tempdir().unwrap();
@@ -124,8 +145,7 @@ fn keys_move_to_files_with_less_memory_and_back_with_a_policy_of_eviction() {
 fn damaged_files_and_a_lost_disk_are_replaced_from_the_files_of_other_nodes() {
     let mut cluster = filled_cluster();
     let ports = ports(&cluster);
-    cluster.kill(1);
-    let files = data_files(&cluster.node_data(1));
+    let files = kill_between_flushes(&mut cluster, 1);
     fs::remove_file(&files[0]).unwrap();
     files[1..8].iter().for_each(|path| damage(path));
     cluster.restart(1).unwrap();
