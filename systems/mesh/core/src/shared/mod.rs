@@ -23,6 +23,7 @@ pub use operation::{Mutant, Operation, Reply, Request, Step};
 pub use reaper::Chore;
 pub(crate) use reaper::Reaper;
 pub use replica::{Replica, Update};
+#[cfg(feature = "lab")]
 pub(crate) use rows::Key;
 pub use rows::{Answer, COPIED, Call, Condition, Row, Select, Span, Value, Write};
 pub use sessions::{LIVENESS, Session};
