@@ -10,6 +10,12 @@ use regex_lite::Regex;
 /// A figure from fewer rounds is rough.
 pub const RELIABLE_ROUNDS: u32 = 3;
 
+const USUAL_SECONDS: u64 = 2;
+const USUAL_WRITES: u64 = 1_000_000;
+
+/// A table with more figures for each point is too wide to have them side by side.
+const MAX_FIGURES_IN_ROW: usize = 3;
+
 /// A benchmark of a system.
 pub struct Benchmark {
     pub name: &'static str,
@@ -45,13 +51,13 @@ pub struct Contender {
 #[derive(Args)]
 pub struct Size {
     /// How long each rate is measured, after one second that does not count
-    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = USUAL_SECONDS, value_parser = clap::value_parser!(u64).range(1..))]
     pub seconds: u64,
     /// Measure only the rates whose names match this regular expression
     #[arg(long, value_name = "REGEX", value_parser = Regex::new)]
     pub points: Option<Regex>,
     /// The number of writes in the benchmarks that fill a store
-    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = USUAL_WRITES, value_parser = clap::value_parser!(u64).range(1..))]
     pub writes: u64,
     /// The MiB of data in the benchmarks that write much: 4096 for GFS, 1024 for MapReduce, and
     /// 3072 for Spanner and Dynamo
@@ -63,6 +69,24 @@ impl Size {
     /// Returns whether a rate is to be measured.
     pub fn includes(&self, point: &str) -> bool {
         self.points.as_ref().is_none_or(|points| points.is_match(point))
+    }
+
+    /// Returns the flags that differ from their defaults, each after a space.
+    pub fn flags(&self) -> String {
+        let mut flags = String::new();
+        if self.seconds != USUAL_SECONDS {
+            flags += &format!(" --seconds {}", self.seconds);
+        }
+        if self.writes != USUAL_WRITES {
+            flags += &format!(" --writes {}", self.writes);
+        }
+        if let Some(mib) = self.mib {
+            flags += &format!(" --mib {mib}");
+        }
+        if let Some(points) = &self.points {
+            flags += &format!(" --points '{points}'");
+        }
+        flags
     }
 }
 
@@ -98,6 +122,75 @@ impl Samples {
     /// Returns whether nothing was measured.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
+    }
+
+    /// Returns a table for the manual, with a row for each point if its figures fit side by side.
+    /// The first figure then has its range and the ratios, and the others only their medians.
+    pub fn compact(&self) -> String {
+        let points = distinct(self.rows.iter().map(|row| row.0.as_str()));
+        let figures = distinct(self.rows.iter().map(|row| row.1.as_str()));
+        let has_first = |point: &&str| self.values(point, figures[0]).is_some();
+        let is_wide = figures.len() <= MAX_FIGURES_IN_ROW && points.iter().all(has_first);
+        let mut rows = Vec::new();
+        if is_wide {
+            for point in points {
+                rows.push((point.to_string(), self.cells(point, &figures)));
+            }
+        } else {
+            for (point, figure, _) in &self.rows {
+                rows.push((format!("{point}: {figure}"), self.cells(point, &[figure])));
+            }
+        }
+
+        let mut titles = Vec::new();
+        for contender in &self.contenders {
+            if is_wide {
+                titles.push(format!("{contender}: {}", figures[0]));
+                titles.extend(figures[1..].iter().map(ToString::to_string));
+            } else {
+                titles.push(contender.to_string());
+            }
+        }
+        let ours = self.contenders[0];
+        titles.extend(self.contenders[1..].iter().map(|other| format!("{ours} / {other}")));
+        let mut table =
+            format!("| point | {} |\n|---|{}\n", titles.join(" | "), "---:|".repeat(titles.len()));
+        for (name, cells) in rows {
+            table += &format!("| {name} | {} |\n", cells.join(" | "));
+        }
+        table
+    }
+
+    /// Returns the figures of each contender at a point, and then the ratios of the first figure.
+    fn cells(&self, point: &str, figures: &[&str]) -> Vec<String> {
+        let summary = |figure, contender: usize| summarise(&self.values(point, figure)?[contender]);
+        let mut cells = Vec::new();
+        for contender in 0..self.contenders.len() {
+            for (index, figure) in figures.iter().enumerate() {
+                cells.push(match summary(figure, contender).map(|it| it.map(number)) {
+                    Some([min, median, max]) if index == 0 && min != max => {
+                        format!("{median} ({min}..{max})")
+                    }
+                    Some([_, median, _]) => median,
+                    None => String::new(),
+                });
+            }
+        }
+        for other in 1..self.contenders.len() {
+            cells.push(match (summary(figures[0], 0), summary(figures[0], other)) {
+                (Some([_, ours, _]), Some([_, theirs, _])) if theirs > 0.0 => {
+                    format!("{:.2}", ours / theirs)
+                }
+                _ => String::new(),
+            });
+        }
+        cells
+    }
+
+    /// Returns the values of each contender.
+    fn values(&self, point: &str, figure: &str) -> Option<&[Vec<f64>]> {
+        let row = self.rows.iter().find(|row| row.0 == point && row.1 == figure)?;
+        Some(&row.2)
     }
 }
 
@@ -139,6 +232,17 @@ pub fn caption(rounds: u16) -> String {
     let is_rough = u32::from(rounds) < RELIABLE_ROUNDS;
     let warning = if is_rough { ", so the figures are rough" } else { "" };
     format!("*{basis}{warning}.*")
+}
+
+/// Returns each name once, in the order of their first appearance.
+fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    let mut found = Vec::new();
+    for name in names {
+        if !found.contains(&name) {
+            found.push(name);
+        }
+    }
+    found
 }
 
 /// Returns the minimum, the median and the maximum.
@@ -193,5 +297,30 @@ mod tests {
 | stall | ms | 2.50 | 2.50..2.50 | | | |
 ";
         assert_eq!(samples.to_string(), expected);
+    }
+
+    #[test]
+    fn the_manual_has_a_row_for_each_point_if_all_share_their_first_figure() {
+        let mut samples = Samples::new(vec!["synod", "etcd"]);
+        for (contender, rate) in [("synod", 30.0), ("synod", 10.0), ("etcd", 5.0)] {
+            samples.add(contender, "put", "requests/s", rate);
+            samples.add(contender, "put", "MiB", rate + 1.0);
+        }
+        let wide = "\
+| point | synod: requests/s | MiB | etcd: requests/s | MiB | synod / etcd |
+|---|---:|---:|---:|---:|---:|
+| put | 20 (10..30) | 21 | 5 | 6 | 4.00 |
+";
+        assert_eq!(samples.compact(), wide);
+
+        samples.add("synod", "stall", "ms", 2.5);
+        let long = "\
+| point | synod | etcd | synod / etcd |
+|---|---:|---:|---:|
+| put: requests/s | 20 (10..30) | 5 | 4.00 |
+| put: MiB | 21 (11..31) | 6 | 3.50 |
+| stall: ms | 2.50 |  |  |
+";
+        assert_eq!(samples.compact(), long);
     }
 }

@@ -24,6 +24,8 @@ pub const PRINCIPALS: Benchmark = Benchmark {
     round: principals,
 };
 
+const RATE: &str = "requests/s";
+
 /// Runs a short load.
 pub fn train(program: &Path, profiles: &Path) -> Result<()> {
     let mut realm = Realm::of_synod(program, 3, |up| _ = up.env("LLVM_PROFILE_FILE", profiles))?;
@@ -43,7 +45,7 @@ fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
                 false => Realm::of_synod(&contender.program, nodes, |_| {})?,
             };
             measure(&realm, round, clients, |what, it| {
-                samples.add(contender.name, &point, what, it)
+                samples.add(contender.name, &format!("{what}, {point}"), RATE, it)
             })?;
         }
     }
@@ -62,7 +64,9 @@ fn principals(round: &Round, samples: &mut Samples) -> Result<()> {
                 }
             }
             let point = format!("at least {} principals", count.max(5));
-            measure(&realm, round, 64, |what, it| samples.add(contender.name, &point, what, it))?;
+            measure(&realm, round, 64, |what, it| {
+                samples.add(contender.name, &format!("{what}, {point}"), RATE, it)
+            })?;
         }
     }
     Ok(())
@@ -80,7 +84,7 @@ fn measure(
 ) -> Result<()> {
     for operation in ["ticket", "login"] {
         let words = format!("{operation} --clients {clients} --seconds {}", round.size.seconds);
-        add(&format!("{operation}s per second"), load(realm, round.generator, &words)?);
+        add(&format!("{operation}s"), load(realm, round.generator, &words)?);
     }
     Ok(())
 }

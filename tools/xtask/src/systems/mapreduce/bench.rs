@@ -77,10 +77,9 @@ impl Job {
         for contender in &round.contenders {
             let own = seconds(self.command(contender)?.current_dir(folder))?;
             shell("sort -m out/part-* | cmp - expected && rm -r out", folder).read()?;
-            samples.add(contender.name, &point, "s", own);
-            samples.add(contender.name, &point, "s of sort", plain);
-            samples.add(contender.name, &point, "time : sort", own / plain);
+            samples.add(contender.name, &point, "MiB/s", mib as f64 / own);
         }
+        samples.add("sort", &point, "MiB/s", mib as f64 / plain);
         Ok(())
     }
 

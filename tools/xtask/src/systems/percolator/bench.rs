@@ -52,11 +52,11 @@ fn cost(round: &Round, samples: &mut Samples) -> Result<()> {
             let rates = Vec::from_iter(figures(&servers, round, &flags)?.iter().map(|it| it.rate));
             for (pair, noun) in rates.chunks_exact(2).zip(["writes", "reads"]) {
                 let mut add = |what, value| {
-                    samples.add(contender.name, &point, &format!("{noun}: {what}"), value);
+                    samples.add(contender.name, &format!("{noun}, {point}"), what, value);
                 };
-                add("plain, per second", pair[0]);
-                add("transactions per second", pair[1]);
-                add("ratio", pair[0] / pair[1]);
+                add("transactions/s", pair[1]);
+                add("plain requests/s", pair[0]);
+                add("ratio", pair[1] / pair[0]);
             }
         }
     }

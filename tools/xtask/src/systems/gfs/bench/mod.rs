@@ -114,8 +114,7 @@ fn streams(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
     let (mib, target) = (round.size.mib.unwrap_or(USUAL_MIB), Target::start(contender)?);
     let warm_up = WARM_UP_MIB.min(mib);
     target.write(0, warm_up).and_then(|()| target.read(0, warm_up))?;
-    let written = rate(mib, 1, |_| target.write(1, mib))?;
-    add("write", "MiB/s", written);
+    add("write", "MiB/s", rate(mib, 1, |_| target.write(1, mib))?);
     add("read", "MiB/s", rate(mib, 1, |_| target.read(1, mib))?);
     drop(target);
     if !contender.is_peer {
@@ -125,7 +124,6 @@ fn streams(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
             Ok(fill(&mut file, mib).and_then(|()| file.sync_all())?)
         })?;
         add("three plain synced copies", "MiB/s", plain);
-        add("write", "% of three plain copies", 100.0 * written / plain);
     }
     Ok(())
 }

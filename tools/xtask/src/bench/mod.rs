@@ -1,11 +1,14 @@
 //! `cargo xtask bench`: measures a system beside its peer.
 
+mod record;
+
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use clap::Args;
 
-use crate::measure::{Benchmark, Contender, Round, Samples, Size, caption};
+use self::record::{Section, ensure_quiet};
+use crate::measure::{Benchmark, Contender, RELIABLE_ROUNDS, Round, Samples, Size, caption};
 use crate::process::Run;
 use crate::steps::{choose, help_list};
 use crate::system::System;
@@ -21,6 +24,7 @@ its absolute figures. The measured program generates the load for all, with its 
   cargo xtask bench etcd --peer etcd --points '^put'   some of them, beside the installed etcd
   cargo xtask bench etcd --against old/synod           what a change costs or gains
   cargo xtask bench etcd failover rolling --rounds 10
+  cargo xtask bench zookeeper rates --record           update the table in the manual
   cargo xtask bench checker paxos-3                    the model checker beside stateright";
 
 /// The benchmark of the model checker, which is a workspace of its own.
@@ -49,6 +53,10 @@ pub struct Bench {
     /// How often everything is measured
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
+    /// Write the tables into docs/systems/SYSTEM/performance.md. It needs three rounds and a quiet
+    /// machine
+    #[arg(long, requires = "system", conflicts_with_all = ["against", "no_peer"])]
+    record: bool,
     #[command(flatten)]
     size: Size,
 }
@@ -56,6 +64,8 @@ pub struct Bench {
 impl Bench {
     /// Measures, and prints a table for each benchmark.
     pub fn run(self) -> Result<()> {
+        let is_reliable = u32::from(self.rounds) >= RELIABLE_ROUNDS;
+        ensure!(is_reliable || !self.record, "--record needs at least {RELIABLE_ROUNDS} rounds");
         if self.system.as_deref() == Some(CHECKER) {
             return self.checker();
         }
@@ -66,12 +76,26 @@ impl Bench {
             }
             let contenders = self.contenders(system, benchmarks.iter().any(|it| it.has_peer))?;
             for benchmark in benchmarks {
+                let section = self.record.then(|| Section::find(system.name, benchmark.name));
+                let section = section.transpose()?;
                 let samples = self.measure(benchmark, &contenders)?;
                 println!("\n{} {}: {}\n", system.name, benchmark.name, benchmark.about);
                 println!("{}\n\n{samples}", caption(self.rounds));
+                if let Some(section) = section {
+                    section.record(&self.flags(), self.rounds, &contenders[0].program, &samples)?;
+                }
             }
         }
         Ok(())
+    }
+
+    /// Returns the flags that repeat this measurement, each after a space.
+    fn flags(&self) -> String {
+        let mut flags = self.size.flags();
+        if u32::from(self.rounds) != RELIABLE_ROUNDS {
+            flags += &format!(" --rounds {}", self.rounds);
+        }
+        flags
     }
 
     fn contenders(&self, system: &System, has_peer: bool) -> Result<Vec<Contender>> {
@@ -94,6 +118,9 @@ impl Bench {
         let mut samples = Samples::new(contenders.iter().map(|it| it.name).collect());
         let (generator, size) = (&all[0].program, &self.size);
         let mut round = Round { contenders, generator, size, no_peer: self.no_peer };
+        if self.record {
+            ensure_quiet()?;
+        }
         for number in 1..=self.rounds {
             eprintln!("== {}, round {number} of {}", benchmark.name, self.rounds);
             (benchmark.round)(&round, &mut samples)?;
@@ -107,7 +134,8 @@ impl Bench {
     fn checker(&self) -> Result<()> {
         let programs = [&self.program, &self.against, &self.peer];
         let is_plain = programs.iter().all(|it| it.is_none()) && self.size.points.is_none();
-        ensure!(is_plain && !self.no_peer, "`bench checker` takes only points and --rounds");
+        let has_flags = self.no_peer || self.record;
+        ensure!(is_plain && !has_flags, "`bench checker` takes only points and --rounds");
         cargo("run --release --manifest-path tools/bench/beside/Cargo.toml -- --rounds")
             .arg(self.rounds.to_string())
             .args(&self.benchmarks)
