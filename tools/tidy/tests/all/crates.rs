@@ -66,21 +66,20 @@ fn some_crates_stay_apart() {
     report(&violations);
 }
 
+/// A reason is a comment at the end of the library's line, in any manifest.
 #[test]
-fn every_library_has_a_reason_and_every_reason_a_library() {
-    let (crates, page) = (crates(), read("docs/internals/dependencies.md"));
+fn every_library_has_a_reason() {
+    let (crates, manifests) = (crates(), files("Cargo.toml"));
     let is_own = |name: &str| crates.iter().any(|own| own.name == name);
     let users = crates.iter().filter(|user| user.name != "features");
     let used = users.flat_map(|user| &user.dependencies).map(String::as_str);
     let used: BTreeSet<&str> = used.filter(|name| !is_own(name)).collect();
-    let table = page.split("\n## ").next().unwrap_or_default();
-    let rows = table.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
-    let listed: BTreeSet<&str> = rows.collect();
-    let missing = used.difference(&listed).map(|name| format!("no reason for {name}"));
-    let unused = listed.difference(&used).map(|name| format!("nobody uses {name}"));
-    report(&Vec::from_iter(
-        missing.chain(unused).map(|it| format!("docs/internals/dependencies.md: {it}")),
-    ));
+    let lines = manifests.iter().flat_map(|(_, text)| text.lines());
+    let commented = lines.filter(|line| line.contains(" # "));
+    let explained: BTreeSet<&str> =
+        commented.filter_map(|line| line.split([' ', '.']).next()).collect();
+    let missing = used.difference(&explained);
+    report(&Vec::from_iter(missing.map(|name| format!("no Cargo.toml has a reason for {name}"))));
 }
 
 /// A library without tests says `test = false`, so that it is not compiled twice.
