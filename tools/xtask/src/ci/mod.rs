@@ -1,4 +1,7 @@
 //! `cargo xtask ci`: what every change must pass.
+//!
+//! The step `package` starts every system with the arguments of its systemd unit and of its
+//! Kubernetes manifest, and sends it a request. It needs root or user namespaces.
 
 mod background;
 mod campaign;

@@ -1,4 +1,14 @@
 //! `cargo xtask compat`: checks the promises to the releases.
+//!
+//! The systems' own tests also serve kept samples of data directories and backups.
+//!
+//! `RESPELLED` in `flags.rs` lists the exceptions for flags. The types of a system's inner crates
+//! may gain variants and fields; `OFFERED` in `api.rs` names the crates whose types may not.
+//! `superseded.txt` lists the uses that contradict a later release, each of which has a step in
+//! docs/operations/upgrades.md.
+//!
+//! For a new release, add its commit to `RELEASES` in `release.rs`, copy the last `json.txt`,
+//! append steps for what is new, and run `cargo xtask compat --record COMMIT`.
 
 pub mod api;
 mod flags;

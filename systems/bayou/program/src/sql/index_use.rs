@@ -5,6 +5,9 @@
 //! because the view may never end. No statement can therefore use both.
 //!
 //! Outcomes depend on these rules, so they must not change within a format.
+//!
+//! FTS5 may take ten times `--max-steps` in a new write. In a redo it has no limit, or 640 times as
+//! many if an index reads a view and the statement uses none with `contentless_delete`.
 
 use std::collections::BTreeSet;
 

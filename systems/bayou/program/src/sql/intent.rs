@@ -3,6 +3,49 @@
 //! The same SQL can mean something else after other writes: `WHERE id = 7` finds another row once
 //! SQLite has given that rowid away. So the replica that accepts a write adds its *premises*: the
 //! facts on which its meaning rests. Every replica fails the write if one is false.
+//!
+//! # When a write names a row
+//!
+//! A key is the primary key, the rowid, or any unique index: also one of several columns, of an
+//! expression, or with `WHERE`. A statement *names* a row if it equates each part of a key with a
+//! constant, a parameter or an expression of them. Some parts may be scalar subqueries. The values
+//! can come from the rows of `WITH`, `VALUES`, `json_each` or any other query that reads no table.
+//! They can pass through a join, a foreign key, and up to four views or triggers. Only the primary
+//! accepts a `NATURAL JOIN` with a subquery or such rows.
+//!
+//! A row that a write changes is also named if the write spells its key elsewhere, or takes the key
+//! from another table, as in `id IN (SELECT note FROM picks)`. In the second case the row may be
+//! gone, and it may get another rowid if that column refers to it. A join by a foreign key names no
+//! row.
+//!
+//! # When a key names the same row
+//!
+//! A key still names the same row after:
+//!
+//! - one write deletes a primary key and inserts it again, as `REPLACE` does;
+//! - a `REPLACE` by a unique value, if the table has no primary key, or for a write that is an
+//!   upsert or a `REPLACE`;
+//! - a rebuild in one write, whose `INSERT ... SELECT` copies the key's columns from the old table.
+//!
+//! It names another row after:
+//!
+//! - one write deletes a row or updates its key, and a later one gives the key to a row;
+//! - a `DELETE` and an `INSERT` of a unique value in one write, or any other `REPLACE` by one;
+//! - any other change that gives a table's name to another table.
+//!
+//! The names of columns pass from one column to another as primary keys do. If the row is deleted
+//! and its key is free, a `DELETE` changes nothing. An upsert, `OR IGNORE` or `REPLACE` by the
+//! primary key then inserts it again, and the later writes of the same replica apply to it.
+//!
+//! A row that comes from a query or a trigger counts as the same only if it has the same values, by
+//! a 32-bit checksum. The values may differ if:
+//!
+//! - the key is a constant, or the query reads no table;
+//! - a single `SELECT` copies the key from the keys of a table without tentative rows, or from text
+//!   that is no key, and no key of that table has since passed to another row;
+//! - a trigger inserts the row with `VALUES`, for a statement that lists its rows or names them by
+//!   key;
+//! - one write rebuilds a table and copies its keys, and the key is a rowid or committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;

@@ -3,6 +3,16 @@
 //! The premises of a write describe the rows that have its keys now, and the client may mean their
 //! predecessors. The history has the write that has last taken or given each key. A session that
 //! has not seen that write cannot know the present row.
+//!
+//! Where a replica cannot tell, it refuses too. Since the session's read of the key, these suffice:
+//!
+//! - for a key with a collation, an expression or a `WHERE`: another client has given it to a row,
+//!   even for the first time;
+//! - for the rowid of a table with another primary key: another client has deleted a row of that
+//!   table, or changed a key;
+//! - for a write that only the primary accepts: any key may have changed hands in a table that the
+//!   write uses. The session must then read all keys of that table;
+//! - for any key: redos have fallen between seven or more of its reads.
 
 use bayou::WriteId;
 use rusqlite::Connection;

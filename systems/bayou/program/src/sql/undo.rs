@@ -4,6 +4,11 @@
 //! rows are the same in both databases, so undoing copies just these from the committed one. The
 //! same triggers enforce the limits on rowids and on the bytes of rows, and fill the journal.
 //! The tables in which FTS5 stores an index cannot have triggers, so a hook notes their rows.
+//!
+//! The whole database is copied instead if a tentative write has changed the schema, more than
+//! about 30,000 rows (half as many if it deletes them), a table of FTS5 with `contentless_delete`,
+//! or a row that `INSERT` cannot restore. Each write that runs out of steps, or fails with the
+//! clause `ROLLBACK`, restarts the redo.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};

@@ -2,6 +2,12 @@
 //!
 //! A memtable holds a few writes, a block a row or two, and a log record a part of an entry. So
 //! crashes fall inside compactions, splits, merges and moves.
+//!
+//! The simulation does not cover the classification of errors from GFS and the lock service, the
+//! admission of requests, the numbers of joining servers, or a full or wiped GFS. Its clients use
+//! no sketches, garbage collection by age or regular expressions, and no rows of a table that is
+//! being deleted. Only the comparison with the reference model covers filters of time and large
+//! values in wide rows.
 
 mod backend;
 mod checks;

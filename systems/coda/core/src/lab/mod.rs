@@ -1,5 +1,13 @@
 //! Coda in the lab: the served volume, server and cache managers on the model of GFS, with
 //! programs that use a few names.
+//!
+//! The simulation does not cover:
+//!
+//! - the mount's threads, which pace the log and retry downloads, or the heartbeat of a watch;
+//! - the merges of older clients, git's `packed-refs` and pruned objects, the repair of a tree, and
+//!   leases that end while a lock is held;
+//! - a disk that fills up during a reintegration, and a server's full disk;
+//! - a request to GFS that outlasts the ten minutes for which garbage stays.
 
 mod checks;
 mod client;

@@ -1,4 +1,14 @@
 //! The store in the lab.
+//!
+//! The simulations and the checker have these gaps:
+//!
+//! - The queues, flow control and timeouts of watches and locks are not simulated, nor are tokens.
+//! - Simulated runs that both repair logs and change the members check only safety.
+//! - `store-members` has no damaged logs, moved members, restored or forced clusters, or
+//!   authentication. Its operator wipes at most as many nodes as the cluster tolerates, and waits
+//!   until every founder has been ready.
+//! - etcd's state machine and leader leases have too many states for the checker. There, no request
+//!   meets a leader change, no node restarts from a checkpoint, and no disk is lost.
 
 mod services;
 mod store;

@@ -12,6 +12,16 @@
 //! | each job on files | `jobs` |
 //! | all nodes, during a run and at its end | `checks`, `rest` |
 //! | each command on a master's state alone, and the roles without consensus | `rehearsal` |
+//!
+//! Half of the simulation is the rehearsal; `--mutant` and `--set rehearses=false` leave it out.
+//! These are not simulated:
+//!
+//! - a takeover of a whole cluster, apart from its effect on the master's state;
+//! - default ACLs, differences between snapshots, and the limits that are constants;
+//! - nodes and file formats of older releases;
+//! - nodes with several disks, which only tests of the core and of real processes cover;
+//! - what clients see after data loss on several disks, and the final state with a node that never
+//!   returns.
 
 mod actions;
 mod checks;

@@ -1,4 +1,18 @@
 //! Connections, TLS, framing and the limits on memory. Nothing here knows a method of the API.
+//!
+//! # Limits for slow or hostile clients
+//!
+//! - Request headers have at most 16 KiB over HTTP/2, and 64 KiB over HTTP/1.1. Larger ones get the
+//!   status 431.
+//! - Half-sent requests above 4 KiB take at most 64 MiB a connection, and 192 MiB a node. Further
+//!   ones get `too many requests`.
+//! - While a node holds more than 128 MiB of them, a request must arrive within 5 s, without a
+//!   pause of half a second.
+//! - Only unread responses above 4 KiB count towards their limit.
+//! - Unread events take at most 1 MiB a stream (16 MiB in fragments), and 128 MiB a connection.
+//!   Beyond that, its watchers wait and catch up later.
+//! - A connection has at most 16,384 pending or unread keep-alives. Beyond that, the stream waits.
+//! - At most 1,024 logins a node wait for a check. Further ones get `too many requests`.
 
 pub mod authority;
 pub mod connections;
