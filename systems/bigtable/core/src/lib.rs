@@ -21,6 +21,41 @@
 //! 4. A file is deleted only when no later change can name it.
 //!
 //! Only responses that log nothing rest on clocks: a server stops before its lease can have ended.
+//!
+//! Renaming a dead server's log could not replace rule 1, because GFS commits an append that has
+//! begun before the rename. A server never resumes a session that it has ended, because a restored
+//! lock service can bring its lock back.
+//!
+//! # Stored data
+//!
+//! | where | name | content |
+//! |---|---|---|
+//! | lock service | `locks/servers/NODE` | a server's lock; its first revision is the *session* |
+//! | | `locks/master` | the master's lock, under the lease of that server's lock |
+//! | | `root` | the SSTables of METADATA, and its redo point |
+//! | GFS | `sstables/SESSION-N` | an SSTable of at most 8 MiB, or with one larger row |
+//! | | `logs/SESSION-N` | a segment of a server's commit log |
+//! | | `metadata-sstables/`, `metadata-logs/` | the same for METADATA |
+//! | | `roots/REVISION-…` | a copy of `root`, for its recovery |
+//!
+//! Blocks and records are compressed with LZ4 if that saves an eighth. The block cache has half of
+//! the memory, and the memtables an eighth, at most 64 MiB.
+//!
+//! A restore prepares each table as `ID.restoring-NUMBER`, and one write to METADATA renames them
+//! all (`synod.bigtable.v1.Tables/RenameTables`). It lifts the limit of a row by a first mutation
+//! that deletes from the column `\0synod/restore`.
+//!
+//! # Compactions
+//!
+//! | kind | begins when | does |
+//! |---|---|---|
+//! | minor | the memtables or their log reach half their limit | writes the oldest as a run |
+//! | merging | four adjacent runs have similar sizes, or there are over twelve | keeps deletions |
+//! | major | such a merge has the oldest run, or a day has passed | also drops deletions |
+//!
+//! An operator or a large `DropRowRange` also starts a major one. A server runs three minor
+//! compactions and one other at a time. One tablet at a time moves if the servers' numbers of
+//! tablets differ by two, or if one has twice the load of another for 10 s.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
