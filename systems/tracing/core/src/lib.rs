@@ -39,6 +39,7 @@ pub mod limits;
 mod mutant;
 pub mod otlp;
 pub mod overview;
+mod parts;
 pub mod question;
 pub mod schema;
 pub mod search;

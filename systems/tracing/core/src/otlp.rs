@@ -8,7 +8,7 @@ use crate::id::{SpanId, TraceId};
 use crate::wire::{Content, fields, last, repeated};
 
 /// The name that OpenTelemetry gives a service without one.
-const UNKNOWN_SERVICE: &[u8] = b"unknown_service";
+pub(crate) const UNKNOWN_SERVICE: &[u8] = b"unknown_service";
 
 /// The attributes with which a span names what it calls, the most specific one first.
 const CALLEE_KEYS: [&str; 5] =

@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::id::{SpanId, TraceId};
+use crate::parts;
 use crate::question::{Answer, Outline, Position};
 use crate::trace::find_parent;
 
@@ -155,8 +156,7 @@ impl Traffic {
 }
 
 fn distinct(mut outlines: Vec<Outline>) -> Vec<Outline> {
-    outlines.sort_unstable();
-    outlines.dedup();
+    parts::join_outlines(&mut outlines);
     outlines
 }
 

@@ -2,6 +2,7 @@
 //!
 //! No function here recurses, so a chain of any depth is safe.
 
+use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -10,6 +11,7 @@ use crate::Mutant;
 use crate::clocks::{self, Reading};
 use crate::id::SpanId;
 use crate::otlp::{self, Origin, Span, text_attribute};
+use crate::parts;
 
 /// The spans of a trace in the order of a waterfall: each before its children, and siblings by
 /// their starts.
@@ -24,10 +26,14 @@ pub struct Trace<'a> {
 /// A span in its tree.
 #[derive(Clone, Debug)]
 pub struct Node<'a> {
-    /// The span as it was sent.
+    /// The span as it was sent, with the scalar fields that only its parts have.
     pub span: Span<'a>,
+    /// The messages of its further parts, if its tracer has reported it more than once.
+    pub parts: Vec<&'a [u8]>,
     /// Its message `InstrumentationScope`.
     pub scope: &'a [u8],
+    /// The URL of its scope's schema.
+    pub schema_url: &'a [u8],
     /// The index of its resource.
     pub resource: usize,
     /// The index of its parent.
@@ -51,7 +57,15 @@ pub enum Flaw {
     SharedId,
 }
 
-impl Node<'_> {
+impl<'a> Node<'a> {
+    /// Returns its message `Span`, with the attributes, events and links of all its parts.
+    pub fn message(&self) -> Cow<'a, [u8]> {
+        if self.parts.is_empty() {
+            return self.span.bytes.into();
+        }
+        parts::encode(&self.span, &self.parts).into()
+    }
+
     /// Returns its start on the clock of its root.
     pub fn start(&self) -> u64 {
         (i128::from(self.span.start) + self.shift).clamp(0, u64::MAX.into()) as u64
@@ -70,13 +84,15 @@ impl<'a> Trace<'a> {
         // An exporter that gets no acknowledgement sends its spans again, perhaps elsewhere.
         let identity = |it: &Node<'a>| {
             let resource = &trace.resources[it.resource];
-            let order = (it.span.id, it.span.start, it.span.end, it.span.name, resource.service);
+            let time = parts::order(it.span.start, it.span.duration() > 0);
+            let order = (it.span.id, time, it.span.end, it.span.name, resource.service);
             (order, it.span.bytes, it.scope, resource.resource)
         };
         trace.nodes.sort_by(|a, b| identity(a).cmp(&identity(b)));
         if mutant != Some(Mutant::ShowsRepeats) {
             trace.nodes.dedup_by(|a, b| identity(a) == identity(b));
         }
+        parts::join_nodes(&mut trace.nodes, |node| trace.resources[node.resource].service);
         trace.link_parents();
         trace.cut_cycles();
         trace.arrange();
@@ -112,10 +128,17 @@ impl<'a> Trace<'a> {
                         trace.resources.len() - 1
                     });
                 }
-                let (span, scope) = (Span::of(bytes), origin.scope);
-                let node =
-                    Node { span, scope, resource, parent: None, depth: 0, shift: 0, flaw: None };
-                trace.nodes.push(node);
+                trace.nodes.push(Node {
+                    span: Span::of(bytes),
+                    parts: Vec::new(),
+                    scope: origin.scope,
+                    schema_url: origin.schema_urls[1],
+                    resource,
+                    parent: None,
+                    depth: 0,
+                    shift: 0,
+                    flaw: None,
+                });
             }
         }
         trace
@@ -132,9 +155,12 @@ impl<'a> Trace<'a> {
         for (at, node) in self.nodes.iter_mut().enumerate() {
             let wanted = parents[at];
             node.parent = find_parent(ids[at], wanted, find);
+            if node.parent.is_none() && is_shared_root(&node.span) {
+                node.span.parent = &[];
+            }
             if at > 0 && ids[at - 1] == ids[at] {
                 node.flaw = Some(Flaw::SharedId);
-            } else if wanted.0 != 0 && node.parent.is_none() {
+            } else if SpanId::of(node.span.parent).0 != 0 && node.parent.is_none() {
                 node.flaw = Some(Flaw::MissingParent);
             }
         }
@@ -191,6 +217,13 @@ impl<'a> Trace<'a> {
         }
         self.nodes.iter().any(|node| node.shift != 0)
     }
+}
+
+/// Returns whether a span is the server's half of Zipkin's root, whose ID is the end of the trace's.
+/// Envoy calls it shared even if no client has begun it.
+fn is_shared_root(span: &Span) -> bool {
+    let root = SpanId(span.trace.0 as u64);
+    span.id == root.server_half() && SpanId::of(span.parent) == root
 }
 
 /// Returns the place of a span's parent. `find` gives the place and the parent of the span with an

@@ -2,7 +2,7 @@
 
 use dapper::critical_path;
 use dapper::draft::{Draft, export};
-use dapper::otlp::Span;
+use dapper::otlp::{Span, Value, attributes};
 use dapper::trace::{Flaw, Trace};
 use model::Random;
 
@@ -83,6 +83,30 @@ fn a_span_with_other_contents_is_no_repeat() {
     let trace = Trace::assemble(&[&plain, &other, &plain], true, None);
     let flaws = Vec::from_iter(trace.nodes.iter().map(|it| it.flaw));
     assert_eq!(flaws, [None, Some(Flaw::SharedId)]);
+}
+
+#[test]
+fn parts_without_durations_make_one_span_in_any_order_unless_they_contradict_it() {
+    let drafts = [
+        Draft { name: "get", attributes: &[("path", "/"), ("code", "0")], ..span(1, 0, 10, 10) },
+        span(1, 0, 20, 20),
+        Draft { attributes: &[("code", "500")], is_error: true, ..span(1, 0, 25, 25) },
+        Draft { name: "get /", service: "", ..span(1, 0, 30, 30) },
+        Draft { name: "select", ..span(2, 1, 11, 15) },
+        span(2, 1, 40, 40),
+        Draft { name: "insert", ..span(2, 1, 50, 50) },
+    ];
+    for first in 0..drafts.len() {
+        let [early, late] = [&drafts[first..], &drafts[..first]].map(export);
+        let trace = Trace::assemble(&[&early, &late, &early], true, None);
+        let rows = Vec::from_iter(trace.nodes.iter().map(|it| (it.start(), it.end(), it.flaw)));
+        assert_eq!(rows, [(10, 30, None), (11, 15, None), (50, 50, Some(Flaw::SharedId))]);
+        let message = trace.nodes[0].message();
+        let root = Span::of(&message);
+        assert_eq!((root.name, root.end, root.is_error()), (&b"get /"[..], 30, true));
+        let expected = [(&b"code"[..], Value::Text(b"500")), (b"path", Value::Text(b"/"))];
+        assert_eq!(Vec::from_iter(attributes(&message, 9)), expected);
+    }
 }
 
 #[test]

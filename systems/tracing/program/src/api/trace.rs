@@ -99,7 +99,8 @@ pub(super) fn parent_id(trace: &Trace, node: &Node) -> SpanId {
 }
 
 fn describe(node: &Node, parent: SpanId, zero: u64) -> Json {
-    let span = node.span;
+    let message = node.message();
+    let span = otlp::Span { bytes: &message, ..node.span };
     let events = repeated(span.bytes, 11).take(MAX_EVENTS).map(|event| {
         let offset = i128::from(last(event, 1).number()) + node.shift - i128::from(zero);
         let (name, attributes) = (text(last(event, 2).bytes()), attributes(event, 3, 0));

@@ -11,6 +11,10 @@ use super::{Endpoint, Export, Span, Tags};
 
 /// Returns a message `ExportTraceServiceRequest`, or a sentence with the place of the mistake.
 pub fn from_json(json: &[u8]) -> Result<Vec<u8>, String> {
+    // Zipkin takes an empty body, with which some tracers test their connection.
+    if json.trim_ascii().is_empty() {
+        return Ok(Vec::new());
+    }
     let mut reader = serde_json::Deserializer::from_slice(json);
     let export = reader.deserialize_seq(Export::default());
     let export = export.and_then(|export| reader.end().map(|()| export));
@@ -25,8 +29,8 @@ struct JsonSpan {
     parent_id: Option<String>,
     name: Option<String>,
     kind: Option<Kind>,
-    timestamp: Option<u64>,
-    duration: Option<u64>,
+    timestamp: Option<Integer>,
+    duration: Option<Integer>,
     shared: Option<bool>,
     local_endpoint: Option<JsonEndpoint>,
     remote_endpoint: Option<JsonEndpoint>,
@@ -51,17 +55,43 @@ struct JsonEndpoint {
     service_name: Option<String>,
     ipv4: Option<String>,
     ipv6: Option<String>,
-    port: Option<u64>,
+    port: Option<Integer>,
 }
 
 #[derive(Deserialize)]
 struct Annotation {
-    timestamp: u64,
+    timestamp: Integer,
     value: String,
 }
 
 /// The value of a tag. Some tracers send numbers and booleans, which Zipkin takes as texts.
 struct Text(String);
+
+/// A time, a duration or a port. Some tracers write it as `1.5e+15`, or in quotes.
+#[derive(Clone, Copy, Default, Deserialize)]
+#[serde(try_from = "Text")]
+struct Integer(i64);
+
+impl Integer {
+    /// Returns the number, or 0 for a negative one, which counts as missing.
+    fn unsigned(self) -> u64 {
+        self.0.try_into().unwrap_or_default()
+    }
+}
+
+impl TryFrom<Text> for Integer {
+    type Error = String;
+
+    fn try_from(Text(text): Text) -> Result<Integer, String> {
+        if let Ok(number) = text.parse() {
+            return Ok(Integer(number));
+        }
+        match text.parse::<f64>() {
+            Ok(number) if number.is_finite() => Ok(Integer(number.round() as i64)),
+            _ => Err(format!("{text:.40} is no number")),
+        }
+    }
+}
 
 impl JsonSpan {
     fn convert(self) -> Result<Span, String> {
@@ -83,13 +113,13 @@ impl JsonSpan {
                 Some(Kind::Consumer) => otlp::Span::CONSUMER,
                 None => 0,
             },
-            timestamp: self.timestamp.unwrap_or_default(),
-            duration: self.duration.unwrap_or_default(),
+            timestamp: self.timestamp.unwrap_or_default().unsigned(),
+            duration: self.duration.unwrap_or_default().0,
             is_shared: self.shared.unwrap_or_default(),
             local: self.local_endpoint.map(JsonEndpoint::convert).unwrap_or_default(),
             remote: self.remote_endpoint.map(JsonEndpoint::convert).unwrap_or_default(),
             tags: self.tags.unwrap_or_default(),
-            annotations: annotations.map(|it| (it.timestamp, it.value)).collect(),
+            annotations: annotations.map(|it| (it.timestamp.unsigned(), it.value)).collect(),
         })
     }
 }
@@ -99,7 +129,7 @@ impl JsonEndpoint {
         Endpoint {
             service: self.service_name.unwrap_or_default(),
             address: self.ipv4.or(self.ipv6).unwrap_or_default(),
-            port: self.port.unwrap_or_default(),
+            port: self.port.unwrap_or_default().unsigned(),
         }
     }
 }
@@ -152,7 +182,7 @@ impl Visitor<'_> for Text {
     type Value = Text;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the text of a tag")
+        f.write_str("a text or a number")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Text, E> {

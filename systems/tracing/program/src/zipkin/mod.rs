@@ -11,6 +11,8 @@ use dapper::{SpanId, TraceId};
 pub use json::from_json;
 pub use protobuf::from_protobuf;
 
+use crate::units::now;
+
 /// The bytes of a translated export. Spans without content grow to about twice their size.
 const MAX_TRANSLATED_BYTES: usize = 128 << 20;
 
@@ -28,7 +30,8 @@ struct Span {
     /// The kind in OTLP.
     kind: u64,
     timestamp: u64,
-    duration: u64,
+    /// It is negative if the tracer's clock has stepped back.
+    duration: i64,
     /// Whether it is the server's half of a span that its client has begun.
     is_shared: bool,
     local: Endpoint,
@@ -95,7 +98,9 @@ impl Span {
     /// Returns a message `Span` of OTLP.
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
-        let is_half = self.is_shared && self.kind == dapper::otlp::Span::SERVER && self.id.0 != 0;
+        // A late part of the server's half has no kind.
+        let is_server = matches!(self.kind, 0 | dapper::otlp::Span::SERVER);
+        let is_half = self.is_shared && is_server && self.id.0 != 0;
         let id = if is_half { self.id.server_half() } else { self.id };
         let parent = if is_half { self.id } else { self.parent };
         Content::Bytes(&self.trace.0.to_be_bytes()).put(1, &mut out);
@@ -106,12 +111,9 @@ impl Span {
         }
         Content::Bytes(self.name.as_bytes()).put(5, &mut out);
         Content::Varint(self.kind).put(6, &mut out);
-        let start = match self.timestamp {
-            0 => self.annotations.iter().map(|(time, _)| *time).min().unwrap_or_default(),
-            timestamp => timestamp,
-        };
+        let start = self.start();
         nanos(start).put(7, &mut out);
-        nanos(start.saturating_add(self.duration)).put(8, &mut out);
+        nanos(start.saturating_add_signed(self.duration)).put(8, &mut out);
         out.extend(&self.tags.attributes);
         if !self.tags.has_peer {
             put_text(9, "peer.service", &self.remote.service, &mut out);
@@ -132,6 +134,16 @@ impl Span {
             });
         }
         out
+    }
+
+    /// Returns its start. A part without any time, such as a late tag, gets that of its arrival, so
+    /// that a search of recent spans finds it.
+    fn start(&self) -> u64 {
+        if self.timestamp != 0 {
+            return self.timestamp;
+        }
+        let times = self.annotations.iter().map(|(time, _)| *time).filter(|time| *time != 0);
+        times.min().unwrap_or_else(|| now() / 1_000)
     }
 }
 

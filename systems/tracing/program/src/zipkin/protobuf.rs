@@ -41,7 +41,7 @@ fn read_span(message: &[u8]) -> Result<Span, String> {
             (4, _) => span.kind = KINDS.get(content.number() as usize).copied().unwrap_or_default(),
             (5, _) => span.name = text(content),
             (6, _) => span.timestamp = content.number(),
-            (7, _) => span.duration = content.number(),
+            (7, _) => span.duration = content.number() as i64,
             (8, bytes) => span.local = read_endpoint(bytes)?,
             (9, bytes) => span.remote = read_endpoint(bytes)?,
             (10, bytes) => {

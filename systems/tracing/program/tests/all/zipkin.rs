@@ -102,3 +102,66 @@ fn a_list_with_an_invalid_span_is_refused_as_a_whole() {
     request(server.port, "POST /api/v2/spans", &[origin], SPANS.as_bytes()).expect(403, "origin");
     assert_eq!(server.get("/api/services").json()["services"], json!([]));
 }
+
+#[test]
+fn the_parts_of_a_span_at_two_collectors_are_one_span_in_every_view() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "--nodes=2");
+    let post = |port, list: &str| {
+        request(port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
+    };
+    post(server.port, SPANS);
+    let late = r#"[
+      {"traceId": "a1", "id": "2", "localEndpoint": {"serviceName": "shop"}, "tags": {"user": "7"}},
+      {"traceId": "a1", "id": "2", "shared": true, "tags": {"error": "declined"}}]"#;
+    post(server.port, late);
+    post(server.port + 10, late);
+    let trace = server.get("/api/traces/a1").json();
+    assert_eq!(trace["warnings"], json!([]));
+    let spans = trace["spans"].as_array().unwrap().iter();
+    let spans = spans.map(|it| json!([it["name"], it["duration_ns"], it["status_message"]]));
+    let expected = json!([
+        ["post", 80_000, ""],
+        ["charge", 60_000, "declined"],
+        ["select", 20_000, "timeout"]
+    ]);
+    assert_eq!(Value::from_iter(spans), expected);
+    let attributes = json!({ "peer.service": "pay.internal", "user": "7" });
+    assert_eq!(trace["spans"][0]["attributes"], attributes);
+    let found = &server.get("/api/search?attribute=user=7&since=1h").json()["traces"][0];
+    let summary = ["name", "duration_ns", "spans", "errors"].map(|it| found[it].clone());
+    assert_eq!(Value::from_iter(summary), json!(["post", 80_000, 3, 2]));
+    let calls = &server.get("/api/map").json()["calls"];
+    assert_eq!([&calls[1]["from"], &calls[1]["spans"]], [&json!("shop"), &json!(1)]);
+
+    // The API v3 has the same tree.
+    let result = server.get("/jaeger/api/v3/traces/a1").json()["result"].to_string();
+    let half = trace["spans"][1]["span_id"].to_string();
+    assert!(result.contains(&format!("\"parentSpanId\":{half}")), "{result}");
+    let other = Server::start(&folder.path().join("other"), "");
+    other.post(&[JSON], result.as_bytes()).expect(200, "");
+    let copy = other.get("/api/traces/a1").json();
+    for field in ["parent_id", "attributes", "events", "status", "start_ns", "duration_ns"] {
+        (0..3).for_each(|at| assert_eq!(copy["spans"][at][field], trace["spans"][at][field]));
+    }
+}
+
+#[test]
+fn what_envoy_and_a_clock_that_steps_back_send_is_accepted() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let post = |list: &str| request(server.port, "POST /api/v2/spans", &[JSON], list.as_bytes());
+    post("").expect(202, "");
+    let list = r#"[
+      {"traceId": "c1", "id": "c1", "kind": "SERVER", "shared": true,
+       "timestamp": 1.70000000000001e+15, "duration": "7"},
+      {"traceId": "c2", "id": "1", "timestamp": 1700000000000010, "duration": -3}]"#;
+    post(list).expect(202, "");
+    let trace = server.get("/api/traces/c1").json();
+    assert_eq!(trace["start_ns"], 1_700_000_000_000_010_000_u64);
+    assert_eq!(trace["duration_ns"], 7_000);
+    assert_eq!(trace["warnings"], json!([]));
+    server.get("/jaeger/api/v3/traces/c1").expect(200, "\"parentSpanId\":\"\"");
+    server.get("/api/traces/c2").expect(200, "end before they start");
+    post(r#"[{"traceId": "1", "id": "1", "duration": "long"}]"#).expect(400, "long is no number");
+}

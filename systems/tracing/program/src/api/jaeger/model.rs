@@ -1,7 +1,7 @@
 //! A trace in the JSON of Jaeger's page. What that model has no field for becomes a tag, under the
 //! name that OpenTelemetry gives it.
 
-use dapper::otlp::{self, Origin, Value};
+use dapper::otlp::{self, Origin, Span, Value};
 use dapper::schema::STATUS_CODES;
 use dapper::trace::{Node, Trace};
 use dapper::wire::{last, repeated};
@@ -46,7 +46,8 @@ pub fn trace_id(id: TraceId) -> String {
 }
 
 fn describe(trace: &Trace, node: &Node, warnings: &[String]) -> Json {
-    let span = node.span;
+    let message = node.message();
+    let span = Span { bytes: &message, ..node.span };
     let parent = parent_id(trace, node);
     let mut references = Vec::new();
     if parent.0 != 0 {
@@ -65,12 +66,12 @@ fn describe(trace: &Trace, node: &Node, warnings: &[String]) -> Json {
         "traceID": trace_id(span.trace), "spanID": span.id.to_string(),
         "operationName": text(span.name), "references": references,
         "startTime": span.start / 1_000, "duration": span.duration() / 1_000,
-        "tags": tags(node), "logs": logs, "processID": process_id(node.resource),
+        "tags": tags(&span, node.scope), "logs": logs, "processID": process_id(node.resource),
         "warnings": list_or_null(&warnings),
     })
 }
 
-fn tags(Node { span, scope, .. }: &Node) -> Vec<Json> {
+fn tags(span: &Span, scope: &[u8]) -> Vec<Json> {
     let code = last(span.status, 3).number() as usize;
     let code = STATUS_CODES.get(code).filter(|name| **name != "unset").map(|it| it.to_uppercase());
     let fields = [
@@ -82,12 +83,15 @@ fn tags(Node { span, scope, .. }: &Node) -> Vec<Json> {
         ("w3c.tracestate", last(span.bytes, 3).bytes()),
     ];
     let fields = fields.into_iter().filter(|(_, text)| !text.is_empty());
-    let mut all = Vec::from_iter(otlp::attributes(span.bytes, 9).chain(otlp::attributes(scope, 3)));
-    all.extend(fields.map(|(key, text)| (key.as_bytes(), Value::Text(text))));
+    let mut derived = Vec::from_iter(fields.map(|(key, text)| (key.as_bytes(), Value::Text(text))));
     if span.is_error() {
-        all.push((b"error", Value::Boolean(true)));
+        derived.push((b"error", Value::Boolean(true)));
     }
-    all.into_iter().map(tag).collect()
+    // Some libraries also send these fields as attributes, and viewers warn of a repeated tag.
+    let attributes = otlp::attributes(span.bytes, 9).chain(otlp::attributes(scope, 3));
+    let mut all = Vec::from_iter(attributes.filter(|it| !derived.contains(it)).map(tag));
+    all.extend(derived.into_iter().map(tag));
+    all
 }
 
 fn log(event: &[u8]) -> Json {

@@ -2,36 +2,55 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use dapper::SpanId;
 use dapper::limits::MAX_DEPTH;
 use dapper::otlp::{Encoder, Origin};
 use dapper::schema::{Message, Type};
-use dapper::trace::Trace;
-use dapper::wire::{Content, fields, repeated};
+use dapper::trace::{Node, Trace};
+use dapper::wire::{Content, fields, last, repeated};
 
 use super::{separate, write};
 use crate::api::MAX_RESPONSE_BYTES;
-use crate::api::trace::text;
+use crate::api::trace::{parent_id, text};
+
+/// The number of the field `parent_span_id` in a message `Span`.
+const PARENT: u32 = 4;
 
 /// Appends the elements of `resourceSpans` for a trace, each span once. Returns whether all fit.
 pub fn write_trace(export: &[u8], out: &mut Vec<u8>) -> bool {
-    let mut trace = Trace::assemble(&[export], false, None);
-    trace.nodes.sort_by_key(|node| (node.resource, node.scope));
-    for nodes in trace.nodes.chunk_by(|a, b| (a.resource, a.scope) == (b.resource, b.scope)) {
+    let trace = Trace::assemble(&[export], false, None);
+    let mut nodes = Vec::from_iter(&trace.nodes);
+    nodes.sort_by_key(|node| group(node));
+    for nodes in nodes.chunk_by(|a, b| group(a) == group(b)) {
         if out.len() >= MAX_RESPONSE_BYTES {
             return false;
         }
         let first = trace.resources[nodes[0].resource];
-        // The tree does not keep the schema of a scope.
-        let schema_urls = [first.schema_urls[0], &[]];
+        let schema_urls = [first.schema_urls[0], nodes[0].schema_url];
         let origin = Origin { scope: nodes[0].scope, schema_urls, ..first };
         let mut encoder = Encoder::default();
-        nodes.iter().for_each(|node| encoder.push(&origin, node.span.bytes));
+        for node in nodes {
+            let mut message = node.message();
+            // The child of a shared span names the client's half, but belongs to the server's.
+            let parent = parent_id(&trace, node);
+            if parent != SpanId::of(last(&message, PARENT).bytes()) {
+                let bytes = parent.0.to_be_bytes();
+                let id: &[u8] = if parent == SpanId(0) { &[] } else { &bytes };
+                Content::Bytes(id).put(PARENT, message.to_mut());
+            }
+            encoder.push(&origin, &message);
+        }
         for message in repeated(encoder.bytes(), 1) {
             separate(out);
             write_message(Message::ResourceSpans, message, 0, out);
         }
     }
     true
+}
+
+/// Returns what the spans of one `ScopeSpans` have in common.
+fn group<'a>(node: &Node<'a>) -> (usize, &'a [u8], &'a [u8]) {
+    (node.resource, node.scope, node.schema_url)
 }
 
 fn write_message(message: Message, bytes: &[u8], depth: usize, out: &mut Vec<u8>) {
