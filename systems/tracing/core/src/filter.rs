@@ -3,7 +3,8 @@
 //! Formats other than OTLP carry the status, the kind and the scope of a span as tags. People
 //! search for those, so these fields also match under the names of their tags.
 
-use alloc::string::String;
+use alloc::format;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -35,7 +36,7 @@ pub struct Filter {
 pub struct Attribute {
     /// The key.
     pub key: String,
-    /// The value as text. It also matches an element of an array.
+    /// The value as text. It also matches an element of an array, and an array in JSON.
     pub text: String,
     /// The bits of the value as a floating-point number, if it is one.
     pub double: Option<u64>,
@@ -139,9 +140,29 @@ impl Attribute {
     fn is_in(&self, message: &[u8], number: u32) -> bool {
         let mut own = attributes(message, number).filter(|(key, _)| *key == self.key.as_bytes());
         own.any(|(_, value)| match value {
-            Value::Array(array) => repeated(array, 1).any(|it| self.equals(Value::of(it))),
+            Value::Array(array) => {
+                repeated(array, 1).any(|it| self.equals(Value::of(it))) || self.spells(array)
+            }
             value => self.equals(value),
         })
+    }
+
+    /// Returns whether the text is a whole array of texts, integers or booleans, as Jaeger's API
+    /// shows it. People copy it from there into a search.
+    fn spells(&self, array: &[u8]) -> bool {
+        let Some(inner) = self.text.strip_prefix('[').and_then(|it| it.strip_suffix(']')) else {
+            return false;
+        };
+        let elements = repeated(array, 1).map(|element| match Value::of(element) {
+            Value::Text(text) => {
+                let text = String::from_utf8_lossy(text).replace('\\', "\\\\").replace('"', "\\\"");
+                Some(format!("\"{text}\""))
+            }
+            Value::Integer(number) => Some(number.to_string()),
+            Value::Boolean(value) => Some(value.to_string()),
+            _ => None,
+        });
+        elements.collect::<Option<Vec<_>>>().is_some_and(|all| all.join(",") == inner)
     }
 
     fn equals(&self, value: Value) -> bool {

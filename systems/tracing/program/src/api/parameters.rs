@@ -57,6 +57,34 @@ impl Parameters {
         value.ok_or_else(|| Refusal::invalid(format!("The parameter {name} is missing.")))
     }
 
+    /// Gives a parameter a second name, whose values replace those of the first.
+    pub fn alias(&mut self, name: &str, alias: &str) {
+        if self.pairs.iter().any(|(key, value)| key == alias && !value.is_empty()) {
+            self.pairs.retain(|(key, _)| key != name);
+        }
+        for (key, _) in self.pairs.iter_mut().filter(|(key, _)| key == alias) {
+            *key = name.into();
+        }
+    }
+
+    /// Returns the keys and the values of the parameters `NAME[KEY]=VALUE`.
+    pub fn take_map(&mut self, name: &str) -> BTreeMap<String, String> {
+        let mut map = BTreeMap::new();
+        self.pairs.retain(|(key, value)| {
+            let key = key.strip_prefix(name).and_then(|it| it.strip_prefix('[')?.strip_suffix(']'));
+            let Some(key) = key else { return true };
+            map.insert(key.to_string(), value.clone());
+            false
+        });
+        map
+    }
+
+    /// Refuses the parameters that are left, have a value, and begin with a prefix.
+    pub fn refuse_prefix(&mut self, prefix: &str) -> Result<()> {
+        self.pairs.retain(|(key, value)| key.starts_with(prefix) && !value.is_empty());
+        self.refuse_rest()
+    }
+
     pub fn flag(&mut self, name: &'static str) -> Result<Option<bool>> {
         self.take(name, |text| text.parse().map_err(|_| "write true or false".into()))
     }
@@ -81,6 +109,10 @@ impl Parameters {
 
     /// Refuses the parameters that are left.
     pub fn finish(self) -> Result<()> {
+        self.refuse_rest()
+    }
+
+    fn refuse_rest(&self) -> Result<()> {
         let Some((name, _)) = self.pairs.first() else { return Ok(()) };
         let known = if self.known.is_empty() { "none".into() } else { self.known.join(", ") };
         Err(Refusal::invalid(format!("There is no parameter {name:?}. This path takes {known}.")))

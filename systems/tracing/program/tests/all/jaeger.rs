@@ -139,3 +139,59 @@ fn the_map_names_a_callee_only_if_it_sends_no_span_and_asks_an_earlier_release_a
     assert_eq!(map["warnings"], json!([]));
     server.get("/api/operations?service=shop").expect(200, "upgrade it");
 }
+
+#[test]
+fn a_condition_in_the_api_v3_is_obeyed_under_each_of_its_names_or_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    server.send(&[
+        Draft { name: "pay", times: (1_000, 9_000), ..span(1, 1, 0, "a") },
+        Draft { attributes: &[("userId", "7")], ..span(2, 1, 0, "b") },
+    ]);
+    let get = |query: &str| server.get(&format!("/jaeger/api/v3/traces?{query}"));
+    for (query, trace) in [
+        ("query.serviceName=a&query.rawTraces=true", 1),
+        ("query.serviceName=b&query.service_name=b&lookback=custom", 2),
+        ("query.operationName=pay&query.filter=", 1),
+        ("query.startTimeMin=1970-01-01T00:00:00.000002Z", 2),
+        ("query.startTimeMax=1970-01-01T00:00:00.000002Z", 1),
+        ("query.durationMin=0.000001s", 1),
+        ("query.durationMax=1us", 2),
+        ("query.searchDepth=1", 2),
+        ("query.numTraces=1", 2),
+        ("query.attributes[userId]=7", 2),
+    ] {
+        let expected = server.get(&format!("/jaeger/api/v3/traces/{trace}")).json();
+        assert_eq!(get(query).json(), expected, "{query}");
+    }
+    get("query.filter=x").expect(400, "query.filter");
+    let operations = server.get("/jaeger/api/v3/operations?service=a&spanKind=client").json();
+    assert_eq!(operations, json!({ "operations": [] }));
+}
+
+#[test]
+fn what_a_viewer_shows_can_be_copied_into_a_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let export = r#"{"resourceSpans": [{
+      "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "c++"}}]},
+      "scopeSpans": [{"schemaUrl": "urn:schema", "spans": [{
+        "traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": "get",
+        "status": {"code": 2}, "attributes": [
+          {"key": "etag", "value": {"arrayValue": {"values": [
+            {"stringValue": "W/\"a\""}, {"intValue": 1}]}}},
+          {"key": "error", "value": {"boolValue": true}}]}]}]}]}"#;
+    server.post(&[JSON], export.as_bytes()).expect(200, "");
+    let get = |path: &str| server.get(&format!("/jaeger/api/{path}"));
+    assert_eq!(get("services/c++/operations").json()["data"], json!(["get"]));
+    get("v3/traces/1").expect(200, "urn:schema");
+    let traces = get("traces/%201%0A").json()["data"].clone();
+    let tags = traces[0]["spans"][0]["tags"].as_array().unwrap();
+    let keys = Value::from_iter(tags.iter().map(|it| it["key"].clone()));
+    assert_eq!(keys, json!(["etag", "otel.status_code", "error"]));
+    for (array, expected) in [(tags[0]["value"].as_str().unwrap(), &traces), ("[1]", &json!([]))] {
+        let array = String::from_iter(form_urlencoded::byte_serialize(array.as_bytes()));
+        let found = get(&format!("traces?service=c%2B%2B&start=0&tag=etag:{array}")).json();
+        assert_eq!(found["data"], *expected);
+    }
+}

@@ -1,7 +1,8 @@
 //! Jaeger's query API over HTTP: the JSON of its own page, and the API v3. Grafana uses either.
 //!
-//! As in Jaeger, unknown parameters are ignored, because Grafana sends the whole state of its form,
-//! and spans keep the times that their hosts have reported.
+//! As in Jaeger, unknown parameters are ignored, because Grafana sends the whole state of its form.
+//! Only an unknown condition in the API v3 is refused. Spans keep the times that their hosts have
+//! reported.
 
 mod fetch;
 mod model;
@@ -11,7 +12,7 @@ mod query;
 use std::collections::BTreeSet;
 
 use dapper::TraceId;
-use dapper::question::Question;
+use dapper::question::{Operation, Question};
 use dapper::schema::KINDS;
 use hyper::StatusCode;
 use percent_encoding::percent_decode_str;
@@ -43,7 +44,7 @@ impl Reader<'_> {
             }
             // The name of a service may have slashes, which not every client escapes.
             ["api", "services", ref service @ .., "operations"] => {
-                let (operations, warnings) = self.operations(&unescape(&service.join("/"))).await?;
+                let (operations, warnings) = self.operations_in_path(&service.join("/")).await?;
                 Ok(list(BTreeSet::from_iter(operations.into_iter().map(|it| it.0)), warnings))
             }
             ["api", "operations"] => {
@@ -79,6 +80,7 @@ impl Reader<'_> {
                 });
             }
             ["operations"] => {
+                parameters.alias("span_kind", "spanKind");
                 let (all, warnings) = self.operations_of_kind(parameters, "span_kind").await?;
                 return Ok(Document { warnings, ..Document::json(&json!({ "operations": all })) });
             }
@@ -95,6 +97,16 @@ impl Reader<'_> {
         }
         let traces = traces.or_absent()?;
         self.workers.run(|| render_v3(traces)).await?
+    }
+
+    /// Returns the operations of a service that a path names. A plus there is a plus, unless no
+    /// such service exists: some clients write it for a space.
+    async fn operations_in_path(&self, name: &str) -> Result<(BTreeSet<Operation>, Vec<String>)> {
+        let (operations, warnings) = self.operations(&unescape(name)).await?;
+        if operations.is_empty() && name.contains('+') {
+            return self.operations(&unescape(&name.replace('+', " "))).await;
+        }
+        Ok((operations, warnings))
     }
 
     async fn operations_of_kind(
@@ -222,11 +234,11 @@ fn kind_name(kind: u64) -> Option<&'static str> {
     if kind == 0 { None } else { KINDS.get(kind as usize).copied() }
 }
 
+/// Parses an ID in a path. One that was copied from a log may have spaces around it.
 fn parse_id(text: &str) -> Result<TraceId> {
-    text.parse().map_err(|why| Refusal::invalid(format!("Wrong ID: {why}.")))
+    unescape(text).trim().parse().map_err(|why| Refusal::invalid(format!("Wrong ID: {why}.")))
 }
 
-/// Decodes a part of a path as Jaeger does, where a plus is a space.
 fn unescape(text: &str) -> String {
-    percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into()
+    percent_decode_str(text).decode_utf8_lossy().into()
 }

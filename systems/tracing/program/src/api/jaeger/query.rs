@@ -23,6 +23,19 @@ const MAP_LOOKBACK: u64 = DAY;
 /// The traces of a search. Jaeger's page asks for at most 1,500.
 const MAX_LIMIT: usize = 10_000;
 
+/// The parameters of a search in the API v3, and the names that newer releases of Jaeger prefer.
+const V3_ALIASES: [(&str, &str); 9] = [
+    ("query.service_name", "query.serviceName"),
+    ("query.operation_name", "query.operationName"),
+    ("query.start_time_min", "query.startTimeMin"),
+    ("query.start_time_max", "query.startTimeMax"),
+    ("query.duration_min", "query.durationMin"),
+    ("query.duration_max", "query.durationMax"),
+    ("query.search_depth", "query.searchDepth"),
+    ("query.num_traces", "query.numTraces"),
+    ("query.raw_traces", "query.rawTraces"),
+];
+
 /// A search for the newest traces that have a matching span.
 pub struct Query {
     pub(super) filter: Filter,
@@ -49,7 +62,9 @@ impl Query {
     }
 
     pub fn parse_v3(parameters: &mut Parameters) -> Result<Query> {
-        let tags = parameters.take("query.attributes", parse_tags)?.unwrap_or_default();
+        V3_ALIASES.iter().for_each(|(name, alias)| parameters.alias(name, alias));
+        let mut tags = parameters.take_map("query.attributes");
+        tags.extend(parameters.take("query.attributes", parse_tags)?.unwrap_or_default());
         let filter = Filter {
             service: parameters.take("query.service_name", |text| Ok(text.into()))?,
             name: parameters.take("query.operation_name", |text| Ok(text.into()))?,
@@ -59,7 +74,12 @@ impl Query {
             ..Filter::ANY
         };
         let depth = parameters.take("query.search_depth", parse_limit)?;
-        Query::new(filter, &tags, depth.or(parameters.take("query.num_traces", parse_limit)?))
+        let limit = depth.or(parameters.take("query.num_traces", parse_limit)?);
+        // No clock is corrected here, so every trace is raw.
+        parameters.take("query.raw_traces", |_| Ok(()))?;
+        // Ignoring a condition would return traces that do not meet it.
+        parameters.refuse_prefix("query.")?;
+        Query::new(filter, &tags, limit)
     }
 
     fn new(filter: Filter, tags: &BTreeMap<String, String>, limit: Option<usize>) -> Result<Query> {
