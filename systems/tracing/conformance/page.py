@@ -69,6 +69,8 @@ def a_search_leads_to_a_waterfall(browser, options):
     wait_for(browser, RESULTS, 1)
     browser.click("#traces a")
     wait_for(browser, ROWS, len(ORDER))
+    labels = "document.querySelectorAll('#rows small:not([hidden])').length"
+    expect(browser.evaluate(labels), len(ORDER), "the durations beside or within the bars")
     browser.click("#rows .row:nth-child(6) .track")
     wait_for(browser, "element('details').querySelector('h3').textContent", "Charge")
     expect(str(2**60 + 3) in browser.evaluate("element('details').textContent"), True, "the ID")

@@ -113,7 +113,11 @@ function drawRow(span, index) {
   const label = make("small", {}, duration(span.duration_ns));
   if (place(end) < 88) label.style.left = `${Math.max(place(end), 0)}%`;
   else if (place(start) > 12) label.style.right = `${100 - Math.min(place(start), 100)}%`;
-  else label.hidden = true;
+  else {
+    // A long span has room only within its bar.
+    label.className = "within";
+    label.style.right = `${101 - Math.min(place(end), 100)}%`;
+  }
   const track = make("div", { className: "track" },
     mark(hasFailed ? "span failed" : "span", start, end),
     ...span.critical_path.slice(0, 2000).map(([from, to]) => mark("stripe", from, to)),
