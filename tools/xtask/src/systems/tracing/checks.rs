@@ -37,11 +37,10 @@ pub const JAEGER: Check = Check {
     name: "jaeger",
     about: "random spans of Zipkin and the queries of Grafana, here and in Jaeger",
     run: |program| {
-        if !jaeger::is_available()? {
-            println!("Skipped: Jaeger comes from conda-forge, so install micromamba.");
+        let Some(peer) = install::conda_or_skip(jaeger::PROGRAM, jaeger::PACKAGE)? else {
             return Ok(());
-        }
-        let jaeger = Jaeger::start(&jaeger::install()?, "memory")?;
+        };
+        let jaeger = Jaeger::start(&peer, "memory")?;
         let collectors = Collector::start_with(command(program, "up"), 2)?;
         let ports = [jaeger.zipkin_port(), jaeger.query_port(), collectors.port];
         let mut script = in_root("python3", "-B systems/tracing/conformance/jaeger.py");

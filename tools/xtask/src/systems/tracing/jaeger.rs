@@ -8,11 +8,12 @@ use anyhow::{Context, Result};
 use tempfile::TempDir;
 
 use super::collector::{PATIENCE, get};
+use crate::install;
 use crate::process::{Background, Run, command};
-use crate::workspace::{find_program, kept_folder};
 
 /// The newest release in conda-forge. It has no OTLP, so it gets spans in its own protocol.
-const PACKAGE: &str = "jaeger-all-in-one=1.31.0";
+pub const PACKAGE: &str = "jaeger-all-in-one=1.31.0";
+pub const PROGRAM: &str = "jaeger-all-in-one";
 
 /// The flags of all its ports, each of which would otherwise be open on all interfaces.
 pub const PORTS: [&str; 9] = [
@@ -35,21 +36,9 @@ pub struct Jaeger {
     _folder: TempDir,
 }
 
-/// Returns whether [`install`] has all that it needs.
-pub fn is_available() -> Result<bool> {
-    Ok(kept_folder("jaeger")?.join("conda/bin").exists() || find_program("micromamba").is_ok())
-}
-
-/// Returns the program `jaeger-all-in-one`.
+/// Returns the program of Jaeger.
 pub fn install() -> Result<PathBuf> {
-    let folder = kept_folder("jaeger")?.join("conda");
-    let program = folder.join("bin/jaeger-all-in-one");
-    if !program.exists() {
-        let why = "install micromamba, or name a jaeger-all-in-one 1.31 with --peer";
-        let micromamba = find_program("micromamba").context(why)?;
-        command(micromamba, "create -qy -c conda-forge -p").arg(&folder).arg(PACKAGE).run()?;
-    }
-    Ok(program)
+    install::conda(PROGRAM, PACKAGE).context("Jaeger 1.31 is missing; --peer can name its program")
 }
 
 impl Jaeger {
