@@ -1,7 +1,9 @@
 //! Translates an export from OTLP's JSON to protobuf in one pass, without a tree in between.
 //!
 //! OTLP uses protobuf's mapping to JSON, except that IDs are hexadecimal. The names with
-//! underscores and the names of enums are accepted too, because ignoring them would lose data.
+//! underscores and the names of enums are accepted too, because ignoring them would lose data. In a
+//! text, each byte that is not Unicode becomes U+FFFD. An export with unknown fields and no spans,
+//! such as one of logs, gets a warning in `partial_success`.
 
 use std::fmt;
 
