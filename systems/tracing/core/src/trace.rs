@@ -219,7 +219,7 @@ impl<'a> Trace<'a> {
     }
 }
 
-/// Returns whether a span is the server's half of Zipkin's root, whose ID is the end of the trace's.
+/// Returns whether a span is the server's half of Zipkin's root, whose ID ends that of the trace.
 /// Envoy calls it shared even if no client has begun it.
 fn is_shared_root(span: &Span) -> bool {
     let root = SpanId(span.trace.0 as u64);
