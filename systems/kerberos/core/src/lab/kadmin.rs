@@ -16,6 +16,7 @@ const DATA: u32 = 0;
 const INIT: u32 = 1;
 
 /// Both ends of a connection.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Kadmin {
     /// The server's end.
     pub connection: Connection,

@@ -1,18 +1,20 @@
-//! The database, and Bob, who administers it through the served protocol.
+//! The database, and Bob, who administers it through the served protocols.
 
 use bytes::Bytes;
 use model::Named;
 use replica::Machine;
 
+use super::calls;
 use super::interface::{Account, EXPIRY, Secret, Status, Task};
 use crate::account::Modification;
 use crate::account::attribute::DISALLOW_ALL_TIX;
 use crate::admin::{NewKeys, Request, Response};
 use crate::client::{Client, Credential};
 use crate::code;
-use crate::database::{Command, Database, Lockout};
+use crate::database::{Command, Database, Lockout, Query, Reply};
 use crate::envelope::{ADMINISTER, result};
 use crate::kdc::{Kdc, Policy};
+use crate::lab::kadmin::Kadmin;
 use crate::lab::realm::{self, Centre, REALM, START, TICKETS, after, arrival};
 use crate::principal::{ADMIN_SERVICE, Principal, Rights};
 
@@ -22,6 +24,7 @@ pub struct Administrator {
     pub centre: Centre,
     bob: Client,
     ticket: Credential,
+    kadmin: Kadmin,
     guesser: Client,
     /// The only page of the latest backup.
     backup: Bytes,
@@ -38,7 +41,9 @@ impl Administrator {
         let login = bob.log_in(&body, realm::key("bob"), after(0));
         let response = centre.serve(&login.bytes, arrival(0)).unwrap_or_default();
         let ticket = login.finish(&response, None).expect("Bob knows his password.");
-        Administrator { centre, bob, ticket, guesser: realm::client("alice"), backup: Bytes::new() }
+        let kadmin = Kadmin::connect(&mut centre, "bob", &ticket, 0).expect("Bob has a ticket.");
+        let guesser = realm::client("alice");
+        Administrator { centre, bob, ticket, kadmin, guesser, backup: Bytes::new() }
     }
 
     /// Carries out a task. Returns whether the KDC has accepted it.
@@ -60,6 +65,11 @@ impl Administrator {
             Task::Set(account, status) => Request::Modify(account.principal().into(), set(status)),
             Task::Backup => Request::Backup(String::new()),
             Task::Restore => Request::Restore(self.backup.clone()),
+            Task::Kadmin(account, call) => {
+                let (procedure, arguments) = calls::encode(account, call);
+                let result = self.kadmin.call(&mut self.centre, procedure, &arguments);
+                return calls::is_success(&result.expect("The connection stays open."));
+            }
         };
         let call = self.bob.call(ADMINISTER, crate::pack(&request).into(), &self.ticket, after(0));
         let response = self.centre.serve(&call.bytes, arrival(0)).unwrap_or_default();
@@ -68,6 +78,12 @@ impl Administrator {
             self.backup = page;
         }
         true
+    }
+
+    /// Returns whether a principal has Alice's other name.
+    pub fn has_renamed_alice(&self) -> bool {
+        let reply = self.centre.database.query(&Query::Get(vec![Account::Alice.other_name()]));
+        matches!(reply, Reply::Principals(all) if all[0].is_some())
     }
 
     /// Returns whether the KDC says that the password is wrong.

@@ -2,19 +2,23 @@
 
 use replica::Operation;
 
+use super::calls;
 use super::interface::Action;
 use crate::account::Modification;
 use crate::admin::Request;
 use crate::database::{Command, Query, Reply};
 use crate::envelope::ADMINISTER;
+use crate::kdc::kadmin::Connection;
 use crate::kdc::{Exchange, Input, Kdc, Policy, Rotation, Step};
-use crate::lab::realm::{self, Centre, after, arrival};
+use crate::lab::kadmin::Kadmin;
+use crate::lab::realm::{self, Centre, START, after, arrival};
 use crate::principal::ADMIN_SERVICE;
 
 /// A chore in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Chore {
     Edit(Box<Exchange>),
+    Call(Box<Connection>),
     Rotation(Rotation),
 }
 
@@ -31,8 +35,17 @@ impl Chore {
                 // Every copy of the realm has the same key for this service.
                 let body = bob.body(ADMIN_SERVICE);
                 let login = bob.log_in(&body, realm::key("bob"), after(0));
-                let response = Centre::new(Policy::USUAL, None).serve(&login.bytes, arrival(0));
+                let mut copy = Centre::new(Policy::USUAL, None);
+                let response = copy.serve(&login.bytes, arrival(0));
                 let ticket = login.finish(&response?, None).expect("Bob knows his password.");
+                if id % 2 == 1 {
+                    let mut kadmin = Kadmin::connect(&mut copy, "bob", &ticket, 0)?;
+                    let (procedure, arguments) =
+                        calls::set_string(account, "note", &id.to_string());
+                    let message = kadmin.message(procedure, &arguments)?;
+                    let step = kadmin.connection.begin(kdc, message.into(), START);
+                    return Some((Chore::Call(Box::new(kadmin.connection)), operation(step)));
+                }
                 let string = Some(("note".into(), Some(id.to_string())));
                 let change = Modification { string, ..Modification::default() };
                 let request = crate::pack(&Request::Modify(account.principal().into(), change));
@@ -53,6 +66,7 @@ impl Chore {
     pub fn advance(&mut self, kdc: &mut Kdc, reply: Reply) -> Next {
         match self {
             Chore::Edit(exchange) => operation(kdc.advance(exchange, Input::Reply(reply))),
+            Chore::Call(connection) => operation(connection.advance(kdc, Input::Reply(reply))),
             Chore::Rotation(it) => it.advance(kdc, reply).expect("The node has both master keys."),
         }
     }

@@ -9,7 +9,7 @@ use simulator::{Scale, SystemModel};
 
 use super::administrator::Administrator;
 use super::front::Front;
-use super::interface::{Account, Action, Message, Request, Secret, Status, Task, Wish};
+use super::interface::{Account, Action, Call, Message, Request, Secret, Status, Task, Wish};
 use super::monitor::Answers;
 use super::{DATABASE, Mutant, Node};
 use crate::database::{Command, Outcome, Reply};
@@ -46,6 +46,10 @@ impl Protocol for Node {
                     Event::Message(_, Message::Reply(_, Reply::Outcome(Outcome::Conflict, _)))
                 )
             },
+        },
+        Mark {
+            name: "a principal has been renamed",
+            seen: |_, node| matches!(node, Node::Database(it) if it.has_renamed_alice()),
         },
         Mark {
             name: "records get the next master key",
@@ -136,7 +140,7 @@ fn has_fetched(node: &Node, is_wanted: fn(Action) -> bool) -> bool {
 /// Adds more often than it removes, so that Alice and her service usually exist.
 fn draw_task(random: &mut Random) -> Task {
     let account = draw_account(random);
-    match random.below(21) {
+    match random.below(32) {
         0..3 => Task::Add(Account::Alice, draw_secret(random)),
         3..5 => Task::Add(Account::Web, draw_secret(random)),
         5..8 => Task::SetKey(account, draw_secret(random)),
@@ -147,7 +151,16 @@ fn draw_task(random: &mut Random) -> Task {
         14..16 => Task::Restore,
         16 => Task::Set(account, Status::Disabled),
         17 => Task::Set(account, Status::Expiring),
-        _ => Task::Set(account, Status::Open),
+        18..21 => Task::Set(account, Status::Open),
+        21 => Task::Kadmin(account, Call::Set(Status::Disabled)),
+        22 => Task::Kadmin(account, Call::Set(Status::Expiring)),
+        23..27 => Task::Kadmin(account, Call::Set(Status::Open)),
+        // A password would keep the tickets of a service from being renewed.
+        27 => Task::Kadmin(Account::Alice, Call::SetPassword(draw_secret(random))),
+        28 if random.chance(1, 2) => Task::Kadmin(account, Call::Delete),
+        28 => Task::Kadmin(account, Call::PurgeKeys),
+        29 => Task::Kadmin(account, Call::RenameAway),
+        _ => Task::Kadmin(account, Call::RenameBack),
     }
 }
 

@@ -54,6 +54,20 @@ pub enum Task {
     Restore,
     /// Disables an account, lets it expire at [`EXPIRY`], or opens it again.
     Set(Account, Status),
+    Kadmin(Account, Call),
+}
+
+/// A call of `kadmin`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Call {
+    Set(Status),
+    /// Sets a password, and drops the keys before it.
+    SetPassword(Secret),
+    PurgeKeys,
+    Delete,
+    /// Gives the account its [other name](Account::other_name), for which nobody asks.
+    RenameAway,
+    RenameBack,
 }
 
 /// The options of a new ticket.
@@ -82,7 +96,8 @@ pub enum Action {
     Validate {
         age: u8,
     },
-    /// Bob changes a setting that no ticket shows. Nothing else may change with it.
+    /// Bob changes a setting that no ticket shows, with `kadmin` if the request's id is odd.
+    /// Nothing else may change with it.
     Edit(Account),
     /// The node changes the master key. No answer may change with it.
     Rotate,
@@ -148,6 +163,11 @@ impl Account {
             Account::Tickets => TICKETS,
         }
     }
+
+    /// Returns the name of its principal after [`Call::RenameAway`].
+    pub fn other_name(self) -> String {
+        format!("former-{self}")
+    }
 }
 
 impl Secret {
@@ -176,6 +196,20 @@ impl Display for Task {
             Task::Backup => f.write_str("backup"),
             Task::Restore => f.write_str("restore"),
             Task::Set(account, status) => write!(f, "set {account} {status}"),
+            Task::Kadmin(account, call) => write!(f, "kadmin {account} {call}"),
+        }
+    }
+}
+
+impl Display for Call {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Call::Set(status) => write!(f, "set {status}"),
+            Call::SetPassword(secret) => write!(f, "set-password {secret}"),
+            Call::PurgeKeys => f.write_str("purge-keys"),
+            Call::Delete => f.write_str("delete"),
+            Call::RenameAway => f.write_str("rename-away"),
+            Call::RenameBack => f.write_str("rename-back"),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The exhibit `kerberos-renewal`: Alice fetches, renews and validates tickets at several nodes,
 //! while an administrator adds, removes and restores principals, changes their keys, and closes
-//! their accounts. The nodes meanwhile edit the same records, and change the master key.
+//! their accounts. He uses this program's protocol and that of `kadmin`, which also renames. The
+//! nodes meanwhile edit the same records in both protocols, and change the master key.
 //!
 //! n0 stands for the replicated database. Every other node is the [`Kdc`] that is served. Each
 //! answer must be that of a reference, with the same key, times and validity.
@@ -8,6 +9,7 @@
 //! [`Kdc`]: crate::kdc::Kdc
 
 mod administrator;
+mod calls;
 mod chore;
 mod exhibit;
 mod front;

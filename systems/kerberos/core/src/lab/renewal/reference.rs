@@ -5,13 +5,17 @@ use std::collections::BTreeMap;
 use model::Named;
 
 use super::interface::{
-    Account, Action, DELAY, EXPIRY, LIFE, RENEWABLE_LIFE, Secret, Status, Task, Ticket, Wish,
+    Account, Action, Call, DELAY, EXPIRY, LIFE, RENEWABLE_LIFE, Secret, Status, Task, Ticket, Wish,
 };
 use crate::database::MAX_SKEW;
 
 /// The accounts at one moment.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Accounts(BTreeMap<Account, Record>);
+pub struct Accounts {
+    named: BTreeMap<Account, Record>,
+    /// The principals that have the other name of an account.
+    renamed: BTreeMap<Account, Record>,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Record {
@@ -26,53 +30,75 @@ struct Record {
 
 impl Default for Accounts {
     fn default() -> Accounts {
-        Accounts(Account::ALL.iter().map(|&it| (it, Record::new(0, Secret::Usual))).collect())
+        let named = Account::ALL.iter().map(|&it| (it, Record::new(0, Secret::Usual))).collect();
+        Accounts { named, renamed: BTreeMap::new() }
     }
 }
 
 impl Accounts {
     /// Carries out the task with this id. Returns whether it succeeds.
     pub fn perform(&mut self, id: u64, task: Task, backup: &mut Option<Accounts>) -> bool {
-        let is_serving = self.0[&Account::Tickets].is_open(0);
+        let is_serving = self.named[&Account::Tickets].is_open(0);
         match task {
-            Task::Add(account, _) if self.0.contains_key(&account) => return false,
-            Task::Add(account, secret) => _ = self.0.insert(account, Record::new(id, secret)),
+            Task::Add(account, _) if self.named.contains_key(&account) => return false,
+            Task::Add(account, secret) => _ = self.named.insert(account, Record::new(id, secret)),
             Task::SetKey(account, secret) => {
-                let Some(record) = self.0.get_mut(&account) else { return false };
+                let Some(record) = self.named.get_mut(&account) else { return false };
                 record.previous_key = Some(record.key);
                 record.key = (secret, record.key.1 + 1);
                 record.is_locked = false;
             }
             Task::Remove(Account::Tickets) => return false,
-            Task::Remove(account) => return self.0.remove(&account).is_some(),
-            Task::Guess => match self.0.get_mut(&Account::Alice) {
+            Task::Remove(account) => return self.named.remove(&account).is_some(),
+            Task::Guess => match self.named.get_mut(&Account::Alice) {
                 Some(alice) if !alice.is_locked && alice.is_open(0) && is_serving => {
                     alice.is_locked = true
                 }
                 _ => return false,
             },
-            Task::Unlock => match self.0.get_mut(&Account::Alice) {
+            Task::Unlock => match self.named.get_mut(&Account::Alice) {
                 Some(alice) => alice.is_locked = false,
                 None => return false,
             },
-            Task::Set(account, status) => match self.0.get_mut(&account) {
+            Task::Set(account, status) => match self.named.get_mut(&account) {
                 Some(record) => record.status = status,
                 None => return false,
             },
             Task::Backup => *backup = Some(self.clone()),
             Task::Restore => {
-                let Some(Accounts(saved)) = backup else { return false };
-                for (&account, &record) in saved.iter() {
-                    self.0.insert(account, Record { is_locked: false, ..record });
+                let Some(saved) = backup else { return false };
+                for (&account, &record) in &saved.named {
+                    self.named.insert(account, Record { is_locked: false, ..record });
                 }
+                self.renamed.extend(&saved.renamed);
             }
+            Task::Kadmin(account, call) => return self.call(id, account, call),
         }
         true
     }
 
+    fn call(&mut self, id: u64, account: Account, call: Call) -> bool {
+        match call {
+            Call::Set(status) => self.perform(id, Task::Set(account, status), &mut None),
+            Call::Delete => self.perform(id, Task::Remove(account), &mut None),
+            Call::PurgeKeys => {
+                let Some(record) = self.named.get_mut(&account) else { return false };
+                record.previous_key = None;
+                true
+            }
+            _ if account == Account::Tickets => false,
+            Call::SetPassword(secret) => {
+                self.perform(id, Task::SetKey(account, secret), &mut None)
+                    && self.call(id, account, Call::PurgeKeys)
+            }
+            Call::RenameAway => rename(id, account, &mut self.named, &mut self.renamed),
+            Call::RenameBack => rename(id, account, &mut self.renamed, &mut self.named),
+        }
+    }
+
     /// Returns the id of the request that has added today's Alice.
     pub fn alice(&self) -> Option<u64> {
-        self.0.get(&Account::Alice).map(|it| it.origin)
+        self.named.get(&Account::Alice).map(|it| it.origin)
     }
 
     /// Returns the ticket that Alice gets, if any. A presented ticket comes with the
@@ -83,7 +109,7 @@ impl Accounts {
         presented: Option<(Ticket, u64)>,
         now: i64,
     ) -> Option<Ticket> {
-        let alice = self.0.get(&Account::Alice).filter(|it| it.is_open(now))?;
+        let alice = self.named.get(&Account::Alice).filter(|it| it.is_open(now))?;
         if let Action::Login { service, secret, wish } = action {
             if alice.is_locked || alice.key.0 != secret {
                 return None;
@@ -91,7 +117,7 @@ impl Accounts {
             return self.new_ticket(service, wish, now);
         }
         let (old, holder) = presented?;
-        let issuer = self.0.get(&old.service)?;
+        let issuer = self.named.get(&old.service)?;
         let is_previous = old.service == Account::Tickets && issuer.previous_key == Some(old.key);
         if holder != alice.origin || (old.key != issuer.key && !is_previous) || now >= old.end {
             return None;
@@ -125,7 +151,7 @@ impl Accounts {
         let start = if wish.is_postdated { now + DELAY } else { now };
         Some(Ticket {
             service,
-            key: self.0.get(&service).filter(|it| it.is_open(now))?.key,
+            key: self.named.get(&service).filter(|it| it.is_open(now))?.key,
             start,
             end: start + LIFE,
             renew_until: wish.is_renewable.then_some(start + RENEWABLE_LIFE),
@@ -148,4 +174,21 @@ impl Record {
     fn is_open(&self, now: i64) -> bool {
         self.status == Status::Open || self.status == Status::Expiring && now < EXPIRY
     }
+}
+
+/// Moves a record, unless it is locked or the name is taken. It keeps its keys and its status, but
+/// not its tickets.
+fn rename(
+    id: u64,
+    account: Account,
+    from: &mut BTreeMap<Account, Record>,
+    to: &mut BTreeMap<Account, Record>,
+) -> bool {
+    let Some(&record) = from.get(&account) else { return false };
+    if record.is_locked || to.contains_key(&account) {
+        return false;
+    }
+    from.remove(&account);
+    to.insert(account, Record { origin: id, ..record });
+    true
 }
