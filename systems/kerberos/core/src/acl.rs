@@ -9,24 +9,32 @@ use alloc::vec::Vec;
 
 use crate::account::{Modification, attribute};
 
-/// The names of attributes in a restriction, and whether `+NAME` clears the attribute.
-const ATTRIBUTES: [(&[&str], u32, bool); 16] = [
-    (&["allow_postdated", "postdateable"], attribute::DISALLOW_POSTDATED, true),
-    (&["allow_forwardable", "forwardable"], attribute::DISALLOW_FORWARDABLE, true),
-    (&["allow_tgs_req", "tgt_based"], attribute::DISALLOW_TGT_BASED, true),
-    (&["allow_renewable", "renewable"], attribute::DISALLOW_RENEWABLE, true),
-    (&["allow_proxiable", "proxiable"], attribute::DISALLOW_PROXIABLE, true),
-    (&["allow_dup_skey", "dup_skey"], attribute::DISALLOW_DUP_SKEY, true),
-    (&["allow_tix", "allow_tickets"], attribute::DISALLOW_ALL_TIX, true),
-    (&["allow_svr", "service"], attribute::DISALLOW_SVR, true),
-    (&["requires_preauth", "preauth"], attribute::REQUIRES_PRE_AUTH, false),
-    (&["requires_hwauth", "hwauth"], attribute::REQUIRES_HW_AUTH, false),
-    (&["needchange", "pwchange"], attribute::REQUIRES_PWCHANGE, false),
-    (&["password_changing_service", "pwservice"], attribute::PWCHANGE_SERVICE, false),
-    (&["ok_as_delegate"], attribute::OK_AS_DELEGATE, false),
-    (&["ok_to_auth_as_delegate"], attribute::OK_TO_AUTH_AS_DELEGATE, false),
-    (&["no_auth_data_required"], attribute::NO_AUTH_DATA_REQUIRED, false),
-    (&["lockdown_keys"], attribute::LOCKDOWN_KEYS, false),
+/// Each attribute, with the names for which `+NAME` sets it, and those for which that clears it.
+const ATTRIBUTES: [(u32, &[&str], &[&str]); 16] = [
+    (attribute::DISALLOW_POSTDATED, &["disallow_postdated"], &["allow_postdated", "postdateable"]),
+    (
+        attribute::DISALLOW_FORWARDABLE,
+        &["disallow_forwardable"],
+        &["allow_forwardable", "forwardable"],
+    ),
+    (attribute::DISALLOW_TGT_BASED, &["disallow_tgt_based"], &["allow_tgs_req", "tgt_based"]),
+    (attribute::DISALLOW_RENEWABLE, &["disallow_renewable"], &["allow_renewable", "renewable"]),
+    (attribute::DISALLOW_PROXIABLE, &["disallow_proxiable"], &["allow_proxiable", "proxiable"]),
+    (attribute::DISALLOW_DUP_SKEY, &["disallow_dup_skey"], &["allow_dup_skey", "dup_skey"]),
+    (attribute::DISALLOW_ALL_TIX, &["disallow_all_tix"], &["allow_tix", "allow_tickets"]),
+    (attribute::DISALLOW_SVR, &["disallow_svr"], &["allow_svr", "service"]),
+    (attribute::REQUIRES_PRE_AUTH, &["requires_pre_auth", "requires_preauth", "preauth"], &[]),
+    (attribute::REQUIRES_HW_AUTH, &["requires_hw_auth", "requires_hwauth", "hwauth"], &[]),
+    (attribute::REQUIRES_PWCHANGE, &["requires_pwchange", "needchange", "pwchange"], &[]),
+    (
+        attribute::PWCHANGE_SERVICE,
+        &["pwchange_service", "password_changing_service", "pwservice"],
+        &[],
+    ),
+    (attribute::OK_AS_DELEGATE, &["ok_as_delegate"], &[]),
+    (attribute::OK_TO_AUTH_AS_DELEGATE, &["ok_to_auth_as_delegate"], &[]),
+    (attribute::NO_AUTH_DATA_REQUIRED, &["no_auth_data_required"], &[]),
+    (attribute::LOCKDOWN_KEYS, &["lockdown_keys"], &[]),
 ];
 
 /// The letters of the permissions. The first eight are those of `x` and `*`.
@@ -86,11 +94,7 @@ impl Acl {
                 continue;
             }
             let whole = core::mem::take(&mut joined) + line;
-            let words = whole.split(|it: char| it.is_whitespace() || it == ',');
-            let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
-            if words.first().is_some_and(|word| !word.starts_with('#')) {
-                lines.push(Line::parse(&words).map_err(|why| format!("line {number}: {why}"))?);
-            }
+            lines.extend(Line::parse(&whole).map_err(|why| format!("line {number}: {why}"))?);
         }
         Ok(Acl(lines))
     }
@@ -153,10 +157,13 @@ impl Restrictions {
                 "-maxrenewlife" => limits.max_renewable_life = Some(period(value()?)?),
                 _ => {
                     let name = word.trim_start_matches(['+', '-']).replace('-', "_").to_lowercase();
-                    let found = ATTRIBUTES.iter().find(|(names, ..)| names.contains(&&*name));
-                    let (_, bit, is_inverse) =
+                    let name = name.as_str();
+                    let found = ATTRIBUTES.iter().find(|(_, setting, clearing)| {
+                        setting.contains(&name) || clearing.contains(&name)
+                    });
+                    let (bit, _, clearing) =
                         found.ok_or_else(|| format!("{word} is no restriction"))?;
-                    if word.starts_with('-') == *is_inverse {
+                    if word.starts_with('-') == clearing.contains(&name) {
                         limits.added_attributes |= bit;
                     } else {
                         limits.removed_attributes |= bit;
@@ -169,10 +176,27 @@ impl Restrictions {
 }
 
 impl Line {
-    fn parse(words: &[&str]) -> Result<Line, String> {
-        let [client, letters, rest @ ..] = words else {
+    /// Returns `None` for an empty line or a comment.
+    fn parse(text: &str) -> Result<Option<Line>, String> {
+        let words = text.split(|it: char| it.is_whitespace() || it == ',');
+        let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
+        if words.first().is_none_or(|word| word.starts_with('#')) {
+            return Ok(None);
+        }
+        let [client, letters, rest @ ..] = &words[..] else {
             return Err("write a principal and its permissions, as in */admin@EXAMPLE.ORG *".into());
         };
+        // Each of these slips would become a target that matches nobody. A line that forbids
+        // something would then let a later line permit it.
+        if rest.iter().any(|word| word.starts_with('#')) {
+            return Err("a comment needs a line of its own".into());
+        }
+        if text.trim_end().ends_with('\\') {
+            return Err("remove the spaces after the backslash".into());
+        }
+        if text.split_whitespace().nth(1).is_some_and(|word| word.contains(',')) {
+            return Err("write the permissions without commas, as in adm".into());
+        }
         let mut permissions = 0;
         for letter in letters.chars() {
             let bits = match letter.to_ascii_lowercase() {
@@ -185,12 +209,12 @@ impl Line {
                 permissions |= bits;
             }
         }
-        Ok(Line {
+        Ok(Some(Line {
             client: Pattern::parse(client),
             permissions,
             target: rest.first().and_then(|target| Pattern::parse(target)),
             restrictions: Restrictions::parse(rest.get(1..).unwrap_or_default())?,
-        })
+        }))
     }
 
     fn matches(&self, realm: &str, client: &str, target: Option<&str>) -> bool {

@@ -112,6 +112,14 @@ pub(crate) fn stored_name(name: &Name) -> String {
     if name.parts.iter().any(|part| part.contains('@')) { String::new() } else { name.text() }
 }
 
+/// Returns the name in the database for the service of a login. Ambari and older releases of
+/// `kadmin` ask for `kadmin/HOST`, which is an alias of [`ADMIN_SERVICE`]. A principal of that name
+/// does not count, because the holder of its keys could forge the ticket of any administrator.
+pub(crate) fn login_service(name: &Name) -> String {
+    let name = stored_name(name);
+    if name.starts_with("kadmin/") && !is_built_in(&name) { ADMIN_SERVICE.into() } else { name }
+}
+
 /// Returns the text that makes the keys of one password differ between principals.
 pub fn salt(realm: &str, name: &str) -> String {
     let (name, realm) = name.split_once('@').unwrap_or((name, realm));

@@ -36,6 +36,10 @@ impl View<'_> {
         self.check_free(name)?;
         let mut record = Record::new(u64::from_be_bytes(self.entropy.bytes()));
         record.account.policy = change.policy.clone().filter(|policy| !policy.is_empty());
+        if *secret == Secret::None {
+            // Its first keys get the version 1.
+            record.principal.version = 0;
+        }
         self.replace_keys(name, &mut record, secret)?;
         self.apply(name, &mut record, change)?;
         self.store(name, record, true)

@@ -269,7 +269,7 @@ impl Grant {
         }
         let moves = body.options.has(FORWARDED | PROXY);
         let limits = Limits::new(&kdc.policy, &order.client, &order.service);
-        let session_kind = session_kind(body, &order.keys)?;
+        let session_kind = session_kind(body, &order.keys, &order.service)?;
         let issue = Issue {
             body,
             client: &basis.client,

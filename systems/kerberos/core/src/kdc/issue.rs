@@ -11,6 +11,7 @@ use gss::{Refusal, code};
 use super::authorization::{evidence_item, identity_item};
 use super::terms::Terms;
 use super::{Kdc, Request};
+use crate::account::Account;
 use crate::crypto::{Entropy, Key, KeyKind, usage};
 use crate::database::Identity;
 use crate::extensions::{self, empty_item};
@@ -18,7 +19,10 @@ use crate::messages::{
     Constant, Der, Encrypted, Flags, KdcReply, LastRequest, Name, Preauthentication, ReplyContent,
     RequestBody, Ticket, TicketContent, Time, Typed, flag, padata, tag,
 };
-use crate::principal::stored_name;
+use crate::principal::{login_service, stored_name};
+
+/// The string in which a service lists the types of session keys that it knows.
+const SESSION_KINDS: &str = "session_enctypes";
 
 /// Everything that a response says.
 pub struct Issue<'a> {
@@ -120,7 +124,10 @@ impl Issue<'_> {
         };
         let mut own = Vec::new();
         if let Some(client) = self.identity {
-            let service = stored_name(self.service);
+            let service = match self.login {
+                Some(_) => login_service(self.service),
+                None => stored_name(self.service),
+            };
             own.extend(identity_item(kdc, client, &service, ticket.flags));
             if self.may_delegate && ticket.flags.has(flag::FORWARDABLE) {
                 own.push(evidence_item(kdc, &ticket, client.id, &service));
@@ -157,15 +164,46 @@ impl Issue<'_> {
     }
 }
 
-/// Returns the first type in a request that the service knows too, since it has such a key.
-pub fn session_kind(body: &RequestBody, service_keys: &[Key]) -> Result<KeyKind, Refusal> {
+/// Returns the first type in a request that the service knows too. Unless it lists some types of
+/// AES, it knows those of its keys. Fails if it has no keys.
+pub fn session_kind(
+    body: &RequestBody,
+    service_keys: &[Key],
+    service: &Account,
+) -> Result<KeyKind, Refusal> {
+    let mut known = service.strings.get(SESSION_KINDS).map_or(Vec::new(), |it| listed_kinds(it));
+    if known.is_empty() || service_keys.is_empty() {
+        known = service_keys.iter().map(Key::kind).collect();
+    }
     let mut wanted = body.key_kinds.iter().filter_map(|&number| KeyKind::from_number(number));
-    wanted
-        .find(|&kind| service_keys.iter().any(|key| key.kind() == kind))
-        .ok_or_else(no_common_kind)
+    wanted.find(|kind| known.contains(kind)).ok_or_else(no_common_kind)
 }
 
 pub fn no_common_kind() -> Refusal {
     let text = "no encryption type of the request has a key: only AES with SHA-1 or SHA-2 is used";
     Refusal::new(code::ETYPE_NOSUPP, text)
+}
+
+/// Returns the types in a list of MIT's, such as `aes -aes256-cts`. It skips unknown names.
+fn listed_kinds(list: &str) -> Vec<KeyKind> {
+    let mut kinds = Vec::new();
+    for word in list.to_ascii_lowercase().split([' ', '\t', ',']) {
+        let name = word.trim_start_matches(['+', '-']);
+        for kind in KeyKind::ALL {
+            let aliases: &[&str] = match kind {
+                KeyKind::Aes256Sha1 => &["aes", "aes256-cts", "aes256-sha1"],
+                KeyKind::Aes128Sha1 => &["aes", "aes128-cts", "aes128-sha1"],
+                KeyKind::Aes256Sha2 => &["aes", "aes256-sha2"],
+                KeyKind::Aes128Sha2 => &["aes", "aes128-sha2"],
+            };
+            if name != kind.name() && !aliases.contains(&name) {
+                continue;
+            }
+            kinds.retain(|&other| other != kind);
+            if !word.starts_with('-') {
+                kinds.push(kind);
+            }
+        }
+    }
+    kinds
 }

@@ -18,6 +18,7 @@ use super::{Kdc, Request, Step, fast, get, grant, out_of_order, principals, stan
 use super::{display_name, unknown_client, unknown_service};
 use crate::Mutant;
 use crate::account::Account;
+use crate::account::attribute::PWCHANGE_SERVICE;
 use crate::crypto::{Key, KeyKind, digest, usage};
 use crate::database::{Command, Identity, Outcome, Penalty, Proof, Reply};
 use crate::extensions::{self, ArmoredRequest, empty_item};
@@ -26,7 +27,7 @@ use crate::messages::{
     RequestBody, Time, Timestamp, Typed, flag, padata,
 };
 use crate::password_policy::PasswordPolicy;
-use crate::principal::{PASSWORD_SERVICE, Principal, is_management, stored_name};
+use crate::principal::{PASSWORD_SERVICE, Principal, is_management, login_service, stored_name};
 
 /// The sentence for a request that names a user as its service.
 pub const LOGIN_ONLY: &str = "this principal only logs in, and is no service";
@@ -97,7 +98,7 @@ impl Login {
             return Ok(get([grant::issuer_of(kdc, &armor.1.ticket)]));
         }
         let (client, service) = self.names()?;
-        Ok(get([stored_name(client), stored_name(service)]))
+        Ok(get([stored_name(client), login_service(service)]))
     }
 
     pub fn advance(&mut self, kdc: &Kdc, it: &mut Request, reply: Reply) -> Result<Step, Refusal> {
@@ -154,18 +155,20 @@ impl Login {
     ) -> Result<(Parties, Vec<Key>), Refusal> {
         let (name, service_name) = self.names()?;
         let name = stored_name(name);
-        let service_name = stored_name(service_name);
+        let service_name = login_service(service_name);
         if client.is_locked(now) {
             return Err(Outcome::Locked.refusal());
         }
         let (keys, account) = kdc.account(&name, client)?;
         let (service_keys, service_account) = kdc.account(&service_name, service)?;
-        standing::check_login(&account, service_name == PASSWORD_SERVICE, now)?;
+        let changes_password =
+            service_name == PASSWORD_SERVICE || service_account.has(PWCHANGE_SERVICE);
+        standing::check_login(&account, changes_password, now)?;
         standing::check_service(&service_account, now)?;
         require(!service.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
         let limits = Limits::new(&kdc.policy, &account, &service_account);
         Terms::of_login(&self.body, &limits, is_management(&service_name), now)?;
-        let session_kind = session_kind(&self.body, &service_keys)?;
+        let session_kind = session_kind(&self.body, &service_keys, &service_account)?;
         let parties = Parties {
             client: Identity::of(&name, client),
             account,
@@ -267,7 +270,7 @@ impl Login {
         time: i64,
     ) -> Result<Step, Refusal> {
         let (client, service) = self.names()?;
-        let is_for_management = is_management(&stored_name(service));
+        let is_for_management = is_management(&login_service(service));
         let mut terms = Terms::of_login(&self.body, &parties.limits, is_for_management, time)?;
         if self.find(padata::REQ_ENC_PA_REP).is_some() {
             terms.flags |= flag::ENC_PA_REP;

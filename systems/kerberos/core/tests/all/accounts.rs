@@ -2,11 +2,12 @@
 
 use kerberos::account::Modification;
 use kerberos::account::attribute::{
-    DISALLOW_ALL_TIX, DISALLOW_FORWARDABLE, DISALLOW_TGT_BASED, REQUIRES_PWCHANGE,
+    DISALLOW_ALL_TIX, DISALLOW_FORWARDABLE, DISALLOW_TGT_BASED, PWCHANGE_SERVICE, REQUIRES_PWCHANGE,
 };
 use kerberos::acl::Acl;
 use kerberos::admin::{NewKeys, Request, Response};
 use kerberos::code;
+use kerberos::crypto::KeyKind;
 use kerberos::database::{Command, Database, Query, Reply};
 use kerberos::envelope::{CHANGE_PASSWORD, result};
 use kerberos::kdc::{Kdc, Policy, Rotation};
@@ -24,6 +25,7 @@ const GET: u32 = 5;
 const SET_PASSWORD: u32 = 6;
 const CREATE_POLICY: u32 = 8;
 const LIST: u32 = 14;
+const SET_STRING: u32 = 24;
 const MAY_NOT_DELETE: u32 = 4;
 const TOO_SHORT: u32 = 22;
 const MAY_NOT_CHANGE: u32 = 45;
@@ -191,11 +193,72 @@ fn the_first_matching_line_of_the_acl_decides() {
     assert!(site.log_in("alice", "new", TICKETS).is_ok());
     let listed = call(&mut site, mallory, LIST, &[text("[a-b]*?e")]).unwrap();
     assert_eq!(listed, [numbers(&[1, 1]), text("alice@LAB")].concat());
-    for (acl, why) in
-        [("a", "line 1: write"), ("\na q", "line 2: q is"), ("a a * -maxlife x", "x is")]
-    {
+}
+
+#[test]
+fn an_acl_is_read_as_it_is_meant_or_refused() {
+    for (acl, why) in [
+        ("a", "line 1: write"),
+        ("\na q", "line 2: q is"),
+        ("a a * -maxlife x", "x is"),
+        ("a X #left\n* x", "line 1: a comment"),
+        ("a x # the boss", "line 1: a comment"),
+        ("a D,C", "without commas"),
+        ("a X \\ \nb c", "after the backslash"),
+    ] {
         assert!(Acl::parse(acl).unwrap_err().contains(why), "{acl}");
     }
+    assert_eq!(
+        Acl::parse("a a * +DISALLOW_SVR,-disallow_all_tix +requires_pre_auth").unwrap(),
+        Acl::parse("a a * -allow_svr +allow_tix +preauth").unwrap()
+    );
+}
+
+#[test]
+fn the_restrictions_of_the_acl_do_not_apply_to_strings() {
+    let mut site = Site::new();
+    site.centre.kdc.set_acl(Acl::parse("mallory m * -maxlife 1m -expire 1h").unwrap());
+    let mallory = &mut connect(&mut site, "mallory");
+    call(&mut site, mallory, SET_STRING, &["alice@LAB", "room", "12"].map(text)).unwrap();
+    site.time = 3600;
+    assert!(site.log_in_with(|_| {}).unwrap().content.end.0 > START + site.time + 60);
+}
+
+#[test]
+fn kadmin_takes_a_ticket_for_the_name_of_its_host() {
+    let mut site = Site::new();
+    site.add("kadmin/added");
+    for service in ["kadmin/kdc.example.org", "kadmin/added"] {
+        let ticket = site.log_in("bob", "bob", service).unwrap();
+        assert_eq!(ticket.content.end.0, START + 300);
+        let bob = &mut Kadmin::connect(&mut site.centre, "bob", &ticket, 0).unwrap();
+        call(&mut site, bob, GET, &[text("alice@LAB")]).unwrap();
+    }
+    // Only a login leads to `kadmin`.
+    let tickets = site.log_in_with(|_| {}).unwrap();
+    let ticket = site.ask("kadmin/added", &tickets, |_| {}).unwrap();
+    assert!(Kadmin::connect(&mut site.centre, "alice", &ticket, 0).is_none());
+}
+
+#[test]
+fn a_service_chooses_its_session_keys_and_may_take_expired_passwords() {
+    let mut site = Site::new();
+    let tickets = site.log_in_with(|_| {}).unwrap();
+    for (list, kind) in [
+        ("AES256-cts,rc4", KeyKind::Aes256Sha1),
+        ("aes -aes256-sha1 -aes128-cts -aes256-cts-hmac-sha384-192", KeyKind::Aes128Sha2),
+        ("rc4", realm::key("mallory").kind()),
+    ] {
+        site.modify("mallory", |it| {
+            it.string = Some(("session_enctypes".into(), Some(list.into())))
+        });
+        assert_eq!(site.ask("mallory", &tickets, |_| {}).unwrap().key.kind(), kind);
+        assert_eq!(site.log_in("alice", "alice", "mallory").unwrap().key.kind(), kind);
+    }
+    site.modify("alice", |it| it.added_attributes = REQUIRES_PWCHANGE);
+    assert_eq!(site.log_in("alice", "alice", "mallory").err(), Some(code::KEY_EXP));
+    site.modify("mallory", |it| it.added_attributes = PWCHANGE_SERVICE);
+    assert!(site.log_in("alice", "alice", "mallory").is_ok());
 }
 
 #[test]

@@ -95,7 +95,12 @@ pub fn administer(program: &Path) -> Result<()> {
     shows(boss("getstrs web/localhost")?, "owner: anna")?;
     let listed = boss("listprincs */local*")?.read()?;
     ensure!(listed == "host/localhost@SYNOD.TEST\nweb/localhost@SYNOD.TEST\n", "{listed}");
-    boss("delprinc -force web/localhost")?.read()?;
+    boss("addprinc -nokey -clearpolicy later")?.read()?;
+    shows(boss("ktadd -k later later")?, "with kvno 1,")?;
+    // Ambari logs in for the name of the host.
+    realm.client("kinit -k -c ambari -S kadmin/localhost boss/admin")?.read()?;
+    let server = format!("localhost:{}", realm.ports[0]);
+    realm.client(&format!("kadmin -c ambari -s {server} delprinc -force web/localhost"))?.read()?;
     refuses(boss("getprinc web/localhost")?, "Principal does not exist")?;
     let audit = fs::read_to_string(realm.folder.path().join("n0/audit-changes.jsonl"))?;
     let removal = r#""action":"remove","client":"boss/admin@SYNOD.TEST","subject":"web/localhost"#;

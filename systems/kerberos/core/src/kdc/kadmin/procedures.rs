@@ -59,6 +59,11 @@ pub fn execute(view: &mut View, version: u32, call: &Call) -> Result<Output, Sto
             let settings = restricted(view, Add, name, settings)?;
             view.add(name, secret, &settings)?;
         }
+        // `setstr` changes no setting that a restriction limits.
+        Call::Modify(name, change) if change.string.is_some() => {
+            view.require(Modify, Some(name))?;
+            view.modify(name, change)?;
+        }
         Call::Modify(name, change) => {
             let change = restricted(view, Modify, name, change)?;
             view.modify(name, &change)?;
