@@ -33,6 +33,8 @@ pub struct Session {
     pub link: Link,
     pub client: Client,
     pub key: Key,
+    /// The node to which it connects again if a request finds the link broken.
+    pub fallback: Option<SocketAddr>,
     /// The ticket for the administrators' service, with the time of its login.
     admin: Option<(Credential, i64)>,
 }
@@ -112,7 +114,8 @@ impl Link {
 
 impl Session {
     pub fn new(link: Link, realm: &str, name: &str, key: Key) -> Session {
-        Session { link, client: Client::new(realm, name, entropy()), key, admin: None }
+        let client = Client::new(realm, name, entropy());
+        Session { link, client, key, fallback: None, admin: None }
     }
 
     /// Gets a ticket with the key.
@@ -143,7 +146,7 @@ impl Session {
     pub async fn administer(&mut self, request: &Request) -> Result<Response, Error> {
         let ticket = self.admin_ticket().await?;
         let call = self.client.call(ADMINISTER, kerberos::pack(request).into(), &ticket, now());
-        match call.finish(&self.link.exchange(&call.bytes).await?)? {
+        match call.finish(&self.exchange(&call.bytes).await?)? {
             (result::SUCCESS, payload) => {
                 Response::decode(&payload).ok_or_else(|| Refusal::malformed("the response").into())
             }
@@ -155,7 +158,21 @@ impl Session {
     }
 
     async fn fetch(&mut self, request: TicketRequest) -> Result<Credential, Error> {
-        Ok(request.finish(&self.link.exchange(&request.bytes).await?, None)?)
+        Ok(request.finish(&self.exchange(&request.bytes).await?, None)?)
+    }
+
+    /// Sends a request, and retransmits it once on a new link. A node closes an idle link, as while
+    /// a command stretches a password or waits for a pager. The same bytes take effect only once.
+    async fn exchange(&mut self, request: &[u8]) -> io::Result<Vec<u8>> {
+        let first = self.link.exchange(request).await;
+        if first.is_err()
+            && let Some(node) = self.fallback
+            && let Ok(link) = Link::stream(node).await
+        {
+            self.link = link;
+            return self.link.exchange(request).await;
+        }
+        first
     }
 }
 

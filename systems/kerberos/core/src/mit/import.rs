@@ -119,6 +119,9 @@ impl Importer {
         record.set_attributes(line.attributes);
         self.add_keys(name, line, &mut record)?;
         let policy = record.account.policy.as_ref().and_then(|name| self.policies.get(name));
+        if policy.is_none() {
+            self.imported.missing_policies.extend(record.account.policy.clone());
+        }
         // A dump does not say which keys come from passwords. A stranger must not be able to lock a
         // service that MIT never locks, so almost every name with an instance counts as one.
         let is_service = name.split_once('/').is_some_and(|it| !["admin", "root"].contains(&it.1));

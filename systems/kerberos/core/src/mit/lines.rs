@@ -54,19 +54,26 @@ struct Fields<'a>(Split<'a, char>);
 
 /// Returns the principals and the policies of a dump.
 pub fn parse(text: &str) -> Result<(Vec<PrincipalLine>, Vec<PolicyLine>), String> {
-    let mut lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
+    let mut lines = (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim_end));
     let header = lines.next().map_or("", |(_, line)| line);
     let version = header.strip_prefix(HEADER.trim_end_matches('7'));
-    if !matches!(version, Some("5" | "6" | "7")) && !header.starts_with("iprop") {
-        return Err("it is no dump of MIT's KDC: write one with kdb5_util dump FILE".into());
-    }
+    // Nothing marks the end of a policy, so only the number of its fields shows that it is whole.
+    let policy_fields = match version {
+        Some("7") => 16,
+        Some("6") => 11,
+        Some("5") => 8,
+        _ if header.starts_with("iprop") => 8,
+        _ => return Err("it is no dump of MIT's KDC: write one with kdb5_util dump FILE".into()),
+    };
     let mut principals = Vec::new();
     let mut policies = Vec::new();
-    for (number, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
+    for (number, line) in lines.filter(|(_, line)| !line.is_empty()) {
         let mut fields = Fields(line.split('\t'));
         let parsed = match fields.0.next() {
             Some("princ") => fields.principal().map(|it| principals.push(it)),
-            Some("policy") => fields.policy().map(|it| policies.push(it)),
+            Some("policy") if line.split('\t').count() >= policy_fields => {
+                fields.policy().map(|it| policies.push(it))
+            }
             _ => None,
         };
         parsed.ok_or_else(|| format!("line {number} is damaged or incomplete"))?;

@@ -7,6 +7,7 @@ mod export;
 mod import;
 mod lines;
 
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -64,6 +65,9 @@ pub struct Imported {
     pub policies: Vec<(String, PasswordPolicy)>,
     /// A sentence for each principal that would stop working, or rule that would stop holding.
     pub losses: Vec<String>,
+    /// The policies that some principal names, and that the dump lacks. MIT's KDC allows that, but
+    /// a dump ends with its policies, so it is also the only sign of one that is cut between lines.
+    pub missing_policies: BTreeSet<String>,
     /// The number of keys that are left out, because they are not AES, or too old.
     pub dropped_keys: usize,
 }

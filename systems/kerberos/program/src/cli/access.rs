@@ -61,7 +61,9 @@ impl Access {
             let link = Link::stream(endpoint.to_string()).await.map_err(|error| {
                 format!("cannot reach {endpoint}: {error}. Name a running node with --endpoints")
             });
-            self.credentials.log_in(link?).await
+            let mut session = self.credentials.log_in(link?).await?;
+            session.fallback = session.link.node().ok();
+            Ok::<_, String>(session)
         };
         let session = runtime.block_on(async { timeout(TIMEOUT, log_in).await });
         let session = session.unwrap_or_else(|_| Err(format!("{endpoint} does not answer")));
@@ -73,7 +75,7 @@ impl Access {
         if let Some(file) = &self.credentials.master_key_file {
             return read_master_key(file).map_err(Failure::new);
         }
-        let known = admin.session.link.node().map(|node| announced(node.port()));
+        let known = admin.session.fallback.map(|node| announced(node.port()));
         let found = known.into_iter().flatten().find(|it| it.root_key() == admin.session.key);
         found.ok_or_else(|| Failure::new("this command needs the cluster's --master-key-file"))
     }

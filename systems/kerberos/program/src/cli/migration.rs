@@ -123,6 +123,7 @@ impl Import {
         let json = json!({
             "realm": realm, "principals": principals.len(), "policies": policies.len(),
             "dropped_keys": dropped_keys, "losses": losses, "imported": !self.check,
+            "missing_policies": imported.missing_policies,
         });
         let verb = if self.check { "The dump has" } else { "Imported" };
         let mut text = format!(
@@ -134,6 +135,9 @@ impl Import {
             text += &format!("\n{dropped_keys} keys are left out: not AES, or two versions old.");
         }
         text.extend(losses.iter().map(|loss| format!("\nLoss: {loss}.")));
+        text.extend(imported.missing_policies.iter().map(|name| {
+            format!("\nWarning: the dump lacks the policy {name}. Check that the file is whole.")
+        }));
         self.format.print(json, format_args!("{text}"));
         Ok(())
     }

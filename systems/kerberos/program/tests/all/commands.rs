@@ -1,12 +1,15 @@
 //! The commands of administrators.
 
 use std::fs;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::thread;
 
 use kerberos::{code, keytab};
 use testkit::Cluster;
 
-use crate::support::{PROGRAM, QUICK, Site, key};
+use crate::support::{PROGRAM, QUICK, Site, key, run};
 
 #[test]
 fn principals_are_added_exported_listed_and_removed() {
@@ -67,6 +70,54 @@ fn an_account_is_closed_and_audited_and_moves_through_a_dump() {
     site.run(0, &format!("{import} --overwrite")).unwrap();
     assert!(site.run(0, "list --json").unwrap().contains("2001-02-03T00:00:00Z"));
     assert!(site.run(0, "modify alice --policy none").unwrap_err().contains("no policy is named"));
+
+    let dump = fs::read_to_string(site.folder().join("dump")).unwrap();
+    fs::write(site.folder().join("dump"), dump.replace('\n', " \r\n")).unwrap();
+    site.run(0, &format!("{import} --check")).unwrap();
+    fs::write(site.folder().join("dump"), dump + "policy\tstaff\t0\t0\t8\t2\t3\t0").unwrap();
+    assert!(site.run(0, &format!("{import} --check")).unwrap_err().contains("incomplete"));
+}
+
+/// A node closes an idle connection, as while a busy machine stretches a password.
+#[test]
+fn a_command_survives_the_end_of_its_connection() {
+    /// The question for the realm, and the login.
+    const REQUESTS_BEFORE_CHANGE: usize = 2;
+    fn read_frame(stream: &mut TcpStream) -> Vec<u8> {
+        let mut length = [0; 4];
+        stream.read_exact(&mut length).unwrap();
+        let mut message = vec![0; u32::from_be_bytes(length) as usize];
+        stream.read_exact(&mut message).unwrap();
+        [&length[..], &message].concat()
+    }
+    let site = Site(Cluster::new(PROGRAM, 1));
+    site.run(0, "list").unwrap();
+    fs::copy(site.0.data().join("master.key"), site.folder().join("key")).unwrap();
+    for (name, loses_response) in [("alice", false), ("bob", true)] {
+        let relay = TcpListener::bind("127.0.0.1:0").unwrap();
+        let flags = format!("--master-key-file key --endpoint {}", relay.local_addr().unwrap());
+        let mut node = TcpStream::connect(site.0.endpoint(0)).unwrap();
+        thread::spawn(move || {
+            let mut forward = |client: &mut TcpStream| {
+                node.write_all(&read_frame(client)).unwrap();
+                read_frame(&mut node)
+            };
+            let (mut client, _) = relay.accept().unwrap();
+            for _ in 0..REQUESTS_BEFORE_CHANGE {
+                let response = forward(&mut client);
+                client.write_all(&response).unwrap();
+            }
+            if loses_response {
+                forward(&mut client);
+            }
+            drop(client);
+            let (mut client, _) = relay.accept().unwrap();
+            let response = forward(&mut client);
+            client.write_all(&response).unwrap();
+        });
+        run(&site.folder(), &format!("add {name} --password secret {QUICK} {flags}")).unwrap();
+        assert!(site.log_in(0, name, key(name, "secret")).is_ok());
+    }
 }
 
 #[test]
