@@ -97,10 +97,9 @@ pub fn administer(program: &Path) -> Result<()> {
     ensure!(listed == "host/localhost@SYNOD.TEST\nweb/localhost@SYNOD.TEST\n", "{listed}");
     boss("addprinc -nokey -clearpolicy later")?.read()?;
     shows(boss("ktadd -k later later")?, "with kvno 1,")?;
-    // Ambari logs in for the name of the host.
-    realm.client("kinit -k -c ambari -S kadmin/localhost boss/admin")?.read()?;
-    let server = format!("localhost:{}", realm.ports[0]);
-    realm.client(&format!("kadmin -c ambari -s {server} delprinc -force web/localhost"))?.read()?;
+    // Ambari logs in for the host that `krb5.conf` names.
+    realm.client("kinit -k -c ambari -S kadmin/127.0.0.1 boss/admin")?.read()?;
+    realm.client("kadmin -c ambari delprinc -force web/localhost")?.read()?;
     refuses(boss("getprinc web/localhost")?, "Principal does not exist")?;
     let audit = fs::read_to_string(realm.folder.path().join("n0/audit-changes.jsonl"))?;
     let removal = r#""action":"remove","client":"boss/admin@SYNOD.TEST","subject":"web/localhost"#;
