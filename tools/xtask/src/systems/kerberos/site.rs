@@ -95,7 +95,11 @@ pub fn administer(program: &Path) -> Result<()> {
     shows(boss("getstrs web/localhost")?, "owner: anna")?;
     let listed = boss("listprincs */local*")?.read()?;
     ensure!(listed == "host/localhost@SYNOD.TEST\nweb/localhost@SYNOD.TEST\n", "{listed}");
-    boss("delprinc -force web/localhost")?.read()?;
+    boss("addprinc -nokey -clearpolicy later")?.read()?;
+    shows(boss("ktadd -k later later")?, "with kvno 1,")?;
+    // Ambari logs in for the host that `krb5.conf` names.
+    realm.client("kinit -k -c ambari -S kadmin/127.0.0.1 boss/admin")?.read()?;
+    realm.client("kadmin -c ambari delprinc -force web/localhost")?.read()?;
     refuses(boss("getprinc web/localhost")?, "Principal does not exist")?;
     let audit = fs::read_to_string(realm.folder.path().join("n0/audit-changes.jsonl"))?;
     let removal = r#""action":"remove","client":"boss/admin@SYNOD.TEST","subject":"web/localhost"#;
