@@ -84,6 +84,36 @@ pub fn python_with(package: &str, version: &str) -> Result<PathBuf> {
     Ok(folder.join("bin/python"))
 }
 
+/// Returns a program of a package of conda-forge, given as `NAME=VERSION`, which it installs into a
+/// kept directory.
+pub fn conda(program: &str, package: &str) -> Result<PathBuf> {
+    let folder = conda_folder(package)?;
+    let file = folder.join("bin").join(program);
+    if !file.exists() {
+        let micromamba = find_program("micromamba")
+            .with_context(|| format!("install micromamba, which installs {package}"))?;
+        command(micromamba, "create -qy -c conda-forge -p").arg(&folder).arg(package).run()?;
+    }
+    Ok(file)
+}
+
+/// Returns the peer of a comparison from conda-forge. Without micromamba it fails in CI, and
+/// elsewhere prints that the comparison is skipped and returns `None`.
+pub fn conda_or_skip(program: &str, package: &str) -> Result<Option<PathBuf>> {
+    let is_installed = conda_folder(package)?.join("bin").join(program).exists();
+    if is_installed || is_ci() || find_program("micromamba").is_ok() {
+        return conda(program, package).map(Some);
+    }
+    println!(
+        "SKIPPED: nothing was compared with {package}. Install micromamba, which installs it."
+    );
+    Ok(None)
+}
+
+fn conda_folder(package: &str) -> Result<PathBuf> {
+    Ok(kept_folder(&package.replace('=', "-"))?.join("conda"))
+}
+
 /// Installs packages of npm, each as `NAME@VERSION`, into a kept directory. Returns `node_modules`.
 pub fn npm(packages: &[&str]) -> Result<PathBuf> {
     let folder = kept_folder(&packages.join("+").replace('/', "-"))?;

@@ -1,15 +1,16 @@
 //! An agent beside a real Consul, under its command line and under random requests.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::Result;
 use serde_json::json;
 
 use super::{Mesh, curl};
+use crate::install;
 use crate::process::{Run, command};
 use crate::system::Check;
-use crate::workspace::{find_program, kept_folder, root};
+use crate::workspace::{find_program, root};
 
 /// The newest release in conda-forge.
 const PACKAGE: &str = "consul=1.7.3";
@@ -21,10 +22,7 @@ pub const CONSUL: Check = Check {
 };
 
 fn compare(program: &Path) -> Result<()> {
-    let Some(consul) = install()? else {
-        println!("NOT COMPARED with Consul: install micromamba, which installs {PACKAGE}");
-        return Ok(());
-    };
+    let Some(consul) = install::conda_or_skip("consul", PACKAGE)? else { return Ok(()) };
     let folder = tempfile::tempdir()?;
     let ours = Mesh::with_agents(command(program, "up --nodes=1 --no-example"), folder.path(), 1)?;
     let port = ports::reserve(3);
@@ -54,15 +52,4 @@ fn compare(program: &Path) -> Result<()> {
     script("command_line.py").arg(&consul).args(&ports).run()?;
     let requests = if budget::is_long() { "20000" } else { "400" };
     script("differential.py").args(&ports).args(["1", requests]).run()
-}
-
-/// Returns the program `consul`, unless the machine lacks the tool that installs it.
-fn install() -> Result<Option<PathBuf>> {
-    let folder = kept_folder("consul")?.join("conda");
-    let program = folder.join("bin/consul");
-    if !program.exists() {
-        let Ok(micromamba) = find_program("micromamba") else { return Ok(None) };
-        command(micromamba, "create -qy -c conda-forge -p").arg(&folder).arg(PACKAGE).run()?;
-    }
-    Ok(Some(program))
 }
