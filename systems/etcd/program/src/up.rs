@@ -40,6 +40,9 @@ pub struct Up {
     /// Make n0, which leads first, lie to its peers, to see that pbft or hotstuff tolerates it
     #[arg(long, value_name = "KIND", value_parser = LIES)]
     lie: Option<String>,
+    /// The history that the nodes keep, for a system that runs this command for its store
+    #[arg(long, hide = true, requires = "with_parent")]
+    auto_compaction_retention: Option<String>,
     #[command(flatten)]
     export: ExportFlags,
 }
@@ -58,13 +61,15 @@ impl Up {
         let has_tls = self.tls.is_some() || environment.has_tls;
         let tls = self.tls.map(|kind| format!("--tls={kind}"));
         let order = (order != StoreOrder::default()).then(|| format!("--order={order}"));
+        let retention =
+            self.auto_compaction_retention.map(|it| format!("--auto-compaction-retention={it}"));
         let cluster = Cluster {
             has_leader: true,
             quorum: self.order.byzantine_quorum(flags.nodes.into()),
             title: "Synod".into(),
             number,
             node_flags: [
-                Vec::from_iter(tls.into_iter().chain(order)),
+                Vec::from_iter(tls.into_iter().chain(order).chain(retention)),
                 byzantine,
                 self.export.arguments(),
                 environment.overrides,

@@ -7,5 +7,5 @@ mod start;
 mod watch;
 
 pub use flags::{GfsAccount, GfsFlags, address};
-pub use start::{NODES, addresses, start};
+pub use start::{NODES, addresses, start, start_with};
 pub use watch::{FULL, watch};

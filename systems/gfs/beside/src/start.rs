@@ -25,9 +25,24 @@ pub fn start(
     data: &Path,
     base_port: u16,
 ) -> Result<Process, String> {
+    start_with(title, program, data, base_port, &[])
+}
+
+/// Runs `up` of a program as [`start`] does, with further flags.
+///
+/// # Errors
+/// Returns why the cluster does not serve.
+pub fn start_with(
+    title: &'static str,
+    program: &Path,
+    data: &Path,
+    base_port: u16,
+    flags: &[&str],
+) -> Result<Process, String> {
     let own = [format!("--nodes={NODES}"), format!("--base-port={base_port}")];
     let mut arguments = Vec::from(["up", "--json", "--with-parent"].map(String::from));
     arguments.extend(own.into_iter().chain([format!("--data={}", data.display())]));
+    arguments.extend(flags.iter().map(ToString::to_string));
     arguments.extend_from_slice(commands::service::export::inherited());
     let (sender, outcome) = mpsc::channel();
     let process = Process::spawn(program, &arguments, move |output| match output {

@@ -174,7 +174,7 @@ impl Cluster<'_> {
             0 => {
                 format!("--gossip-interval=100 --store={}", list(1, |it| loopback(it).to_string()))
             }
-            _ => "--cluster=c0ffee".into(),
+            _ => "--cluster=c0ffee --auto-compaction-retention=1s".into(),
         };
         let words = format!("serve --json --with-parent --node={index} --members={members} {own}");
         let mut arguments = Vec::from_iter(words.split(' ').map(String::from));

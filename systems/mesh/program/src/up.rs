@@ -2,10 +2,10 @@
 
 use std::cell::LazyCell;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
 
-use children::PORTS_PER_NODE;
+use children::{PORTS_PER_NODE, Process};
 use clap::Args;
 use commands::cluster::up::{Cluster, UpFlags};
 use commands::cluster::{cluster_file, supervisor};
@@ -19,6 +19,14 @@ use crate::example::Example;
 
 /// The distance from an agent's first port to that of a node of the store.
 const STORE: u16 = 6;
+
+/// The history that the store keeps. No agent reads old values, and one whose watch lags by more
+/// reads everything again.
+const RETENTION: &str = "--auto-compaction-retention=1m";
+
+/// The variables with which a user chooses another history. The store reads them itself.
+const RETENTION_VARIABLES: [&str; 2] =
+    ["ETCD_AUTO_COMPACTION_RETENTION", "ETCD_AUTO_COMPACTION_MODE"];
 
 /// The arguments of `up`.
 #[derive(Args)]
@@ -62,11 +70,7 @@ impl Up {
         }
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.export.pass_down();
-        let start = |program: PathBuf| {
-            gfs_beside::start("the store", &program, &flags.data.join("store"), self.port(STORE))
-                .map_err(|why| Failure::new(format!("cannot start the store: {why}")))
-        };
-        let started = program.map(start).transpose()?;
+        let started = program.map(|program| self.start_store(&program)).transpose()?;
         let store = match started {
             Some(_) => gfs_beside::addresses(self.port(STORE)),
             None => self.store.iter().map(ToString::to_string).collect(),
@@ -101,6 +105,15 @@ impl Up {
     pub fn check(&self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         self.agent.zone().and(self.agent.wire())?;
         self.cluster.check(warnings)
+    }
+
+    fn start_store(&self, program: &Path) -> Result<Process, Failure> {
+        let is_set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+        let flags: &[&str] =
+            if RETENTION_VARIABLES.iter().any(is_set) { &[] } else { &[RETENTION] };
+        let data = self.cluster.data.join("store");
+        gfs_beside::start_with("the store", program, &data, self.port(STORE), flags)
+            .map_err(|why| Failure::new(format!("cannot start the store: {why}")))
     }
 
     fn check_ports(&self) -> Result<(), Failure> {

@@ -13,7 +13,7 @@ pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
 const TOKEN: &str = "0123456789abcdef";
 
 pub struct Agent {
-    process: Running,
+    pub process: Running,
     pub port: u16,
 }
 
@@ -99,6 +99,20 @@ fn instances_follow_their_checks_and_outlive_their_agent() {
     assert_eq!(a.process.stop().code, Some(0));
     wait_for("the removal", || (b.put("force-leave/a", Value::Null) == 200).then_some(()));
     b.expect("", &[]);
+}
+
+#[test]
+fn up_starts_a_store_that_compacts_its_history() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), free_ports(3));
+    let data = folder.path().display();
+    let words = format!("up --with-parent --nodes=1 --no-example --base-port={port} --data={data}");
+    let mut up = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+    up.wait_for("Try");
+    let processes = std::fs::read_dir("/proc").unwrap().flatten();
+    let lines = processes.filter_map(|it| std::fs::read_to_string(it.path().join("cmdline")).ok());
+    let nodes = lines.filter(|line| line.contains(&format!("{data}/store/n")));
+    assert_eq!(nodes.filter(|line| line.contains("--auto-compaction-retention=1m")).count(), 3);
+    up.stop();
 }
 
 #[test]
