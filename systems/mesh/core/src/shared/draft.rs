@@ -13,6 +13,10 @@ use super::rows::{Call, Condition, Key, Row, Select, Span, Value, Write};
 /// The revision of a row that the draft itself has written.
 pub(super) const PENDING: u64 = u64::MAX;
 
+/// The maximum number of conditions of a commit. The store allows 128 less the size of the parts
+/// into which the writes are split, so this leaves room for 112 parts of 16 writes.
+const MAX_CONDITIONS: usize = 112;
+
 /// Some rows of the store at one revision.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Snapshot {
@@ -82,6 +86,44 @@ impl<'a> Draft<'a> {
         self.conditions.insert(Condition::NoneAfter(span, self.snapshot.revision));
     }
 
+    /// Replaces the conditions on entries by fewer and stricter ones, if there are too many.
+    ///
+    /// An entry is unchanged if no row of a span around it has been written since the snapshot, and
+    /// no entry at all has been deleted. The keys that are most alike share a span.
+    pub fn limit_conditions(&mut self) {
+        if self.conditions.len() <= MAX_CONDITIONS {
+            return;
+        }
+        let entries = Key::Entry("").tree();
+        let mut spans = BTreeSet::new();
+        let mut needs_deletion = false;
+        for condition in core::mem::take(&mut self.conditions) {
+            match condition {
+                Condition::Revision(key, revision) if entries.contains(&key) => {
+                    needs_deletion |= revision > 0;
+                    spans.insert(Span::single(&key));
+                }
+                Condition::NoneAfter(span, _) if span.start.starts_with(&entries.start) => {
+                    spans.insert(span);
+                }
+                other => _ = self.conditions.insert(other),
+            }
+        }
+        if needs_deletion {
+            self.get(Key::Deletion);
+        }
+        let mut spans = unite(&spans);
+        while spans.len() + self.conditions.len() > MAX_CONDITIONS {
+            let closest = (1..spans.len()).max_by_key(|at| likeness(&spans[at - 1], &spans[*at]));
+            let at = closest.expect("The limit of sessions leaves room for spans.");
+            let next = spans.remove(at);
+            spans[at - 1].end = next.end;
+        }
+        for span in spans {
+            self.forbid_puts(span);
+        }
+    }
+
     pub fn put(&mut self, key: Key, value: Value) {
         self.put_leased(key, value, None);
     }
@@ -105,13 +147,13 @@ impl<'a> Draft<'a> {
     pub fn finish(self) -> Option<Call> {
         assert!(self.missing.is_empty(), "A commit rests on rows that were read.");
         let mut writes = Vec::new();
-        for span in &self.deletes {
+        for span in unite(&self.deletes) {
             let mut start = span.start.clone();
             for key in self.puts.keys().filter(|key| span.contains(key)) {
                 writes.push(Write::Delete(Span { start, end: key.as_bytes().into() }));
                 start = [key.as_bytes(), &[0]].concat();
             }
-            writes.push(Write::Delete(Span { start, end: span.end.clone() }));
+            writes.push(Write::Delete(Span { start, end: span.end }));
         }
         writes.retain(|write| matches!(write, Write::Delete(span) if span.start < span.end));
         let puts = self.puts.into_iter();
@@ -121,4 +163,22 @@ impl<'a> Draft<'a> {
         }
         Some(Call::Commit(self.conditions.into_iter().collect(), writes))
     }
+}
+
+/// Returns spans with the same keys that do not overlap, in order.
+fn unite(spans: &BTreeSet<Span>) -> Vec<Span> {
+    let mut united: Vec<Span> = Vec::new();
+    for span in spans {
+        match united.last_mut() {
+            Some(last) if span.end <= last.end => {}
+            Some(last) if span.start < last.end => last.end.clone_from(&span.end),
+            _ => united.push(span.clone()),
+        }
+    }
+    united
+}
+
+/// Returns the length of the prefix that all keys between two spans have.
+fn likeness(first: &Span, second: &Span) -> usize {
+    first.end.iter().zip(&second.start).take_while(|(one, other)| one == other).count()
 }

@@ -14,12 +14,19 @@ use super::draft::{Draft, PENDING};
 use super::operation::Mutant;
 use super::rows::{Key, Row, Select, Span, Value};
 
-/// The maximum number of operations in a transaction. It is that of Consul 1.7.
-pub const MAX_OPERATIONS: usize = 64;
+/// The maximum number of operations in a transaction. It is Consul's.
+pub const MAX_OPERATIONS: usize = 128;
 
-/// The maximum length of a key in bytes. A commit names it up to six times, so 64 of them and
-/// 512 KiB of values stay below the store's limit of 1.5 MiB.
+/// The maximum length of a key in bytes.
 const MAX_KEY: usize = 2048;
+
+/// The maximum length of all keys of a transaction in bytes. A commit names each up to six times,
+/// so with 512 KiB of values it stays below the store's limit of 1.5 MiB.
+const MAX_KEYS: usize = 128 << 10;
+
+/// The maximum number of sessions in which a transaction takes locks. Each needs a condition of its
+/// own, and a commit has room for fewer than [`MAX_OPERATIONS`].
+const MAX_SESSIONS: usize = 64;
 
 /// The stored part of an entry.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -188,11 +195,21 @@ pub(super) fn delays(
 /// Returns the failures that need no look at an entry. `delayed` are the places of delayed locks.
 pub(super) fn screen(operations: &[KeyOperation], delayed: &[usize]) -> Vec<Failure> {
     let mut failures = Vec::new();
+    let mut sessions = BTreeSet::new();
+    let mut bytes = 0;
     for (index, KeyOperation { verb, key, .. }) in operations.iter().enumerate() {
+        if let Verb::Lock(session) = verb {
+            sessions.insert(session);
+        }
+        bytes += key.len();
         let Objection(why, is_invalid) = if key.is_empty() && *verb != Verb::DeleteTree {
             Objection("Must provide key".into(), true)
         } else if key.len() > MAX_KEY {
             Objection(format!("a key has at most {MAX_KEY} bytes"), true)
+        } else if bytes > MAX_KEYS {
+            Objection(format!("the keys of a transaction have at most {MAX_KEYS} bytes"), true)
+        } else if sessions.len() > MAX_SESSIONS {
+            Objection(format!("a transaction locks in at most {MAX_SESSIONS} sessions"), true)
         } else if delayed.contains(&index) {
             format!("failed to lock key {key:?} due to lock delay").into()
         } else {
@@ -218,6 +235,7 @@ pub(super) fn transact(
         }
     }
     if failures.is_empty() {
+        draft.limit_conditions();
         return Ok(results);
     }
     draft.roll_back();

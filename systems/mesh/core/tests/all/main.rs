@@ -7,5 +7,6 @@ mod gossip;
 mod sessions;
 mod store;
 mod support;
+mod transactions;
 
 pinned::tests!(&[mesh::lab::MESH, mesh::lab::LOCKS]);

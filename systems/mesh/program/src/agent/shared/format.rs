@@ -19,7 +19,7 @@ pub const FORMAT: u64 = 1;
 const MAX_OPERATIONS: usize = 128;
 
 /// The parts into which a larger one is split. Each may have as many operations as the parts or the
-/// conditions of its parent leave: with 66 conditions, five parts hold the 260 of 64 locks.
+/// conditions of its parent leave: eight parts hold 960, and 128 locks need fewer than 400.
 const MAX_PARTS: usize = 8;
 
 /// The beginning of all keys.
