@@ -215,6 +215,12 @@ impl Agent {
         self.registry.publisher.pending()
     }
 
+    /// Returns a revision after all those of the agents' instances in its copy. It stands in for
+    /// that of a change which the store has not confirmed yet.
+    pub fn next_revision(&self) -> u64 {
+        self.guards.values().copied().fold(self.registry.publisher.written(), u64::max) + 1
+    }
+
     /// Returns whether it stops, and the store has not confirmed that yet.
     pub fn is_leaving(&self) -> bool {
         self.registry.publisher.is_leaving()
@@ -431,10 +437,10 @@ impl Agent {
                     self.registry.load(files, out);
                     out.indicate(Output::Recovered);
                 }
-                self.registry.compare(&stored);
+                self.registry.compare(&stored, out);
                 self.store_problems[0] = None;
             }
-            StoreResponse::Written(revision) => self.registry.publisher.succeed(revision, out),
+            StoreResponse::Written(revision) => self.registry.succeed(revision, out),
             StoreResponse::Failed(why) => {
                 self.registry.publisher.fail();
                 self.note_problem(0, why, out);

@@ -63,6 +63,9 @@ pub struct Instance {
     /// Whether a client may change its tags, which then outlast a reload of its file.
     #[serde(default)]
     pub allows_tag_override: bool,
+    /// The revisions of all but its checks.
+    #[serde(default)]
+    pub revisions: Revisions,
 }
 
 /// A health check with its last result.
@@ -74,6 +77,22 @@ pub struct Check {
     pub health: Health,
     /// The reason for the result. Other agents see the one of the last change of `health`.
     pub output: String,
+    /// Whether a client has added it to an instance from a file. It then outlasts a reload.
+    #[serde(default)]
+    pub is_from_client: bool,
+    /// The revisions of its definition and its result.
+    #[serde(default)]
+    pub revisions: Revisions,
+}
+
+/// The revisions of an instance, a check or an external node. The store has them as JSON.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Revisions {
+    /// The revision that has created it, or 0 until it is written.
+    pub created: u64,
+    /// The revision of its last change, or 0 until that is written.
+    pub modified: u64,
 }
 
 /// What a check tests, and how its results count.
@@ -89,6 +108,9 @@ pub struct CheckDefinition {
     pub kind: Kind,
     /// The numbers of probes in a row that make it pass, and that make it critical.
     pub thresholds: [u32; 2],
+    /// The number of failed probes in a row that make it warn before it is critical, or 0.
+    #[serde(default)]
+    pub failures_before_warning: u32,
     /// The time after which the instance is deregistered if the check stays critical.
     pub deregister_after: Option<Duration>,
 }
@@ -232,6 +254,17 @@ impl Instance {
 }
 
 impl Check {
+    /// Returns a check with its first result, and no output.
+    pub fn new(definition: CheckDefinition, health: Health) -> Check {
+        Check {
+            definition,
+            health,
+            output: String::new(),
+            is_from_client: false,
+            revisions: Revisions::default(),
+        }
+    }
+
     /// Sets its output, cut to the limit.
     pub fn set_output(&mut self, mut output: String) {
         output.truncate(output.floor_char_boundary(MAX_OUTPUT));
@@ -243,7 +276,15 @@ impl CheckDefinition {
     /// Returns a check that counts every result at once.
     pub fn new(id: String, kind: Kind) -> CheckDefinition {
         let (name, notes) = (id.clone(), String::new());
-        CheckDefinition { id, name, notes, kind, thresholds: [1, 1], deregister_after: None }
+        CheckDefinition {
+            id,
+            name,
+            notes,
+            kind,
+            thresholds: [1, 1],
+            failures_before_warning: 0,
+            deregister_after: None,
+        }
     }
 
     fn validate(&self) -> Result<(), String> {

@@ -29,13 +29,15 @@ mod interface;
 pub mod lab;
 mod publisher;
 mod registry;
+mod revisions;
 pub mod shared;
 pub mod store;
 
 pub use agent::{Agent, Located, Settings};
 pub use catalog::Catalog;
 pub use instance::{
-    Check, CheckDefinition, Health, HttpOptions, Instance, Kind, NODE, Target, check_label,
+    Check, CheckDefinition, Health, HttpOptions, Instance, Kind, NODE, Revisions, Target,
+    check_label,
 };
 pub use interface::{
     Change, Command, Input, Mutant, Output, Reply, StoreRequest, StoreResponse, Timer,

@@ -40,11 +40,15 @@ pub(crate) struct Publisher {
     mutant: Option<Mutant>,
     /// The revision of the guard, unless a claim is needed.
     guard: Option<u64>,
+    /// The revision of the last request that has succeeded.
+    written: u64,
     /// The latest revision at which the agent has seen one of its keys change.
     seen: u64,
     changed: Pending,
     /// The content of the write in flight. A claim has none.
     in_flight: Option<Pending>,
+    /// The instances of the write in flight.
+    sent: Vec<Instance>,
     is_timer_set: bool,
     departure: Option<Departure>,
 }
@@ -127,6 +131,7 @@ impl Publisher {
         }
         if !changes.is_empty() {
             self.in_flight = Some(batch);
+            self.sent = changes.iter().filter_map(|(_, instance)| instance.clone()).collect();
             let guard = Some(guard).filter(|_| self.mutant != Some(Mutant::NoGuard));
             out.indicate(Output::Store(StoreRequest::Write { guard, changes }));
         } else if self.departure == Some(Departure::Due) {
@@ -137,9 +142,20 @@ impl Publisher {
         }
     }
 
+    /// Takes the instances of the write in flight.
+    pub fn take_sent(&mut self) -> Vec<Instance> {
+        mem::take(&mut self.sent)
+    }
+
+    /// Returns the revision of the last request that has succeeded.
+    pub fn written(&self) -> u64 {
+        self.written
+    }
+
     /// Ends the request in flight, which has given the guard this revision.
     pub fn succeed(&mut self, revision: u64, out: &mut Out<Agent>) {
         self.guard = Some(revision);
+        self.written = revision;
         if self.departure == Some(Departure::InFlight) {
             self.departure = Some(Departure::Stored);
         }
@@ -159,6 +175,7 @@ impl Publisher {
     /// Ends the request in flight, whose outcome is unknown.
     pub fn fail(&mut self) {
         self.guard = None;
+        self.sent.clear();
         if self.departure == Some(Departure::InFlight) {
             self.departure = Some(Departure::Due);
         }

@@ -79,7 +79,9 @@ impl Registry {
             Command::Deregister(id) => (id.clone(), Ok(self.deregister(&id, out))),
             Command::AddCheck(id, check) => {
                 let owner = if id == NODE { Some(Instance::node(false)) } else { self.own(&id) };
-                let instance = owner.map(|it| Instance { checks: [check].into(), ..it });
+                let is_from_client = owner.as_ref().is_some_and(|it| it.is_from_file);
+                let checks = [Check { is_from_client, ..check }].into();
+                let instance = owner.map(|it| Instance { checks, ..it });
                 (id, instance.map_or(Ok(false), |it| self.register(it, true, out).map(|()| true)))
             }
             Command::RemoveCheck(check) => match self.remove_check(&check, out) {
@@ -112,8 +114,19 @@ impl Registry {
         }
     }
 
+    /// Ends the request in flight, which has succeeded at this revision.
+    pub fn succeed(&mut self, revision: u64, out: &mut Out<Agent>) {
+        for instance in self.publisher.take_sent() {
+            self.adopt_revisions(&instance.settled(revision), out);
+        }
+        self.publisher.succeed(revision, out);
+    }
+
     /// Marks every instance that the store has otherwise.
-    pub fn compare(&mut self, stored: &[Instance]) {
+    pub fn compare(&mut self, stored: &[Instance], out: &mut Out<Agent>) {
+        for instance in stored {
+            self.adopt_revisions(instance, out);
+        }
         let stored = BTreeMap::from_iter(stored.iter().map(|it| (it.id.as_str(), it)));
         let own = self.catalog.with_node(&self.me).map(|it| it.id.as_str());
         for id in own.chain(stored.keys().copied()) {
@@ -199,6 +212,7 @@ impl Registry {
         let Kind::Probe { interval, .. } = definition.kind else { return };
         let is_critical = found == Health::Critical;
         let needed = definition.thresholds[usize::from(is_critical)];
+        let needed_to_warn = definition.failures_before_warning;
         let is_change = is_critical != (*health == Health::Critical);
         out.set(Timer::Check(number), interval..interval);
         let Some(running) = self.running.get_mut(&number) else { return };
@@ -206,6 +220,8 @@ impl Registry {
         if !is_change || running.streak >= needed {
             running.streak = 0;
             self.update(number, found, why, out);
+        } else if is_critical && needed_to_warn > 0 && running.streak >= needed_to_warn {
+            self.update(number, Health::Warning, why, out);
         }
     }
 
@@ -239,11 +255,14 @@ impl Registry {
                     new.health = check.health;
                     new.output = check.output.clone();
                 }
-                None if keeps_checks || *kind == Kind::Maintenance => {
+                None if keeps_checks || outlasts_definition(check, instance.is_from_file) => {
                     instance.checks.push(check.clone());
                 }
                 _ => {}
             }
+        }
+        if let Some(old) = old {
+            instance.inherit(old);
         }
         instance.validate()?;
         for Check { definition: CheckDefinition { id, .. }, .. } in &instance.checks {
@@ -255,6 +274,16 @@ impl Registry {
             self.replace(&instance.id.clone(), Some(instance), out);
         }
         Ok(())
+    }
+
+    /// Takes the revisions of an instance from its version in the store.
+    fn adopt_revisions(&mut self, stored: &Instance, out: &mut Out<Agent>) {
+        let Some(own) = self.catalog.get_mut(&self.me, &stored.id) else { return };
+        let before = own.clone();
+        own.inherit(stored);
+        if *own != before {
+            out.indicate(Output::changed(own.service.to_ascii_lowercase()));
+        }
     }
 
     /// Returns whether the instance exists.
@@ -346,6 +375,7 @@ impl Registry {
         check.set_output(output);
         if check.health != health {
             check.health = health;
+            check.revisions.modified = 0;
             self.has_news = true;
             watch_for_expiry(number, &check.definition, health, out);
             out.indicate(Output::Checked(running.check.clone(), health, check.output.clone()));
@@ -374,6 +404,11 @@ fn describe_conflict(check: &str, owner: &str) -> String {
         NODE | CONFIGURED_NODE => format!("the node has a check {check:?}: choose another ID"),
         _ => format!("the check {check:?} belongs to {owner:?}: choose another ID"),
     }
+}
+
+/// Returns whether a check stays although a new definition of its instance lacks it.
+fn outlasts_definition(check: &Check, is_from_file: bool) -> bool {
+    check.definition.kind == Kind::Maintenance || (is_from_file && check.is_from_client)
 }
 
 /// Returns whether two checks get their results from the same place, whatever their times are.

@@ -62,10 +62,13 @@ impl Protocol for Node {
         for agent in agents(nodes) {
             let own = Vec::from_iter(agent.catalog().of_agent(agent.name()));
             let stored = store.current().filter(|it| it.agent == agent.name());
-            let stored = stored.filter_map(instance_of).map(without_outputs);
+            let stored =
+                stored.filter_map(|it| Some(instance_of(it)?.clone().settled(it.revision)));
+            let stored = stored.map(|instance| without_outputs(&instance));
             if !stored.eq(own.iter().copied().map(without_outputs)) {
                 return Err(format!("The store differs from the instances of {}.", agent.name()));
             }
+            check_copies_at_rest(agent, nodes)?;
             check_jobs_at_rest(agent, nodes)?;
             let probed = own.iter().filter(|it| it.service == SERVICE);
             let working = probed.filter(|it| Behaviour::of(it.port) != Behaviour::Broken);
@@ -88,6 +91,16 @@ impl Protocol for Node {
 pub(super) fn healthy(agent: &Agent) -> BTreeSet<String> {
     let healthy = agent.locate(SERVICE).filter(|it| it.health != Health::Critical);
     healthy.map(|it| format!("{}/{}:{}", it.agent, it.instance.id, it.instance.port)).collect()
+}
+
+/// Checks that all agents have the instances of one as it has them, with the same revisions.
+fn check_copies_at_rest(owner: &Agent, nodes: &[&Node]) -> Result<(), String> {
+    let name = owner.name();
+    let copy = |agent: &Agent| Vec::from_iter(agent.catalog().of_agent(name).map(without_outputs));
+    match agents(nodes).find(|other| copy(other) != copy(owner)) {
+        Some(other) => Err(format!("{} has other instances of {name} than {name}.", other.name())),
+        None => Ok(()),
+    }
 }
 
 /// Checks that the short times to live of an agent's jobs have ended, and that all agents know.

@@ -163,7 +163,7 @@ fn instance(id: char, port: u16) -> Instance {
     let (target, interval) = (Target::Tcp(port.to_string()), PROBE_INTERVAL);
     let kind = Kind::Probe { target, interval, timeout: interval };
     let definition = CheckDefinition::new(id.into(), kind);
-    let check = Check { definition, health: Health::Critical, output: String::new() };
+    let check = Check::new(definition, Health::Critical);
     let checks = Vec::from_iter((Behaviour::of(port) != Behaviour::Unchecked).then_some(check));
     Instance { id: id.into(), service: SERVICE.into(), port, checks, ..Instance::default() }
 }

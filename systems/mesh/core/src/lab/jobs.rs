@@ -117,7 +117,7 @@ pub(super) fn describe(job: &str, checks: Option<&Checks>) -> String {
 
 fn define(id: String, Status { ttl, health }: Status) -> Check {
     let definition = CheckDefinition::new(id, ttl.map_or(Kind::Maintenance, Kind::Ttl));
-    Check { definition, health, output: String::new() }
+    Check::new(definition, health)
 }
 
 impl Display for Status {

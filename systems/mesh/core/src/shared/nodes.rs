@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::draft::Draft;
 use super::rows::{Key, Select, Value};
-use crate::instance::{Check, Health, Instance, check_address};
+use crate::instance::{Check, Health, Instance, Revisions, check_address};
+use crate::revisions::{inherit_checks, settle_checks};
 
 /// The maximum length of a node's name in bytes: that of a host.
 const MAX_NAME: usize = 253;
@@ -33,6 +34,9 @@ pub struct Node {
     pub meta: BTreeMap<String, String>,
     /// The checks that count for all of its instances.
     pub checks: Vec<Check>,
+    /// The revisions of all but its checks and instances.
+    #[serde(default)]
+    pub revisions: Revisions,
 }
 
 /// A request that adds or replaces a node, an instance and checks.
@@ -98,6 +102,7 @@ pub(super) fn register(draft: &mut Draft, request: &Registration) -> Result<(), 
         list.push(check.clone());
         list.sort_by(|one, other| one.definition.id.cmp(&other.definition.id));
     }
+    new.inherit(&old);
     save(draft, name, &old, new)
 }
 
@@ -129,7 +134,39 @@ pub(super) fn results(draft: &mut Draft, name: &str) -> Option<BTreeMap<String, 
     Some(checks.map(|check| (check.definition.id, check.health)).collect())
 }
 
+impl Node {
+    /// Returns it as it is in a row with this revision.
+    pub(super) fn settled(mut self, revision: u64) -> Node {
+        self.revisions = self.revisions.or(revision);
+        settle_checks(&mut self.checks, revision);
+        self
+    }
+
+    fn inherit(&mut self, earlier: &Node) {
+        let bare = |node: &Node| Node {
+            checks: Vec::new(),
+            revisions: Revisions::default(),
+            ..node.clone()
+        };
+        let is_alike = bare(self) == bare(earlier);
+        self.revisions.inherit(earlier.revisions, is_alike);
+        inherit_checks(&mut self.checks, &earlier.checks);
+    }
+}
+
 impl Loaded {
+    /// Takes the revisions of an earlier version.
+    fn inherit(&mut self, earlier: &Loaded) {
+        if let (Some(node), Some(old)) = (&mut self.node, &earlier.node) {
+            node.inherit(old);
+        }
+        for (id, instance) in &mut self.instances {
+            if let Some(old) = earlier.instances.get(id) {
+                instance.inherit(old);
+            }
+        }
+    }
+
     fn remove_check(&mut self, id: &str) {
         let of_instances = self.instances.values_mut().map(|instance| &mut instance.checks);
         for checks in of_instances.chain(self.node.as_mut().map(|node| &mut node.checks)) {
@@ -142,12 +179,12 @@ impl Loaded {
 fn load(draft: &mut Draft, name: &str, only: Option<&str>) -> Loaded {
     let key = |id| Key::External { node: name, id };
     let node = draft.get(key("")).and_then(|row| match row.value {
-        Value::Node(node) => Some(*node),
+        Value::Node(node) => Some(node.settled(row.revision)),
         _ => None,
     });
     let span = only.map_or(key("").tree(), |id| key(id).alone());
     let instances = draft.peek(Select::all(span)).into_iter().filter_map(|row| match row.value {
-        Value::Instance(instance) => Some((instance.id.clone(), *instance)),
+        Value::Instance(instance) => Some((instance.id.clone(), instance.settled(row.revision))),
         _ => None,
     });
     Loaded { node, instances: instances.collect() }

@@ -98,7 +98,9 @@ impl Replica {
             (Key::Suspect(node), _) => _ = self.suspects.remove(node),
             (Key::External { node, id: "" }, value) => {
                 let old = match value {
-                    Value::Node(new) => self.nodes.insert(node.into(), (**new).clone()),
+                    Value::Node(new) => {
+                        self.nodes.insert(node.into(), new.clone().settled(row.revision))
+                    }
                     _ => self.nodes.remove(node),
                 };
                 if old.as_ref() != self.nodes.get(node) {
@@ -106,7 +108,10 @@ impl Replica {
                 }
             }
             (Key::External { node, id }, value) => {
-                let new = if let Value::Instance(it) = value { Some((**it).clone()) } else { None };
+                let new = match value {
+                    Value::Instance(instance) => Some(instance.clone().settled(row.revision)),
+                    _ => None,
+                };
                 self.catalog.set(node, id, new, |service| notify(Output::Changed(Some(service))));
             }
             (Key::Entry(_) | Key::Deletion | Key::Held { .. }, _) => {}

@@ -174,7 +174,7 @@ fn claimed(revision: u64, pairs: Vec<Pair>) -> Result<StoreResponse, String> {
     let mut instances = Vec::new();
     for pair in pairs {
         match pair.value {
-            Value::Instance(instance) => instances.push(instance),
+            Value::Instance(instance) => instances.push(instance.settled(pair.revision)),
             Value::Unreadable(why) => return Err(why),
             Value::Guard(_) | Value::Removed => {}
         }

@@ -99,7 +99,8 @@ impl Pair {
             revision = 0;
         }
         let has_left = value == Value::Guard(true);
-        let instance = if let Value::Instance(it) = value { Some(it) } else { None };
+        let instance =
+            if let Value::Instance(it) = value { Some(it.settled(revision)) } else { None };
         Change { agent, id, instance, revision, has_left }
     }
 }

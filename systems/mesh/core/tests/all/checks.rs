@@ -10,7 +10,7 @@ use crate::support::{Driven, instance};
 const SECOND: Duration = Duration::from_secs(1);
 
 fn checked(id: &str, definition: CheckDefinition) -> Instance {
-    let check = Check { definition, health: Critical, output: String::new() };
+    let check = Check::new(definition, Critical);
     Instance { checks: vec![check], ..instance(id, "", 80) }
 }
 
@@ -39,6 +39,41 @@ fn a_result_changes_only_after_enough_probes_in_a_row() {
 }
 
 #[test]
+fn failed_probes_make_a_check_warn_before_it_is_critical() {
+    let kind = Kind::Probe { target: Target::Tcp("a:1".into()), interval: SECOND, timeout: SECOND };
+    let usual = CheckDefinition::new("c".into(), kind);
+    let definition = CheckDefinition { thresholds: [1, 3], failures_before_warning: 2, ..usual };
+    let mut driven = Driven::started(&[]);
+    driven.register(checked("a", definition));
+    let found = [Critical, Passing, Critical, Critical, Passing, Critical, Critical, Critical];
+    let expected = [Critical, Passing, Passing, Warning, Passing, Passing, Warning, Critical];
+    for (found, expected) in found.into_iter().zip(expected) {
+        driven.input(Input::Probed(1, found, String::new()));
+        assert_eq!(health(&driven), [expected]);
+        driven.fire(Timer::Check(1));
+    }
+}
+
+#[test]
+fn a_check_that_a_client_adds_to_an_instance_from_a_file_outlasts_a_reload_and_a_restart() {
+    let ids = |driven: &Driven| {
+        let checks = &driven.agent.catalog().get("me", "a").unwrap().checks;
+        Vec::from_iter(checks.iter().map(|check| check.definition.id.clone()))
+    };
+    let mut driven = Driven::started(&[]);
+    driven.input(Input::Files(vec![checked("a", ttl("old"))]));
+    driven.call(Command::AddCheck("a".into(), Check::new(ttl("added"), Critical)));
+    driven.input(Input::Files(vec![checked("a", ttl("new"))]));
+    assert_eq!(ids(&driven), ["new", "added"]);
+
+    let mut restarted = Driven::new(&[]);
+    restarted.stored.extend(driven.agent.catalog().of_agent("me").cloned());
+    restarted.input(Input::Files(vec![instance("a", "", 80)]));
+    restarted.start();
+    assert_eq!(ids(&restarted), ["added"]);
+}
+
+#[test]
 fn an_instance_that_stops_reporting_becomes_critical_and_is_then_removed() {
     let definition = CheckDefinition { deregister_after: Some(SECOND), ..ttl("c") };
     let mut driven = Driven::started(&[]);
@@ -59,7 +94,7 @@ fn an_instance_with_as_many_checks_as_allowed_can_enter_maintenance() {
     let mut driven = Driven::started(&[]);
     driven.register(instance("a", "", 80));
     let mut add = |definition| {
-        let check = Check { definition, health: Critical, output: String::new() };
+        let check = Check::new(definition, Critical);
         driven.call(Command::AddCheck("a".into(), check))
     };
     assert_eq!((0..20).take_while(|id| add(ttl(&id.to_string())) == Reply::Done).count(), 16);

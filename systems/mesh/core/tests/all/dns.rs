@@ -53,7 +53,7 @@ fn ask(driven: &Driven, name: &str, kind: u8) -> String {
 fn catalog() -> Driven {
     let mut driven = Driven::started(&[]);
     let definition = CheckDefinition::new("down".into(), Kind::Maintenance);
-    let checks = vec![Check { definition, health: Health::Critical, output: String::new() }];
+    let checks = vec![Check::new(definition, Health::Critical)];
     driven.register(Instance { tags: vec!["V1.eu".into()], ..instance("a", "", 80) });
     driven.register(instance("b", "10.0.0.1", 81));
     driven.register(Instance { tags: vec!["six".into()], ..instance("c", "::1", 82) });
@@ -160,7 +160,7 @@ fn an_external_node_lends_its_name_and_a_critical_node_hides_its_instances() {
     assert_eq!(ask(&driven, "DB.node.consul", A), "NoError alias db.example");
     assert_eq!(ask(&driven, "web.service.consul", A), "NoError 10.0.0.1");
     let definition = CheckDefinition::new("down".into(), Kind::Maintenance);
-    let check = Check { definition, health: Health::Critical, output: String::new() };
+    let check = Check::new(definition, Health::Critical);
     driven.call(Command::AddCheck(NODE.into(), check));
     assert_eq!(ask(&driven, "web.service.consul", SRV), "NoError db.example:81");
     assert!(driven.agent.services().eq(["web"]));

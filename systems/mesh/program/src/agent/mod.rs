@@ -124,6 +124,7 @@ impl Running {
         tokio::spawn(running.clone().fire_timers());
         running.step(|agent, out| agent.start(out));
         running.threads.api.spawn(shared::follow(running.clone()));
+        running.threads.api.spawn(shared::watch_size(running.clone()));
         running
     }
 

@@ -3,7 +3,9 @@
 //! Each agent decides for itself who has failed, so no revision of the store names an answer. An
 //! index is therefore a count, followed by 24 bits of the answer's hash. A query waits while the
 //! answer has the hash of its index, so a client can take its index to any agent, also after a
-//! restart. The count makes each new index greater than the one that the client has sent.
+//! restart. The count makes each new index greater than the one that the client has sent. An index
+//! that no agent has given returns at once. With a chance of 1 in 16 million, a change between two
+//! queries has the same hash, and is reported only when the wait is over.
 //!
 //! All clients that wait with the same query share one answer, which is drawn once for a change.
 

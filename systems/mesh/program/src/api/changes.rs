@@ -181,7 +181,7 @@ fn maintenance(instance: Option<&str>, parameters: &mut Parameters) -> Result<Co
     }
     let usual = CheckDefinition::new(check, Kind::Maintenance);
     let definition = CheckDefinition { name: format!("{kind} Maintenance Mode"), notes, ..usual };
-    let check = Check { definition, health: Health::Critical, output: String::new() };
+    let check = Check::new(definition, Health::Critical);
     Ok(Command::AddCheck(instance.unwrap_or(NODE).into(), check))
 }
 

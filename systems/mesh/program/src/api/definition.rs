@@ -11,7 +11,7 @@ use std::time::Duration;
 use hyper::Uri;
 use hyper::header::{HeaderName, HeaderValue};
 use mesh::shared::LIVENESS;
-use mesh::{Check, CheckDefinition, Health, HttpOptions, Instance, Kind, Target};
+use mesh::{Check, CheckDefinition, Health, HttpOptions, Instance, Kind, Revisions, Target};
 use serde::de::{self, DeserializeOwned, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
@@ -92,6 +92,7 @@ pub(super) fn bare_instance(service: String, mut fields: Fields) -> Result<Insta
         checks: Vec::new(),
         is_from_file: false,
         allows_tag_override: fields.usual("EnableTagOverride")?,
+        revisions: Revisions::default(),
     };
     fields.finish().map(|()| instance)
 }
@@ -122,8 +123,13 @@ pub fn report(value: Value) -> Result<(Health, String), String> {
 fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, String> {
     let id = fields.take("CheckID")?.or(fields.take("ID")?).unwrap_or(usual_id);
     let (notes, health) = (fields.usual("Notes")?, fields.health()?.unwrap_or(Health::Critical));
-    let thresholds =
+    let thresholds: [u32; 2] =
         [fields.usual("SuccessBeforePassing")?, fields.usual("FailuresBeforeCritical")?];
+    let failures_before_warning = fields.usual("FailuresBeforeWarning")?;
+    if failures_before_warning > thresholds[1].max(1) {
+        return Err("FailuresBeforeWarning is at most FailuresBeforeCritical".into());
+    }
+    fields.ignore(&["OutputMaxSize"])?;
     let deregister_after = fields.time("DeregisterCriticalServiceAfter")?;
     if id == LIVENESS {
         return Err(format!("the ID {LIVENESS} is that of the agent's own check"));
@@ -139,8 +145,16 @@ fn check(mut fields: Fields, usual_id: String, name: String) -> Result<Check, St
     };
     fields.finish().map_err(|why| format!("{why}. A check uses HTTP, TCP, GRPC or TTL"))?;
     let kind = kind.ok_or("a check has HTTP, TCP or GRPC with an Interval, or else only a TTL")?;
-    let definition = CheckDefinition { id, name, notes, kind, thresholds, deregister_after };
-    Ok(Check { definition, health, output: String::new() })
+    let definition = CheckDefinition {
+        id,
+        name,
+        notes,
+        kind,
+        thresholds,
+        failures_before_warning,
+        deregister_after,
+    };
+    Ok(Check::new(definition, health))
 }
 
 fn target(fields: &mut Fields) -> Result<Option<Target>, String> {

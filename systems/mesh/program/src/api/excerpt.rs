@@ -7,8 +7,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mesh::shared::{LIVENESS, Node};
-use mesh::{Agent, Check, CheckDefinition, Health, Instance, Kind, Target};
+use mesh::{Agent, Check, CheckDefinition, Health, Instance, Kind, Revisions, Target};
 use serde_json::{Value, json};
+
+/// The index of what gossip decides, which no revision of the store has changed.
+const FIRST_REVISION: u64 = 1;
 
 /// A node with some of its instances.
 pub struct Excerpt<'a> {
@@ -17,6 +20,8 @@ pub struct Excerpt<'a> {
     pub node: Node,
     pub instances: Vec<Instance>,
     datacenter: &'a str,
+    /// The index of the changes that the store has not confirmed yet.
+    next_revision: u64,
 }
 
 impl<'a> Excerpt<'a> {
@@ -26,14 +31,20 @@ impl<'a> Excerpt<'a> {
         let node = external.cloned().unwrap_or_else(|| {
             let address = agent.gossip().find(name).map(|(member, _)| member.host().to_string());
             let mut node = Node { address: address.unwrap_or_default(), ..Node::default() };
+            node.revisions = Revisions::default().or(FIRST_REVISION);
             node.checks.push(liveness(agent.liveness(name)));
             for part in agent.catalog().of_node(name) {
-                node.meta.extend(part.meta.clone());
+                if !part.meta.is_empty() {
+                    node.meta.extend(part.meta.clone());
+                    node.revisions.modified = part.revisions.modified;
+                }
                 node.checks.extend(part.checks.iter().cloned());
             }
             node
         });
-        Excerpt { name: name.into(), node, instances: Vec::new(), datacenter }
+        let is_ahead = name == agent.name() && agent.unpublished() > 0;
+        let next_revision = if is_ahead { agent.next_revision() } else { FIRST_REVISION };
+        Excerpt { name: name.into(), node, instances: Vec::new(), datacenter, next_revision }
     }
 
     /// Returns an excerpt whose JSON has every field, for [`Filter`](super::filter::Filter).
@@ -47,25 +58,35 @@ impl<'a> Excerpt<'a> {
             ..Instance::default()
         };
         let node = Node { meta: map.clone(), tagged_addresses: map, checks, ..Node::default() };
-        Excerpt { name: String::new(), node, instances: vec![instance], datacenter: "" }
+        Excerpt {
+            name: String::new(),
+            node,
+            instances: vec![instance],
+            datacenter: "",
+            next_revision: FIRST_REVISION,
+        }
     }
 
     pub fn node(&self) -> Value {
-        let Node { id, address, tagged_addresses, meta, .. } = &self.node;
+        let Node { id, address, tagged_addresses, meta, revisions, .. } = &self.node;
+        let revisions = revisions.or(self.next_revision);
         json!({
             "ID": id, "Node": self.name, "Address": address, "Datacenter": self.datacenter,
             "TaggedAddresses": tagged_addresses, "Meta": meta,
+            "CreateIndex": revisions.created, "ModifyIndex": revisions.modified,
         })
     }
 
     pub fn service(&self, it: &Instance) -> Value {
         let tagged = it.tagged_addresses.iter();
         let tagged = tagged.map(|(name, it)| (name, json!({ "Address": it.0, "Port": it.1 })));
+        let revisions = it.revisions.or(self.next_revision);
         json!({
             "ID": it.id, "Service": it.service, "Tags": it.tags, "Address": it.address,
             "Port": it.port, "Meta": it.meta, "TaggedAddresses": BTreeMap::from_iter(tagged),
             "Weights": { "Passing": it.weights[0], "Warning": it.weights[1] }, "Kind": "",
             "EnableTagOverride": it.allows_tag_override, "Datacenter": self.datacenter,
+            "CreateIndex": revisions.created, "ModifyIndex": revisions.modified,
         })
     }
 
@@ -76,6 +97,7 @@ impl<'a> Excerpt<'a> {
         for (name, value) in self.service(instance).as_object().into_iter().flatten() {
             match name.as_str() {
                 "Datacenter" => {}
+                "CreateIndex" | "ModifyIndex" => flat[name] = value.clone(),
                 "Service" => flat["ServiceName"] = value.clone(),
                 _ => flat[format!("Service{name}")] = value.clone(),
             }
@@ -105,7 +127,9 @@ impl<'a> Excerpt<'a> {
         self.node_checks().chain(self.instances.iter().flat_map(|it| self.checks(it)))
     }
 
-    fn check(&self, Check { definition, health, output }: &Check, instance: &Instance) -> Value {
+    fn check(&self, check: &Check, instance: &Instance) -> Value {
+        let Check { definition, health, output, revisions, .. } = check;
+        let revisions = revisions.or(self.next_revision);
         let mut description = json!({});
         let kind = match &definition.kind {
             _ if definition.id == LIVENESS => "",
@@ -125,6 +149,7 @@ impl<'a> Excerpt<'a> {
             "Status": health.name(), "Notes": definition.notes, "Output": output,
             "ServiceID": instance.id, "ServiceName": instance.service,
             "ServiceTags": instance.tags, "Type": kind, "Definition": description,
+            "CreateIndex": revisions.created, "ModifyIndex": revisions.modified,
         })
     }
 }
@@ -136,5 +161,6 @@ fn liveness(health: Health) -> Check {
     };
     let usual = CheckDefinition::new(LIVENESS.into(), Kind::Ttl(Duration::ZERO));
     let definition = CheckDefinition { name: "Serf Health Status".into(), ..usual };
-    Check { definition, health, output: output.into() }
+    let revisions = Revisions::default().or(FIRST_REVISION);
+    Check { output: output.into(), revisions, ..Check::new(definition, health) }
 }

@@ -21,7 +21,7 @@ pub fn registration(body: &[u8], datacenter: &str) -> Result<Registration, Refus
         address: fields.usual("Address")?,
         tagged_addresses: fields.usual("TaggedAddresses")?,
         meta: fields.usual("NodeMeta")?,
-        checks: Vec::new(),
+        ..Node::default()
     };
     if node.address.is_empty() && !keeps_node {
         return Err(Refusal::of_store("Must provide address if SkipNodeUpdate is not set".into()));
@@ -104,7 +104,7 @@ fn check(value: Value, node: &str) -> Result<(String, Check), String> {
     let usual = CheckDefinition::new(id, Kind::External(Value::Object(description).to_string()));
     let definition = CheckDefinition { name, notes: fields.usual("Notes")?, ..usual };
     let health = fields.health()?.unwrap_or(Health::Critical);
-    let mut check = Check { definition, health, output: String::new() };
+    let mut check = Check::new(definition, health);
     check.set_output(fields.usual("Output")?);
     let owner = fields.usual("ServiceID")?;
     fields.finish().map(|()| (owner, check))

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::feeds::Feeds;
 use super::keys::describe;
-use super::parameters::{Consistency, Parameters};
+use super::parameters::{Consistency, Parameters, ReadOptions};
 use super::reply::{self, Refusal, Reply};
 use crate::agent::{Progress, Running};
 
@@ -69,39 +69,54 @@ pub async fn query(
     let options = parameters.read_options()?;
     let query = Query::take(key, options.consistency, &mut parameters)?;
     parameters.finish()?;
-    let feed = feeds.join(format!("{query:?}"), Feed::default);
-    let deadline = Instant::now() + options.wait;
-    let mut failures = feed.news.get().map_or(0, |news| news.borrow().failures);
-    let mut answer = feed.read(running, &query, Instant::now()).await?;
-    let first = answer.index;
-    while answer.index <= options.index && answer.index == first {
-        let revision = answer.revision;
-        drop(answer);
-        let start = || start_watch(running.clone(), query.scope.span(key), revision);
-        let mut news = feed.news.get_or_init(start).clone();
-        let is_new = |news: &News| news.revision > revision || news.failures > failures;
-        let heard = timeout_at(deadline, async { news.wait_for(is_new).await.map(|it| *it) }).await;
-        let Ok(Ok(heard)) = heard else {
-            answer = feed.read(running, &query, Instant::now()).await?;
-            break;
-        };
-        failures = heard.failures;
-        answer = feed.read(running, &query, heard.at).await?;
-        // A stale read at a node that lags does not have the change yet.
-        if answer.revision < heard.revision && answer.index == first {
-            sleep(PAUSE).await;
-            answer = feed.read(running, &query, Instant::now()).await?;
-        }
-        if Instant::now() >= deadline {
-            break;
-        }
-    }
+    let answer = tokio::select! {
+        biased;
+        answer = await_change(running, feeds, &query, &options) => answer?,
+        why = running.shared.give_up(), if !query.is_stale => return Err(Refusal::of_store(why)),
+    };
     let mut reply = match answer.found {
         Some((kind, body)) => reply::bytes(200, kind, body),
         None => reply::bytes(404, TEXT, Bytes::new()),
     };
     reply.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
     Ok(reply::indexed(running, reply, answer.index))
+}
+
+/// Returns the answer once its index is greater than the client's, or the wait is over.
+async fn await_change(
+    running: &Arc<Running>,
+    feeds: &Feeds<Feed>,
+    query: &Query<'_>,
+    options: &ReadOptions,
+) -> Result<Answer, Refusal> {
+    let feed = feeds.join(format!("{query:?}"), Feed::default);
+    let deadline = Instant::now() + options.wait;
+    let mut failures = feed.news.get().map_or(0, |news| news.borrow().failures);
+    let mut answer = feed.read(running, query, Instant::now()).await?;
+    let first = answer.index;
+    while answer.index <= options.index && answer.index == first {
+        let revision = answer.revision;
+        drop(answer);
+        let start = || start_watch(running.clone(), query.scope.span(query.key), revision);
+        let mut news = feed.news.get_or_init(start).clone();
+        let is_new = |news: &News| news.revision > revision || news.failures > failures;
+        let heard = timeout_at(deadline, async { news.wait_for(is_new).await.map(|it| *it) }).await;
+        let Ok(Ok(heard)) = heard else {
+            answer = feed.read(running, query, Instant::now()).await?;
+            break;
+        };
+        failures = heard.failures;
+        answer = feed.read(running, query, heard.at).await?;
+        // A stale read at a node that lags does not have the change yet.
+        if answer.revision < heard.revision && answer.index == first {
+            sleep(PAUSE).await;
+            answer = feed.read(running, query, Instant::now()).await?;
+        }
+        if Instant::now() >= deadline {
+            break;
+        }
+    }
+    Ok(answer)
 }
 
 impl<'a> Query<'a> {

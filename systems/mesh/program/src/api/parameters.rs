@@ -10,6 +10,9 @@ use super::definition::parse_time;
 const USUAL_WAIT: Duration = Duration::from_secs(300);
 const MAX_WAIT: Duration = Duration::from_secs(600);
 
+/// The options of queries that client libraries add to every request. They do not affect a change.
+const CLIENT_DEFAULTS: [&str; 4] = ["wait", "stale", "consistent", "cached"];
+
 /// The parameters that nothing has taken yet.
 #[derive(Debug)]
 pub struct Parameters {
@@ -113,6 +116,7 @@ impl Parameters {
 
     /// Refuses any parameter that is left.
     pub fn finish(mut self) -> Result<(), String> {
+        self.pairs.retain(|(name, _)| !CLIENT_DEFAULTS.contains(&name.as_str()));
         self.pairs
             .retain(|(name, value)| !(value.is_empty() && ["filter", "near"].contains(&&**name)));
         match self.pairs.first().map(|(name, _)| name.as_str()) {

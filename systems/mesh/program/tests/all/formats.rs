@@ -90,6 +90,13 @@ fn a_value_of_format_1_is_read_and_a_later_one_is_refused() {
 }
 
 #[test]
+fn a_value_of_format_1_may_have_revisions() {
+    let instance = decode_instance(include_bytes!("../samples/instance-1-revisions.json")).unwrap();
+    let all = [instance.revisions, instance.checks[0].revisions];
+    assert_eq!(all.map(|it| (it.created, it.modified)), [(3, 5), (3, 0)]);
+}
+
+#[test]
 fn the_samples_of_nodes_keys_and_sessions_are_read() {
     assert!(decode_instance(include_bytes!("../samples/node-2.json")).unwrap().is_node());
     let Ok(Value::Entry(entry)) = decode_shared(&ENTRY.into()) else { panic!("it is no entry") };

@@ -72,12 +72,123 @@ fn a_session_with_more_locks_than_a_commit_holds_releases_all() {
     let lock =
         |key| json!({ "KV": { "Verb": "lock", "Key": format!("k/{key}"), "Session": session } });
     let clear = json!({ "KV": { "Verb": "delete-tree", "Key": "k/" } });
-    let steps = Value::from_iter([clear].into_iter().chain((0..63).map(lock)));
+    let steps = Value::from_iter([clear].into_iter().chain((0..127).map(lock)));
     assert_eq!(agent.ask("PUT txn", steps).0, 200);
-    assert_eq!(agent.get("kv/k/?keys").as_array().unwrap().len(), 63);
+    assert_eq!(agent.get("kv/k/?keys").as_array().unwrap().len(), 127);
     assert_eq!(agent.ask(&format!("PUT session/renew/{session}"), "").1[0]["TTL"], "1h");
     assert_eq!(agent.ask(&format!("PUT session/destroy/{session}"), "").1, true);
     assert_eq!(agent.ask("GET kv/k/?keys", "").0, 404);
+}
+
+#[test]
+fn the_largest_transactions_fit_into_a_commit_of_the_store() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let step = |verb: &str, key: String| json!({ "KV": { "Verb": verb, "Key": key } });
+    let deep = "k".repeat(64);
+    let trees = (1..=64).map(|length| step("delete-tree", deep[..length].into()));
+    let below = (0..64).map(|key| step("set", format!("{deep}{key}")));
+    let locks = (0..128).map(|key| {
+        let mut lock = step("lock", format!("lock/{key}"));
+        if key < 64 {
+            lock["KV"]["Session"] = agent.session(json!({ "Checks": [] })).into();
+        } else {
+            lock["KV"]["Verb"] = "set".into();
+        }
+        lock
+    });
+    let long = |verb| Value::from_iter((0..128).map(|key| step(verb, format!("{key:01024}"))));
+    for steps in [trees.chain(below).collect(), locks.collect(), long("set"), long("delete")] {
+        let (status, answer) = agent.ask("PUT txn", steps);
+        assert_eq!(status, 200, "{answer}");
+    }
+    assert_eq!(agent.get("kv/?keys").as_array().unwrap().len(), 64 + 128);
+    let too_many = Value::from_iter((0..129).map(|key| step("set", key.to_string())));
+    assert_eq!(agent.ask("PUT txn", too_many).0, 413);
+}
+
+#[test]
+fn the_indexes_of_an_instance_and_its_check_follow_their_own_changes_at_every_agent() {
+    let store = store();
+    let a = Agent::start(&store, "a", "");
+    let b = Agent::start(&store, "b", &a.join());
+    // The CreateIndex and the ModifyIndex of the instance, and then those of its check.
+    let indexes = |agent: &Agent, name: &str| {
+        let entry = &agent.get(&format!("health/service/{name}?consistent"))[0];
+        let parts = [&entry["Service"], entry["Checks"].as_array().unwrap().last().unwrap()];
+        parts.map(|it| ["CreateIndex", "ModifyIndex"].map(|field| it[field].as_u64().unwrap()))
+    };
+    let register = |name: &str, port: u16, status: &str| {
+        if name == "own" {
+            a.put(
+                "service/register",
+                json!({ "Name": name, "Port": port, "Check": { "TTL": "1h" } }),
+            );
+            a.put("check/update/service:own", json!({ "Status": status }));
+        } else {
+            let service = json!({ "Service": name, "Port": port });
+            let check = json!({ "Name": "up", "ServiceID": name, "Status": status });
+            let node = json!({ "Node": "db", "Address": "db", "Service": service, "Check": check });
+            a.ask("PUT catalog/register", node);
+        }
+        let found = indexes(&a, name);
+        assert_eq!(indexes(&b, name), found);
+        found
+    };
+    for name in ["own", "external"] {
+        let first = register(name, 80, "critical");
+        let created = first[0][0];
+        assert!(created > 1 && first == [[created; 2]; 2], "{first:?}");
+        assert_eq!(register(name, 80, "critical"), first);
+        let [service, check] = register(name, 80, "passing");
+        assert!(service == first[0] && check[0] == created && check[1] > created);
+        let [service, same] = register(name, 81, "passing");
+        assert!(service[0] == created && service[1] > check[1] && same == check);
+        assert_eq!(b.get(&format!("catalog/service/{name}"))[0]["ModifyIndex"], service[1]);
+    }
+    let before = indexes(&a, "own");
+    drop(a);
+    assert_eq!(indexes(&Agent::start(&store, "a", &b.join()), "own"), before);
+}
+
+#[test]
+fn a_change_takes_the_options_that_a_client_adds_to_every_request() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    for line in ["PUT kv/a", "DELETE kv/a", "PUT session/create", "PUT agent/service/register"] {
+        for options in ["wait=3000ms&stale=", "consistent=1"] {
+            let (status, answer) = agent.ask(&format!("{line}?{options}"), r#"{"Name": "web"}"#);
+            assert_eq!(status, 200, "{answer}");
+        }
+    }
+    assert_eq!(agent.ask("PUT kv/a?index=3", "").0, 400, "it is no `cas`");
+}
+
+#[test]
+fn a_watch_of_a_key_fails_when_the_store_falls_silent() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let signal = |name: &str| {
+        let words = format!("kill -{name} {}", store.pids()[&0]);
+        assert!(std::process::Command::new("sh").args(["-c", &words]).status().unwrap().success());
+    };
+    signal("STOP");
+    let (status, _, text) = agent.send("GET /v1/kv/leader?index=1", "", "");
+    signal("CONT");
+    assert!(status == 500 && text.contains("no quorum has answered"), "{text}");
+    assert_eq!(agent.ask("GET kv/leader", "").0, 404);
+}
+
+#[test]
+fn an_agent_warns_of_a_store_that_is_filling_up() {
+    let mut store = store();
+    store.kill(0);
+    store.restart_with(0, &["--quota-backend-bytes=1000000".into()]).unwrap();
+    let agent = Agent::start(&store, "a", "");
+    for value in ["1", "2", "3"] {
+        agent.ask("PUT kv/large", value.repeat(200_000));
+    }
+    Agent::start(&store, "b", "").process.wait_for("--auto-compaction-retention");
 }
 
 #[test]

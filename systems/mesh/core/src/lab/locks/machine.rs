@@ -73,7 +73,7 @@ impl Machine {
         self.starts += 1;
         out.save(Record::Start(self.starts));
         let definition = CheckDefinition::new(CHECK.into(), Kind::Ttl(CHECK_TTL));
-        let check = Check { definition, health: Health::Passing, output: String::new() };
+        let check = Check::new(definition, Health::Passing);
         let files = [Instance { checks: [check].into(), ..Instance::node(true) }];
         self.run(out, |agent, out| {
             agent.start(out);

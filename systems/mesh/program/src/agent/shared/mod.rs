@@ -21,7 +21,7 @@ use super::Running;
 use super::follower::Progress;
 use super::store::{BACKOFF, Store, describe};
 pub use format::{FORMAT, decode_shared};
-use pool::{Pool, Turn};
+use pool::{MAX_SILENCE, Pool, Turn, is_denial};
 
 /// The chores that run at a time.
 const MAX_CHORES: usize = 32;
@@ -29,8 +29,14 @@ const MAX_CHORES: usize = 32;
 /// The time that the copies have to catch up with the store.
 const CATCH_UP: Duration = Duration::from_secs(10);
 
+/// The time that a query gets although the store has been silent, in case that it is back.
+const LAST_CHANCE: Duration = Duration::from_secs(1);
+
 /// The pause after the store has denied access. Only an operator can change that.
 const DENIED_PAUSE: Duration = Duration::from_secs(10);
+
+/// The time between two looks at the size of the store.
+const SIZE_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The agent's access to the shared state.
 pub struct Shared {
@@ -84,6 +90,17 @@ impl Shared {
         }
     }
 
+    /// Waits until a query that begins now must give up on a silent store, and returns why.
+    ///
+    /// A holder watches the key of its lock, and stops when that fails a few times. If its agent is
+    /// cut off, others may take the lock after 10 s and the lock delay. Time limits at one node
+    /// after another would add up to much more.
+    pub async fn give_up(&self) -> String {
+        sleep(LAST_CHANCE).await;
+        self.pool.cut_off().await;
+        format!("the store does not answer: no quorum has answered for {MAX_SILENCE:?}")
+    }
+
     /// Waits until the agent has the external nodes, so that no answer lacks them.
     pub async fn loaded(&self) {
         _ = self.is_loaded.subscribe().wait_for(|is_loaded| *is_loaded).await;
@@ -133,7 +150,7 @@ pub async fn follow(running: Arc<Running>) {
         let turn = shared.pool.turn();
         let Err(why) = follow_turn(&running, &turn).await;
         shared.pool.end(&turn);
-        if !why.contains("permission denied") {
+        if !is_denial(&why) {
             sleep(backoff.pause()).await;
             continue;
         }
@@ -147,6 +164,25 @@ pub async fn follow(running: Arc<Running>) {
             );
         }
         sleep(DENIED_PAUSE).await;
+    }
+}
+
+/// Warns for as long as the store is more than half full. An agent never compacts it, because
+/// other clients of the store may need its history.
+pub async fn watch_size(running: Arc<Running>) {
+    running.shared.loaded().await;
+    loop {
+        if let Ok((size, quota)) = running.shared.pool.size().await
+            && quota > 0
+            && size > quota / 2
+        {
+            warn!(
+                event = "store",
+                "the store is more than half full: it has {size} of {quota} bytes. It keeps every \
+                 old value unless it runs with --auto-compaction-retention"
+            );
+        }
+        sleep(SIZE_INTERVAL).await;
     }
 }
 
@@ -176,6 +212,7 @@ async fn follow_turn(
     loop {
         match follower.receive(progress).await.map_err(describe)? {
             Some(pairs) => {
+                pool.note_contact();
                 let rows = Vec::from_iter(pairs.iter().map(|pair| pool.layout.row(pair)));
                 warn_of_unreadable(&rows);
                 running.input(Input::Shared(Update::Changes(rows)));

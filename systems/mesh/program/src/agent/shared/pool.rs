@@ -1,14 +1,16 @@
 //! The one connection over which an agent makes all calls for the shared state. Its first failure
 //! moves all of them to the next node of the store.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use api::etcd::etcdserverpb as pb;
 use load::{Access, Connection};
 use mesh::shared::{Answer, Call, Span};
+use node::request_queue::lock;
 use prost::Message;
 use tokio::sync::{OnceCell, watch};
+use tokio::time::{Instant, sleep_until};
 
 use super::format::Layout;
 use crate::agent::follower::Follower;
@@ -17,12 +19,18 @@ use crate::agent::store::{LONG_TIMEOUT, Store, TIMEOUT, limit};
 /// The time limit of a commit. It is long, because one that times out has an unknown outcome.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// The time without an answer of a quorum after which the agent counts as cut off from the store.
+/// It asks every 2 s, so this allows for a node that hangs, and for a few elections.
+pub const MAX_SILENCE: Duration = Duration::from_secs(10);
+
 /// The nodes of the store, and the one in use.
 pub struct Pool {
     pub layout: Layout,
     nodes: Vec<String>,
     access: Access,
     current: watch::Sender<Arc<Turn>>,
+    /// The time of the last answer that needs a quorum.
+    contact: Mutex<Instant>,
 }
 
 /// The time for which one node is in use.
@@ -39,6 +47,7 @@ impl Pool {
             nodes: store.nodes.clone(),
             access: store.access.clone(),
             current: watch::Sender::new(Arc::new(Turn { node, connection: OnceCell::new() })),
+            contact: Mutex::new(Instant::now()),
         }
     }
 
@@ -65,10 +74,31 @@ impl Pool {
 
     /// Makes a call, and ends the turn if that fails. A call that `is_long` may read many rows.
     pub async fn call(&self, turn: &Arc<Turn>, call: Call, is_long: bool) -> Answer {
-        self.try_call(turn, call, is_long).await.unwrap_or_else(|why| {
+        let needs_quorum = !matches!(call, Call::Read { is_stale: true, .. } | Call::Revoke(_));
+        let result = self.try_call(turn, call, is_long).await;
+        if needs_quorum && result.as_ref().err().is_none_or(|why| is_denial(why)) {
+            self.note_contact();
+        }
+        result.unwrap_or_else(|why| {
             self.end(turn);
             Answer::Failed(why)
         })
+    }
+
+    /// Notes that a quorum of the store has answered.
+    pub fn note_contact(&self) {
+        *lock(&self.contact) = Instant::now();
+    }
+
+    /// Waits until no quorum has answered for [`MAX_SILENCE`].
+    pub async fn cut_off(&self) {
+        loop {
+            let due = *lock(&self.contact) + MAX_SILENCE;
+            if due <= Instant::now() {
+                return;
+            }
+            sleep_until(due).await;
+        }
     }
 
     pub async fn watch(&self, turn: &Turn, span: &Span, start: u64) -> Result<Follower, String> {
@@ -88,6 +118,13 @@ impl Pool {
             self.end(&turn);
         }
         result
+    }
+
+    /// Returns the size of the store and its quota, in bytes.
+    pub async fn size(&self) -> Result<(i64, i64), String> {
+        let status: pb::StatusResponse =
+            self.request(&self.turn(), ("Maintenance", "Status"), (), TIMEOUT).await?;
+        Ok((status.db_size_in_use, status.db_size_quota))
     }
 
     async fn try_members(&self, turn: &Turn) -> Result<(Vec<pb::Member>, u64), String> {
@@ -152,4 +189,9 @@ impl Pool {
         let open = || limit(node, 2 * TIMEOUT, Connection::open(node, &self.access));
         turn.connection.get_or_init(open).await.as_ref().map_err(String::clone)
     }
+}
+
+/// Returns whether a call has failed because the store's user may not make it.
+pub fn is_denial(why: &str) -> bool {
+    why.contains("permission denied")
 }
