@@ -28,6 +28,7 @@ pub struct Transaction {
 
 /// A part of a transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "Most operations store an instance.")]
 pub enum Operation {
     /// Stores an instance under an ID, or removes it.
     Set(String, Option<Instance>),
