@@ -28,6 +28,7 @@ pub struct Transaction {
 
 /// A part of a transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "Most operations store an instance.")]
 pub enum Operation {
     /// Stores an instance under an ID, or removes it.
     Set(String, Option<Instance>),
@@ -99,7 +100,8 @@ impl Pair {
             revision = 0;
         }
         let has_left = value == Value::Guard(true);
-        let instance = if let Value::Instance(it) = value { Some(it) } else { None };
+        let instance =
+            if let Value::Instance(it) = value { Some(it.settled(revision)) } else { None };
         Change { agent, id, instance, revision, has_left }
     }
 }
