@@ -110,12 +110,33 @@ pub fn read_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, St
     }
 }
 
-/// Returns the content of a file, without the byte-order mark that some editors add.
+/// Reads a file without its byte order marks. Joined files can have one before each block of PEM,
+/// and the parser would skip those blocks.
 fn read(file: &Path) -> Result<Vec<u8>, String> {
     let bytes = fs::read(file).map_err(|error| unusable(file, error))?;
-    Ok(bytes.strip_prefix(b"\xef\xbb\xbf").map(<[u8]>::to_vec).unwrap_or(bytes))
+    let bytes = match String::from_utf8(bytes) {
+        Ok(text) => text.replace('\u{feff}', "").into_bytes(),
+        Err(other) => {
+            let bytes = other.as_bytes();
+            bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).to_vec()
+        }
+    };
+    Ok(bytes)
 }
 
 fn unusable(file: &Path, reason: impl fmt::Display) -> String {
     format!("cannot use {} for TLS: {reason}", file.display())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn joined_files_with_byte_order_marks_keep_all_their_certificates() {
+        let one = "\u{feff}-----BEGIN CERTIFICATE-----\r\nAAAA\r\n-----END CERTIFICATE-----\r\n";
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, one.repeat(3)).unwrap();
+        assert_eq!(read_certificates(file.path()).unwrap().len(), 3);
+    }
 }
