@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use crate::block::{Block, Summary};
 use crate::index::{EXTENT_KEYS, Key};
 use crate::limits::{BLOCK_BYTES, MAX_ORIGIN_BYTES, MAX_SERVICE_BYTES, MAX_SPAN_BYTES};
-use crate::otlp::{self, Encoder, Origin, Span};
+use crate::otlp::{self, Encoder, Origin, Span, UNKNOWN_SERVICE};
 use crate::schema::Message;
 use crate::wire::{fields, repeated};
 
@@ -32,7 +32,7 @@ pub struct Batch {
 struct OpenBlock {
     encoder: Encoder,
     summary: Summary,
-    /// The position of the last span's resource.
+    /// The position of the last resource whose service the summary has.
     resource: Option<usize>,
 }
 
@@ -96,7 +96,9 @@ fn find_fault(origin: &Origin, span: &Span) -> Option<&'static str> {
 
 impl OpenBlock {
     fn push(&mut self, origin: &Origin, span: &Span) {
-        if self.resource.replace(origin.position.0) != Some(origin.position.0) {
+        // A part without a service belongs to that of its span.
+        let has_service = !span.marks.is_part || origin.service != UNKNOWN_SERVICE;
+        if has_service && self.resource.replace(origin.position.0) != Some(origin.position.0) {
             let service = String::from_utf8_lossy(origin.service);
             self.add(Key::service(service.as_bytes()));
             if let Err(at) = self.summary.services.binary_search_by(|it| (**it).cmp(&service)) {
@@ -107,6 +109,12 @@ impl OpenBlock {
         self.add(Key::name(span.name));
         if span.is_error() {
             self.add(Key::ERROR);
+        }
+        if span.marks.is_part {
+            self.add(Key::PART);
+        }
+        if !has_service {
+            self.add(Key::service(UNKNOWN_SERVICE));
         }
         let Summary { spans, starts, .. } = &mut self.summary;
         let (first, last) = if *spans == 0 { (span.start, span.start) } else { *starts };
@@ -120,9 +128,9 @@ impl OpenBlock {
         }
     }
 
-    /// Returns whether it must end. A span adds at most four keys.
+    /// Returns whether it must end. A span adds at most five keys.
     fn is_full(&self) -> bool {
-        self.encoder.bytes().len() >= BLOCK_BYTES || self.summary.keys.len() + 4 > EXTENT_KEYS
+        self.encoder.bytes().len() >= BLOCK_BYTES || self.summary.keys.len() + 5 > EXTENT_KEYS
     }
 
     fn finish(self) -> Block {

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use crate::otlp::Marks;
 use crate::wire::{Content, put_message};
 
 /// A span that is to be exported.
@@ -25,6 +26,8 @@ pub struct Draft<'a> {
     pub is_error: bool,
     /// Its attributes.
     pub attributes: &'a [(&'a str, &'a str)],
+    /// The marks of a span of Zipkin.
+    pub marks: Marks,
 }
 
 /// Returns a message `ExportTraceServiceRequest`. Neighbours of one service share their resource.
@@ -56,6 +59,7 @@ impl Draft<'_> {
         if self.is_error {
             put_message(15, out, |out| Content::Varint(2).put(3, out));
         }
+        self.marks.put(out);
     }
 }
 

@@ -77,7 +77,8 @@ impl Answers {
     pub fn record(&mut self, name: String, answer: Result<Answer, String>) {
         assert!(!self.names.contains(&name), "A collector is asked once.");
         match answer {
-            Ok(answer) => {
+            Ok(mut answer) => {
+                answer.unpack_marks();
                 self.names.push(name);
                 self.answers.push(answer);
             }

@@ -2,6 +2,9 @@
 //!
 //! Formats other than OTLP carry the status, the kind and the scope of a span as tags. People
 //! search for those, so these fields also match under the names of their tags.
+//!
+//! A part of a span matches if it starts in time, and the joined span meets the other conditions.
+//! No collector may have all parts, so each only names those for which joining matters.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -10,8 +13,9 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::index::{Extent, Key};
-use crate::otlp::{Origin, Span, Value, attributes, spans};
+use crate::otlp::{Origin, Span, UNKNOWN_SERVICE, Value, attributes, spans};
 use crate::schema::{KINDS, STATUS_CODES};
+use crate::trace::Trace;
 use crate::wire::{last, repeated};
 
 /// The conditions on a span.
@@ -62,9 +66,60 @@ impl Filter {
         let service = self.service.as_ref().map(|it| Key::service(it.as_bytes()));
         let name = self.name.as_ref().map(|it| Key::name(it.as_bytes()));
         let keys = [service, name, self.only_errors.then_some(Key::ERROR)];
+        let may_have_part = || {
+            may_have(Key::PART)
+                && (service.is_none_or(&may_have) || may_have(Key::service(UNKNOWN_SERVICE)))
+        };
         starts.0 <= self.starts.1
             && self.starts.0 <= starts.1
-            && keys.into_iter().flatten().all(may_have)
+            && (keys.into_iter().flatten().all(&may_have) || may_have_part())
+    }
+
+    /// Returns whether a span is a part that bears on a condition, so that only its joined span
+    /// shows whether it matches.
+    pub(crate) fn depends_on_join(&self, span: &Span) -> bool {
+        let bears_on_condition = || {
+            self.duration != Filter::ANY.duration
+                || self.service.as_ref().is_some_and(|name| name.as_bytes() == UNKNOWN_SERVICE)
+                || self.name.as_ref().is_some_and(|name| name.as_bytes() == span.name)
+                || self.only_errors && span.is_error()
+                || self.attributes.iter().any(|attribute| attribute.is_of_span(span))
+        };
+        span.marks.is_part
+            && (self.starts.0..=self.starts.1).contains(&span.start)
+            && bears_on_condition()
+    }
+
+    /// Returns such parts in an export, each with its index there, unless their service is another.
+    pub(crate) fn select_parts<'a>(&self, export: &'a [u8]) -> Vec<(u64, Span<'a>)> {
+        let mut selected = Vec::new();
+        for (index, (origin, span)) in (0..).zip(spans(export)) {
+            let is_other =
+                |name: &String| ![name.as_bytes(), UNKNOWN_SERVICE].contains(&origin.service);
+            let span = Span::of(span);
+            if !self.service.as_ref().is_some_and(is_other) && self.depends_on_join(&span) {
+                selected.push((index, span));
+            }
+        }
+        selected
+    }
+
+    /// Returns those of such parts in a whole trace whose joined spans match.
+    pub(crate) fn confirm_parts<'a>(&self, trace: &Trace<'a>) -> Vec<Span<'a>> {
+        let at_any_time = Filter { starts: Filter::ANY.starts, ..self.clone() };
+        let mut confirmed = Vec::new();
+        for node in &trace.nodes {
+            let reports = [&node.span.bytes].into_iter().chain(&node.parts).map(|it| Span::of(it));
+            let parts = Vec::from_iter(reports.filter(|span| self.depends_on_join(span)));
+            let origin = Origin { scope: node.scope, ..trace.resources[node.resource] };
+            if !parts.is_empty()
+                && let Some(left) = self.left_to_spans(&origin)
+                && at_any_time.matches(&Span::of(&node.message()), &left)
+            {
+                confirmed.extend(parts);
+            }
+        }
+        confirmed
     }
 
     /// Returns the matching spans of an export, each with its index there and its origin.

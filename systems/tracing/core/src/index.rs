@@ -78,6 +78,9 @@ impl Key {
     /// The key of every span whose status is an error.
     pub const ERROR: Key = Key(0);
 
+    /// The key of every [part](crate::otlp::Marks::is_part) of a span.
+    pub(crate) const PART: Key = Key(1);
+
     /// Returns the key of a trace.
     pub fn trace(id: TraceId) -> Key {
         Key(crc32c_append(1, &id.0.to_be_bytes()))

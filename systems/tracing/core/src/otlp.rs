@@ -2,13 +2,22 @@
 //!
 //! The views accept any bytes, and show defaults in place of what is malformed.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
 
 use crate::id::{SpanId, TraceId};
 use crate::wire::{Content, fields, last, repeated};
 
 /// The name that OpenTelemetry gives a service without one.
 pub(crate) const UNKNOWN_SERVICE: &[u8] = b"unknown_service";
+
+/// The numbers of the fields that a collector adds to the message `Span` for Zipkin's spans. They
+/// are a part of the stored format. Like every reader of OTLP, earlier releases skip them.
+const IS_PART: u32 = 50_001;
+const IS_UNTIMED: u32 = 50_002;
+const CLIENT_PARENT: u32 = 50_003;
 
 /// The attributes with which a span names what it calls, the most specific one first.
 const CALLEE_KEYS: [&str; 5] =
@@ -50,6 +59,22 @@ pub struct Span<'a> {
     pub end: u64,
     /// The message `Status`.
     pub status: &'a [u8],
+    /// Its marks, if it has come in one of Zipkin's formats.
+    pub marks: Marks,
+}
+
+/// The facts about a span of Zipkin for which OTLP has no field.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[non_exhaustive]
+pub struct Marks {
+    /// Whether it has no duration, so that it may be one of several reports of a span.
+    pub is_part: bool,
+    /// Whether it has come without any time, so that its start is that of its arrival.
+    pub is_untimed: bool,
+    /// In the server's half of a shared span, the parent of the client's half. Otherwise 0.
+    pub client_parent: SpanId,
 }
 
 /// The value of an attribute.
@@ -85,6 +110,23 @@ pub fn spans(export: &[u8]) -> impl Iterator<Item = (Origin<'_>, &[u8])> {
             repeated(of_scope, 2).map(move |span| (origin, span))
         })
     })
+}
+
+/// Returns an export for each of these traces. It is empty if no export has a span of the trace.
+pub fn split<'a>(
+    traces: &[TraceId],
+    exports: impl IntoIterator<Item = &'a [u8]>,
+) -> Vec<(TraceId, Vec<u8>)> {
+    let mut encoders = BTreeMap::from_iter(traces.iter().map(|id| (*id, Encoder::default())));
+    for export in exports {
+        encoders.values_mut().for_each(Encoder::change_source);
+        for (origin, span) in spans(export) {
+            if let Some(encoder) = encoders.get_mut(&Span::of(span).trace) {
+                encoder.push(&origin, span);
+            }
+        }
+    }
+    traces.iter().map(|id| (*id, encoders.remove(id).unwrap_or_default().finish())).collect()
 }
 
 /// Returns the keys and the values of the attributes in a field of a message.
@@ -123,6 +165,9 @@ impl<'a> Span<'a> {
                 7 => span.start = content.number(),
                 8 => span.end = content.number(),
                 15 => span.status = content.bytes(),
+                IS_PART => span.marks.is_part = content.number() != 0,
+                IS_UNTIMED => span.marks.is_untimed = content.number() != 0,
+                CLIENT_PARENT => span.marks.client_parent = SpanId(content.number()),
                 _ => {}
             }
         }
@@ -151,6 +196,21 @@ impl<'a> Span<'a> {
             _ => None,
         });
         names.min().map(|(_, name)| name)
+    }
+}
+
+impl Marks {
+    /// Appends the marks to a message `Span`.
+    pub fn put(self, out: &mut Vec<u8>) {
+        if self.is_part {
+            Content::Varint(1).put(IS_PART, out);
+        }
+        if self.is_untimed {
+            Content::Varint(1).put(IS_UNTIMED, out);
+        }
+        if self.client_parent != SpanId(0) {
+            Content::Fixed64(self.client_parent.0).put(CLIENT_PARENT, out);
+        }
     }
 }
 

@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::id::{SpanId, TraceId};
+use crate::otlp::UNKNOWN_SERVICE;
 use crate::parts;
 use crate::question::{Answer, Outline, Position};
 use crate::trace::find_parent;
@@ -100,7 +101,10 @@ impl ServiceMap {
     /// Returns the map of the answers to [`Question::Calls`](crate::question::Question::Calls).
     pub fn of(outlines: Vec<Outline>) -> ServiceMap {
         let mut map = ServiceMap::default();
-        distinct(outlines).chunk_by(|a, b| a.trace == b.trace).for_each(|it| map.add_trace(it));
+        let mut outlines = distinct(outlines);
+        // The span of such a part starts outside the range, and has the only name of its service.
+        outlines.retain(|it| !it.marks.is_part || it.service.as_bytes() != UNKNOWN_SERVICE);
+        outlines.chunk_by(|a, b| a.trace == b.trace).for_each(|it| map.add_trace(it));
         map.inferred.retain(|name, _| !map.services.contains_key(name));
         let all = map.services.values_mut().chain(map.calls.values_mut());
         all.chain(map.inferred.values_mut()).for_each(|traffic| traffic.durations.sort_unstable());
@@ -162,7 +166,8 @@ fn distinct(mut outlines: Vec<Outline>) -> Vec<Outline> {
 
 /// Returns the index of a span's parent among the sorted spans of its trace.
 fn parent_of(span: &Outline, spans: &[Outline]) -> Option<usize> {
-    find_parent(span.id, span.parent, |id| find(id, spans))
+    let parents = [span.parent, span.marks.client_parent];
+    parents.into_iter().find_map(|parent| find_parent(span.id, parent, |id| find(id, spans)))
 }
 
 /// Returns the index and the parent of the first span with an ID.

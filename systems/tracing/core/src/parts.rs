@@ -1,14 +1,15 @@
 //! Joins the parts of a span that was reported more than once.
 //!
 //! Zipkin's tracers report a span early if it outlasts a timeout, and report tags that arrive after
-//! its end. Such a part has the span's ID and no duration. It may reach any collector at any time,
-//! so readers join the parts.
+//! its end. Such a part has the span's ID and no duration, and the collector
+//! [marks](Marks) it. It may reach any collector at any time, so readers join the
+//! parts. OTLP has no parts: two of its spans with one ID stay apart.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::id::SpanId;
-use crate::otlp::{Span, UNKNOWN_SERVICE};
+use crate::otlp::{Marks, Span, UNKNOWN_SERVICE};
 use crate::question::Outline;
 use crate::trace::Node;
 use crate::wire::{Content, fields, last};
@@ -29,12 +30,12 @@ struct Report<'a> {
     service: &'a [u8],
     name: &'a [u8],
     parent: SpanId,
-    has_duration: bool,
+    is_part: bool,
 }
 
 /// Returns the key that sorts the reports of a span: a finished one, then the parts by their times.
-pub fn order(start: u64, has_duration: bool) -> (bool, bool, u64) {
-    (!has_duration, !has_duration && start == 0, start)
+pub fn order(marks: Marks, start: u64) -> (bool, bool, u64) {
+    (marks.is_part, marks.is_untimed, start)
 }
 
 /// Joins the parts among the nodes of a trace, which are sorted by ID and then by [`order`].
@@ -43,16 +44,13 @@ pub fn join_nodes<'a>(nodes: &mut Vec<Node<'a>>, service_of: impl Fn(&Node<'a>) 
         service: service_of(node),
         name: node.span.name,
         parent: SpanId::of(node.span.parent),
-        has_duration: node.span.duration() > 0,
+        is_part: node.span.marks.is_part,
     };
-    let mut is_unfinished = false;
     nodes.dedup_by(|part, whole| {
         if part.span.id != whole.span.id || !report(part).is_part_of(&report(whole)) {
-            is_unfinished = false;
             return false;
         }
-        is_unfinished |= whole.span.duration() == 0;
-        if is_unfinished {
+        if whole.span.marks.is_part && !part.span.marks.is_untimed {
             whole.span.end = whole.span.end.max(part.span.start);
         }
         fill_gaps(&mut whole.span, &part.span);
@@ -65,17 +63,14 @@ pub fn join_nodes<'a>(nodes: &mut Vec<Node<'a>>, service_of: impl Fn(&Node<'a>) 
 pub fn join_outlines(outlines: &mut Vec<Outline>) {
     // The outline of a callee has no ID, and belongs to its parent.
     let identity = |it: &Outline| (it.trace, it.id, (it.id == SpanId(0)).then_some(it.parent));
-    let key = |it: &Outline| (identity(it), order(it.start, it.duration > 0));
+    let key = |it: &Outline| (identity(it), it.marks.is_part.then(|| order(it.marks, it.start)));
     outlines.sort_unstable_by(|a, b| key(a).cmp(&key(b)).then_with(|| a.cmp(b)));
     outlines.dedup();
-    let mut is_unfinished = false;
     outlines.dedup_by(|part, whole| {
         if identity(part) != identity(whole) || !Report::of(part).is_part_of(&Report::of(whole)) {
-            is_unfinished = false;
             return false;
         }
-        is_unfinished |= whole.duration == 0;
-        if is_unfinished {
+        if whole.marks.is_part && !part.marks.is_untimed {
             whole.duration = whole.duration.max(part.start.saturating_sub(whole.start));
         }
         if !part.name.is_empty() {
@@ -139,11 +134,11 @@ impl<'a> Report<'a> {
             service: outline.service.as_bytes(),
             name: outline.name.as_bytes(),
             parent: outline.parent,
-            has_duration: outline.duration > 0,
+            is_part: outline.marks.is_part,
         }
     }
 
-    /// Returns whether it has no duration, and contradicts an earlier report in nothing.
+    /// Returns whether it is a part, and contradicts an earlier report in nothing.
     fn is_part_of(&self, whole: &Report) -> bool {
         let is_same_work = if self.service == whole.service {
             self.name == whole.name || self.name.is_empty() || whole.name.is_empty()
@@ -153,6 +148,6 @@ impl<'a> Report<'a> {
         };
         let has_same_parent =
             self.parent == whole.parent || [self.parent, whole.parent].contains(&SpanId(0));
-        !self.has_duration && is_same_work && has_same_parent
+        self.is_part && is_same_work && has_same_parent
     }
 }

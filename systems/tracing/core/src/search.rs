@@ -5,15 +5,19 @@
 //! all look for the anchors of those traces. A candidate counts only if it is the true rank, so the
 //! last step of a long job does not lift that job above newer traces. An anchor that arrives
 //! between the two questions gives its trace a rank that nobody has named, which counts as well.
+//!
+//! If a candidate depends on a part of a span, the round asks a third time, for its whole trace.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::Mutant;
 use crate::filter::Filter;
-use crate::id::TraceId;
+use crate::id::{SpanId, TraceId};
 use crate::limits::MAX_RESULTS;
+use crate::otlp;
 use crate::question::{Answer, Question, Rank, anchor_key};
+use crate::trace::Trace;
 
 /// The rounds after which a page ends early. They examine at least 10,000 candidates.
 const MAX_ROUNDS: usize = 16;
@@ -39,6 +43,10 @@ pub struct Page {
     candidates: Vec<Rank>,
     /// The rank down to which they are complete, unless there are no others.
     horizon: Option<Rank>,
+    /// The least [`anchor_key`] so far of each of their traces.
+    anchors: BTreeMap<TraceId, (bool, u64)>,
+    /// Those traces that wait for all their spans, so that their parts can be joined.
+    unjoined: Vec<TraceId>,
     mutant: Option<Mutant>,
 }
 
@@ -55,6 +63,8 @@ impl Page {
             rounds_left: MAX_ROUNDS,
             candidates: Vec::new(),
             horizon: None,
+            anchors: BTreeMap::new(),
+            unjoined: Vec::new(),
             mutant: None,
         }
     }
@@ -65,6 +75,9 @@ impl Page {
 
     /// Returns the next question for all collectors, unless the page is finished.
     pub fn question(&self) -> Option<Question> {
+        if !self.unjoined.is_empty() {
+            return Some(Question::Traces(self.unjoined.clone()));
+        }
         if !self.candidates.is_empty() {
             let traces = self.candidates.iter().map(|rank| rank.trace);
             return Some(Question::Anchors(self.filter.clone(), traces.collect()));
@@ -79,8 +92,15 @@ impl Page {
     pub fn receive(&mut self, answers: &[Answer]) {
         if self.candidates.is_empty() {
             self.merge_candidates(answers);
+            return;
+        }
+        if self.unjoined.is_empty() {
+            self.merge_anchors(answers);
         } else {
-            self.confirm_candidates(answers);
+            self.join_parts(answers);
+        }
+        if self.unjoined.is_empty() {
+            self.confirm_candidates();
         }
     }
 
@@ -110,11 +130,36 @@ impl Page {
         self.batch = (self.batch * GROWTH).min(MAX_RESULTS);
     }
 
-    fn confirm_candidates(&mut self, answers: &[Answer]) {
-        let mut anchors = Vec::from_iter(answers.iter().flat_map(|answer| &answer.outlines));
-        anchors.sort_by_key(|span| (span.trace, anchor_key(span.parent, span.start)));
-        anchors.dedup_by_key(|span| span.trace);
-        let ranks = BTreeSet::from_iter(anchors.iter().map(|it| Rank::new(it.start, it.trace)));
+    fn merge_anchors(&mut self, answers: &[Answer]) {
+        let parts = answers.iter().flat_map(|answer| &answer.matches);
+        let parts = BTreeSet::from_iter(parts.map(|part| (part.trace, part.start)));
+        for span in answers.iter().flat_map(|answer| &answer.outlines) {
+            if !span.marks.is_part || !parts.contains(&(span.trace, span.start)) {
+                self.add_anchor(span.trace, span.parent, span.start);
+            }
+        }
+        self.unjoined = parts.into_iter().map(|(trace, _)| trace).collect();
+        self.unjoined.dedup();
+    }
+
+    fn join_parts(&mut self, answers: &[Answer]) {
+        let traces = core::mem::take(&mut self.unjoined);
+        for (trace, export) in otlp::split(&traces, answers.iter().map(|it| &it.bytes[..])) {
+            for part in self.filter.confirm_parts(&Trace::assemble(&[&export], false, None)) {
+                self.add_anchor(trace, SpanId::of(part.parent), part.start);
+            }
+        }
+    }
+
+    fn add_anchor(&mut self, trace: TraceId, parent: SpanId, start: u64) {
+        let key = anchor_key(parent, start);
+        let least = self.anchors.entry(trace).or_insert(key);
+        *least = key.min(*least);
+    }
+
+    fn confirm_candidates(&mut self) {
+        let anchors = core::mem::take(&mut self.anchors).into_iter();
+        let ranks = BTreeSet::from_iter(anchors.map(|(trace, (_, start))| Rank::new(start, trace)));
         let mut candidates = BTreeSet::from_iter(core::mem::take(&mut self.candidates));
         if self.mutant != Some(Mutant::DropsMovedTrace) {
             let is_covered = |rank: &&Rank| **rank < self.below && Some(**rank) >= self.horizon;

@@ -84,7 +84,7 @@ impl<'a> Trace<'a> {
         // An exporter that gets no acknowledgement sends its spans again, perhaps elsewhere.
         let identity = |it: &Node<'a>| {
             let resource = &trace.resources[it.resource];
-            let time = parts::order(it.span.start, it.span.duration() > 0);
+            let time = parts::order(it.span.marks, it.span.start);
             let order = (it.span.id, time, it.span.end, it.span.name, resource.service);
             (order, it.span.bytes, it.scope, resource.resource)
         };
@@ -144,7 +144,8 @@ impl<'a> Trace<'a> {
         trace
     }
 
-    /// Finds the parents. The spans are sorted by their IDs.
+    /// Finds the parents. The spans are sorted by their IDs. If the client's half of a shared span
+    /// is missing, the server's takes its place.
     fn link_parents(&mut self) {
         let ids = Vec::from_iter(self.nodes.iter().map(|node| node.span.id));
         let parents = Vec::from_iter(self.nodes.iter().map(|node| SpanId::of(node.span.parent)));
@@ -155,6 +156,8 @@ impl<'a> Trace<'a> {
         for (at, node) in self.nodes.iter_mut().enumerate() {
             let wanted = parents[at];
             node.parent = find_parent(ids[at], wanted, find);
+            let client_parent = node.span.marks.client_parent;
+            node.parent = node.parent.or_else(|| find_parent(ids[at], client_parent, find));
             if node.parent.is_none() && is_shared_root(&node.span) {
                 node.span.parent = &[];
             }

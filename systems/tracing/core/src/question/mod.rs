@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::index::Index;
+use crate::otlp::Marks;
 
 /// A question to a collector. All are answered from the newest spans to the oldest.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -34,6 +35,7 @@ pub enum Question {
     /// [`Answer::next`] holds the rank down to which [`Answer::matches`] is complete.
     Candidates(Filter, Rank, usize),
     /// Asks for the outlines of the spans that may give these traces their ranks.
+    /// [`Answer::matches`] holds the parts that match or not depending on the rest of their spans.
     Anchors(Filter, Vec<TraceId>),
     /// Asks for the spans of these traces, as one export in [`Answer::bytes`].
     Traces(Vec<TraceId>),
@@ -65,7 +67,7 @@ pub struct Position(pub u64, pub u64, pub u64);
 /// The answer to a question. Each question fills only its own fields.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Answer {
-    /// An export, or blocks.
+    /// An export, blocks, or the marks of the outlines.
     pub bytes: Vec<u8>,
     /// Matching spans, the newest first.
     pub matches: Vec<Match>,
@@ -111,6 +113,9 @@ pub struct Outline {
     pub name: Arc<str>,
     /// Whether its status is an error.
     pub is_error: bool,
+    /// Its marks. They travel in [`Answer::bytes`], which earlier releases ignore beside outlines.
+    #[serde(skip)]
+    pub marks: Marks,
 }
 
 impl Answer {
@@ -118,6 +123,28 @@ impl Answer {
     /// releases must find the fields that they know.
     pub fn operations(&self) -> BTreeSet<Operation> {
         postcard::from_bytes(&self.bytes).unwrap_or_default()
+    }
+
+    /// Encodes the marks of the outlines that have any, with their indexes.
+    fn pack_marks(&mut self) {
+        let all = self.outlines.iter().map(|outline| outline.marks).enumerate();
+        let marked = Vec::from_iter(all.filter(|(_, marks)| *marks != Marks::default()));
+        if !marked.is_empty() {
+            self.bytes = postcard::to_allocvec(&marked).expect("A vector has an encoding.");
+        }
+    }
+
+    /// Restores the marks of the outlines after the answer has crossed the network.
+    pub(crate) fn unpack_marks(&mut self) {
+        if self.outlines.is_empty() {
+            return;
+        }
+        let marked: Vec<(usize, Marks)> = postcard::from_bytes(&self.bytes).unwrap_or_default();
+        for (at, marks) in marked {
+            if let Some(outline) = self.outlines.get_mut(at) {
+                outline.marks = marks;
+            }
+        }
     }
 }
 

@@ -39,6 +39,7 @@ pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<
             scan.anchors(filter, &traces[..traces.len().min(MAX_RESULTS)])?
         }
     }
+    scan.answer.pack_marks();
     Ok(scan.answer)
 }
 
@@ -153,7 +154,9 @@ impl<F: Files> Scan<'_, F> {
                     export = scan.open_if_matching(block, filter, &[]);
                 }
                 bytes += export.len().max(block.bytes.len());
-                for (at, _, Span { trace, start, .. }) in anchors_in(&export, filter) {
+                let anchors = anchors_in(&export, filter).into_iter().map(|(at, _, it)| (at, it));
+                let parts = parts_in(block, &export, filter);
+                for (at, Span { trace, start, .. }) in anchors.chain(parts) {
                     let rank = Rank::new(start, trace);
                     if rank < below {
                         let position = Position(segment, block.place.offset, at);
@@ -179,7 +182,8 @@ impl<F: Files> Scan<'_, F> {
 
     fn anchors(&mut self, filter: &Filter, traces: &[TraceId]) -> Result<(), Error> {
         let keys = Vec::from_iter(traces.iter().map(|trace| Key::trace(*trace)));
-        let mut least = BTreeMap::from_iter(traces.iter().map(|trace| (*trace, None)));
+        let traces = BTreeSet::from_iter(traces.iter().copied());
+        let mut least = BTreeMap::new();
         let mut anchors = BTreeMap::new();
         let is_wanted = |extent: &Extent| {
             filter.may_match(extent) && keys.iter().any(|key| extent.may_have(*key))
@@ -187,11 +191,19 @@ impl<F: Files> Scan<'_, F> {
         self.visit(Position::NEWEST, is_wanted, |scan, block| {
             let export = scan.open_if_matching(block, filter, &keys);
             for (_, origin, span) in anchors_in(&export, filter) {
-                let Some(least) = least.get_mut(&span.trace) else { continue };
+                let group = anchor_group(&span, filter);
                 let key = anchor_key(SpanId::of(span.parent), span.start);
-                if least.is_none_or(|least| key < least) {
-                    *least = Some(key);
-                    anchors.insert(span.trace, scan.outline(&origin, &span));
+                if traces.contains(&span.trace) && least.get(&group).is_none_or(|it| key < *it) {
+                    least.insert(group, key);
+                    anchors.insert(group, scan.outline(&origin, &span));
+                }
+            }
+            for (at, Span { trace, start, .. }) in parts_in(block, &export, filter) {
+                if scan.answer.matches.len() == MAX_OUTLINES {
+                    scan.answer.is_cut = true;
+                } else if traces.contains(&trace) {
+                    let position = Position(block.place.segment, block.place.offset, at);
+                    scan.answer.matches.push(Match { trace, start, position });
                 }
             }
             true
@@ -368,10 +380,10 @@ impl<F: Files> Scan<'_, F> {
                 text
             })
         });
-        let Span { trace, id, start, .. } = *span;
+        let Span { trace, id, start, marks, .. } = *span;
         let (parent, duration, is_error) =
             (SpanId::of(span.parent), span.duration(), span.is_error());
-        Outline { trace, id, parent, start, duration, service, name, is_error }
+        Outline { trace, id, parent, start, duration, service, name, is_error, marks }
     }
 }
 
@@ -389,10 +401,24 @@ fn by_last_start<'a>(index: &'a Index, filter: &Filter, below: Rank) -> Vec<(u64
     extents
 }
 
-/// Returns the span of each trace that would be its anchor if there were only this export.
+/// Returns the spans of each trace that would be its anchor if there were only this export.
 fn anchors_in<'a>(export: &'a [u8], filter: &Filter) -> Vec<(u64, Origin<'a>, Span<'a>)> {
     let mut spans = filter.select(export);
-    spans.sort_by_cached_key(|(_, _, it)| (it.trace, anchor_key(SpanId::of(it.parent), it.start)));
-    spans.dedup_by_key(|(_, _, span)| span.trace);
+    spans.sort_by_cached_key(|(_, _, span)| {
+        (anchor_group(span, filter), anchor_key(SpanId::of(span.parent), span.start))
+    });
+    spans.dedup_by_key(|(_, _, span)| anchor_group(span, filter));
     spans
+}
+
+/// Returns the group in which a span competes to be the anchor. A part that matches alone may not
+/// match once it is joined, so it must hide no other span. Earlier releases take it as it is.
+fn anchor_group(span: &Span, filter: &Filter) -> (TraceId, bool) {
+    (span.trace, filter.depends_on_join(span))
+}
+
+/// Returns the parts in the export of a block that match or not depending on their joined spans.
+fn parts_in<'a>(block: &Stored, export: &'a [u8], filter: &Filter) -> Vec<(u64, Span<'a>)> {
+    let has_parts = block.summary.keys.binary_search(&Key::PART.0).is_ok();
+    if has_parts { filter.select_parts(export) } else { Vec::new() }
 }

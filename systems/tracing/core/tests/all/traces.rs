@@ -87,7 +87,7 @@ fn a_span_with_other_contents_is_no_repeat() {
 
 #[test]
 fn parts_without_durations_make_one_span_in_any_order_unless_they_contradict_it() {
-    let drafts = [
+    let mut drafts = [
         Draft { name: "get", attributes: &[("path", "/"), ("code", "0")], ..span(1, 0, 10, 10) },
         span(1, 0, 20, 20),
         Draft { attributes: &[("code", "500")], is_error: true, ..span(1, 0, 25, 25) },
@@ -96,6 +96,9 @@ fn parts_without_durations_make_one_span_in_any_order_unless_they_contradict_it(
         span(2, 1, 40, 40),
         Draft { name: "insert", ..span(2, 1, 50, 50) },
     ];
+    for draft in &mut drafts {
+        draft.marks.is_part = draft.times.0 == draft.times.1;
+    }
     for first in 0..drafts.len() {
         let [early, late] = [&drafts[first..], &drafts[..first]].map(export);
         let trace = Trace::assemble(&[&early, &late, &early], true, None);

@@ -26,6 +26,10 @@ impl Parameters {
         Parameters { pairs, known: Vec::new() }
     }
 
+    pub fn extend(&mut self, pairs: Vec<(String, String)>) {
+        self.pairs.extend(pairs);
+    }
+
     /// Returns all values of a parameter.
     pub fn take_all<T>(
         &mut self,

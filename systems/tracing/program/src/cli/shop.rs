@@ -73,6 +73,7 @@ pub fn export(orders: &[Order], service: usize, encode: fn(&[Draft]) -> Vec<u8>)
                 times: (time(start), time(end)),
                 is_error: order.has_failed && name == "check fraud",
                 attributes,
+                ..Draft::default()
             }
         })
     });

@@ -160,16 +160,21 @@ impl Server {
             self.access.check_read(request)?;
             return self.answer_peer(request, body).await;
         }
-        if !matches!(request.method, Method::GET | Method::HEAD) {
-            let why = format!("Spans go to {TRACES}. All other paths take only GET.");
+        let has_search_body =
+            request.method == Method::POST && dialect == Dialect::Jaeger && path == api::V3_SEARCH;
+        if !has_search_body && !matches!(request.method, Method::GET | Method::HEAD) {
+            let why = format!("Spans go to {TRACES}. This path takes only GET.");
             return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, why));
         }
         if let Some(document) = api::monitor(path, &self.cluster.own) {
             return Ok(document);
         }
         self.access.check_read(request)?;
+        let mut parameters = Parameters::of(request.uri.query().unwrap_or_default());
+        if has_search_body {
+            parameters.extend(api::parse_search_body(self.budget.receive(body).await?.as_ref())?);
+        }
         let _turn = self.reads.acquire().await;
-        let parameters = Parameters::of(request.uri.query().unwrap_or_default());
         let reader = api::Reader { cluster: &self.cluster, workers: &self.renderers };
         match dialect {
             Dialect::Synod => reader.get(path, parameters).await,

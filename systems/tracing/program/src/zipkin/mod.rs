@@ -5,7 +5,7 @@ mod protobuf;
 
 use dapper::draft::put_attribute;
 use dapper::limits::MAX_SPAN_BYTES;
-use dapper::otlp::{Encoder, Origin};
+use dapper::otlp::{Encoder, Marks, Origin};
 use dapper::wire::{Content, put_message};
 use dapper::{SpanId, TraceId};
 pub use json::from_json;
@@ -111,7 +111,8 @@ impl Span {
         }
         Content::Bytes(self.name.as_bytes()).put(5, &mut out);
         Content::Varint(self.kind).put(6, &mut out);
-        let start = self.start();
+        // A late tag gets the time of its arrival, so that a search of recent spans finds it.
+        let start = self.start().unwrap_or_else(|| now() / 1_000);
         nanos(start).put(7, &mut out);
         nanos(start.saturating_add_signed(self.duration)).put(8, &mut out);
         out.extend(&self.tags.attributes);
@@ -133,17 +134,22 @@ impl Span {
                 Content::Varint(self.tags.code).put(3, out);
             });
         }
+        let mut marks = Marks::default();
+        marks.is_part = self.duration == 0;
+        marks.is_untimed = self.start().is_none();
+        if is_half && self.parent != self.id {
+            marks.client_parent = self.parent;
+        }
+        marks.put(&mut out);
         out
     }
 
-    /// Returns its start. A part without any time, such as a late tag, gets that of its arrival, so
-    /// that a search of recent spans finds it.
-    fn start(&self) -> u64 {
+    /// Returns its timestamp, or else the time of its first annotation.
+    fn start(&self) -> Option<u64> {
         if self.timestamp != 0 {
-            return self.timestamp;
+            return Some(self.timestamp);
         }
-        let times = self.annotations.iter().map(|(time, _)| *time).filter(|time| *time != 0);
-        times.min().unwrap_or_else(|| now() / 1_000)
+        self.annotations.iter().map(|(time, _)| *time).filter(|time| *time != 0).min()
     }
 }
 

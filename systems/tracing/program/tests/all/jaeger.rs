@@ -195,3 +195,35 @@ fn what_a_viewer_shows_can_be_copied_into_a_request() {
         assert_eq!(found["data"], *expected);
     }
 }
+
+#[test]
+fn the_api_v3_takes_a_search_in_a_body() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    server
+        .send(&[Draft { attributes: &[("user", "7")], ..span(1, 1, 0, "a") }, span(2, 1, 0, "a")]);
+    let post =
+        |body: &str| request(server.port, "POST /jaeger/api/v3/traces", &[JSON], body.as_bytes());
+    for (body, trace) in [
+        (r#"{"query": {"serviceName": "a", "attributes": {"user": "7"}, "rawTraces": true}}"#, 1),
+        (r#"{"query": {"search_depth": 1, "operationName": null, "durationMax": "0.5s"}}"#, 2),
+    ] {
+        let expected = server.get(&format!("/jaeger/api/v3/traces/{trace}")).json();
+        assert_eq!(post(body).json(), expected, "{body}");
+    }
+    post(r#"{"query": {"filter": {}}}"#).expect(400, "query.filter");
+    post(r#"{"serviceName": "a"}"#).expect(400, "unknown field `serviceName`");
+    request(server.port, "POST /jaeger/api/v3/services", &[JSON], b"{}").expect(405, "GET");
+}
+
+#[test]
+fn the_api_v3_has_the_dependencies_in_a_range() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    server.send(&[span(1, 1, 0, "a"), span(1, 2, 1, "b"), span(2, 1, 0, "a"), span(2, 2, 1, "c")]);
+    let get = |query: &str| server.get(&format!("/jaeger/api/v3/dependencies?{query}"));
+    let found = get("startTime=1970-01-01T00:00:00Z&end_time=1970-01-01T00:00:00.000002Z").json();
+    let call = json!({ "parent": "a", "child": "b", "callCount": "1" });
+    assert_eq!(found, json!({ "dependencies": [call] }));
+    get("startTime=yesterday").expect(400, "start_time");
+}

@@ -1,12 +1,12 @@
 //! Whole traces from all collectors, which is what Jaeger's searches return.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use dapper::TraceId;
 use dapper::fan_out::{Answers, Search};
 use dapper::limits::MAX_RESULTS;
-use dapper::otlp::{self, Encoder, Span};
+use dapper::otlp;
 use dapper::overview::summarize;
 use dapper::question::{Question, Rank};
 use hyper::StatusCode;
@@ -91,7 +91,8 @@ impl Reader<'_> {
         let all = self.ask(question, traces).await?;
         traces.is_cut |= all.answers.iter().any(|answer| answer.is_cut);
         traces.warn(all.warnings(CUT));
-        traces.exports.extend(self.workers.run(move || split(&ids, &all)).await?);
+        let split = move || otlp::split(&ids, all.answers.iter().map(|it| &it.bytes[..]));
+        traces.exports.extend(self.workers.run(split).await?);
         Ok(())
     }
 
@@ -135,18 +136,4 @@ impl Traces {
             }
         }
     }
-}
-
-/// Returns an export for each of these traces, in their order.
-fn split(ids: &[TraceId], all: &Answers) -> Vec<(TraceId, Vec<u8>)> {
-    let mut encoders = BTreeMap::from_iter(ids.iter().map(|id| (*id, Encoder::default())));
-    for answer in &all.answers {
-        encoders.values_mut().for_each(Encoder::change_source);
-        for (origin, span) in otlp::spans(&answer.bytes) {
-            if let Some(encoder) = encoders.get_mut(&Span::of(span).trace) {
-                encoder.push(&origin, span);
-            }
-        }
-    }
-    ids.iter().map(|id| (*id, encoders.remove(id).unwrap_or_default().finish())).collect()
 }

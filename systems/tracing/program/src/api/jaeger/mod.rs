@@ -12,6 +12,7 @@ mod query;
 use std::collections::BTreeSet;
 
 use dapper::TraceId;
+use dapper::overview::ServiceMap;
 use dapper::question::{Operation, Question};
 use dapper::schema::KINDS;
 use hyper::StatusCode;
@@ -22,12 +23,15 @@ use super::{Document, MAX_RESPONSE_BYTES, Parameters, Reader, combine_map};
 use crate::http::export::JSON;
 use crate::refusal::{Refusal, Result};
 use fetch::Traces;
-pub use query::Query;
+pub use query::{Query, parse_search_body};
 
 const V3: &str = "/api/v3/";
 
+/// The only path that also takes its parameters as the body of a `POST`.
+pub const V3_SEARCH: &str = "/api/v3/traces";
+
 const PATHS: &str = "Of Jaeger's API, this collector has /api/services, /api/operations, \
-    /api/traces and /api/dependencies, and the first three also below /api/v3.";
+    /api/traces and /api/dependencies, all of them also below /api/v3.";
 
 /// The warning for a response that ends early.
 const TOO_LARGE: &str = "Only some of the spans fit into 128 MiB.";
@@ -84,6 +88,7 @@ impl Reader<'_> {
                 let (all, warnings) = self.operations_of_kind(parameters, "span_kind").await?;
                 return Ok(Document { warnings, ..Document::json(&json!({ "operations": all })) });
             }
+            ["dependencies"] => return self.dependencies_v3(parameters).await,
             ["traces"] => self.find(Query::parse_v3(&mut parameters)?).await?,
             ["traces", id] => self.fetch(vec![parse_id(id)?]).await?,
             _ => return Err(Refusal::new(StatusCode::NOT_FOUND, PATHS)),
@@ -127,13 +132,7 @@ impl Reader<'_> {
     async fn dependencies(&self, mut parameters: Parameters) -> Result<Document> {
         let starts = query::parse_lookback(&mut parameters)?;
         let service = parameters.take("service", |text| Ok(text.to_string()))?;
-        let all = self.cluster.ask(|_| Some(Question::Calls(starts))).await?;
-        // Grafana shows no warning beside a graph.
-        if let Some(why) = all.failures.first() {
-            return Err(Refusal::unavailable(why));
-        }
-        let render = move || {
-            let (map, warnings) = combine_map(all);
+        let render = move |map: ServiceMap, warnings| {
             let calls = map.calls.iter().filter(|((from, to), _)| {
                 service.as_deref().is_none_or(|service| [&**from, &**to].contains(&service))
             });
@@ -143,7 +142,37 @@ impl Reader<'_> {
             // Jaeger counts only names.
             envelope(&calls.collect::<Vec<_>>(), 0, warnings)
         };
-        self.workers.run(render).await
+        self.render_map(starts, render).await
+    }
+
+    async fn dependencies_v3(&self, mut parameters: Parameters) -> Result<Document> {
+        let render = |map: ServiceMap, warnings| {
+            // Protobuf's JSON has a number of 64 bits as a text.
+            let calls = Vec::from_iter(map.calls.iter().map(|((from, to), traffic)| {
+                let count = traffic.durations.len().to_string();
+                json!({ "parent": from, "child": to, "callCount": count })
+            }));
+            Document { warnings, ..Document::json(&json!({ "dependencies": calls })) }
+        };
+        self.render_map(query::parse_range_v3(&mut parameters)?, render).await
+    }
+
+    /// Passes the map of a range of starts to `render`, with the warnings.
+    async fn render_map(
+        &self,
+        starts: (u64, u64),
+        render: impl FnOnce(ServiceMap, Vec<String>) -> Document + Send + 'static,
+    ) -> Result<Document> {
+        let all = self.cluster.ask(|_| Some(Question::Calls(starts))).await?;
+        // Grafana shows no warning beside a graph.
+        if let Some(why) = all.failures.first() {
+            return Err(Refusal::unavailable(why));
+        }
+        let combine = move || {
+            let (map, warnings) = combine_map(all);
+            render(map, warnings)
+        };
+        self.workers.run(combine).await
     }
 }
 

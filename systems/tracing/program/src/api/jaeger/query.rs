@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use dapper::filter::Filter;
+use serde::Deserialize;
+use serde_json::Value;
 
 use crate::api::Parameters;
 use crate::api::search::{attribute, check_attributes};
@@ -22,6 +24,9 @@ const MAP_LOOKBACK: u64 = DAY;
 
 /// The traces of a search. Jaeger's page asks for at most 1,500.
 const MAX_LIMIT: usize = 10_000;
+
+/// The bytes of the body of a search. Its tree in memory is many times larger.
+const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// The parameters of a search in the API v3, and the names that newer releases of Jaeger prefer.
 const V3_ALIASES: [(&str, &str); 9] = [
@@ -95,6 +100,36 @@ pub fn parse_lookback(parameters: &mut Parameters) -> Result<(u64, u64)> {
     let end = parameters.take("endTs", |text| parse_count(text, MILLISECOND))?.unwrap_or_else(now);
     let lookback = parameters.take("lookback", |text| parse_count(text, MILLISECOND))?;
     Ok((end.saturating_sub(lookback.unwrap_or(MAP_LOOKBACK)), end))
+}
+
+/// Returns that range in the API v3.
+pub fn parse_range_v3(parameters: &mut Parameters) -> Result<(u64, u64)> {
+    parameters.alias("start_time", "startTime");
+    parameters.alias("end_time", "endTime");
+    parameters.range(["start_time", "end_time"], parse_date)
+}
+
+/// Returns the parameters of the `GET` that means the same as the body of a search in the API v3.
+pub fn parse_search_body(body: &[u8]) -> Result<Vec<(String, String)>> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Body {
+        query: BTreeMap<String, Value>,
+    }
+    if body.len() > MAX_BODY_BYTES {
+        return Err(Refusal::invalid("The body of a search may have at most 64 KiB."));
+    }
+    let Body { query } = serde_json::from_slice(body)
+        .map_err(|why| Refusal::invalid(format!("The body is no search in JSON: {why}.")))?;
+    let pairs = query.into_iter().map(|(name, value)| {
+        let text = match value {
+            Value::Null => String::new(),
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
+        (format!("query.{name}"), text)
+    });
+    Ok(pairs.collect())
 }
 
 /// Returns the least and the most nanoseconds. A bound of 0 is none.
