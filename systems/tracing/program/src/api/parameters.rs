@@ -26,7 +26,7 @@ impl Parameters {
         Parameters { pairs, known: Vec::new() }
     }
 
-    pub fn extend(&mut self, pairs: Vec<(String, String)>) {
+    pub fn add_all(&mut self, pairs: Vec<(String, String)>) {
         self.pairs.extend(pairs);
     }
 

@@ -172,7 +172,7 @@ impl Server {
         self.access.check_read(request)?;
         let mut parameters = Parameters::of(request.uri.query().unwrap_or_default());
         if has_search_body {
-            parameters.extend(api::parse_search_body(self.budget.receive(body).await?.as_ref())?);
+            parameters.add_all(api::parse_search_body(self.budget.receive(body).await?.as_ref())?);
         }
         let _turn = self.reads.acquire().await;
         let reader = api::Reader { cluster: &self.cluster, workers: &self.renderers };
