@@ -194,7 +194,9 @@ impl Line {
         if text.trim_end().ends_with('\\') {
             return Err("remove the spaces after the backslash".into());
         }
-        if text.split_whitespace().nth(1).is_some_and(|word| word.contains(',')) {
+        let is_letters =
+            |word: &&str| word.to_ascii_lowercase().chars().all(|it| LETTERS.contains(it));
+        if rest.first().is_some_and(is_letters) && text.contains(&format!("{letters},")) {
             return Err("write the permissions without commas, as in adm".into());
         }
         let mut permissions = 0;

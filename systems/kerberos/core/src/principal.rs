@@ -112,12 +112,11 @@ pub(crate) fn stored_name(name: &Name) -> String {
     if name.parts.iter().any(|part| part.contains('@')) { String::new() } else { name.text() }
 }
 
-/// Returns the name in the database for the service of a login. Ambari and older releases of
-/// `kadmin` ask for `kadmin/HOST`, which is an alias of [`ADMIN_SERVICE`]. A principal of that name
-/// does not count, because the holder of its keys could forge the ticket of any administrator.
-pub(crate) fn login_service(name: &Name) -> String {
-    let name = stored_name(name);
-    if name.starts_with("kadmin/") && !is_built_in(&name) { ADMIN_SERVICE.into() } else { name }
+/// Returns whether a login for this service is one for [`ADMIN_SERVICE`], if no principal has the
+/// name. Ambari and older releases of `kadmin` ask for `kadmin/HOST`. A principal of that name is
+/// an ordinary service, because the holder of its keys could forge the ticket of any administrator.
+pub(crate) fn is_admin_alias(service: &str) -> bool {
+    service.starts_with("kadmin/") && !is_built_in(service)
 }
 
 /// Returns the text that makes the keys of one password differ between principals.

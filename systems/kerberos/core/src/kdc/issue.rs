@@ -3,6 +3,7 @@
 //! The session key is written twice: into the ticket, which only the service can read, and beside
 //! it for the client.
 
+use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -19,7 +20,7 @@ use crate::messages::{
     Constant, Der, Encrypted, Flags, KdcReply, LastRequest, Name, Preauthentication, ReplyContent,
     RequestBody, Ticket, TicketContent, Time, Typed, flag, padata, tag,
 };
-use crate::principal::{login_service, stored_name};
+use crate::principal::stored_name;
 
 /// The string in which a service lists the types of session keys that it knows.
 const SESSION_KINDS: &str = "session_enctypes";
@@ -48,6 +49,8 @@ pub struct Issue<'a> {
 
 /// The parts that only the response to a login has.
 pub struct LoginReply {
+    /// The name of the service in the database, of which the request may have an alias.
+    pub service: String,
     /// How the client's key follows from its password.
     pub recipe: Preauthentication,
     /// When the password or the account expires.
@@ -124,8 +127,8 @@ impl Issue<'_> {
         };
         let mut own = Vec::new();
         if let Some(client) = self.identity {
-            let service = match self.login {
-                Some(_) => login_service(self.service),
+            let service = match &self.login {
+                Some(login) => login.service.clone(),
                 None => stored_name(self.service),
             };
             own.extend(identity_item(kdc, client, &service, ticket.flags));
@@ -191,12 +194,12 @@ fn listed_kinds(list: &str) -> Vec<KeyKind> {
         let name = word.trim_start_matches(['+', '-']);
         for kind in KeyKind::ALL {
             let aliases: &[&str] = match kind {
-                KeyKind::Aes256Sha1 => &["aes", "aes256-cts", "aes256-sha1"],
-                KeyKind::Aes128Sha1 => &["aes", "aes128-cts", "aes128-sha1"],
-                KeyKind::Aes256Sha2 => &["aes", "aes256-sha2"],
-                KeyKind::Aes128Sha2 => &["aes", "aes128-sha2"],
+                KeyKind::Aes256Sha1 => &["aes256-cts", "aes256-sha1"],
+                KeyKind::Aes128Sha1 => &["aes128-cts", "aes128-sha1"],
+                KeyKind::Aes256Sha2 => &["aes256-sha2"],
+                KeyKind::Aes128Sha2 => &["aes128-sha2"],
             };
-            if name != kind.name() && !aliases.contains(&name) {
+            if !["aes", "default", kind.name()].contains(&name) && !aliases.contains(&name) {
                 continue;
             }
             kinds.retain(|&other| other != kind);

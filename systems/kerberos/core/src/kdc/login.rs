@@ -5,6 +5,7 @@
 //! the response, so no error tells a guesser more than the lockout allows.
 
 use alloc::boxed::Box;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -27,7 +28,9 @@ use crate::messages::{
     RequestBody, Time, Timestamp, Typed, flag, padata,
 };
 use crate::password_policy::PasswordPolicy;
-use crate::principal::{PASSWORD_SERVICE, Principal, is_management, login_service, stored_name};
+use crate::principal::{
+    ADMIN_SERVICE, PASSWORD_SERVICE, Principal, is_admin_alias, is_management, stored_name,
+};
 
 /// The sentence for a request that names a user as its service.
 pub const LOGIN_ONLY: &str = "this principal only logs in, and is no service";
@@ -38,6 +41,8 @@ pub struct Login {
     pub body: RequestBody,
     items: Vec<Preauthentication>,
     phase: Phase,
+    /// Whether the name of the service has turned out to stand for [`ADMIN_SERVICE`].
+    has_alias: bool,
 }
 
 /// The reply for which a login waits.
@@ -87,7 +92,7 @@ impl Login {
             let presented = presented.ok_or_else(|| Refusal::new(code::PREAUTH_FAILED, text))?;
             phase = Phase::Armor(Box::new((armored, presented, message.body)));
         }
-        Ok(Login { body, items, phase })
+        Ok(Login { body, items, phase, has_alias: false })
     }
 
     pub fn read(&self, kdc: &Kdc, request: &mut Request) -> Result<Step, Refusal> {
@@ -98,7 +103,7 @@ impl Login {
             return Ok(get([grant::issuer_of(kdc, &armor.1.ticket)]));
         }
         let (client, service) = self.names()?;
-        Ok(get([stored_name(client), login_service(service)]))
+        Ok(get([stored_name(client), self.stored_service(service)]))
     }
 
     pub fn advance(&mut self, kdc: &Kdc, it: &mut Request, reply: Reply) -> Result<Step, Refusal> {
@@ -120,6 +125,10 @@ impl Login {
             (Phase::Principals, reply) => {
                 let [client, service] = principals(reply)?;
                 let client = client.ok_or_else(unknown_client)?;
+                if service.is_none() && is_admin_alias(&self.stored_service(self.names()?.1)) {
+                    self.has_alias = true;
+                    return self.read(kdc, it);
+                }
                 self.judge(kdc, it, &client, &service.ok_or_else(unknown_service)?)
             }
             (Phase::Policy(guess), reply) => {
@@ -145,6 +154,10 @@ impl Login {
         Ok((client, self.body.service.as_ref().ok_or_else(unknown_service)?))
     }
 
+    fn stored_service(&self, service: &Name) -> String {
+        if self.has_alias { ADMIN_SERVICE.into() } else { stored_name(service) }
+    }
+
     /// Makes the checks that need no password. Returns the client's keys too.
     fn examine(
         &self,
@@ -155,7 +168,7 @@ impl Login {
     ) -> Result<(Parties, Vec<Key>), Refusal> {
         let (name, service_name) = self.names()?;
         let name = stored_name(name);
-        let service_name = login_service(service_name);
+        let service_name = self.stored_service(service_name);
         if client.is_locked(now) {
             return Err(Outcome::Locked.refusal());
         }
@@ -270,13 +283,15 @@ impl Login {
         time: i64,
     ) -> Result<Step, Refusal> {
         let (client, service) = self.names()?;
-        let is_for_management = is_management(&login_service(service));
+        let stored_service = self.stored_service(service);
+        let is_for_management = is_management(&stored_service);
         let mut terms = Terms::of_login(&self.body, &parties.limits, is_for_management, time)?;
         if self.find(padata::REQ_ENC_PA_REP).is_some() {
             terms.flags |= flag::ENC_PA_REP;
         }
         let ends = [parties.account.expires, parties.account.password_expires];
         let login = LoginReply {
+            service: stored_service,
             recipe: recipes(kdc, parties, [key.kind()]),
             expiry: ends.into_iter().filter(|&end| end != 0).min().map(|end| Time(end.into())),
             has_challenge: self.find(padata::ENCRYPTED_CHALLENGE).is_some(),

@@ -204,6 +204,7 @@ fn an_acl_is_read_as_it_is_meant_or_refused() {
         ("a X #left\n* x", "line 1: a comment"),
         ("a x # the boss", "line 1: a comment"),
         ("a D,C", "without commas"),
+        ("a,D, C", "without commas"),
         ("a X \\ \nb c", "after the backslash"),
     ] {
         assert!(Acl::parse(acl).unwrap_err().contains(why), "{acl}");
@@ -212,6 +213,7 @@ fn an_acl_is_read_as_it_is_meant_or_refused() {
         Acl::parse("a a * +DISALLOW_SVR,-disallow_all_tix +requires_pre_auth").unwrap(),
         Acl::parse("a a * -allow_svr +allow_tix +preauth").unwrap()
     );
+    assert_eq!(Acl::parse("a, i, bob\nb x,*").unwrap(), Acl::parse("a i bob\nb x *").unwrap());
 }
 
 #[test]
@@ -227,17 +229,24 @@ fn the_restrictions_of_the_acl_do_not_apply_to_strings() {
 #[test]
 fn kadmin_takes_a_ticket_for_the_name_of_its_host() {
     let mut site = Site::new();
-    site.add("kadmin/added");
-    for service in ["kadmin/kdc.example.org", "kadmin/added"] {
-        let ticket = site.log_in("bob", "bob", service).unwrap();
-        assert_eq!(ticket.content.end.0, START + 300);
-        let bob = &mut Kadmin::connect(&mut site.centre, "bob", &ticket, 0).unwrap();
-        call(&mut site, bob, GET, &[text("alice@LAB")]).unwrap();
-    }
+    let ticket = site.log_in("bob", "bob", "kadmin/kdc.example.org").unwrap();
+    assert_eq!(ticket.content.end.0, START + 300);
+    let bob = &mut Kadmin::connect(&mut site.centre, "bob", &ticket, 0).unwrap();
+    call(&mut site, bob, GET, &[text("alice@LAB")]).unwrap();
     // Only a login leads to `kadmin`.
     let tickets = site.log_in_with(|_| {}).unwrap();
-    let ticket = site.ask("kadmin/added", &tickets, |_| {}).unwrap();
-    assert!(Kadmin::connect(&mut site.centre, "alice", &ticket, 0).is_none());
+    let refusal = site.ask("kadmin/kdc.example.org", &tickets, |_| {}).err();
+    assert_eq!(refusal, Some(code::S_PRINCIPAL_UNKNOWN));
+}
+
+#[test]
+fn a_stored_principal_below_kadmin_is_an_ordinary_service() {
+    let mut site = Site::new();
+    site.add("kadmin/added");
+    let ticket = site.log_in("bob", "bob", "kadmin/added").unwrap();
+    assert!(Kadmin::connect(&mut site.centre, "bob", &ticket, 0).is_none());
+    site.modify("kadmin/added", |it| it.added_attributes = DISALLOW_ALL_TIX);
+    assert_eq!(site.log_in("bob", "bob", "kadmin/added").err(), Some(code::S_PRINCIPAL_UNKNOWN));
 }
 
 #[test]
@@ -247,6 +256,7 @@ fn a_service_chooses_its_session_keys_and_may_take_expired_passwords() {
     for (list, kind) in [
         ("AES256-cts,rc4", KeyKind::Aes256Sha1),
         ("aes -aes256-sha1 -aes128-cts -aes256-cts-hmac-sha384-192", KeyKind::Aes128Sha2),
+        ("DEFAULT -aes256-sha1 -aes128-sha1 -aes128-sha2", KeyKind::Aes256Sha2),
         ("rc4", realm::key("mallory").kind()),
     ] {
         site.modify("mallory", |it| {
