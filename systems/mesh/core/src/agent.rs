@@ -32,6 +32,8 @@ pub struct Settings {
     pub period: Duration,
     /// The number of periods for which a failed member is remembered.
     pub retention: u64,
+    /// The time for which the store may lack the new output or the exact deadline of a check.
+    pub update_interval: Duration,
 }
 
 /// An agent. It sends no messages of the model: its peers have addresses, not numbers.
@@ -118,6 +120,7 @@ impl Process for Agent {
             Timer::Nack(number) => self.gossip.send_nack(number, out),
             Timer::Check(number) => self.registry.run_check(number, out),
             Timer::Deregister(number) => self.registry.expire(number, out),
+            Timer::Outputs => self.registry.publish_outputs(),
             Timer::Store => self.registry.publisher.give_up(out),
             Timer::Chore(number) => self.reap(|reaper, agent| reaper.fire(agent, number, out)),
         }
@@ -131,7 +134,7 @@ impl Agent {
     pub fn new(settings: Settings, mutant: Option<Mutant>) -> Agent {
         Agent {
             mutant,
-            registry: Registry::new(settings.me.name.clone(), mutant),
+            registry: Registry::new(settings.me.name.clone(), settings.update_interval, mutant),
             gossip: Gossip::new(settings),
             files: Some(Vec::new()),
             has_catalog: false,
@@ -215,10 +218,9 @@ impl Agent {
         self.registry.publisher.pending()
     }
 
-    /// Returns a revision after all those of the agents' instances in its copy. It stands in for
-    /// that of a change which the store has not confirmed yet.
+    /// Returns the earliest revision that a change can get which the store has not confirmed yet.
     pub fn next_revision(&self) -> u64 {
-        self.guards.values().copied().fold(self.registry.publisher.written(), u64::max) + 1
+        self.registry.publisher.written() + 1
     }
 
     /// Returns whether it stops, and the store has not confirmed that yet.
@@ -377,7 +379,7 @@ impl Agent {
     fn leave(&mut self, out: &mut Out<Self>) {
         let owns_keys = self.files.is_none() && self.gossip.obstacle().is_none();
         if owns_keys && (self.catalog().has_agent(self.name()) || self.unpublished() > 0) {
-            self.registry.publisher.leave();
+            self.registry.leave();
         }
         self.gossip.leave(out);
     }
@@ -431,13 +433,14 @@ impl Agent {
     fn receive(&mut self, response: StoreResponse, out: &mut Out<Self>) {
         match response {
             StoreResponse::Claimed(revision, stored) => {
+                let shown = self.next_revision();
                 self.registry.publisher.succeed(revision, out);
                 if let Some(files) = self.files.take() {
                     self.registry.recover(&stored, out);
                     self.registry.load(files, out);
                     out.indicate(Output::Recovered);
                 }
-                self.registry.compare(&stored, out);
+                self.registry.compare(&stored, shown, out);
                 self.store_problems[0] = None;
             }
             StoreResponse::Written(revision) => self.registry.succeed(revision, out),

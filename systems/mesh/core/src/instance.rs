@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 use core::time::Duration;
 
+use model::Moment;
 use serde::{Deserialize, Serialize};
 
 /// The maximum size of an instance's texts in bytes. Consul allows 64 pairs of metadata with 640
@@ -75,8 +76,11 @@ pub struct Check {
     pub definition: CheckDefinition,
     /// The result.
     pub health: Health,
-    /// The reason for the result. Other agents see the one of the last change of `health`.
+    /// The reason for the result. If it changes alone, other agents see that with a delay.
     pub output: String,
+    /// A time of day by which its time to live is over, in nanoseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires: Option<Moment>,
     /// Whether a client has added it to an instance from a file. It then outlasts a reload.
     #[serde(default)]
     pub is_from_client: bool,
@@ -260,6 +264,7 @@ impl Check {
             definition,
             health,
             output: String::new(),
+            expires: None,
             is_from_client: false,
             revisions: Revisions::default(),
         }

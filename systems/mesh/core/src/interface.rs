@@ -168,6 +168,8 @@ pub enum Timer {
     Store,
     /// The chore with this number is due.
     Chore(u64),
+    /// The new outputs of checks have waited long enough for a write.
+    Outputs,
 }
 
 named! {
@@ -220,6 +222,7 @@ impl Display for Timer {
             Timer::Deregister(number) => write!(f, "deregister {number}"),
             Timer::Store => f.write_str("store"),
             Timer::Chore(number) => write!(f, "chore {number}"),
+            Timer::Outputs => f.write_str("outputs"),
         }
     }
 }

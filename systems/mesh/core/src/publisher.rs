@@ -6,7 +6,7 @@
 //! *claims* its keys: it changes the guard, which invalidates all earlier writes, and reads what
 //! they have left. The same claim repairs a store that was restored from an older backup.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
@@ -34,7 +34,8 @@ type Pending = BTreeMap<String, Vec<(u64, Reply)>>;
 /// The writer of one agent's keys.
 ///
 /// Invariant: if there is a `guard` and nobody else writes these keys, then the store has every
-/// instance as the agent has it, except for those in `changed` and `in_flight`.
+/// instance as the agent has it, except for those in `changed`, `outdated` and `sent`, the
+/// removals in `in_flight`, and the outputs of checks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Publisher {
     mutant: Option<Mutant>,
@@ -45,6 +46,8 @@ pub(crate) struct Publisher {
     /// The latest revision at which the agent has seen one of its keys change.
     seen: u64,
     changed: Pending,
+    /// The instances that need a write for which no command waits.
+    outdated: BTreeSet<String>,
     /// The content of the write in flight. A claim has none.
     in_flight: Option<Pending>,
     /// The instances of the write in flight.
@@ -69,6 +72,12 @@ impl Publisher {
     /// Notes that the store lacks the last change of an instance.
     pub fn mark(&mut self, id: &str) {
         self.changed.entry(id.into()).or_default();
+    }
+
+    /// Writes an instance again, and lets no command wait for that. If the write fails, the next
+    /// claim finds the difference.
+    pub fn refresh(&mut self, id: &str) {
+        self.outdated.insert(id.into());
     }
 
     /// Replies to a command once the store has the instance as the agent has it now.
@@ -120,14 +129,19 @@ impl Publisher {
             return out.indicate(Output::Store(StoreRequest::Claim));
         };
         let (mut batch, mut changes, mut bytes) = (Pending::new(), Vec::new(), 0);
-        while changes.len() < MAX_CHANGES
-            && bytes < FULL_BYTES
-            && let Some((id, waiting)) = self.changed.pop_first()
-        {
+        while changes.len() < MAX_CHANGES && bytes < FULL_BYTES {
+            let id = if let Some((id, waiting)) = self.changed.pop_first() {
+                self.outdated.remove(&id);
+                batch.insert(id.clone(), waiting);
+                id
+            } else if let Some(id) = self.outdated.pop_first() {
+                id
+            } else {
+                break;
+            };
             let instance = own(&id);
             bytes += instance.as_ref().map_or(id.len(), Instance::size);
-            changes.push((id.clone(), instance));
-            batch.insert(id, waiting);
+            changes.push((id, instance));
         }
         if !changes.is_empty() {
             self.in_flight = Some(batch);

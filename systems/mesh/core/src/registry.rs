@@ -1,4 +1,14 @@
 //! The agent's own instances: the commands that change them, and their running checks.
+//!
+//! A write for each report would reach every agent, and stay in the store's history. So a report or
+//! a probe that confirms a result waits for no write, and causes few:
+//!
+//! - A new output is written after the update interval.
+//! - The stored deadline of a time to live is never before the true one. While reports are
+//!   frequent, it is moved ahead by the update interval. An agent that leaves stores the true one.
+//!
+//! A deadline is a time of day, because no other clock outlasts the agent. It is read only after a
+//! restart. A wrong clock then ends a time to live early, or lets it run in full once more.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -6,7 +16,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use model::Out;
+use model::{Moment, Out};
 
 use crate::agent::Agent;
 use crate::catalog::Catalog;
@@ -40,6 +50,9 @@ pub(crate) struct Registry {
     numbers: BTreeMap<String, u64>,
     running: BTreeMap<u64, RunningCheck>,
     last_number: u64,
+    update_interval: Duration,
+    /// The instances whose checks have new outputs. The timer is set while there are any.
+    new_outputs: BTreeSet<String>,
     /// Whether a check has been removed or has changed its result since the agent last asked.
     pub has_news: bool,
 }
@@ -50,10 +63,14 @@ struct RunningCheck {
     check: String,
     /// The number of probes in a row that have contradicted the check's result.
     streak: u32,
+    /// The true end of its time to live.
+    deadline: Option<Moment>,
+    /// The output that the store has.
+    stored_output: String,
 }
 
 impl Registry {
-    pub fn new(me: String, mutant: Option<Mutant>) -> Registry {
+    pub fn new(me: String, update_interval: Duration, mutant: Option<Mutant>) -> Registry {
         let (catalog, publisher) = (Catalog::default(), Publisher::new(mutant));
         let (numbers, running) = Default::default();
         Registry {
@@ -64,6 +81,8 @@ impl Registry {
             numbers,
             running,
             last_number: 0,
+            update_interval,
+            new_outputs: BTreeSet::new(),
             has_news: false,
         }
     }
@@ -102,7 +121,7 @@ impl Registry {
     }
 
     /// Takes the instances that the store has from before a restart. Their checks keep their
-    /// results until the next probe, or for one more time to live.
+    /// results until the next probe, or the end of their time to live.
     pub fn recover(&mut self, stored: &[Instance], out: &mut Out<Agent>) {
         // A check that has moved is stored twice if only one of two writes has arrived. Writes go
         // in the order of the IDs, so the first instance is the newer one.
@@ -116,16 +135,18 @@ impl Registry {
 
     /// Ends the request in flight, which has succeeded at this revision.
     pub fn succeed(&mut self, revision: u64, out: &mut Out<Agent>) {
+        let shown = self.publisher.written() + 1;
         for instance in self.publisher.take_sent() {
-            self.adopt_revisions(&instance.settled(revision), out);
+            self.adopt(&instance.settled(revision), shown, out);
         }
         self.publisher.succeed(revision, out);
     }
 
-    /// Marks every instance that the store has otherwise.
-    pub fn compare(&mut self, stored: &[Instance], out: &mut Out<Agent>) {
+    /// Marks every instance that the store has otherwise. `shown` is the revision with which the
+    /// agent has answered for its unconfirmed changes.
+    pub fn compare(&mut self, stored: &[Instance], shown: u64, out: &mut Out<Agent>) {
         for instance in stored {
-            self.adopt_revisions(instance, out);
+            self.adopt(instance, shown, out);
         }
         let stored = BTreeMap::from_iter(stored.iter().map(|it| (it.id.as_str(), it)));
         let own = self.catalog.with_node(&self.me).map(|it| it.id.as_str());
@@ -187,7 +208,35 @@ impl Registry {
     }
 
     pub fn publish(&mut self, out: &mut Out<Agent>) {
-        self.publisher.publish(|id| self.catalog.get(&self.me, id).cloned(), out);
+        let own = |id: &str| {
+            let mut instance = self.catalog.get(&self.me, id)?.clone();
+            for check in &mut instance.checks {
+                if self.running[&self.numbers[&check.definition.id]].stored_output != check.output {
+                    check.revisions.modified = 0;
+                }
+            }
+            Some(instance)
+        };
+        self.publisher.publish(own, out);
+    }
+
+    /// Writes the instances whose checks have new outputs.
+    pub fn publish_outputs(&mut self) {
+        for id in core::mem::take(&mut self.new_outputs) {
+            self.publisher.refresh(&id);
+        }
+    }
+
+    /// Writes the true deadlines, and then that the agent has left.
+    pub fn leave(&mut self) {
+        for running in self.running.values() {
+            let check = running.find(&mut self.catalog, &self.me);
+            if check.expires != running.deadline {
+                check.expires = running.deadline;
+                self.publisher.refresh(&running.instance);
+            }
+        }
+        self.publisher.leave();
     }
 
     /// Returns the result of the check with this ID.
@@ -254,6 +303,9 @@ impl Registry {
                 Some(new) if !has_moved || has_same_source(&new.definition.kind, kind) => {
                     new.health = check.health;
                     new.output = check.output.clone();
+                    if new.definition == check.definition {
+                        new.expires = check.expires;
+                    }
                 }
                 None if keeps_checks || outlasts_definition(check, instance.is_from_file) => {
                     instance.checks.push(check.clone());
@@ -277,10 +329,17 @@ impl Registry {
     }
 
     /// Takes the revisions of an instance from its version in the store.
-    fn adopt_revisions(&mut self, stored: &Instance, out: &mut Out<Agent>) {
+    fn adopt(&mut self, stored: &Instance, shown: u64, out: &mut Out<Agent>) {
+        for check in &stored.checks {
+            if let Some(number) = self.numbers.get(&check.definition.id)
+                && let Some(running) = self.running.get_mut(number)
+            {
+                running.stored_output.clone_from(&check.output);
+            }
+        }
         let Some(own) = self.catalog.get_mut(&self.me, &stored.id) else { return };
         let before = own.clone();
-        own.inherit(stored);
+        own.adopt(stored, shown);
         if *own != before {
             out.indicate(Output::changed(own.service.to_ascii_lowercase()));
         }
@@ -340,14 +399,48 @@ impl Registry {
             self.last_number += 1;
             let (number, check) = (self.last_number, definition.id.clone());
             self.numbers.insert(check.clone(), number);
-            self.running.insert(number, RunningCheck { instance: id.into(), check, streak: 0 });
+            let (streak, deadline, stored_output) = Default::default();
+            let running =
+                RunningCheck { instance: id.into(), check, streak, deadline, stored_output };
+            self.running.insert(number, running);
             watch_for_expiry(number, definition, *health, out);
             match definition.kind {
-                Kind::Ttl(time) => out.set(Timer::Check(number), time..time),
+                Kind::Ttl(time) => self.start_ttl(number, time, out),
                 _ => self.run_check(number, out),
             }
         }
         assert!(self.numbers.len() == self.running.len(), "Every running check has its own ID.");
+    }
+
+    /// Starts a time to live, or what a restart has left of it.
+    fn start_ttl(&mut self, number: u64, time: Duration, out: &mut Out<Agent>) {
+        let now = out.time_of_day();
+        let running = self.running.get_mut(&number).expect("The check has just started.");
+        let check = running.find(&mut self.catalog, &self.me);
+        let deadline = check.expires.map_or(now + time, |stored| stored.min(now + time));
+        check.expires = Some(deadline);
+        running.deadline = Some(deadline);
+        let left = deadline - now;
+        if left.is_zero() {
+            self.run_check(number, out);
+        } else {
+            out.set(Timer::Check(number), left..left);
+        }
+    }
+
+    /// Moves the deadline of a check for a report of this result.
+    fn move_deadline(&mut self, number: u64, deadline: Moment, health: Health) {
+        let running = self.running.get_mut(&number).expect("Only a running check takes reports.");
+        let check = running.find(&mut self.catalog, &self.me);
+        let previous = running.deadline.replace(deadline);
+        let is_frequent = previous.is_some_and(|it| deadline - it < self.update_interval);
+        if check.health != health {
+            check.expires = Some(deadline);
+        } else if check.expires < Some(deadline) {
+            let lead = if is_frequent { self.update_interval } else { Duration::ZERO };
+            check.expires = Some(deadline + lead);
+            self.publisher.refresh(&running.instance);
+        }
     }
 
     fn report(
@@ -361,17 +454,16 @@ impl Registry {
             return Err("only a check with a TTL takes reports".into());
         };
         out.set(Timer::Check(number), time..time);
+        self.move_deadline(number, out.time_of_day() + time, health);
         self.update(number, health, output, out);
         Ok(true)
     }
 
-    /// Gives a check a result. A new output alone is not worth a write.
+    /// Gives a check a result.
     fn update(&mut self, number: u64, health: Health, output: String, out: &mut Out<Agent>) {
         let Some(running) = self.running.get(&number) else { return };
-        let instance = self.catalog.get_mut(&self.me, &running.instance);
-        let instance = instance.expect("A check stops with its instance.");
-        let check = instance.checks.iter_mut().find(|it| it.definition.id == running.check);
-        let check = check.expect("A check stops when its instance loses it.");
+        let check = running.find(&mut self.catalog, &self.me);
+        let old_output = core::mem::take(&mut check.output);
         check.set_output(output);
         if check.health != health {
             check.health = health;
@@ -379,8 +471,15 @@ impl Registry {
             self.has_news = true;
             watch_for_expiry(number, &check.definition, health, out);
             out.indicate(Output::Checked(running.check.clone(), health, check.output.clone()));
+            let instance = self.catalog.get(&self.me, &running.instance);
+            let instance = instance.expect("A check stops with its instance.");
             out.indicate(Output::changed(instance.service.to_ascii_lowercase()));
             self.publisher.mark(&running.instance);
+        } else if check.output != old_output {
+            if self.new_outputs.is_empty() {
+                out.set(Timer::Outputs, self.update_interval..self.update_interval);
+            }
+            self.new_outputs.insert(running.instance.clone());
         }
     }
 
@@ -396,6 +495,16 @@ impl Registry {
     fn check(&self, number: u64) -> Option<&Check> {
         let RunningCheck { instance, check, .. } = self.running.get(&number)?;
         self.catalog.get(&self.me, instance)?.checks.iter().find(|it| it.definition.id == *check)
+    }
+}
+
+impl RunningCheck {
+    /// Returns the check among the instances of the agent `me`.
+    fn find<'a>(&self, catalog: &'a mut Catalog, me: &str) -> &'a mut Check {
+        let instance = catalog.get_mut(me, &self.instance);
+        let instance = instance.expect("A check stops with its instance.");
+        let check = instance.checks.iter_mut().find(|it| it.definition.id == self.check);
+        check.expect("A check stops when its instance loses it.")
     }
 }
 

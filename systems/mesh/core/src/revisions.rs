@@ -11,7 +11,7 @@
 
 use alloc::vec::Vec;
 
-use crate::instance::{Check, Instance, Revisions};
+use crate::instance::{Check, Instance, Kind, Revisions};
 
 impl Revisions {
     /// Returns them with this revision in the place of 0.
@@ -26,6 +26,16 @@ impl Revisions {
     pub(crate) fn inherit(&mut self, earlier: Revisions, is_alike: bool) {
         self.created = earlier.created;
         self.modified = if is_alike { earlier.modified } else { 0 };
+    }
+
+    /// Takes back a revision before `shown`, with which the agent has answered while it was 0.
+    fn keep_pending(&mut self, before: Revisions, shown: u64) {
+        if before.created == 0 && self.created < shown {
+            self.created = 0;
+        }
+        if before.modified == 0 && self.modified < shown {
+            self.modified = 0;
+        }
     }
 }
 
@@ -48,6 +58,17 @@ impl Instance {
         self.revisions.inherit(earlier.revisions, is_alike);
         inherit_checks(&mut self.checks, &earlier.checks);
     }
+
+    /// Takes the revisions of its version in the store. A part that has changed and then changed
+    /// back needs a new revision all the same, because the agent has answered with `shown`.
+    pub(crate) fn adopt(&mut self, stored: &Instance, shown: u64) {
+        let before = self.clone();
+        self.inherit(stored);
+        self.revisions.keep_pending(before.revisions, shown);
+        for (check, before) in self.checks.iter_mut().zip(&before.checks) {
+            check.revisions.keep_pending(before.revisions, shown);
+        }
+    }
 }
 
 pub(crate) fn settle_checks(checks: &mut [Check], revision: u64) {
@@ -56,12 +77,16 @@ pub(crate) fn settle_checks(checks: &mut [Check], revision: u64) {
     }
 }
 
-/// Gives checks the revisions of the earlier ones with their IDs. A new output alone is no change.
+/// Gives checks the revisions of the earlier ones with their IDs. The new output of an agent's
+/// check counts as a change only when the agent writes it.
 pub(crate) fn inherit_checks(checks: &mut [Check], earlier: &[Check]) {
     for check in checks {
         match earlier.iter().find(|old| old.definition.id == check.definition.id) {
             Some(old) => {
-                let is_alike = old.definition == check.definition && old.health == check.health;
+                let is_external = matches!(check.definition.kind, Kind::External(_));
+                let is_alike = old.definition == check.definition
+                    && old.health == check.health
+                    && (!is_external || old.output == check.output);
                 check.revisions.inherit(old.revisions, is_alike);
             }
             None => check.revisions = Revisions::default(),

@@ -15,7 +15,9 @@ use crate::memberlist::{Exchange, Wire, decode_tags};
 pub fn read(input: &[u8]) -> usize {
     let (address, (meta, versions)) = (([127, 0, 0, 1], 1).into(), Default::default());
     let me = Member { name: "me".into(), address, meta, versions };
-    let settings = Settings { me, seeds: Vec::new(), period: Duration::from_secs(1), retention: 1 };
+    let period = Duration::from_secs(1);
+    let settings =
+        Settings { me, seeds: Vec::new(), period, retention: 1, update_interval: period };
     let (mut agent, wire) = (Agent::new(settings, None), Wire::default());
     let out = &mut Out::new(Choices::Seeded(Random::new(1)));
     agent.start(out);

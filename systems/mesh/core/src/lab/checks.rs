@@ -12,7 +12,7 @@ use super::jobs::{self, SHORT};
 use super::{Behaviour, Node, SERVICE};
 use crate::gossip::State;
 use crate::store::Answer;
-use crate::{Agent, Health, Instance, Mutant};
+use crate::{Agent, Health, Mutant};
 
 impl Protocol for Node {
     type Mutant = Mutant;
@@ -64,8 +64,7 @@ impl Protocol for Node {
             let stored = store.current().filter(|it| it.agent == agent.name());
             let stored =
                 stored.filter_map(|it| Some(instance_of(it)?.clone().settled(it.revision)));
-            let stored = stored.map(|instance| without_outputs(&instance));
-            if !stored.eq(own.iter().copied().map(without_outputs)) {
+            if !stored.eq(own.iter().copied().cloned()) {
                 return Err(format!("The store differs from the instances of {}.", agent.name()));
             }
             check_copies_at_rest(agent, nodes)?;
@@ -96,8 +95,8 @@ pub(super) fn healthy(agent: &Agent) -> BTreeSet<String> {
 /// Checks that all agents have the instances of one as it has them, with the same revisions.
 fn check_copies_at_rest(owner: &Agent, nodes: &[&Node]) -> Result<(), String> {
     let name = owner.name();
-    let copy = |agent: &Agent| Vec::from_iter(agent.catalog().of_agent(name).map(without_outputs));
-    match agents(nodes).find(|other| copy(other) != copy(owner)) {
+    let is_equal = |it: &Agent| it.catalog().of_agent(name).eq(owner.catalog().of_agent(name));
+    match agents(nodes).find(|other| !is_equal(other)) {
         Some(other) => Err(format!("{} has other instances of {name} than {name}.", other.name())),
         None => Ok(()),
     }
@@ -116,13 +115,6 @@ fn check_jobs_at_rest(owner: &Agent, nodes: &[&Node]) -> Result<(), String> {
         Some(other) => Err(format!("{} has other checks of {name} than {name}.", other.name())),
         None => Ok(()),
     }
-}
-
-/// Leaves out the outputs of an instance's checks. A new output alone causes no write.
-fn without_outputs(instance: &Instance) -> Instance {
-    let mut bare = instance.clone();
-    bare.checks.iter_mut().for_each(|check| check.output.clear());
-    bare
 }
 
 fn agents<'a>(nodes: &[&'a Node]) -> impl Iterator<Item = &'a Agent> {

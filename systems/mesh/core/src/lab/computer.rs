@@ -17,6 +17,7 @@ use crate::{Output, Settings, StoreResponse, Target};
 
 const PERIOD: Duration = Duration::from_millis(20);
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
+const UPDATE_INTERVAL: Duration = Duration::from_millis(300);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Computer {
@@ -156,6 +157,7 @@ pub(super) fn settings(me: NodeId, nodes: usize) -> Settings {
         seeds: others.take(2).map(|seed| address(seed).to_string()).collect(),
         period: PERIOD,
         retention: 20,
+        update_interval: UPDATE_INTERVAL,
     }
 }
 

@@ -2,8 +2,8 @@
 //! agent.
 //!
 //! The agent must reply as the reference does, and show the same checks after every change. A time
-//! to live must not end early. After a restart, each job is as the last acknowledged command has
-//! left it, or as it has been since.
+//! to live must not end early, unless a restart has left only the time of day to measure it. After
+//! a restart, each job is as the last acknowledged command has left it, or as it has been since.
 
 use std::collections::BTreeMap;
 use std::prelude::rust_2024::*;
@@ -11,13 +11,14 @@ use std::{format, vec};
 
 use model::Moment;
 
-use super::jobs::{Checks, Edit, JOBS, Jobs, describe};
+use super::jobs::{Checks, Edit, JOBS, Jobs, SHORT, Status, describe};
 use crate::{Health, Reply};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Reference {
     jobs: Jobs,
-    /// When the time to live of each check has last begun, by the agent's clock.
+    /// When the time to live of each check has last begun, by the agent's clock. A short one from
+    /// before a restart is missing.
     began: BTreeMap<String, Moment>,
     /// The number of commands and expiries so far.
     step: u64,
@@ -82,7 +83,9 @@ impl Reference {
             for (check, status) in self.jobs.get_mut(job).into_iter().flatten() {
                 let seen = shown.get(job).and_then(|checks| checks.get(check));
                 // A timer keeps its length while the clock's rate changes, by up to a fifth.
-                let is_due = status.ttl.is_some_and(|ttl| self.began[check] + ttl * 3 / 4 <= now);
+                let began = self.began.get(check);
+                let is_due =
+                    status.ttl.is_some_and(|ttl| began.is_none_or(|it| *it + ttl * 3 / 4 <= now));
                 if is_due && seen.is_some_and(|it| it.health == Health::Critical) {
                     has_expired |= status.health != Health::Critical;
                     status.health = Health::Critical;
@@ -104,22 +107,19 @@ impl Reference {
     pub fn check_recovery(&mut self, found: &Jobs, now: Moment) -> Result<(), String> {
         for job in JOBS {
             let checks = found.get(job);
-            let is_possible = match self.versions.get(job) {
-                _ if checks.is_none() && self.may_be_removed => true,
-                Some(versions) => versions.iter().any(|(_, it)| it.as_ref() == checks),
-                None => checks.is_none(),
-            };
-            if !is_possible {
+            let versions = self.versions.entry(job.into()).or_insert_with(|| vec![(0, None)]);
+            versions.retain(|(_, stored)| may_become(stored.as_ref(), checks));
+            let is_removed = checks.is_none() && self.may_be_removed;
+            if versions.is_empty() && !is_removed {
                 let found = describe(job, checks);
                 return Err(format!("finds {found} after its restart, unlike its replies"));
             }
+            versions.push((self.step, checks.cloned()));
         }
         self.open.clear();
         self.jobs = found.clone();
-        self.began = found.values().flat_map(Checks::keys).map(|it| (it.clone(), now)).collect();
-        let only_version =
-            |(job, it): (&String, &Checks)| (job.clone(), vec![(0, Some(it.clone()))]);
-        self.versions = found.iter().map(only_version).collect();
+        let long = found.values().flatten().filter(|(_, status)| status.ttl != Some(SHORT));
+        self.began = long.map(|(check, _)| (check.clone(), now)).collect();
         Ok(())
     }
 
@@ -185,4 +185,12 @@ impl Reference {
         let versions = self.versions.entry(job.into()).or_insert_with(|| vec![(0, None)]);
         versions.push((self.step, self.jobs.get(job).cloned()));
     }
+}
+
+/// Returns whether a restart may find a job so. A short time to live may have ended meanwhile.
+fn may_become(stored: Option<&Checks>, found: Option<&Checks>) -> bool {
+    let (Some(stored), Some(found)) = (stored, found) else { return stored == found };
+    let expired = Status { ttl: Some(SHORT), health: Health::Critical };
+    let fits = |(old, new): (&Status, &Status)| old == new || old.ttl == new.ttl && *new == expired;
+    stored.keys().eq(found.keys()) && stored.values().zip(found.values()).all(fits)
 }

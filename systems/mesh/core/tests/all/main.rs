@@ -4,6 +4,7 @@ mod catalog;
 mod checks;
 mod dns;
 mod gossip;
+mod results;
 mod sessions;
 mod store;
 mod support;

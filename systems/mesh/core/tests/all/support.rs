@@ -7,7 +7,7 @@ use std::time::Duration;
 use mesh::Timer;
 use mesh::gossip::Member;
 use mesh::{Agent, Command, Input, Instance, Output, Reply, Settings, StoreRequest, StoreResponse};
-use model::{Choices, Effect, Out, Process, Random};
+use model::{Choices, Effect, Moment, Out, Process, Random};
 
 pub struct Driven {
     pub agent: Agent,
@@ -15,7 +15,13 @@ pub struct Driven {
     pub timers: BTreeMap<Timer, Duration>,
     /// The instances that a claim finds.
     pub stored: Vec<Instance>,
-    revision: u64,
+    /// The instances of the last write.
+    pub written: Vec<Instance>,
+    /// Whether writes get no response.
+    pub is_store_silent: bool,
+    /// The time of day.
+    pub now: Moment,
+    pub revision: u64,
 }
 
 pub fn member(name: &str, host: u8) -> Member {
@@ -33,14 +39,18 @@ pub fn instance(id: &str, address: &str, port: u16) -> Instance {
 }
 
 impl Driven {
-    /// Returns the agent `me`, which has not started. Its store never fails.
+    /// Returns the agent `me`, which has not started. Its store answers at once.
     pub fn new(seeds: &[&str]) -> Driven {
         let (me, seeds) = (member("me", 1), seeds.iter().map(|it| it.to_string()).collect());
-        let settings = Settings { me, seeds, period: Duration::from_secs(1), retention: 100 };
+        let (period, update_interval) = (Duration::from_secs(1), Duration::from_secs(300));
+        let settings = Settings { me, seeds, period, retention: 100, update_interval };
         Driven {
             agent: Agent::new(settings, None),
             timers: BTreeMap::new(),
             stored: Vec::new(),
+            written: Vec::new(),
+            is_store_silent: false,
+            now: Moment::ZERO,
             revision: 0,
         }
     }
@@ -77,6 +87,7 @@ impl Driven {
 
     fn run(&mut self, handler: impl FnOnce(&mut Agent, &mut Out<Agent>)) -> Vec<Output> {
         let (mut out, mut outputs) = (Out::new(Choices::Seeded(Random::new(1))), Vec::new());
+        out.set_time_of_day(self.now);
         handler(&mut self.agent, &mut out);
         for effect in Vec::from_iter(out.drain()) {
             self.revision += 1;
@@ -85,9 +96,12 @@ impl Driven {
                     StoreRequest::Claim => {
                         StoreResponse::Claimed(self.revision, self.stored.clone())
                     }
-                    StoreRequest::Write { .. } | StoreRequest::Leave(_) => {
+                    StoreRequest::Write { .. } if self.is_store_silent => continue,
+                    StoreRequest::Write { changes, .. } => {
+                        self.written = changes.into_iter().filter_map(|(_, it)| it).collect();
                         StoreResponse::Written(self.revision)
                     }
+                    StoreRequest::Leave(_) => StoreResponse::Written(self.revision),
                     StoreRequest::Follow(None) => StoreResponse::Snapshot(0, Vec::new()),
                     StoreRequest::Follow(Some(_)) => continue,
                 },

@@ -23,6 +23,11 @@ pub struct AgentFlags {
     #[arg(long, value_name = "MS", default_value_t = 400,
         value_parser = value_parser!(u64).range(10..=60_000))]
     pub gossip_interval: u64,
+    /// Seconds for which the store may lack the new output of a check, or the exact end of its TTL.
+    /// With 0, every report causes a write
+    #[arg(long, value_name = "SECONDS", default_value_t = 300,
+        value_parser = value_parser!(u64).range(..=86_400))]
+    pub check_update_interval: u64,
     /// Encrypt gossip with the first key in this file, and accept any of its keys. Each is one line
     /// of Base64, as `serf keygen` prints it
     #[arg(long, value_name = "FILE")]
@@ -57,8 +62,14 @@ impl AgentFlags {
 
     /// Returns the same flags as arguments of `serve`.
     pub fn arguments(&self) -> Vec<String> {
-        let AgentFlags { domain, datacenter, gossip_interval, gossip_key_file, gossip_plaintext } =
-            self;
+        let AgentFlags {
+            domain,
+            datacenter,
+            gossip_interval,
+            check_update_interval,
+            gossip_key_file,
+            gossip_plaintext,
+        } = self;
         let step = gossip_plaintext.and_then(|step| clap::ValueEnum::to_possible_value(&step));
         let step = step.map(|step| format!("--gossip-plaintext={}", step.get_name()));
         let key = gossip_key_file.iter().map(|it| format!("--gossip-key-file={}", it.display()));
@@ -66,6 +77,7 @@ impl AgentFlags {
             format!("--domain={domain}"),
             format!("--datacenter={datacenter}"),
             format!("--gossip-interval={gossip_interval}"),
+            format!("--check-update-interval={check_update_interval}"),
         ];
         others.into_iter().chain(key).chain(step).collect()
     }

@@ -10,8 +10,9 @@ use pb::watch_request::RequestUnion;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
-/// The time without a change after which the agent checks that its node still has a quorum.
-const SILENCE: Duration = Duration::from_secs(2);
+/// The number of times that the agent checks for a quorum before it counts as cut off: every 2 s.
+/// That allows for a node that hangs, and for a few elections.
+const PROBES: u32 = 5;
 
 /// The pause between two requests for a watch's progress. A node that lags reports an old one.
 const PROGRESS_PAUSE: Duration = Duration::from_millis(20);
@@ -46,8 +47,12 @@ impl Follower {
 
     /// Returns the next changes, or `None` after some seconds without any. The caller must have
     /// applied the last ones.
-    pub async fn receive(&mut self, progress: &Progress) -> Result<Option<Vec<KeyValue>>, Failure> {
-        timeout(SILENCE, self.next(progress)).await.ok().transpose()
+    pub async fn receive(
+        &mut self,
+        progress: &Progress,
+        max_silence: Duration,
+    ) -> Result<Option<Vec<KeyValue>>, Failure> {
+        timeout(max_silence / PROBES, self.next(progress)).await.ok().transpose()
     }
 
     /// Does the same without a time limit.

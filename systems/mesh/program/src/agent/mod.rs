@@ -17,11 +17,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
+use std::time::UNIX_EPOCH;
 
 use mesh::dns::Zone;
 use mesh::gossip::State;
 use mesh::{Agent, Command, Input, Output, Reply, StoreRequest, Timer};
-use model::{Choices, Effect, Out, Process, Random};
+use model::{Choices, Effect, Moment, Out, Process, Random};
 use node::request_queue::lock;
 use spans::Context;
 use tokio::sync::{Notify, broadcast, mpsc, oneshot};
@@ -163,6 +164,7 @@ impl Running {
 
     fn step(self: &Arc<Self>, handler: impl FnOnce(&mut Agent, &mut Out<Agent>)) {
         let core = &mut *lock(&self.core);
+        core.read_clock();
         handler(&mut core.agent, &mut core.out);
         self.drain(core);
     }
@@ -172,6 +174,7 @@ impl Running {
         let core = &mut *lock(&self.core);
         if core.deadlines.get(&timer) == Some(&due) {
             core.cancel(timer);
+            core.read_clock();
             core.agent.timer(timer, &mut core.out);
             self.drain(core);
         }
@@ -254,6 +257,10 @@ impl Running {
 }
 
 impl Core {
+    fn read_clock(&mut self) {
+        self.out.set_time_of_day(Moment::ZERO + UNIX_EPOCH.elapsed().unwrap_or_default());
+    }
+
     fn cancel(&mut self, timer: Timer) {
         if let Some(due) = self.deadlines.remove(&timer) {
             self.queue.remove(&(due, timer));

@@ -236,7 +236,8 @@ impl Serve {
         let me = Member { name, address, meta: encode_tags(&tags), versions: VERSIONS[..].into() };
         let period = Duration::from_millis(self.agent.gossip_interval);
         let retention = (RETENTION.as_millis() / period.as_millis()) as u64;
-        Ok(Settings { me, seeds, period, retention })
+        let update_interval = Duration::from_secs(self.agent.check_update_interval);
+        Ok(Settings { me, seeds, period, retention, update_interval })
     }
 }
 

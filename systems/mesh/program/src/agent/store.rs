@@ -3,9 +3,15 @@
 //! | key | value |
 //! |---|---|
 //! | `ROOT/AGENT/` | the agent's guard: nothing, or `left` after it has stopped in good order |
-//! | `ROOT/AGENT/ID` | `{"format":1,"instance":{...}}` |
+//! | `ROOT/AGENT/ID` | `{"format":1,"version":3,"instance":{...}}` |
 //!
-//! An instance that stands for the node has format 2, so that an earlier release takes it for none.
+//! `version` is the format that was written, and `format` the earliest one whose readers may use
+//! the value. They skip the fields that they do not know, and drop them when they write.
+//!
+//! | version | change | `format` |
+//! |---|---|---|
+//! | 2 | instances that stand for the node | 2 for those, so that an earlier release skips them |
+//! | 3 | `version`, `revisions`, `expires`, `is_from_client`, `failures_before_warning` | same |
 
 use std::path::PathBuf;
 use std::pin::pin;
@@ -32,10 +38,11 @@ use super::Running;
 use super::follower::{Follower, Progress};
 
 /// The newest version of the values.
-pub const FORMAT: u64 = 2;
+pub const FORMAT: u64 = 3;
 
-/// The version of the instances of services.
+/// The earliest formats whose readers may use the instance of a service, and that of a node.
 const SERVICE_FORMAT: u64 = 1;
+const NODE_FORMAT: u64 = 2;
 
 /// The value of the guard of an agent that has left.
 const LEFT: &[u8] = b"left";
@@ -77,6 +84,10 @@ pub struct StoreFlags {
     /// The key of that certificate
     #[arg(long, value_name = "FILE", requires = "store_cert_file")]
     store_key_file: Option<PathBuf>,
+    /// Milliseconds without an answer of a quorum after which reads of keys fail. Tests shorten it
+    #[arg(long, hide = true, default_value_t = 10_000,
+        value_parser = clap::value_parser!(u64).range(100..=10_000))]
+    store_max_silence: u64,
 }
 
 /// The nodes of the store, and the place of the catalogue there.
@@ -87,11 +98,15 @@ pub struct Store {
     pub(super) root: String,
     /// The progress of the agent's copy of the catalogue.
     pub(super) progress: Progress,
+    /// The time without an answer of a quorum after which the agent counts as cut off.
+    pub(super) max_silence: Duration,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Stored<T> {
     format: u64,
+    #[serde(default)]
+    version: u64,
     instance: T,
 }
 
@@ -114,7 +129,8 @@ impl StoreFlags {
         }
         let nodes = self.store.iter().map(ToString::to_string).collect();
         let root = format!("{}/", self.root.trim_end_matches('/'));
-        Ok(Store { nodes, access, root, progress: Progress::default() })
+        let max_silence = Duration::from_millis(self.store_max_silence);
+        Ok(Store { nodes, access, root, progress: Progress::default(), max_silence })
     }
 }
 
@@ -186,8 +202,8 @@ impl Store {
         let guard = self.guard(agent);
         match operation {
             Operation::Set(id, Some(instance)) => {
-                let format = if instance.is_node() { FORMAT } else { SERVICE_FORMAT };
-                let value = serde_json::to_vec(&Stored { format, instance });
+                let format = if instance.is_node() { NODE_FORMAT } else { SERVICE_FORMAT };
+                let value = serde_json::to_vec(&Stored { format, version: FORMAT, instance });
                 put(guard + &id, value.expect("An instance is valid JSON."))
             }
             Operation::Set(id, None) => {
@@ -262,12 +278,18 @@ impl<'a> Link<'a> {
 
     async fn receive(&mut self) -> Result<Answer, String> {
         let watch = self.watch.as_mut().expect("The client opens a watch first.");
-        Ok(match watch.receive(&self.store.progress).await.map_err(describe)? {
-            Some(pairs) => {
-                Answer::Events(pairs.iter().map(|it| self.store.decode(it, true)).collect())
-            }
-            None => Answer::Silence,
-        })
+        Ok(
+            match watch
+                .receive(&self.store.progress, self.store.max_silence)
+                .await
+                .map_err(describe)?
+            {
+                Some(pairs) => {
+                    Answer::Events(pairs.iter().map(|it| self.store.decode(it, true)).collect())
+                }
+                None => Answer::Silence,
+            },
+        )
     }
 
     async fn transact(&mut self, transaction: Transaction) -> Result<Answer, String> {

@@ -85,15 +85,23 @@ fn agents_one_step_apart_in_a_switch_to_keys_understand_each_other() {
 fn a_value_of_format_1_is_read_and_a_later_one_is_refused() {
     let instance = decode_instance(STORED).unwrap();
     assert_eq!((&*instance.id, instance.port, instance.checks.len()), ("web-1", 8080, 4));
-    let later = str::from_utf8(STORED).unwrap().replace("\"format\":1", "\"format\":3");
-    assert!(decode_instance(later.as_bytes()).unwrap_err().contains("format 3"));
+    let later = str::from_utf8(STORED).unwrap().replace("\"format\":1", "\"format\":4");
+    assert!(decode_instance(later.as_bytes()).unwrap_err().contains("format 4"));
 }
 
 #[test]
-fn a_value_of_format_1_may_have_revisions() {
-    let instance = decode_instance(include_bytes!("../samples/instance-1-revisions.json")).unwrap();
-    let all = [instance.revisions, instance.checks[0].revisions];
-    assert_eq!(all.map(|it| (it.created, it.modified)), [(3, 5), (3, 0)]);
+fn the_samples_with_revisions_and_deadlines_are_read() {
+    let lines = include_str!("../samples/instances-3.txt").lines();
+    let instances = Vec::from_iter(lines.map(|line| decode_instance(line.as_bytes()).unwrap()));
+    let [reported, probed, node] = &instances[..] else { panic!("there are three samples") };
+    let all = [reported.revisions, reported.checks[0].revisions];
+    assert_eq!(all.map(|it| (it.created, it.modified)), [(5, 5), (5, 0)]);
+    assert_eq!(reported.checks[0].expires.unwrap().0, 1_798_727_775_247_456_825);
+    assert_eq!(probed.checks[0].definition.failures_before_warning, 2);
+    assert!(node.is_node());
+    for line in include_str!("../samples/shared-2.txt").split_inclusive('\n') {
+        decode_shared(&line.into()).unwrap();
+    }
 }
 
 #[test]
@@ -103,8 +111,8 @@ fn the_samples_of_nodes_keys_and_sessions_are_read() {
     assert_eq!((&entry.value[..], entry.flags, entry.created), (&b"two\nlines"[..], 7, 3));
     for line in include_str!("../samples/shared-1.txt").split_inclusive('\n') {
         decode_shared(&line.into()).unwrap();
-        let later = line.replace("\"format\":1", "\"format\":2");
-        assert!(decode_shared(&later.into()).unwrap_err().contains("format 2"));
+        let later = line.replace("\"format\":1", "\"format\":3");
+        assert!(decode_shared(&later.into()).unwrap_err().contains("format 3"));
     }
 }
 

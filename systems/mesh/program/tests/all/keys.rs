@@ -152,6 +152,47 @@ fn the_indexes_of_an_instance_and_its_check_follow_their_own_changes_at_every_ag
 }
 
 #[test]
+fn a_new_output_alone_wakes_a_watcher_at_another_agent() {
+    let store = store();
+    let a = Agent::start(&store, "a", "--check-update-interval=0");
+    let b = Agent::start(&store, "b", &a.join());
+    a.put("service/register", json!({ "Name": "own", "Check": { "TTL": "1h" } }));
+    let report = |name: &str, output: &str| {
+        if name == "own" {
+            a.put("check/update/service:own", json!({ "Status": "passing", "Output": output }));
+        } else {
+            let service = json!({ "Service": name });
+            let check = json!({ "Name": "up", "ServiceID": name, "Output": output });
+            let node = json!({ "Node": "db", "Address": "db", "Service": service, "Check": check });
+            a.ask("PUT catalog/register", node);
+        }
+    };
+    for name in ["own", "external"] {
+        report(name, "first");
+        let query = format!("GET /v1/health/checks/{name}");
+        let (_, index, _) = b.send(&format!("{query}?consistent"), "", "");
+        report(name, "second");
+        let (_, next, body) = b.send(&format!("{query}?index={index}&wait=60s"), "", "");
+        assert!(next != index && body.contains("second"), "{body}");
+    }
+}
+
+#[test]
+fn a_time_to_live_ends_while_its_agent_is_down() {
+    let store = store();
+    let a = Agent::start(&store, "a", "");
+    let b = Agent::start(&store, "b", "--root=/clock");
+    let web = json!({ "Name": "web", "Check": { "TTL": "1s", "Status": "passing" } });
+    a.put("service/register", web.clone());
+    drop(a);
+    // The same time to live, begun later, shows when the first one is over.
+    b.put("service/register", web);
+    b.expect("passing", &[]);
+    let a = Agent::start(&store, "a", "");
+    assert_eq!(a.get("agent/checks")["service:web"]["Status"], "critical");
+}
+
+#[test]
 fn a_change_takes_the_options_that_a_client_adds_to_every_request() {
     let store = store();
     let agent = Agent::start(&store, "a", "");
@@ -167,7 +208,7 @@ fn a_change_takes_the_options_that_a_client_adds_to_every_request() {
 #[test]
 fn a_watch_of_a_key_fails_when_the_store_falls_silent() {
     let store = store();
-    let agent = Agent::start(&store, "a", "");
+    let agent = Agent::start(&store, "a", "--store-max-silence=1000");
     let signal = |name: &str| {
         let words = format!("kill -{name} {}", store.pids()[&0]);
         assert!(std::process::Command::new("sh").args(["-c", &words]).status().unwrap().success());
@@ -176,7 +217,7 @@ fn a_watch_of_a_key_fails_when_the_store_falls_silent() {
     let (status, _, text) = agent.send("GET /v1/kv/leader?index=1", "", "");
     signal("CONT");
     assert!(status == 500 && text.contains("no quorum has answered"), "{text}");
-    assert_eq!(agent.ask("GET kv/leader", "").0, 404);
+    wait_for("an answer", || (agent.ask("GET kv/leader", "").0 == 404).then_some(()));
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! The rows of the shared state as keys of the store, and its calls as transactions.
 //!
 //! The keys begin with `ROOT.shared/`. They lie outside `ROOT/`, of which every agent has a copy.
-//! A value is one line, `{"format":1,"value":...}`. The bytes of an entry follow that line.
+//! A value is one line, `{"format":1,"version":2,"value":...}`. The bytes of an entry follow that
+//! line. Both numbers mean what they do [in the catalogue](crate::agent::store). Version 2 has
+//! added `version`, and gives external nodes and their instances the fields of version 3 there.
 
 use api::etcd::etcdserverpb as pb;
 use api::etcd::mvccpb::KeyValue;
@@ -12,8 +14,11 @@ use pb::request_op::Request;
 use pb::response_op::Response;
 use serde::{Deserialize, Serialize};
 
-/// The version of the values.
-pub const FORMAT: u64 = 1;
+/// The newest version of the values.
+pub const FORMAT: u64 = 2;
+
+/// The earliest format whose readers may use them.
+const FIRST_FORMAT: u64 = 1;
 
 /// The operations that the store allows in a transaction.
 const MAX_OPERATIONS: usize = 128;
@@ -28,6 +33,8 @@ pub struct Layout(pub String);
 #[derive(Serialize, Deserialize)]
 struct Stored<T> {
     format: u64,
+    #[serde(default)]
+    version: u64,
     value: T,
 }
 
@@ -127,7 +134,7 @@ pub fn decode_shared(bytes: &Bytes) -> Result<Value, String> {
     let end = bytes.iter().position(|byte| *byte == b'\n').ok_or("it has no first line")?;
     let stored: Stored<serde_json::Value> =
         serde_json::from_slice(&bytes[..end]).map_err(|error| error.to_string())?;
-    if stored.format != FORMAT {
+    if !(FIRST_FORMAT..=FORMAT).contains(&stored.format) {
         return Err(format!("it has the format {}, and this program {FORMAT}", stored.format));
     }
     let mut value = Value::deserialize(stored.value).map_err(|error| error.to_string())?;
@@ -144,7 +151,7 @@ fn encode(mut value: Value) -> Vec<u8> {
         Value::Entry(content) => std::mem::take(&mut content.value),
         _ => Bytes::new(),
     };
-    let line = serde_json::to_vec(&Stored { format: FORMAT, value });
+    let line = serde_json::to_vec(&Stored { format: FIRST_FORMAT, version: FORMAT, value });
     [&line.expect("A row is valid JSON.")[..], b"\n", &tail].concat()
 }
 

@@ -21,7 +21,7 @@ use super::Running;
 use super::follower::Progress;
 use super::store::{BACKOFF, Store, describe};
 pub use format::{FORMAT, decode_shared};
-use pool::{MAX_SILENCE, Pool, Turn, is_denial};
+use pool::{Pool, Turn, is_denial};
 
 /// The chores that run at a time.
 const MAX_CHORES: usize = 32;
@@ -98,7 +98,7 @@ impl Shared {
     pub async fn give_up(&self) -> String {
         sleep(LAST_CHANCE).await;
         self.pool.cut_off().await;
-        format!("the store does not answer: no quorum has answered for {MAX_SILENCE:?}")
+        format!("the store does not answer: no quorum has answered for {:?}", self.pool.max_silence)
     }
 
     /// Waits until the agent has the external nodes, so that no answer lacks them.
@@ -210,7 +210,7 @@ async fn follow_turn(
     is_loaded.send_replace(true);
     let mut follower = pool.watch(turn, &copied, revision + 1).await?;
     loop {
-        match follower.receive(progress).await.map_err(describe)? {
+        match follower.receive(progress, pool.max_silence).await.map_err(describe)? {
             Some(pairs) => {
                 pool.note_contact();
                 let rows = Vec::from_iter(pairs.iter().map(|pair| pool.layout.row(pair)));

@@ -19,13 +19,10 @@ use crate::agent::store::{LONG_TIMEOUT, Store, TIMEOUT, limit};
 /// The time limit of a commit. It is long, because one that times out has an unknown outcome.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// The time without an answer of a quorum after which the agent counts as cut off from the store.
-/// It asks every 2 s, so this allows for a node that hangs, and for a few elections.
-pub const MAX_SILENCE: Duration = Duration::from_secs(10);
-
 /// The nodes of the store, and the one in use.
 pub struct Pool {
     pub layout: Layout,
+    pub max_silence: Duration,
     nodes: Vec<String>,
     access: Access,
     current: watch::Sender<Arc<Turn>>,
@@ -44,6 +41,7 @@ impl Pool {
     pub fn new(store: &Store, node: usize) -> Pool {
         Pool {
             layout: Layout(format!("{}.shared/", store.root.trim_end_matches('/'))),
+            max_silence: store.max_silence,
             nodes: store.nodes.clone(),
             access: store.access.clone(),
             current: watch::Sender::new(Arc::new(Turn { node, connection: OnceCell::new() })),
@@ -90,10 +88,10 @@ impl Pool {
         *lock(&self.contact) = Instant::now();
     }
 
-    /// Waits until no quorum has answered for [`MAX_SILENCE`].
+    /// Waits until no quorum has answered for `max_silence`.
     pub async fn cut_off(&self) {
         loop {
-            let due = *lock(&self.contact) + MAX_SILENCE;
+            let due = *lock(&self.contact) + self.max_silence;
             if due <= Instant::now() {
                 return;
             }

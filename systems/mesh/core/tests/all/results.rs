@@ -1,0 +1,129 @@
+//! The results of checks in the store: their deadlines, their outputs and their revisions.
+
+use std::time::Duration;
+
+use mesh::Health::{Critical, Passing};
+use mesh::{Change, Check, CheckDefinition, Command, Health, Input, Instance, Kind, Reply};
+use mesh::{StoreResponse, Timer};
+use model::Moment;
+
+use crate::support::{Driven, instance};
+
+const TTL: Duration = Duration::from_secs(10);
+
+/// Returns an agent with one check, which has begun to pass at the time 0.
+fn passing() -> Driven {
+    let check = Check::new(CheckDefinition::new("c".into(), Kind::Ttl(TTL)), Passing);
+    let mut driven = Driven::started(&[]);
+    driven.register(Instance { checks: vec![check], ..instance("a", "", 80) });
+    driven
+}
+
+fn at(seconds: u64) -> Moment {
+    Moment::ZERO + Duration::from_secs(seconds)
+}
+
+fn report(health: Health, output: &str) -> Command {
+    Command::Report("c".into(), health, output.into())
+}
+
+fn check(driven: &Driven) -> &Check {
+    &driven.agent.catalog().get("me", "a").unwrap().checks[0]
+}
+
+/// Returns the `ModifyIndex` with which the agent answers.
+fn index(driven: &Driven) -> u64 {
+    check(driven).revisions.or(driven.agent.next_revision()).modified
+}
+
+fn restart(old: &Driven, seconds: u64) -> Driven {
+    let mut driven = Driven::new(&[]);
+    driven.stored.clone_from(&old.written);
+    driven.now = at(seconds);
+    driven.start();
+    driven
+}
+
+/// Returns the seconds for which the check still passes.
+fn time_left(driven: &Driven) -> Option<u64> {
+    (check(driven).health == Passing).then(|| driven.timers[&Timer::Check(1)].as_secs())
+}
+
+#[test]
+fn a_time_to_live_goes_on_while_its_agent_is_down() {
+    let driven = passing();
+    assert_eq!(time_left(&restart(&driven, 4)), Some(6));
+    let late = restart(&driven, 10);
+    assert_eq!(time_left(&late), None);
+    assert_eq!(late.written[0].checks[0].health, Critical);
+}
+
+#[test]
+fn frequent_reports_cause_few_writes_and_a_departure_stores_the_exact_deadline() {
+    let mut driven = passing();
+    let mut writes = 0;
+    for second in 1..=600 {
+        let before = driven.written.clone();
+        driven.now = at(second);
+        assert_eq!(driven.call(report(Passing, "")), Reply::Done);
+        writes += usize::from(driven.written != before);
+        assert_eq!(time_left(&restart(&driven, second + 9)).map(|it| it > 0), Some(true));
+        assert_eq!(time_left(&restart(&driven, second + 310)), None);
+    }
+    assert_eq!(writes, 2);
+    driven.input(Input::Leave);
+    assert_eq!(time_left(&restart(&driven, 607)), Some(3));
+}
+
+#[test]
+fn a_report_of_the_same_result_does_not_wait_for_the_store() {
+    let mut driven = passing();
+    driven.is_store_silent = true;
+    for second in [1, 2, 400] {
+        driven.now = at(second);
+        assert_eq!(driven.call(report(Passing, &second.to_string())), Reply::Done);
+    }
+}
+
+#[test]
+fn a_new_output_is_written_after_the_update_interval_with_a_new_index() {
+    let mut driven = passing();
+    let first = index(&driven);
+    for output in ["one", "two"] {
+        driven.call(report(Passing, output));
+    }
+    assert_eq!((&*driven.written[0].checks[0].output, index(&driven)), ("", first));
+    assert_eq!(driven.timers[&Timer::Outputs].as_secs(), 300);
+    driven.fire(Timer::Outputs);
+    assert_eq!(driven.written[0].checks[0].output, "two");
+    assert!(index(&driven) > first);
+    driven.call(report(Passing, "two"));
+    assert!(!driven.timers.contains_key(&Timer::Outputs));
+}
+
+#[test]
+fn an_index_does_not_go_back_when_another_agent_writes_before_the_confirmation() {
+    let mut driven = passing();
+    driven.is_store_silent = true;
+    driven.input(Input::Call(1, report(Critical, "")));
+    let (own, revision) = (driven.revision, driven.revision + 1);
+    let (agent, id) = ("other".into(), String::new());
+    let guard = Change { agent, id, instance: None, revision, has_left: false };
+    driven.input(Input::Store(StoreResponse::Changes(revision, vec![guard])));
+    let shown = index(&driven);
+    driven.input(Input::Store(StoreResponse::Written(own)));
+    assert!(index(&driven) >= shown);
+}
+
+#[test]
+fn an_index_does_not_go_back_when_a_result_returns_before_the_store_has_its_change() {
+    let mut driven = passing();
+    driven.stored.extend(driven.agent.catalog().of_agent("me").cloned());
+    driven.is_store_silent = true;
+    driven.input(Input::Call(1, report(Critical, "")));
+    driven.input(Input::Call(2, report(Passing, "")));
+    let shown = index(&driven);
+    driven.is_store_silent = false;
+    driven.input(Input::Store(StoreResponse::Failed("timeout".into())));
+    assert!(index(&driven) >= shown);
+}
