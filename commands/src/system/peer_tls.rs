@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use node::tls::{Credentials, TlsFiles};
+use node::tls::{Ciphers, Credentials, TlsFiles, TlsPolicy, TlsVersion};
 
 use crate::failure::Failure;
 
@@ -21,6 +21,12 @@ pub struct PeerTls {
     /// The certificates that sign those of the other nodes
     #[arg(long, value_name = "FILE", requires = "peer_cert_file")]
     peer_trusted_ca_file: Option<PathBuf>,
+    /// The versions of TLS between the nodes: TLS1.2, TLS1.3 [default: both]
+    #[arg(long, value_name = "VERSIONS", value_delimiter = ',', requires = "peer_cert_file")]
+    peer_tls_versions: Vec<TlsVersion>,
+    /// Their cipher suites, by the names of the IANA [default: all that are safe]
+    #[arg(long, value_name = "SUITES", value_delimiter = ',', requires = "peer_cert_file")]
+    peer_cipher_suites: Vec<String>,
     /// Encrypt the connections between the nodes with certificates that they make for themselves.
     /// No node can check who its peers are
     #[arg(long, conflicts_with = "peer_cert_file")]
@@ -60,13 +66,18 @@ impl PeerTls {
         };
         let trusted = self.peer_trusted_ca_file.clone();
         let (requires_certificates, is_self_signed) = (true, false);
-        share(Credentials::load(TlsFiles {
-            certificate,
-            key,
-            trusted,
-            requires_certificates,
-            is_self_signed,
-        }))
+        let files = TlsFiles { certificate, key, trusted, requires_certificates, is_self_signed };
+        share(Credentials::load_with(files, self.policy()?))
+    }
+
+    fn policy(&self) -> Result<TlsPolicy, Failure> {
+        let oldest = self.peer_tls_versions.iter().min().unwrap_or(&TlsVersion::V1_2);
+        let newest = self.peer_tls_versions.iter().max().unwrap_or(&TlsVersion::V1_3);
+        let ciphers = Ciphers::select(*oldest, *newest, &self.peer_cipher_suites);
+        let mut policy = TlsPolicy::default();
+        policy.ciphers =
+            ciphers.map_err(|why| Failure::new(why.replace("--cipher", "--peer-cipher")))?;
+        Ok(policy)
     }
 }
 
