@@ -13,6 +13,7 @@ extern crate alloc;
 pub mod acl;
 pub mod carrier;
 pub mod database;
+pub mod dynamic_file;
 #[cfg(feature = "lab")]
 pub mod lab;
 pub mod path;

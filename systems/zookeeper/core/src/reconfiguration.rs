@@ -1,12 +1,16 @@
 //! The members of the cluster in `/zookeeper/config`, and the requests that change them.
 //!
-//! A line has the form `server.ID=HOST:PORT:PORT:ROLE;CLIENTS`. As in ZooKeeper, a new server first
-//! runs without a vote, and a request then gives it one.
+//! A line has the form `server.ID=HOST:PORT:PORT:ROLE;CLIENTS`.
+//!
+//! A request may add one server that has not started. That member is *announced*: it has no name
+//! yet, so `server.ID` follows its client address. The server takes its place when it joins, and
+//! counts towards no quorum until it has caught up.
 
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 use core::net::SocketAddr;
+use core::num::NonZeroU16;
 
 use model::NodeId;
 use replica::joiner::MemberCall;
@@ -35,7 +39,7 @@ pub struct Reconfiguration {
 pub struct Plan {
     /// The last transaction that has changed `/zookeeper/config`.
     pub base: Zxid,
-    /// The promotions and removals.
+    /// The promotions and removals, or one addition.
     pub changes: Vec<MemberCall>,
 }
 
@@ -47,21 +51,24 @@ impl Plan {
 
     /// Returns whether these members have all its changes.
     pub(crate) fn is_applied(&self, members: &Directory) -> bool {
-        self.changes.iter().all(|change| match *change {
-            MemberCall::Promote(number) => members.get(number).is_some_and(|it| !it.is_learner),
-            MemberCall::Remove(number) => members.is_removed(number),
-            MemberCall::List | MemberCall::Add(_) => false,
+        self.changes.iter().all(|change| match change {
+            MemberCall::Promote(number) => members.get(*number).is_some_and(|it| !it.is_learner),
+            MemberCall::Remove(number) => members.is_removed(*number),
+            MemberCall::Add(added) => {
+                members.members().any(|(number, it)| announced_id(added) == Some(id(number, it)))
+            }
+            MemberCall::List => false,
         })
     }
 }
 
 /// A line of the configuration.
 #[derive(PartialEq, Eq)]
-struct Line<'a> {
-    id: u64,
+pub(crate) struct Line<'a> {
+    pub id: u64,
     /// The host and the port for peers.
-    address: &'a str,
-    is_observer: bool,
+    pub address: &'a str,
+    pub is_observer: bool,
 }
 
 impl Reconfiguration {
@@ -69,8 +76,8 @@ impl Reconfiguration {
     /// that keeps as many voters as possible.
     ///
     /// # Errors
-    /// Fails if the version differs, if a list is malformed, if a server is not a member at that
-    /// address, if its client port would change, or if a voter would become an observer.
+    /// Fails if the version differs, if a list is malformed, if a member has another address or
+    /// client port, if a voter would become an observer, or if a new server is not the only change.
     pub fn changes(
         &self,
         configuration: &str,
@@ -97,6 +104,10 @@ impl Reconfiguration {
         };
         let mut changes = Vec::new();
         for (line, text) in wanted.iter().zip(texts) {
+            if current.iter().all(|it| it.id != line.id) {
+                changes.push(MemberCall::Add(announce(line, text, members)?));
+                continue;
+            }
             let same = current.iter().find(|it| (it.id, it.address) == (line.id, line.address));
             match (same.ok_or(Error::NewConfigNoQuorum)?.is_observer, line.is_observer) {
                 (true, false) => changes.push(MemberCall::Promote(number(line)?)),
@@ -119,11 +130,23 @@ impl Reconfiguration {
         for line in current.iter().filter(leaves) {
             changes.push(MemberCall::Remove(number(line)?));
         }
+        // Any other change could rely on a server that never starts.
+        if changes.len() > 1 && changes.iter().any(|it| matches!(it, MemberCall::Add(_))) {
+            return Err(Error::NewConfigNoQuorum);
+        }
         Ok(changes)
     }
 }
 
-/// Returns the line of a member that has started. ZooKeeper's syntax demands
+/// Returns the id of a member that a request has added, and that has not started.
+pub fn announced_id(member: &Member) -> Option<u64> {
+    match &member.clients[..] {
+        [_, name] if member.name.is_empty() => server_id(name),
+        _ => None,
+    }
+}
+
+/// Returns the line of a member that has started or is announced. ZooKeeper's syntax demands
 /// a second port, for elections; no node uses one, so the line has the next number.
 pub fn line(number: NodeId, member: &Member) -> Option<String> {
     let (url, clients) = (member.peers.first()?, member.clients.first()?);
@@ -147,6 +170,40 @@ pub(crate) fn lists(configuration: &str, members: &Directory) -> bool {
     lines.lines().filter_map(parse).eq(configuration.lines().filter_map(parse))
 }
 
+/// Returns the member for the line of a new server, whose whole text is given too.
+fn announce(line: &Line<'_>, text: &str, members: &Directory) -> Result<Member, Error> {
+    let (_, clients) = text.split_once(';').ok_or(Error::NewConfigNoQuorum)?;
+    let urls = members.members().flat_map(|(_, member)| &member.peers);
+    let urls = Vec::from_iter(urls.filter_map(|url| url.split_once("//")));
+    if urls.iter().any(|(_, address)| address.eq_ignore_ascii_case(line.address)) {
+        return Err(Error::NewConfigNoQuorum);
+    }
+    let peer_host = host(line.address).ok_or(Error::BadArguments)?;
+    let client_host = host(clients.trim()).unwrap_or(peer_host);
+    let client_port = port(clients).ok_or(Error::BadArguments)?;
+    let scheme = urls.first().map_or("http:", |(scheme, _)| scheme);
+    Ok(Member {
+        name: String::new(),
+        peers: vec![format!("{scheme}//{}", line.address)],
+        clients: vec![format!("{client_host}:{client_port}"), format!("server.{}", line.id)],
+        is_learner: line.is_observer,
+    })
+}
+
+/// Returns the host in `HOST:PORT`, if others could connect to that address.
+fn host(address: &str) -> Option<&str> {
+    /// The longest name in the DNS.
+    const MAX_NAME: usize = 253;
+    let (host, port) = address.rsplit_once(':')?;
+    let is_valid = if let Ok(socket) = address.parse::<SocketAddr>() {
+        !socket.ip().is_unspecified()
+    } else {
+        let is_allowed = |it: char| it.is_ascii_alphanumeric() || ".-_".contains(it);
+        (1..=MAX_NAME).contains(&host.len()) && host.chars().all(is_allowed)
+    };
+    (is_valid && port.parse::<NonZeroU16>().is_ok()).then_some(host)
+}
+
 /// Returns the port in `[HOST:]PORT`.
 fn port(address: &str) -> Option<u16> {
     address.rsplit(':').next()?.trim().parse().ok()
@@ -158,10 +215,10 @@ fn items(list: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the id of a member: that of its name `server.ID`, or else its number, counted from 1.
 fn id(number: NodeId, member: &Member) -> u64 {
-    server_id(&member.name).unwrap_or(u64::from(number.0) + 1)
+    server_id(&member.name).or(announced_id(member)).unwrap_or(u64::from(number.0) + 1)
 }
 
-fn parse(line: &str) -> Option<Line<'_>> {
+pub(crate) fn parse(line: &str) -> Option<Line<'_>> {
     let (id, rest) = line.strip_prefix("server.")?.split_once('=')?;
     let server = rest.split(';').next()?;
     let observer = server.strip_suffix(":observer");

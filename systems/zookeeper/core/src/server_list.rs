@@ -28,6 +28,15 @@ impl ServerList {
         self.dropped.extend(self.servers.keys().filter(|id| !servers.contains_key(id)));
         ServerList { servers, dropped: self.dropped }
     }
+
+    /// Returns whether two lists differ at most in their hosts, as when one has `0.0.0.0`.
+    pub fn has_same_ports(&self, other: &ServerList) -> bool {
+        self.ports().eq(other.ports())
+    }
+
+    fn ports(&self) -> impl Iterator<Item = (u64, Option<&str>)> {
+        self.servers.iter().map(|(id, address)| (*id, address.rsplit(':').next()))
+    }
 }
 
 /// Returns the id in the name of a member that has started from `zoo.cfg`.

@@ -94,7 +94,13 @@ impl Operator {
             }
         }
         if random.chance(1, 8) {
+            request.version = self.known.0;
             return Some(spoil(request, random)).filter(|it| goal(&self.known.1, it).is_none());
+        }
+        // Without client addresses, an outdated list adds no server that the run lacks.
+        if request.version == -1 {
+            let servers = request.members.lines().filter_map(|line| line.split(';').next());
+            request.members = Vec::from_iter(servers).join("\n");
         }
         let lasting = voters.iter().filter(|it| self.core.contains(*it)).count();
         (2 * lasting > voters.len()).then_some(request)

@@ -18,6 +18,7 @@ mod clients;
 mod configuration;
 mod connection;
 mod export;
+mod formats;
 mod interface;
 mod local;
 mod overview;
@@ -31,8 +32,8 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use model::Moment;
 use model::order::Order;
+use model::{Moment, NodeId};
 use replica::{Membership, Replicated, ReplicatedCommand};
 
 use crate::database::{Command, Database};
@@ -81,6 +82,8 @@ pub struct Settings {
     pub hides_client_addresses: bool,
     /// The weight at which a batch is full. The transaction that reaches it is still included.
     pub batch_weight: usize,
+    /// Whether the ports send [`Call::NoteFormat`], for which a new member must then wait.
+    pub checks_formats: bool,
 }
 
 impl Default for Settings {
@@ -97,6 +100,7 @@ impl Default for Settings {
             is_standalone: false,
             hides_client_addresses: false,
             batch_weight: 256 << 10,
+            checks_formats: false,
         }
     }
 }
@@ -131,6 +135,8 @@ pub struct Server<O: Order<Command = Ordered>> {
     checked_configuration: Option<configuration::Versions>,
     /// The state that a backup reads.
     exported: Option<Database>,
+    /// The latest format that each member has said it knows.
+    formats: BTreeMap<NodeId, u64>,
     mutant: Option<Mutant>,
 }
 
@@ -186,6 +192,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             configuring: Vec::new(),
             checked_configuration: None,
             exported: None,
+            formats: BTreeMap::new(),
             mutant: None,
         }
     }

@@ -7,6 +7,8 @@
 //!    wait for the last of them, and then change in one step.
 //! 4. The leader writes `/zookeeper/config`. That completes the plan.
 //!
+//! A plan that adds a server has no other change, so it needs no intent.
+//!
 //! A node that the plan removes never sees step 4. It asks another one, and answers its client
 //! before it stops.
 
@@ -16,14 +18,14 @@ use alloc::vec::Vec;
 use model::order::Order;
 use model::{NodeId, Out};
 use replica::joiner::{Admission, MemberCall};
-use replica::{Directory, JoinerMutant, seat};
+use replica::{Directory, JoinerMutant, Member, seat};
 use served::{Exit, Output};
 
 use super::interface::{ConnectionId, Reason, Timer};
 use super::{Mutant, Ordered, Purpose, Server};
 use crate::database::{Change, Command};
 use crate::path::CONFIG;
-use crate::reconfiguration::{Plan, lists};
+use crate::reconfiguration::{Plan, announced_id, lists};
 use crate::response::{Error, Event, EventKind, Outcome, Response};
 
 impl<O: Order<Command = Ordered>> Server<O> {
@@ -50,7 +52,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             }
             _ => None,
         });
-        if self.mutant == Some(Mutant::NoIntent) {
+        if is_addition(&plan) || self.mutant == Some(Mutant::NoIntent) {
             self.propose_changes(&plan.changes, out);
         } else if !plan.changes.is_empty() {
             self.propose(Purpose::Configuration, Command::intend(&plan.changes), out);
@@ -146,11 +148,17 @@ impl<O: Order<Command = Ordered>> Server<O> {
                     admission.check(call, progress).map_err(|_| Error::NewConfigNoQuorum)?;
                 }
                 MemberCall::Remove(_) => {}
+                MemberCall::Add(_) if is_addition(plan) => {}
                 MemberCall::List | MemberCall::Add(_) => return Err(Error::BadArguments),
             }
             call.change().and_then(|it| after.apply(it).ok()).ok_or(Error::BadArguments)?;
         }
-        let voters = after.members().filter(|(_, it)| !it.is_learner && !it.name.is_empty());
+        // An operator who removes a running voter relies on the announced ones.
+        let mut removed = members.members().filter(|(number, _)| plan.removes(*number));
+        let loses_voter = removed.any(|(_, it)| !it.is_learner && !it.name.is_empty());
+        let counts =
+            |it: &Member| !it.name.is_empty() || (loses_voter && announced_id(it).is_some());
+        let voters = after.members().filter(|(_, it)| !it.is_learner && counts(it));
         let (up, down): (Vec<_>, Vec<_>) = voters.partition(|(it, _)| connected.contains(it));
         if up.len() > down.len() { Ok(()) } else { Err(Error::NewConfigNoQuorum) }
     }
@@ -177,4 +185,8 @@ impl<O: Order<Command = Ordered>> Server<O> {
             self.call(Purpose::Configuration, change.operation(), out);
         }
     }
+}
+
+fn is_addition(plan: &Plan) -> bool {
+    matches!(&plan.changes[..], [MemberCall::Add(member)] if announced_id(member).is_some())
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use model::NodeId;
+use replica::{Operation, ReplicatedCommand};
 use served::{Connection, Exit, Input, Output};
 use zookeeper::acl::{Id, Identity};
-use zookeeper::database::Handshake;
+use zookeeper::database::{Command, FORMAT, Handshake};
 use zookeeper::reconfiguration::{Plan, Reconfiguration};
 use zookeeper::request::Request;
 use zookeeper::response::{Error, Outcome, Response};
@@ -168,4 +169,108 @@ fn a_removed_server_waits_a_limited_time_for_the_response_to_its_client() {
     assert!(answered.outputs.contains(&exit));
     cluster.settle();
     assert!(cluster.outputs.contains(&exit));
+}
+
+/// Returns the plan that adds the server which `start_next` starts.
+fn addition(cluster: &mut Cluster, node: NodeId) -> Plan {
+    let next = cluster.servers.len();
+    match request(cluster, node, &format!("server.9=n{next}:2888:3888;2181"), "") {
+        Ok(Response::Plan(plan)) => plan,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn voter_count(cluster: &Cluster) -> Option<usize> {
+    cluster.servers[cluster.leader().index()].member().settled_voters().map(|it| it.len())
+}
+
+#[test]
+fn a_server_is_listed_before_it_starts_and_votes_only_afterwards() {
+    let (mut cluster, first) = (Cluster::new(1), NodeId(0));
+    let plan = addition(&mut cluster, first);
+    begin(&mut cluster, &plan).unwrap();
+    complete(&mut cluster, first, &plan);
+    let result = outcome(&mut cluster, first, Call::PlanResult(plan.into()));
+    let Ok(Response::Data(Some(data), _)) = result else { panic!("{result:?}") };
+    let text = String::from_utf8_lossy(&data);
+    assert!(text.contains("\nserver.9=n1:2888:2889:participant;n1:2181\n"), "{text}");
+    cluster.settle();
+    assert_eq!(voter_count(&cluster), Some(1));
+    let plan = removal(&mut cluster, first);
+    assert_eq!(begin(&mut cluster, &plan), Err(Error::NewConfigNoQuorum));
+    cluster.start_next();
+    cluster.settle();
+    assert_eq!(voter_count(&cluster), Some(2));
+}
+
+#[test]
+fn a_new_server_must_be_the_only_change_and_have_an_address_of_its_own() {
+    let mut cluster = Cluster::new(3);
+    for (joining, leaving, error) in [
+        ("server.9=a:1:2;3", "2", Error::NewConfigNoQuorum),
+        ("server.8=a:1:2;3,server.9=b:1:2;3", "", Error::NewConfigNoQuorum),
+        ("server.9=n1:2888:3888;2181", "", Error::NewConfigNoQuorum),
+        ("server.9=0.0.0.0:1:2;3", "", Error::BadArguments),
+        ("server.9=a b:1:2;3", "", Error::BadArguments),
+        ("server.9=a:0:2;3", "", Error::BadArguments),
+    ] {
+        assert_eq!(request(&mut cluster, NodeId(0), joining, leaving), Err(error), "{joining}");
+    }
+}
+
+#[test]
+fn an_addition_is_listed_or_undone_whenever_its_leader_is_lost() {
+    let mut cluster = Cluster::new(3);
+    let (leader, follower) = (cluster.leader(), followers(&cluster)[0]);
+    let plan = addition(&mut cluster, follower);
+    let result = |it: &mut Cluster| outcome(it, follower, Call::PlanResult(plan.clone().into()));
+    begin(&mut cluster, &plan).unwrap();
+    let mut sizes = BTreeSet::new();
+    while result(&mut cluster).is_err() {
+        let mut cut = cluster.clone();
+        cut.isolated = Some(leader);
+        cut.settle();
+        assert_eq!(result(&mut cut).is_ok(), member_count(&cut) == 4);
+        sizes.insert(member_count(&cut));
+        cluster.step();
+    }
+    assert_eq!(sizes, BTreeSet::from([3, 4]));
+}
+
+#[test]
+fn a_new_member_gets_no_state_of_an_upgraded_cluster_unless_it_knows_the_format() {
+    let (mut cluster, first) = (Cluster::new(1), NodeId(0));
+    let upgrade = Operation::Update(ReplicatedCommand::Machine(Command::Upgrade));
+    cluster.call(first, Call::Members(upgrade.into()));
+    let plan = addition(&mut cluster, first);
+    begin(&mut cluster, &plan).unwrap();
+    let new = cluster.start_next();
+    for (format, is_admitted) in [(None, false), (Some(FORMAT - 1), false), (Some(FORMAT), true)] {
+        if let Some(format) = format {
+            cluster.call(first, Call::NoteFormat(new, format));
+        }
+        cluster.settle();
+        assert_eq!(cluster.servers[new.index()].database().is_upgraded(), is_admitted);
+        assert_eq!(voter_count(&cluster), Some(1 + usize::from(is_admitted)));
+    }
+}
+
+#[test]
+fn a_member_that_goes_back_to_an_earlier_format_opens_no_session() {
+    let mut cluster = Cluster::new(3);
+    let upgrade = Operation::Update(ReplicatedCommand::Machine(Command::Upgrade));
+    cluster.call(cluster.leader(), Call::Members(upgrade.into()));
+    let [old, other] = followers(&cluster)[..] else { panic!() };
+    for (format, sessions) in [(FORMAT - 1, 0), (FORMAT, 1)] {
+        let mut cluster = cluster.clone();
+        for node in [cluster.leader(), other] {
+            cluster.call(node, Call::NoteFormat(old, format));
+        }
+        let handshake = Handshake { session: 0, password: [0; 16], timeout: 40_000, seen: 0 };
+        let greeting =
+            Greeting { handshake, identity: Identity::default(), can_be_read_only: false };
+        cluster.input(old, Input::Call { id: 100, call: Call::Connect(CLIENT, greeting.into()) });
+        cluster.settle();
+        assert!(cluster.servers.iter().all(|it| it.database().totals().sessions == sessions));
+    }
 }

@@ -27,22 +27,28 @@ pub struct Cluster {
     last_call: u64,
 }
 
+fn member(node: NodeId) -> Member {
+    Member {
+        name: node.to_string(),
+        peers: vec![format!("http://{node}:2888")],
+        clients: vec![format!("{node}:2181")],
+        is_learner: false,
+    }
+}
+
+fn server(setup: Setup, founders: NodeSet) -> Server {
+    let timeout = Duration::from_millis(150)..Duration::from_millis(300);
+    // Each command fills a message, so that a fault can separate any two.
+    let order = Zab::new(zab::Setup::served(setup.me, founders, |_| 1 << 20, timeout));
+    let replica = Replica::new(setup.me, founders, order);
+    let settings = Settings { checks_formats: true, ..Settings::default() };
+    Server::new(Membership::new(setup, replica), settings)
+}
+
 impl Cluster {
     pub fn new(size: usize) -> Cluster {
         let all = NodeSet::first(size);
-        let founder = |node: NodeId| Member {
-            name: node.to_string(),
-            peers: vec![format!("http://{node}:2888")],
-            clients: vec![format!("{node}:2181")],
-            is_learner: false,
-        };
-        let server = |node| {
-            let timeout = Duration::from_millis(150)..Duration::from_millis(300);
-            // Each command fills a message, so that a fault can separate any two.
-            let order = Zab::new(zab::Setup::served(node, all, |_| 1 << 20, timeout));
-            let setup = Setup::founder(node, all.iter().map(founder).collect());
-            Server::new(Membership::new(setup, Replica::new(node, all, order)), Settings::default())
-        };
+        let server = |node| server(Setup::founder(node, all.iter().map(member).collect()), all);
         let mut cluster = Cluster {
             servers: all.iter().map(server).collect(),
             outputs: Vec::new(),
@@ -58,6 +64,14 @@ impl Cluster {
         }
         cluster.settle();
         cluster
+    }
+
+    /// Starts the server of the next member, which the others have added.
+    pub fn start_next(&mut self) -> NodeId {
+        let node = NodeId(self.servers.len() as u16);
+        self.servers.push(server(Setup::joiner(node, member(node), Vec::new()), NodeSet::EMPTY));
+        self.handle(node, Server::start);
+        node
     }
 
     /// Returns the leader of the latest term.
@@ -103,7 +117,8 @@ impl Cluster {
 
     pub fn step(&mut self) {
         if let Some((from, to, message)) = self.messages.pop_front() {
-            if from == to || self.isolated.is_none_or(|it| it != from && it != to) {
+            let is_cut = from != to && self.isolated.is_some_and(|it| it == from || it == to);
+            if !is_cut && to.index() < self.servers.len() {
                 self.handle(to, |server, out| server.message(from, message, out));
             }
             return;
