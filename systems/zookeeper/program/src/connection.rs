@@ -125,6 +125,7 @@ where
         return frames.linger(writer).await;
     }
     if !peer.is_welcome || !front.node.status().is_ready() {
+        front.count(|it| it.early_connections += u64::from(!front.node.status().is_ready()));
         return Ok(());
     }
     let hello = Hello::decode(timeout(HANDSHAKE_TIMEOUT, frames.next()).await.map_err(late)??);

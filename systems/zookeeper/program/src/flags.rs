@@ -6,6 +6,7 @@ use clap::value_parser;
 use zookeeper::server::Settings;
 
 use crate::access::Access;
+use crate::admin_tls::AdminTls;
 
 /// The sizes to which requests can be limited. A frame of the log has up to four times as much.
 pub const REQUEST_BYTES: std::ops::RangeInclusive<i64> = 1024..=16 << 20;
@@ -36,7 +37,7 @@ pub struct ZooKeeper {
     /// Without a majority, serve reads to the clients that accept a read-only node
     #[arg(long, conflicts_with = "linearizable_reads")]
     pub read_only_mode: bool,
-    /// Let clients that may write /zookeeper/config promote observers and remove members
+    /// Let clients that may write /zookeeper/config add, promote and remove members
     #[arg(long)]
     pub reconfig_enabled: bool,
     /// While this node is the only member, list nobody in /zookeeper/config, and let no local
@@ -91,6 +92,8 @@ pub struct ZooKeeper {
     /// The path below which it has its commands
     #[arg(long, value_name = "PATH", default_value = "/commands")]
     pub admin_server_path: String,
+    #[command(flatten)]
+    pub admin_tls: AdminTls,
     /// Serve /metrics under the names of ZooKeeper's provider for Prometheus
     #[arg(long, value_name = "IP:PORT")]
     pub metrics_listen: Option<SocketAddr>,

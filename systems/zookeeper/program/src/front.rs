@@ -12,7 +12,8 @@ use node::{Config, Handle};
 use protocols_order::zab::Zab;
 use tokio::sync::Semaphore;
 use zookeeper::Server;
-use zookeeper::server::{Call, ConnectionId, Ordered, Reply};
+use zookeeper::server::{Call, ConnectionId, Ordered, Overview, Reply};
+use zookeeper::server_list::ServerList;
 
 use crate::flags::ZooKeeper;
 use crate::launch::Launch;
@@ -42,6 +43,8 @@ pub struct Front {
     pub config: Config,
     pub flags: ZooKeeper,
     pub launch: Option<Arc<Launch>>,
+    /// The servers in the files of that launch. They change with a `dynamicConfigFile`.
+    pub server_list: Arc<Mutex<Option<ServerList>>>,
     pub client_port: u16,
     pub room: Arc<Semaphore>,
     pub started: Instant,
@@ -82,11 +85,13 @@ impl Drop for Place<'_> {
 impl Front {
     /// Creates the front of a node, which then gets that node's notices.
     pub fn new(node: Handle<Process>, config: Config, flags: ZooKeeper, client_port: u16) -> Front {
+        let launch = Launch::of_this_process().map(Arc::new);
         let front = Front {
             node,
             config,
             flags,
-            launch: Launch::of_this_process().map(Arc::new),
+            server_list: Arc::new(Mutex::new(launch.as_ref().map(|it| it.record.list.clone()))),
+            launch,
             client_port,
             room: Arc::new(Semaphore::new(SHARES)),
             started: Instant::now(),
@@ -112,6 +117,19 @@ impl Front {
             }
         });
         front
+    }
+
+    /// Returns whether this node takes itself for the leader.
+    pub fn leads(&self) -> bool {
+        self.node.status().leader() == Some(self.config.me)
+    }
+
+    /// Describes the node, unless it is stopping or overloaded.
+    pub async fn inspect(&self) -> Option<Box<Overview>> {
+        match self.node.call(Call::Inspect(false), 0).await {
+            Ok(Reply::Overview(overview)) => Some(overview),
+            _ => None,
+        }
     }
 
     /// Changes the statistics.

@@ -5,13 +5,14 @@ use std::convert::Infallible;
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
 use commands::failure::Failure;
 use node::data_folder;
 use serde::{Deserialize, Serialize};
+use zookeeper::dynamic_file::Update;
 use zookeeper::server_list::ServerList;
 
 use crate::keystore::Conversion;
@@ -30,7 +31,11 @@ pub struct Launch {
     pub record: Record,
     /// Whether its line had `:observer` at an earlier start, and no longer has.
     pub wants_vote: bool,
+    /// The cluster that the node is to found with others, if it has no log yet.
+    pub new_cluster: Option<u64>,
     pub conversions: Vec<Conversion>,
+    /// The file that follows the members, if `reconfig` may change them.
+    pub dynamic_file: Option<DynamicFile>,
     /// The admin port, to which the AdminServer passes other requests.
     pub console: Option<SocketAddr>,
     pub tick_time: u32,
@@ -38,6 +43,14 @@ pub struct Launch {
     pub limits: Vec<(String, String)>,
     /// The settings without passwords.
     pub shown_file: String,
+}
+
+/// The `dynamicConfigFile` of a server.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct DynamicFile {
+    pub path: PathBuf,
+    /// The id of that server.
+    pub id: u64,
 }
 
 /// The memory of a node about its earlier files.
@@ -50,6 +63,9 @@ pub struct Record {
     /// Whether the node has ever served. Until then, its log has nothing of value.
     pub has_served: bool,
     pub was_observer: bool,
+    /// The version of `/zookeeper/config` whose changes the [`DynamicFile`] has.
+    #[serde(default)]
+    pub configuration: String,
 }
 
 impl Launch {
@@ -58,12 +74,38 @@ impl Launch {
         serde_json::from_str(&env::var(VARIABLE).ok()?).ok()
     }
 
+    /// Replaces this process by `start`, with the same arguments and these further flags.
+    pub fn start_again(&self, flags: &[&str]) -> Result<Infallible, Failure> {
+        let words = ["start"].iter().chain(flags).map(OsString::from);
+        self.execute(&Vec::from_iter(words.chain(self.arguments.clone())))
+    }
+
     /// Replaces this process by one with these arguments, which gets these settings.
     pub fn execute(&self, arguments: &[OsString]) -> Result<Infallible, Failure> {
         let text = serde_json::to_string(self).map_err(|why| Failure::new(why.to_string()))?;
         let execute = |program| Command::new(program).args(arguments).env(VARIABLE, text).exec();
         let error = env::current_exe().map_or_else(|error| error, execute);
         Err(Failure::new(format!("cannot start the node: {error}")))
+    }
+}
+
+impl DynamicFile {
+    /// Changes the file, if it lacks an update.
+    pub fn write(&self, update: &Update<'_>) -> Result<(), Failure> {
+        let old = commands::file::read_or_latin1(&self.path)?;
+        let new = update.apply(&old);
+        if new.lines().eq(old.lines()) {
+            return Ok(());
+        }
+        let replace = || {
+            let path = self.path.canonicalize()?;
+            let permissions = path.metadata()?.permissions();
+            let (directory, name) =
+                path.parent().zip(path.file_name()).ok_or(io::ErrorKind::IsADirectory)?;
+            data_folder::replace(directory, &name.to_string_lossy(), new.as_bytes())?;
+            fs::set_permissions(&path, permissions)
+        };
+        replace().map_err(|error| commands::file::fail(&self.path, error))
     }
 }
 

@@ -2,6 +2,7 @@
 //! into calls and back. Every decision is in the crate `zookeeper`.
 
 mod access;
+mod admin_tls;
 mod apache;
 mod audit;
 mod backup;
@@ -10,6 +11,7 @@ mod client;
 mod config;
 mod connection;
 mod flags;
+mod formats;
 mod frames;
 mod front;
 mod full_disk;
@@ -25,6 +27,7 @@ mod outbox;
 mod peer_port;
 mod ports;
 mod reconfig;
+mod restart;
 mod sasl;
 mod survey;
 mod system;
@@ -59,5 +62,7 @@ impl commands::system::OwnCommand for Command {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    commands::system::main_with::<flags::ZooKeeper, Command>()
+    let code = commands::system::main_with::<flags::ZooKeeper, Command>();
+    restart::after_exit(code);
+    code
 }

@@ -17,8 +17,8 @@ use zookeeper::server::MAX_LOGINS;
 use crate::jaas::{self, Section};
 use crate::sasl::{Exchange, Users};
 
-/// The maximum length of credentials in bytes. The name in them is a part of every later command.
-const MAX_CREDENTIALS: usize = 1024;
+/// The maximum length of a user's name in bytes. It is a part of every later command.
+const MAX_NAME: usize = 1024;
 
 /// The flags.
 #[derive(clap::Args, Clone)]
@@ -160,9 +160,10 @@ impl<'a> Logins<'a> {
 
     /// Returns the request that adds the login of these credentials, or that fails.
     pub fn authenticate(&mut self, scheme: &str, credentials: &[u8]) -> Request {
+        let name_length = credentials.iter().take_while(|byte| **byte != b':').count();
         match scheme {
             // Any password is accepted. A wrong one gives a hash that no list has.
-            "digest" if credentials.len() <= MAX_CREDENTIALS => {
+            "digest" if name_length <= MAX_NAME => {
                 let text = String::from_utf8_lossy(credentials);
                 let user = text.split(':').next().unwrap_or_default();
                 let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes());

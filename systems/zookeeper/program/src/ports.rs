@@ -14,8 +14,8 @@ use tracing::{info, warn};
 
 use crate::access::Port;
 use crate::front::Front;
-use crate::monitor::admin_server;
-use crate::{connection, upkeep};
+use crate::monitor::{admin_server, checkpoints};
+use crate::{connection, formats, upkeep};
 
 /// The clients of a further port that fit into 1,024 open files beside those of the main one.
 const USUAL_CLIENTS: u32 = 800;
@@ -94,7 +94,12 @@ async fn serve(listeners: Listeners, front: Arc<Front>) -> io::Result<std::conve
         let port = LimitedPort::from_std(listener, MAX_CONNECTIONS)?;
         spawn_local(admin_server::serve_metrics(port, front.clone()));
     }
-    upkeep::run(&front).await;
+    tokio::join!(
+        upkeep::run(&front),
+        formats::upgrade(&front),
+        formats::follow(&front),
+        checkpoints::follow(&front)
+    );
     std::future::pending().await
 }
 

@@ -29,7 +29,7 @@ pub struct Reconfigured {
 }
 
 /// Makes the changes. Returns `None` if the outcome is unknown, which the protocol expresses by the
-/// end of the connection.
+/// end of the connection. A request that needs no change keeps the version.
 pub async fn reconfigure(
     front: &Front,
     id: ConnectionId,

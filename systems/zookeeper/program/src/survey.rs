@@ -62,10 +62,17 @@ impl Caller {
         std::iter::from_fn(next).flatten().collect()
     }
 
+    /// Returns the latest format that a server knows, if it answers. It blocks.
+    pub fn ask_format(&self, address: &Address) -> Option<u64> {
+        self.exchange(address, FORMAT).map(|answer| format_in(&answer))
+    }
+
+    fn exchange(&self, address: &Address, question: &[u8]) -> Option<Vec<u8>> {
+        self.access.ask(address, self.tls.as_deref(), self.engine, question, TIMEOUT).ok()
+    }
+
     fn ask(&self, address: Address) -> Option<Answer> {
-        let exchange = |question: &[u8]| {
-            self.access.ask(&address, self.tls.as_deref(), self.engine, question, TIMEOUT).ok()
-        };
+        let exchange = |question: &[u8]| self.exchange(&address, question);
         let inquire = |inquiry: Inquiry| -> Option<Response> {
             serde_json::from_slice(&exchange(&serde_json::to_vec(&inquiry).ok()?)?).ok()
         };
@@ -79,6 +86,11 @@ impl Caller {
         let list = exchange(LIST).and_then(|answer| serde_json::from_slice(&answer).ok());
         Some(Answer { address, cluster, node, roster, list })
     }
+}
+
+/// Returns the format in an answer to [`FORMAT`]. Programs before format 3 answer with an error.
+pub fn format_in(answer: &[u8]) -> u64 {
+    serde_json::from_slice(answer).unwrap_or(2)
 }
 
 /// Returns whether a question is one of this file. Neither changes or shows any data.

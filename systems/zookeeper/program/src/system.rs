@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::time::Instant;
 
 use commands::failure::Failure;
 use commands::system::{
@@ -10,6 +11,7 @@ use commands::system::{
 use exhibit::Entry;
 use node::admin::Page;
 use node::peers::Question;
+use node::request_queue::lock;
 use node::{Address, Config, Handle, Protocol};
 use replica::joiner::{Place, Response};
 use replica::{Member, TakeoverReport};
@@ -22,12 +24,15 @@ use crate::access::Port;
 use crate::client::Session;
 use crate::flags::ZooKeeper;
 use crate::front::{Front, Process};
-use crate::{backup, browser, connection, migrate, peer_port, ports, reconfig, survey};
+use crate::monitor::statistics::millis;
+use crate::{backup, browser, connection, migrate, peer_port, ports, reconfig, restart, survey};
 
 /// The database of ZooKeeper on every node, with that node's connections.
 pub struct Ensemble {
     settings: Settings,
     flags: ZooKeeper,
+    /// The time before the node began to read its log.
+    created: Instant,
 }
 
 impl System for ZooKeeper {
@@ -49,6 +54,7 @@ impl System for ZooKeeper {
                 "--min-session-timeout is {min}, above --max-session-timeout of {max}: change one"
             )));
         }
+        self.admin_tls.load()?;
         self.access.load()
     }
 
@@ -67,9 +73,10 @@ impl System for ZooKeeper {
             // A client's `reconfig` begins with the line of the first server.
             is_standalone: self.standalone && !self.reconfig_enabled,
             hides_client_addresses: self.hide_client_addresses,
+            checks_formats: true,
             ..Settings::default()
         };
-        Ensemble { settings, flags: self.clone() }
+        Ensemble { settings, flags: self.clone(), created: Instant::now() }
     }
 
     async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
@@ -147,6 +154,8 @@ impl Replication for Ensemble {
         let clients = own.clients.first().and_then(|it| it.parse::<Address>().ok());
         let port = clients.expect("A node has a client address.").port;
         let front = Front::new(node, config.clone(), self.flags.clone(), port);
+        front.count(|it| it.recovery_times.add(millis(self.created.elapsed())));
+        restart::watch(&front);
         ports::start(&front);
         front
     }
@@ -158,7 +167,7 @@ impl Replication for Ensemble {
     fn adopt(question: Question, front: &Front) -> Option<Question> {
         if survey::is_question(&question.bytes) {
             let answer = if question.bytes == survey::LIST {
-                serde_json::to_vec(&front.launch.as_ref().map(|launch| &launch.record.list))
+                serde_json::to_vec(&*lock(&front.server_list))
             } else {
                 serde_json::to_vec(&zookeeper::database::FORMAT)
             };

@@ -1,53 +1,41 @@
-//! The chores of a running node: the format of the database, the members that `zoo.cfg` asks for,
-//! and key stores that have changed.
+//! The chores of a node that has started from `zoo.cfg`: the members that it asks for, its
+//! `dynamicConfigFile`, and key stores that have changed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use commands::system::{all_members_answer, change_members};
+use commands::system::change_members;
+use node::request_queue::lock;
 use node::{Address, Url};
+use replica::Member;
 use replica::joiner::MemberCall;
-use replica::{Member, Operation, ReplicatedCommand};
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use zookeeper::Database;
-use zookeeper::database::{Command, FORMAT};
-use zookeeper::server::{Call, Mode, Overview, Reply};
+use zookeeper::dynamic_file::Update;
+use zookeeper::server::Mode;
 use zookeeper::server_list::obsolete_member;
 
 use crate::front::Front;
 use crate::keystore::Conversion;
 use crate::launch::{Launch, Record};
-use crate::survey::{self, Answer, Caller};
+use crate::survey::{Answer, Caller};
 
 /// The pause between two attempts at a chore.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Does all chores. Those of a node without `zoo.cfg` end with the upgrade.
+/// Does all chores.
 pub async fn run(front: &Front) {
-    let Some(launch) = front.launch.as_deref() else { return upgrade(front).await };
+    let Some(launch) = front.launch.as_deref() else { return };
     let members = async {
         wait_for_cluster(front, launch).await;
-        tokio::join!(gain_vote(front, launch), remove_obsolete_members(front));
+        tokio::join!(
+            gain_vote(front, launch),
+            remove_obsolete_members(front),
+            follow_members(front, launch)
+        );
     };
-    tokio::join!(upgrade(front), members, follow_stores(&launch.conversions));
-}
-
-/// Moves the cluster to the latest format once every member knows it.
-async fn upgrade(front: &Front) {
-    let Front { node, config, .. } = front;
-    let knows_format =
-        |answer: &[u8]| serde_json::from_slice(answer).is_ok_and(|it: u64| it >= FORMAT);
-    node.ready().await;
-    while inspect(front).await.is_none_or(|overview| !overview.is_upgraded) {
-        if leads(front) && all_members_answer(node, config, survey::FORMAT, knows_format).await {
-            let operation = Operation::Update(ReplicatedCommand::Machine(Command::Upgrade));
-            if node.call(operation.into(), 0).await.is_ok() {
-                info!(event = "upgraded", "the database has format {FORMAT}");
-            }
-        }
-        sleep(INTERVAL).await;
-    }
+    tokio::join!(members, follow_stores(&launch.conversions));
 }
 
 /// Waits until the node serves. A new server may have started before the cluster that it is to
@@ -56,18 +44,37 @@ async fn wait_for_cluster(front: &Front, launch: &Launch) {
     let Record { list, founders, has_served, .. } = &launch.record;
     save(front, &launch.record);
     let is_foreign = |it: &Answer| it.roster.is_some() && it.cluster != front.config.cluster;
+    // Founders whose files spell the hosts differently agree on the lowest number.
+    let has_precedence = |it: &Answer| {
+        let has_same_servers = it.list.as_ref().is_some_and(|other| other.has_same_ports(list));
+        it.cluster < front.config.cluster && has_same_servers
+    };
+    let mut has_warned = false;
     while timeout(INTERVAL, front.node.ready()).await.is_err() {
         if *has_served || founders.is_empty() {
             continue;
         }
         let addresses = list.servers.values().filter_map(|address| address.parse().ok()).collect();
-        if let Some(other) = ask(front, addresses).await.into_iter().find(is_foreign)
-            && !front.node.status().is_ready()
-        {
+        let answers = ask(front, addresses).await;
+        if front.node.status().is_ready() {
+            break;
+        }
+        if let Some(other) = answers.iter().find(|it| is_foreign(it)) {
             info!(event = "joining", "{} runs in a cluster, which this node joins", other.address);
-            let arguments = [&["start".into(), "--join".into()], &launch.arguments[..]].concat();
-            let Err(failure) = launch.execute(&arguments);
+            let Err(failure) = launch.start_again(&["--join"]);
             warn!(event = "joining", "{failure}");
+        } else if answers.iter().any(has_precedence) {
+            let Err(failure) = launch.start_again(&[]);
+            warn!(event = "joining", "{failure}");
+        } else if let Some(other) = answers.iter().find(|it| it.cluster != front.config.cluster)
+            && !std::mem::replace(&mut has_warned, true)
+        {
+            warn!(
+                event = "joining",
+                "{} has other founders in its file, so this node waits. If the cluster is new, \
+                 give all of them the same servers, and start them with empty directories",
+                other.address
+            );
         }
     }
     save(front, &Record { has_served: true, ..launch.record.clone() });
@@ -82,13 +89,42 @@ fn save(front: &Front, record: &Record) {
     }
 }
 
+/// Carries each change of the members into the `dynamicConfigFile`.
+async fn follow_members(front: &Front, launch: &Launch) {
+    let Some(file) = &launch.dynamic_file else { return };
+    let mut record = Record { has_served: true, ..launch.record.clone() };
+    let version = |text: &str| u64::from_str_radix(text.rsplit_once("version=")?.1, 16).ok();
+    let mut has_warned = false;
+    loop {
+        // A node that has restarted passes through earlier versions.
+        if let Some(overview) = front.inspect().await
+            && version(&overview.configuration) > version(&record.configuration)
+        {
+            let update = Update::new(file.id, &record.configuration, &overview.configuration);
+            match file.write(&update) {
+                Ok(()) => {
+                    update.apply_to_list(&mut record.list);
+                    *lock(&front.server_list) = Some(record.list.clone());
+                    record.configuration = overview.configuration;
+                    save(front, &record);
+                }
+                Err(failure) if !std::mem::replace(&mut has_warned, true) => {
+                    warn!(event = "setting", "cannot record the members: {failure}");
+                }
+                Err(_) => {}
+            }
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
 /// Promotes this node if its line no longer says `:observer`.
 async fn gain_vote(front: &Front, launch: &Launch) {
     if !launch.wants_vote {
         return;
     }
     loop {
-        match inspect(front).await.and_then(|overview| overview.mode) {
+        match front.inspect().await.and_then(|overview| overview.mode) {
             Some(Mode::Observer) => _ = change(front, MemberCall::Promote(front.config.me)).await,
             Some(Mode::ReadOnly) | None => {}
             Some(_) => return,
@@ -101,7 +137,7 @@ async fn gain_vote(front: &Front, launch: &Launch) {
 async fn remove_obsolete_members(front: &Front) {
     loop {
         sleep(2 * INTERVAL).await;
-        if !leads(front) {
+        if !front.leads() {
             continue;
         }
         let members = front.node.report().await.unwrap_or_default().members;
@@ -148,17 +184,6 @@ async fn follow_stores(conversions: &[Conversion]) {
                 warn!(event = "certificate", "keeps the previous content of {file}: {why}");
             }
         }
-    }
-}
-
-fn leads(front: &Front) -> bool {
-    front.node.status().leader() == Some(front.config.me)
-}
-
-async fn inspect(front: &Front) -> Option<Box<Overview>> {
-    match front.node.call(Call::Inspect(false), 0).await {
-        Ok(Reply::Overview(overview)) => Some(overview),
-        _ => None,
     }
 }
 

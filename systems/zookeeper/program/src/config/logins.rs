@@ -58,10 +58,14 @@ impl Settings {
             }
         }
         // ZooKeeper skips the checks only for exactly this word.
-        if self.value("skipACL").is_some_and(|it| it == "yes") {
-            self.switch("skip-acl");
-            self.notes
-                .push("With skipACL=yes, every client may read and change every znode.".into());
+        match self.value("skipACL").as_deref() {
+            Some("yes") => {
+                self.switch("skip-acl");
+                self.notes
+                    .push("With skipACL=yes, every client may read and change every znode.".into());
+            }
+            Some("no" | "false") | None => {}
+            Some(_) => self.notes.push("skipACL has no effect unless its value is `yes`.".into()),
         }
         if self.take("requireClientAuthScheme").is_some() && !is_required {
             self.notes.push(

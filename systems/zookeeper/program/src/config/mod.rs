@@ -9,6 +9,7 @@ mod ports;
 mod properties;
 mod servers;
 mod settings;
+mod standby;
 mod tls;
 
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use commands::failure::Failure;
+use commands::failure::{Failure, UNKNOWN};
 use commands::file;
 use commands::print::{print_line, print_notice};
 use location::Location;
@@ -27,7 +28,7 @@ use properties::Property;
 use servers::Servers;
 
 use crate::apache;
-use crate::launch::Launch;
+use crate::launch::{DynamicFile, Launch};
 
 const EXAMPLES: &str = "\
 The node keeps its files in the subdirectory synod of dataLogDir, or else of dataDir. A setting that
@@ -43,7 +44,7 @@ and of Apache ZooKeeper cannot form one cluster.
 const KEYS: &str = "keys";
 
 /// The arguments of `start`.
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 #[command(after_help = EXAMPLES)]
 pub struct Start {
     /// The file zoo.cfg
@@ -58,6 +59,12 @@ pub struct Start {
     /// Print the arguments of serve, one in each line. It starts, asks and writes nothing
     #[arg(long)]
     print: bool,
+    /// Wait until `reconfig` adds this removed server again
+    #[arg(long, hide = true, conflicts_with = "print")]
+    removed: bool,
+    /// Start only if the other servers give this founder another place than at its last attempt
+    #[arg(long, hide = true)]
+    refused: bool,
     /// Further flags of serve
     #[arg(last = true, value_name = "FLAGS")]
     further: Vec<OsString>,
@@ -79,6 +86,8 @@ struct Settings {
     left: BTreeMap<String, Property>,
     /// `dataLogDir`, if it is set.
     logs: Option<PathBuf>,
+    /// `dynamicConfigFile`, if it is set.
+    dynamic_file: Option<PathBuf>,
     flags: Vec<String>,
     /// The flags that the operator has added.
     further: Vec<String>,
@@ -103,6 +112,14 @@ impl Start {
         let awaits_data = ["rejoin", "await-import"].iter().any(|flag| settings.has_flag(flag));
         location.check(self.join || servers.is_observer() || awaits_data)?;
         let mut placement = Placement::read(&servers, &location.own, self.join)?;
+        settings.launch.arguments = self.arguments();
+        if settings.has_flag("reconfig-enabled") {
+            let path = settings.dynamic_file.take();
+            settings.launch.dynamic_file = path.map(|path| DynamicFile { path, id: servers.id });
+        }
+        if self.removed {
+            return standby::run(&settings, &servers, placement);
+        }
         if !self.print {
             location.record()?;
             settings.write_secrets().map_err(Failure::new)?;
@@ -113,6 +130,10 @@ impl Start {
         placement.place(&mut settings, &host);
         settings.check_peer_certificate(&servers, &host);
         settings.check(&self.file)?;
+        let last_attempt = Launch::of_this_process().and_then(|launch| launch.new_cluster);
+        if self.refused && settings.launch.new_cluster == last_attempt {
+            return Err(Failure::verdict(UNKNOWN)); // That attempt has said why.
+        }
         settings.notes.iter().for_each(print_notice);
         let flags = ["serve".into()].into_iter().chain(settings.flags).map(OsString::from);
         let arguments = Vec::from_iter(flags.chain(self.further.clone()));
@@ -120,11 +141,15 @@ impl Start {
             arguments.iter().for_each(|argument| print_line(argument.display()));
             return Ok(());
         }
-        let host = self.host.map(|host| format!("--host={host}").into());
-        let own = host.into_iter().chain([self.file.into(), "--".into()]);
-        settings.launch.arguments = own.chain(self.further).collect();
         let Err(failure) = settings.launch.execute(&arguments);
         Err(failure)
+    }
+
+    /// Returns the arguments with which the node can start again.
+    fn arguments(&self) -> Vec<OsString> {
+        let host = self.host.as_ref().map(|host| format!("--host={host}").into());
+        let own = host.into_iter().chain([self.file.clone().into(), "--".into()]);
+        own.chain(self.further.clone()).collect()
     }
 
     /// Reads the files and the Java options. Also returns the node's location, and `dataDir`.
@@ -136,12 +161,13 @@ impl Start {
         if let Some(dynamic) = settings.take("dynamicConfigFile") {
             settings.add(dynamic.value.as_ref())?;
             settings.take("version");
+            settings.dynamic_file = Some(dynamic.value.into());
         }
         let data =
             settings.take("dataDir").ok_or_else(|| file::fail(&self.file, "dataDir is missing"))?;
         let logs = settings.take("dataLogDir");
-        for folder in logs.iter().chain([&data]).filter(|it| it.value.is_empty()) {
-            settings.refuse(folder, "it needs the name of a directory");
+        for directory in logs.iter().chain([&data]) {
+            settings.check_directory(directory);
         }
         settings.logs = logs.as_ref().map(|it| PathBuf::from(&it.value));
         settings.add_java_options(&self.file)?;
@@ -165,8 +191,7 @@ impl Start {
 impl Site {
     /// Reads a `zoo.cfg` as `start` does, and writes nothing.
     pub fn read(file: &Path) -> Result<Site, Failure> {
-        let start =
-            Start { file: file.into(), join: false, host: None, print: true, further: Vec::new() };
+        let start = Start { file: file.into(), print: true, ..Start::default() };
         let (mut settings, location, data) = start.read()?;
         let servers = settings.translate(|| myid(&data.join("myid")));
         settings.check(file)?;
@@ -203,7 +228,9 @@ impl Settings {
     fn translate(&mut self, myid: impl FnOnce() -> Result<u64, String>) -> Option<Servers> {
         let servers = self.take_servers(myid);
         let has_secure_port = servers.as_ref().is_some_and(|it| it.ports.has_tls());
-        self.take_tls(has_secure_port);
+        let has_admin_server = servers.as_ref().is_none_or(|it| it.ports.has_admin_server());
+        self.take_peer_tls(has_admin_server);
+        self.take_client_tls(has_secure_port);
         self.take_logins();
         self.take_others();
         servers
@@ -221,8 +248,28 @@ impl Settings {
     /// file may be in Latin-1.
     fn add(&mut self, path: &Path) -> Result<(), Failure> {
         let properties = properties::parse(&file::read_or_latin1(path)?);
-        self.left.extend(properties.into_iter().map(|property| (property.key.clone(), property)));
+        for property in properties {
+            if let Some(earlier) = self.left.insert(property.key.clone(), property.clone())
+                && earlier.value != property.value
+            {
+                let Property { key, origin, .. } = property;
+                let key = key.escape_debug();
+                self.notes.push(format!("{key} in {} is overridden by {origin}.", earlier.origin));
+            }
+        }
         Ok(())
+    }
+
+    /// Refuses a name that was meant for a shell. The node would serve an empty tree from it.
+    fn check_directory(&mut self, property: &Property) {
+        let name = &property.value;
+        let has_comment = name.split_whitespace().any(|word| word.starts_with('#'));
+        let is_for_shell = has_comment || name.starts_with(['"', '\'', '~', '$']);
+        if name.is_empty() {
+            self.refuse(property, "it needs the name of a directory");
+        } else if is_for_shell && !Path::new(name).is_dir() {
+            self.refuse(property, "write the plain path, without quotes, variables or a comment");
+        }
     }
 
     fn without_secrets(&self) -> String {

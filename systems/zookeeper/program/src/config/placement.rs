@@ -5,6 +5,7 @@
 //! | has never served | serve | joins them, in place of any earlier member at its address |
 //! | has never served | do not | founds a cluster, which begins only once all founders have met |
 //! | has served | have removed it, and list it again | joins them again |
+//! | has served | have removed it, and `reconfig` adds it again | the same, from `standby.rs` |
 //! | has served | anything else | restarts, with the members of its log |
 //!
 //! No row lets the lines decide a quorum, so no mix of old and new files splits a cluster.
@@ -20,11 +21,13 @@ use commands::file;
 use commands::print::print_notice;
 use model::NodeId;
 use node::{Address, data_folder, log};
+use replica::Member;
 use replica::joiner::{Folder, Place};
+use zookeeper::reconfiguration::announced_id;
 
 use super::Settings;
 use super::ports::LOOPBACK;
-use super::servers::Servers;
+use super::servers::{Server, Servers};
 use crate::launch::Record;
 use crate::machine;
 use crate::survey::{Answer, Caller};
@@ -36,7 +39,7 @@ const PLACE: &str = "place.json";
 const OTHER_FOUNDERS_SHIFT: u32 = 48;
 
 /// The pause before the other servers are asked again.
-const INTERVAL: Duration = Duration::from_millis(500);
+pub const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The knowledge of a server about itself and the others.
 pub struct Placement<'a> {
@@ -45,6 +48,8 @@ pub struct Placement<'a> {
     record: Record,
     /// The cluster and the number in its log.
     owner: Option<(u64, NodeId)>,
+    /// The number that other founders have derived from their spelling of the same servers.
+    adopted_cluster: Option<u64>,
     place: Option<Place>,
     joins: bool,
     answers: Vec<Answer>,
@@ -59,6 +64,9 @@ impl<'a> Placement<'a> {
             None => Record { has_served: true, ..Record::default() },
         };
         record.has_served &= has_log;
+        if !has_log {
+            record.configuration.clear();
+        }
         let folder = fs::read(directory.join(PLACE)).ok();
         let folder: Option<Folder> = folder.and_then(|text| serde_json::from_slice(&text).ok());
         Ok(Placement {
@@ -66,6 +74,7 @@ impl<'a> Placement<'a> {
             directory,
             record,
             owner: log::owner(directory).map(|it| (it.cluster, NodeId(it.node))),
+            adopted_cluster: None,
             place: if has_log { folder.and_then(|folder| folder.place) } else { None },
             joins: joins || servers.is_observer(),
             answers: Vec::new(),
@@ -78,7 +87,11 @@ impl<'a> Placement<'a> {
         let is_new = !self.record.has_served && self.place.is_none();
         let mut has_said = false;
         loop {
-            self.answers = caller.ask_all(self.servers.others().map(|it| it.peers.clone()));
+            self.ask(caller);
+            if is_new && let Some(cluster) = self.cluster_of_other_founders() {
+                self.set_log_aside()?;
+                self.adopted_cluster = Some(cluster);
+            }
             let has_cluster = self.answers.iter().any(|it| it.cluster != self.cluster());
             let must_wait = is_new && (has_cluster || self.servers.is_observer());
             if self.serving().next().is_some() || !must_wait || self.voters().next().is_none() {
@@ -87,7 +100,7 @@ impl<'a> Placement<'a> {
             if !std::mem::replace(&mut has_said, true) {
                 print_notice(
                     "This node waits until the other servers serve, and then joins them. Founders \
-                     need the same lines, with 0.0.0.0 in all of their own lines or in none.",
+                     need the same servers in their files.",
                 );
             }
             thread::park_timeout(INTERVAL);
@@ -96,9 +109,7 @@ impl<'a> Placement<'a> {
         let joins = is_new && self.serving().any(is_other_cluster);
         self.joins |= joins;
         if self.serving().any(|answer| self.is_dropped_by(answer)) {
-            let _lock = log::lock(self.directory).map_err(|why| Failure::new(why.to_string()))?;
-            data_folder::set_log_aside(self.directory, &[])
-                .map_err(|error| file::fail(self.directory, error))?;
+            self.set_log_aside()?;
             print_notice(
                 "This server was removed. It sets its log aside, and joins as a new member.",
             );
@@ -107,11 +118,39 @@ impl<'a> Placement<'a> {
         Ok(())
     }
 
+    /// Asks the other servers once.
+    pub fn ask(&mut self, caller: &Caller) {
+        self.answers = caller.ask_all(self.servers.others().map(|it| it.peers.clone()));
+    }
+
+    /// Moves the log to a subdirectory.
+    pub fn set_log_aside(&mut self) -> Result<(), Failure> {
+        let _lock = log::lock(self.directory).map_err(|why| Failure::new(why.to_string()))?;
+        self.owner = None;
+        data_folder::set_log_aside(self.directory, &[])
+            .map_err(|error| file::fail(self.directory, error))
+    }
+
+    /// Returns the member that `reconfig` has added for this server. A server that lags behind may
+    /// still list the member that this one was.
+    pub fn announcement(&self) -> Option<(NodeId, &Member)> {
+        let mut rosters = self.answers.iter().filter_map(|answer| answer.roster.as_ref());
+        rosters.find_map(|roster| {
+            roster.directory.members().find(|(number, member)| {
+                let is_later = |(cluster, own)| cluster != roster.cluster || own < *number;
+                announced_id(member) == Some(self.servers.id) && self.owner.is_none_or(is_later)
+            })
+        })
+    }
+
     /// Returns the host under which the other servers reach this one.
     pub fn host(&self) -> String {
         let Some(own) = self.servers.own() else { return LOOPBACK.into() };
         if !self.servers.lacks_host {
             return own.peers.host.clone();
+        }
+        if let Some(address) = self.announced_address() {
+            return address.host;
         }
         let lists = self.answers.iter().filter_map(|answer| answer.list.as_ref());
         let listed = lists.filter_map(|list| list.servers.get(&self.servers.id));
@@ -160,8 +199,11 @@ impl<'a> Placement<'a> {
             }
         } else {
             self.place_founder(settings, &clients, &peers);
+            if self.owner.is_none() && !contacts.is_empty() {
+                settings.launch.new_cluster = Some(self.cluster());
+            }
             // The others refuse a founder that has lost its data.
-            if self.owner.is_none() && !contacts.is_empty() && !settings.has_flag("rejoin") {
+            if settings.launch.new_cluster.is_some() && !settings.has_flag("rejoin") {
                 settings.flag("rejoin", &contacts);
             }
         }
@@ -170,6 +212,10 @@ impl<'a> Placement<'a> {
             lines.insert(*id, if *id == servers.id { &peers } else { &server.peers }.to_string());
         }
         self.record.list = self.record.list.followed_by(lines);
+        // The request has chosen the role.
+        if self.announcement().is_some() {
+            self.record.was_observer = false;
+        }
         settings.launch.wants_vote = self.record.was_observer && !servers.is_observer();
         self.record.was_observer |= servers.is_observer();
         settings.launch.record = self.record;
@@ -212,6 +258,14 @@ impl<'a> Placement<'a> {
         if self.voters().next().is_none() {
             settings.problems.push("there is no other server to join".into());
         }
+        if let Some(address) = self.announced_address()
+            && !address.to_string().eq_ignore_ascii_case(&peers.to_string())
+        {
+            settings.problems.push(format!(
+                "`reconfig` has added this server at {address}, not at {peers}: correct its line, \
+                 or remove it with `reconfig`"
+            ));
+        }
         // Containers on different machines can have one address. A join would remove that member.
         let name = format!("server.{}", self.servers.id);
         let suffix = format!("//{peers}");
@@ -229,23 +283,45 @@ impl<'a> Placement<'a> {
         }
     }
 
+    fn announced_address(&self) -> Option<Address> {
+        let (_, member) = self.announcement()?;
+        member.peers.first()?.rsplit("//").next()?.parse().ok()
+    }
+
     /// Returns the number of the cluster in the log, or else of the one that the voters found.
     fn cluster(&self) -> u64 {
         // The files of the founders differ in their hosts if each has 0.0.0.0 for itself.
-        let lacks_host = self.servers.own().is_some_and(|own| own.is_anywhere());
-        let voters = self.servers.lines.iter().filter(|(_, server)| !server.is_observer);
-        let names = voters.map(|(id, server)| {
-            if lacks_host {
-                format!("{id}:{}", server.peers.port)
-            } else {
-                server.peers.to_string()
-            }
+        let derived = if self.servers.own().is_some_and(Server::is_anywhere) {
+            self.derive_cluster(without_host)
+        } else {
+            self.derive_cluster(|_, server| server.peers.to_string())
+        };
+        self.owner.map(|(cluster, _)| cluster).or(self.adopted_cluster).unwrap_or(derived)
+    }
+
+    /// Returns the cluster that all servers which answer are about to found, if it has this file's
+    /// voters under another number. That happens if only some files have `0.0.0.0`.
+    fn cluster_of_other_founders(&self) -> Option<u64> {
+        let cluster = self.answers.first()?.cluster;
+        let agree = self.answers.iter().all(|it| it.cluster == cluster && it.roster.is_none());
+        let mut lists = self.answers.iter().filter_map(|answer| answer.list.as_ref());
+        let has_same_founders = lists.any(|list| {
+            let as_listed = |id, server: &Server| match list.servers.get(&id) {
+                Some(it) if it.ends_with(&format!(":{}", server.peers.port)) => it.clone(),
+                _ => String::new(),
+            };
+            [self.derive_cluster(without_host), self.derive_cluster(as_listed)].contains(&cluster)
         });
-        let names = Vec::from_iter(names);
+        (agree && has_same_founders && cluster != self.cluster()).then_some(cluster)
+    }
+
+    /// Returns the number of the cluster whose founders are the voters, under these names.
+    fn derive_cluster(&self, name: impl Fn(u64, &Server) -> String) -> u64 {
+        let voters = self.servers.lines.iter().filter(|(_, server)| !server.is_observer);
+        let names = Vec::from_iter(voters.map(|(id, server)| name(*id, server)));
         // A sole founder stops if it meets a cluster whose number begins like that of its own.
         let others = (names.len().saturating_sub(1) as u64) << OTHER_FOUNDERS_SHIFT;
-        let derived = others | u64::from(adler2::adler32_slice(names.join(",").as_bytes()));
-        self.owner.map_or(derived, |(cluster, _)| cluster)
+        others | u64::from(adler2::adler32_slice(names.join(",").as_bytes()))
     }
 
     /// Returns the peer addresses of the other voters. Those that serve come first.
@@ -275,4 +351,8 @@ impl<'a> Placement<'a> {
             && list.dropped.contains(&self.servers.id)
             && list.servers.contains_key(&self.servers.id)
     }
+}
+
+fn without_host(id: u64, server: &Server) -> String {
+    format!("{id}:{}", server.peers.port)
 }

@@ -39,11 +39,20 @@ impl Ports {
         self.is_main_secure || self.secure.is_some()
     }
 
+    pub fn has_admin_server(&self) -> bool {
+        self.has_admin_server
+    }
+
     /// Returns the address that the node publishes for clients. `host` is the one for its peers.
     pub fn client_address(&self, host: &str) -> Address {
         let is_one_interface = |it: &&str| !it.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
         let given = self.main.host.as_deref().filter(is_one_interface);
         Address { host: given.unwrap_or(host).into(), port: self.main.port }
+    }
+
+    /// Returns where the node opens its client port, unless that needs TLS.
+    pub fn plain_interface(&self, own_host: &str) -> Option<SocketAddr> {
+        (!self.is_main_secure).then(|| self.interface(&self.main, own_host))
     }
 
     /// Returns the ports after the client port that nothing else needs. A server without a line
@@ -154,9 +163,12 @@ impl Settings {
         let host = ports.admin_host.as_deref().unwrap_or(LOOPBACK);
         let at = |port| Address { host: host.into(), port }.listen();
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let has_tls = self.has_flag("admin-server-cert-file");
         let election = servers.own().map(|own| own.election);
         let console = match (ports.admin_port, election) {
             (Some(port), _) if !ports.has_admin_server => Some(at(port)),
+            // The console has no TLS, and must not be a way around that of the AdminServer.
+            (given, Some(election)) if given != Some(election) && has_tls => Some(local(election)),
             (given, Some(election)) if given != Some(election) => Some(at(election)),
             // The AdminServer leads to it, so any free port will do.
             (Some(_), _) => {

@@ -1,5 +1,7 @@
 //! The other settings of `zoo.cfg`. Each becomes flags of `serve`, has no effect, or is refused.
 
+use zookeeper::server_list::server_id;
+
 use super::Settings;
 use super::java::decides_access;
 use crate::flags::{REQUEST_BYTES, WORDS};
@@ -22,16 +24,10 @@ const SWITCHES: &[(&str, &str)] = &[
 
 /// The settings that decide who gets in and can have only one value, with the reason.
 const FIXED: &[(&str, &str, &str)] = &[
-    ("admin.forceHttps", "false", ADMIN_WITHOUT_TLS),
-    ("admin.needClientAuth", "false", ADMIN_WITHOUT_TLS),
-    ("admin.portUnification", "false", ADMIN_WITHOUT_TLS),
     ("DigestAuthenticationProvider.enabled", "true", "every node has the scheme digest"),
     ("DigestAuthenticationProvider.digestAlg", "SHA1", "the scheme digest uses SHA-1"),
     ("security.auth_to_local", "DEFAULT", "the id of a client is its principal"),
 ];
-
-const ADMIN_WITHOUT_TLS: &str =
-    "the AdminServer has no TLS. Keep it on loopback, or behind a proxy";
 
 /// The beginnings of the settings that change ZooKeeper's quorums.
 const QUORUMS: [&str; 3] = ["group", "weight", "oraclePath"];
@@ -56,7 +52,7 @@ const WITHOUT_EFFECT: &[(&[&str], &str)] = &[
     (
         &["initLimit", "syncLimit"],
         "catching up has no time limit, and a silent leader is replaced after 0.2 s. On a slow \
-         network, raise --election-timeout and --heartbeat-interval",
+         network or a throttled CPU, raise --election-timeout and --heartbeat-interval",
     ),
     (
         &[
@@ -117,6 +113,8 @@ impl Settings {
         for unknown in self.take_all("") {
             if QUORUMS.iter().any(|start| unknown.key.starts_with(start)) {
                 self.refuse(&unknown, "a quorum is always a majority of the voters");
+            } else if server_id(&unknown.key.to_lowercase()).is_some() {
+                self.refuse(&unknown, "write `server` in lower case");
             } else if decides_access(&unknown.key) {
                 self.refuse(
                     &unknown,
@@ -173,6 +171,11 @@ impl Settings {
     fn take_words(&mut self) {
         let list = self.value("4lw.commands.whitelist").unwrap_or_default();
         let mut listed = Vec::from_iter(list.split(',').map(str::trim).chain(["srvr"]));
+        for word in listed.iter().filter(|it| !WORDS.contains(it) && !["", "*"].contains(it)) {
+            self.notes.push(format!(
+                "{word:?} in 4lw.commands.whitelist is not a word that Synod answers."
+            ));
+        }
         // Read-only clients ask with this word whether a server has a leader again.
         if self.has_flag("read-only-mode") {
             listed.push("isro");

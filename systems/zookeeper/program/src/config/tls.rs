@@ -38,30 +38,62 @@ struct Kind {
     flag: &'static str,
 }
 
+/// The key store and the trust store of such ports, as files in PEM.
+#[derive(Default)]
+struct Stores {
+    identity: Option<PathBuf>,
+    /// The text of that file, if it can be read.
+    certificate: Option<String>,
+    trusted: Option<PathBuf>,
+}
+
 const CLIENTS: Kind = Kind { key: "ssl.", flag: "" };
 const PEERS: Kind = Kind { key: "ssl.quorum.", flag: "peer-" };
 
 impl Settings {
-    /// Takes the settings of TLS. Those of a port without it are meant for other programs.
-    pub(super) fn take_tls(&mut self, has_secure_port: bool) {
+    /// Takes the TLS of the peers, whose stores the AdminServer uses too.
+    pub(super) fn take_peer_tls(&mut self, has_admin_server: bool) {
         let admits_plain_peers = self.is_true("portUnification");
-        if self.is_true("sslQuorum") {
-            self.take_stores(PEERS, true);
-            for key in ["clientAuth", "enabledProtocols", "ciphersuites"] {
-                if let Some(it) = self.take(&format!("{}{key}", PEERS.key)) {
-                    let instead = "peers always show their certificates, and prefer TLS 1.3";
-                    self.notes.push(format!("{} has no effect: {instead}.", it.key));
+        let has_peer_tls = self.is_true("sslQuorum");
+        let needs_https = self.is_true("admin.forceHttps");
+        let allows_https = self.is_true("admin.portUnification");
+        let has_admin_tls = has_admin_server && (needs_https || allows_https);
+        let setting = self.left.get("admin.needClientAuth").cloned();
+        let checks_callers = self.is_true("admin.needClientAuth") && has_admin_server;
+        if let Some(setting) = setting
+            && checks_callers
+            && !has_admin_tls
+        {
+            self.refuse(&setting, "it needs admin.forceHttps=true");
+        }
+        if has_peer_tls || has_admin_tls {
+            let stores = self.take_stores(PEERS, has_peer_tls || checks_callers);
+            if has_admin_tls {
+                self.add_admin_tls(&stores, checks_callers, needs_https);
+            }
+            if has_peer_tls {
+                self.add_stores(PEERS, &stores);
+                self.take_ciphers(PEERS);
+                if admits_plain_peers {
+                    self.flag("allow-peers-without", "tls");
                 }
+                let mode = self.value("ssl.quorum.clientAuth");
+                if mode.is_some_and(|it| !it.eq_ignore_ascii_case("need")) {
+                    let note =
+                        "ssl.quorum.clientAuth has no effect: peers always show certificates.";
+                    self.notes.push(note.into());
+                }
+                self.refuse_rest(PEERS);
             }
-            if admits_plain_peers {
-                self.flag("allow-peers-without", "tls");
-            }
-            self.refuse_rest(PEERS);
         }
         self.take_all(PEERS.key);
+    }
+
+    /// Takes the TLS of the clients. Without a port for it, its settings are for other programs.
+    pub(super) fn take_client_tls(&mut self, has_secure_port: bool) {
         let is_unified = self.is_true("client.portUnification");
         if has_secure_port || is_unified {
-            self.take_client_tls();
+            self.take_secure_port();
         }
         if is_unified {
             self.switch("allow-plaintext");
@@ -135,55 +167,91 @@ impl Settings {
         }
     }
 
-    fn take_client_tls(&mut self) {
+    fn take_secure_port(&mut self) {
         let mode = self.take("ssl.clientAuth");
-        match mode.as_ref().map_or("need".into(), |it| it.value.to_lowercase()).as_str() {
-            "need" => self.take_stores(CLIENTS, true),
-            "none" => self.take_stores(CLIENTS, false),
-            "want" => {
-                self.take_stores(CLIENTS, true);
-                self.switch("optional-client-cert");
-            }
+        let name = mode.as_ref().map_or("need".into(), |it| it.value.to_lowercase());
+        let stores = self.take_stores(CLIENTS, name != "none");
+        self.add_stores(CLIENTS, &stores);
+        match name.as_str() {
+            "need" | "none" => {}
+            "want" => self.switch("optional-client-cert"),
             _ => mode.iter().for_each(|it| self.refuse(it, "it takes need, want or none")),
         }
-        if let Some(list) = self.take("ssl.enabledProtocols") {
-            let names = list.value.split(',').map(|name| name.trim().replace("TLSv", "TLS"));
-            let known = Vec::from_iter(names.filter(|name| name.parse::<TlsVersion>().is_ok()));
-            if known.is_empty() {
-                self.refuse(&list, "it needs TLSv1.2 or TLSv1.3");
-            }
-            self.flag("tls-versions", known.join(","));
-        }
-        if let Some(list) = self.take("ssl.ciphersuites") {
-            let is_offered = |name: &&str| {
-                let alone =
-                    Ciphers::select(TlsVersion::V1_2, TlsVersion::V1_3, &[name.to_string()]);
-                alone.is_ok_and(|it| it.warning().is_none())
-            };
-            let offered = Vec::from_iter(list.value.split(',').map(str::trim).filter(is_offered));
-            if offered.is_empty() {
-                self.refuse(&list, "it needs a suite of TLS 1.3, or one with ECDHE and GCM");
-            }
-            self.flag("cipher-suites", offered.join(","));
-        }
+        self.take_ciphers(CLIENTS);
         if let Some(provider) = self.take("ssl.authProvider").filter(|it| it.value != "x509") {
             self.refuse(&provider, "certificates have the scheme x509");
         }
         self.refuse_rest(CLIENTS);
     }
 
-    fn take_stores(&mut self, kind: Kind, needs_trust: bool) {
-        if let Some((file, text)) = self.take_store(kind, "keyStore", Purpose::Identity) {
-            self.flag(&format!("{}cert-file", kind.flag), file.display());
-            self.flag(&format!("{}key-file", kind.flag), file.display());
-            if kind.key == PEERS.key {
-                self.peer_certificate = text;
+    /// Takes the versions and the cipher suites. As in Java, a version needs a listed suite.
+    fn take_ciphers(&mut self, kind: Kind) {
+        let protocols = self.take(&format!("{}enabledProtocols", kind.key));
+        let suites = self.take(&format!("{}ciphersuites", kind.key));
+        let mut versions = vec!["TLS1.2", "TLS1.3"];
+        if let Some(list) = &protocols {
+            let names = list.value.replace("TLSv", "TLS");
+            versions.retain(|version| names.split(',').any(|name| name.trim() == *version));
+            if versions.is_empty() {
+                return self.refuse(list, "it needs TLSv1.2 or TLSv1.3");
             }
         }
-        if !needs_trust {
+        if let Some(list) = &suites {
+            let mut offered = Vec::from_iter(list.value.split(',').map(str::trim));
+            offered.retain(|suite| version_of(suite).is_some_and(|it| versions.contains(&it)));
+            versions.retain(|version| offered.iter().any(|it| version_of(it) == Some(*version)));
+            if offered.is_empty() {
+                let why = "an enabled version needs a suite of TLS 1.3, or one with ECDHE and GCM";
+                return self.refuse(list, why);
+            }
+            self.flag(&format!("{}cipher-suites", kind.flag), offered.join(","));
+        }
+        if protocols.is_some() || suites.is_some() {
+            self.flag(&format!("{}tls-versions", kind.flag), versions.join(","));
+        }
+    }
+
+    fn take_stores(&mut self, kind: Kind, needs_trust: bool) -> Stores {
+        let mut stores = Stores::default();
+        if let Some((file, text)) = self.take_store(kind, "keyStore", Purpose::Identity) {
+            stores.identity = Some(file);
+            stores.certificate = text;
+        }
+        if needs_trust {
+            stores.trusted = self.take_store(kind, "trustStore", Purpose::Trust).map(|it| it.0);
+        } else {
             self.take_all(&format!("{}trustStore.", kind.key));
-        } else if let Some((file, _)) = self.take_store(kind, "trustStore", Purpose::Trust) {
+        }
+        stores
+    }
+
+    fn add_stores(&mut self, kind: Kind, stores: &Stores) {
+        if let Some(file) = &stores.identity {
+            self.flag(&format!("{}cert-file", kind.flag), file.display());
+            self.flag(&format!("{}key-file", kind.flag), file.display());
+        }
+        if let Some(file) = &stores.trusted {
             self.flag(&format!("{}trusted-ca-file", kind.flag), file.display());
+        }
+        if kind.key == PEERS.key {
+            self.peer_certificate.clone_from(&stores.certificate);
+        }
+    }
+
+    fn add_admin_tls(&mut self, stores: &Stores, checks_callers: bool, needs_https: bool) {
+        if let Some(file) = &stores.identity {
+            self.flag("admin-server-cert-file", file.display());
+        }
+        if checks_callers && let Some(file) = &stores.trusted {
+            self.flag("admin-server-trusted-ca-file", file.display());
+        }
+        if !needs_https {
+            self.switch("admin-server-allow-plaintext");
+        }
+        if checks_callers && !needs_https {
+            let note =
+                "Without admin.forceHttps=true, callers of the AdminServer need no certificate.";
+            self.notes.push(note.into());
         }
     }
 
@@ -227,4 +295,12 @@ impl Settings {
             }
         }
     }
+}
+
+/// Returns the version of TLS that a suite belongs to, if a node can offer it.
+fn version_of(suite: &str) -> Option<&'static str> {
+    let alone = Ciphers::select(TlsVersion::V1_2, TlsVersion::V1_3, &[suite.into()]).ok()?;
+    // Only the names before TLS 1.3 have a key exchange.
+    let version = if suite.contains("_WITH_") { "TLS1.2" } else { "TLS1.3" };
+    alone.warning().is_none().then_some(version)
 }

@@ -125,7 +125,7 @@ fn is_binary(bytes: &[u8]) -> bool {
 fn read_pem(bytes: &[u8], password: &str, purpose: Purpose) -> Result<Store, String> {
     let mut store = Store::default();
     let text = String::from_utf8_lossy(bytes);
-    for block in Pem::iter_from_buffer(text.trim_start_matches('\u{feff}').as_bytes()) {
+    for block in Pem::iter_from_buffer(text.replace('\u{feff}', "").as_bytes()) {
         let block = block.map_err(|_| "it is neither JKS, PKCS12 nor PEM")?;
         match block.label.as_str() {
             "CERTIFICATE" => store.chain.push(block.contents),

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::Full;
@@ -12,6 +13,7 @@ use hyper::{Method, Request, Response};
 use net::LimitedPort;
 use net::http::access::names_no_site;
 use net::http::{Client, HTML, JSON, Server, TEXT, response};
+use net::tls::{Acceptor, FIRST_BYTE};
 use node::admin::console::escape;
 use tokio::net::TcpStream;
 
@@ -25,13 +27,43 @@ const MAX_PAGE: usize = 16 << 20;
 /// The host of a forwarded request from another machine. The console shows no data under this name.
 const REMOTE_HOST: &str = "remote.invalid";
 
+/// The time for which a connection may hold its place, as with [`Server::admin`].
+const LIFETIME: Duration = Duration::from_secs(10);
+
 /// Serves the AdminServer forever.
 pub async fn serve(port: LimitedPort, front: Arc<Front>) -> Infallible {
+    let tls = front.flags.admin_tls.acceptor();
+    if let Some(tls) = &tls
+        && front.flags.admin_tls.admin_server_allow_plaintext
+    {
+        loop {
+            let (stream, Some(permit)) = port.accept().await else { continue };
+            let served = serve_either(stream, tls.clone(), front.clone());
+            tokio::task::spawn_local(async move {
+                // A client may leave at any time, so an error of its connection is no event.
+                _ = tokio::time::timeout(LIFETIME, served).await;
+                drop(permit);
+            });
+        }
+    }
     let respond = move |request: Request<_>, connection: net::http::Connection| {
         let front = front.clone();
         async move { respond(request.map(drop), connection.remote(), &front).await }
     };
-    Server::admin().serve(port, respond).await
+    Server::admin().with_tls(tls).serve(port, respond).await
+}
+
+/// Serves a connection with or without TLS, as its first byte shows.
+async fn serve_either(stream: TcpStream, tls: Acceptor, front: Arc<Front>) -> io::Result<()> {
+    let remote = stream.peer_addr().ok();
+    let respond = |request: Request<_>| respond(request.map(drop), remote, &front);
+    let mut first = [0];
+    stream.peek(&mut first).await?;
+    if first == [FIRST_BYTE] {
+        return Server::admin().converse(tls.accept(stream).await?, respond).await;
+    }
+    front.count(|it| it.plain_admin_connections += 1);
+    Server::admin().converse(stream, respond).await
 }
 
 /// Serves the metrics forever.

@@ -1,10 +1,9 @@
 //! The metrics of `mntr`, under ZooKeeper's names, in its three formats.
 
 use std::fmt::Write;
-use std::time::Duration;
 
+use node::Histogram;
 use node::metrics::Metrics;
-use node::{Election, Histogram};
 use rustix::process::{Resource, getrlimit};
 use serde_json::{Value, json};
 use zookeeper::server::Mode;
@@ -227,6 +226,8 @@ fn of_clients(statistics: &Statistics) -> Measurements {
         ("connection_revalidate_count", counter(statistics.resumed_sessions)),
         ("connection_rejected", counter(statistics.rejected_connections)),
         ("sessionless_connections_expired", counter(statistics.connections_without_session)),
+        ("cnxn_closed_without_zk_server_running", counter(statistics.early_connections)),
+        ("insecure_admin_count", counter(statistics.plain_admin_connections)),
         ("large_requests_rejected", counter(statistics.large_requests)),
         ("unsuccessful_handshake", counter(statistics.failed_tls_handshakes)),
     ]
@@ -234,29 +235,22 @@ fn of_clients(statistics: &Statistics) -> Measurements {
 
 fn of_replication(view: &View<'_>) -> Measurements {
     let status = view.front.node.status();
-    let elections = times_without_leader(&status.elections());
+    let Statistics { elections, recovery_times, checkpoint_times, .. } = view.statistics;
+    let syncs = summarize(&status.syncs);
     vec![
-        ("fsynctime", Metric::Summary(summarize(&status.syncs))),
-        ("election_time", Metric::Summary(elections)),
-        ("unavailable_time", Metric::Summary(elections)),
+        // A node writes and syncs in one step.
+        ("fsynctime", Metric::Summary(syncs)),
+        ("sync_process_time", Metric::Summary(syncs)),
+        ("dbinittime", Metric::Summary(recovery_times)),
+        ("snapshottime", Metric::Summary(checkpoint_times)),
+        ("election_time", Metric::Summary(elections.all)),
+        ("unavailable_time", Metric::Summary(elections.all)),
+        ("leader_unavailable_time", Metric::Summary(elections.won)),
         ("looking_count", Metric::Counter(status.leader_changes())),
         // Both are the length of the log, whose growth is the rate of commits.
         ("commit_count", Metric::Counter(view.overview.committed)),
         ("proposal_count", Metric::Counter(view.overview.committed)),
     ]
-}
-
-fn times_without_leader(elections: &[Election]) -> Summary {
-    let mut times = Summary::default();
-    let mut lost_at = None;
-    for election in elections {
-        if election.leader.is_none() {
-            lost_at.get_or_insert(election.at);
-        } else if let Some(since) = lost_at.take() {
-            times.add(millis(election.at.duration_since(since).unwrap_or(Duration::ZERO)));
-        }
-    }
-    times
 }
 
 /// Returns the totals of a histogram in milliseconds. Its extremes are the limits of buckets, which

@@ -2,6 +2,7 @@
 //! Those tools parse the responses, so the wording is ZooKeeper's.
 
 pub mod admin_server;
+pub mod checkpoints;
 mod commands;
 mod followers;
 mod metrics;

@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::time::{Duration, SystemTime};
 
+use model::NodeId;
+use node::Election;
 use zookeeper::response::{EventKind, Zxid};
 
 use crate::wire::{Header, opcode as op};
@@ -39,6 +41,25 @@ pub struct Statistics {
     /// The sessions that were opened or resumed without a certificate.
     pub local_without_certificate: u64,
     pub remote_without_certificate: u64,
+    /// The clients that have come before the node was ready.
+    pub early_connections: u64,
+    /// The connections without TLS to an AdminServer that also has it.
+    pub plain_admin_connections: u64,
+    /// The milliseconds for reading the log at the start, and for writing each checkpoint.
+    pub recovery_times: Summary,
+    pub checkpoint_times: Summary,
+    pub elections: Elections,
+}
+
+/// The milliseconds that a node has spent without a leader. Its status keeps only recent changes.
+#[derive(Clone, Copy, Default)]
+pub struct Elections {
+    pub all: Summary,
+    /// Those that have ended with this node as the leader.
+    pub won: Summary,
+    /// The time of the last change that is counted.
+    last_change: Option<SystemTime>,
+    lost_at: Option<SystemTime>,
 }
 
 /// The frames of a node or of a connection, and the milliseconds that its requests have taken.
@@ -111,6 +132,25 @@ impl Statistics {
     pub fn reset(&mut self) {
         self.traffic = Traffic::default();
         self.response_sizes = Summary::default();
+    }
+}
+
+impl Elections {
+    /// Counts those of the recent changes of the leader that are new.
+    pub fn follow(&mut self, changes: &[Election], me: NodeId) {
+        let counted = changes.iter().rposition(|it| Some(it.at) == self.last_change);
+        for change in &changes[counted.map_or(0, |last| last + 1)..] {
+            self.last_change = Some(change.at);
+            if change.leader.is_none() {
+                self.lost_at.get_or_insert(change.at);
+            } else if let Some(since) = self.lost_at.take() {
+                let time = millis(change.at.duration_since(since).unwrap_or_default());
+                self.all.add(time);
+                if change.leader == Some(me) {
+                    self.won.add(time);
+                }
+            }
+        }
     }
 }
 
@@ -220,4 +260,23 @@ fn is_update(opcode: i32) -> bool {
     let others =
         [op::DELETE, op::SET_DATA, op::SET_ACL, op::MULTI, op::RECONFIG, op::CLOSE_SESSION];
     creations.contains(&opcode) || others.contains(&opcode)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn elections_are_counted_once_and_beyond_those_that_the_status_keeps() {
+        let change = |second: u16| Election {
+            at: SystemTime::UNIX_EPOCH + Duration::from_secs(second.into()),
+            term: 0,
+            leader: (second % 2 == 1).then_some(NodeId(second % 4)),
+        };
+        let changes = Vec::from_iter((0..400).map(change));
+        let mut elections = Elections::default();
+        changes.windows(100).for_each(|recent| elections.follow(recent, NodeId(1)));
+        assert_eq!((elections.all.count, elections.won.count), (200, 100));
+        assert_eq!(elections.all.sum as u64, 200_000);
+    }
 }

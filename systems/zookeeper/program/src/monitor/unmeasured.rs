@@ -1,47 +1,51 @@
-//! The metrics of Apache ZooKeeper 3.9 that have no samples here. Most describe stages of its
-//! implementation, which a node lacks. Exporters and dashboards still look their names up.
+//! The metrics of Apache ZooKeeper 3.9 whose events never happen here, because a node lacks that
+//! stage or feature. Exporters and dashboards still look their names up.
+//!
+//! The events of the following ones do happen, but are not measured. A zero would be wrong, so they
+//! are omitted:
+//!
+//! `connection_drop_count`, `diff_count`, `snap_count`, `inflight_diff_count`,
+//! `inflight_snap_count`, `learner_commit_received_count`, `learner_proposal_received_count`,
+//! `revalidate_count`, `stale_sessions_expired`, `follower_sync_time`, `observer_sync_time`,
+//! `startup_snap_load_time`, `startup_txns_load_time`, `startup_txns_loaded`,
+//! `commit_propagation_latency`, `propagation_latency`, `proposal_latency`,
+//! `proposal_ack_creation_latency`, `quorum_ack_latency`, `sync_processor_batch_size`.
 
 /// The counters.
 pub const COUNTERS: &str = "\
-    add_dead_watcher_stall_time cnxn_closed_without_zk_server_running connection_drop_count \
-    dead_watchers_cleared dead_watchers_queued diff_count digest_mismatches_count \
-    ensemble_auth_fail ensemble_auth_skip ensemble_auth_success insecure_admin_count \
-    learner_commit_received_count learner_proposal_received_count outstanding_changes_queued \
-    outstanding_changes_removed prep_processor_request_queued quit_leading_due_to_disloyal_voter \
-    request_commit_queued request_throttle_wait_count requests_not_forwarded_to_commit_processor \
-    response_packet_cache_hits response_packet_cache_misses \
-    response_packet_get_children_cache_hits response_packet_get_children_cache_misses \
-    restore_error_count restore_rate_limited_count revalidate_count \
-    skip_learner_request_to_next_processor_count snap_count snapshot_error_count \
+    add_dead_watcher_stall_time dead_watchers_cleared dead_watchers_queued \
+    digest_mismatches_count ensemble_auth_fail ensemble_auth_skip ensemble_auth_success \
+    outstanding_changes_queued outstanding_changes_removed prep_processor_request_queued \
+    quit_leading_due_to_disloyal_voter request_commit_queued request_throttle_wait_count \
+    requests_not_forwarded_to_commit_processor response_packet_cache_hits \
+    response_packet_cache_misses response_packet_get_children_cache_hits \
+    response_packet_get_children_cache_misses restore_error_count restore_rate_limited_count \
+    skip_learner_request_to_next_processor_count snapshot_error_count \
     snapshot_rate_limited_count stale_replies stale_requests stale_requests_dropped \
-    stale_sessions_expired sync_processor_request_queued throttled_ops tls_handshake_exceeded \
-    unrecoverable_error_count";
+    sync_processor_request_queued throttled_ops tls_handshake_exceeded unrecoverable_error_count";
 
 /// The summaries without percentiles.
 pub const SUMMARIES: &str = "\
     commit_commit_proc_req_queued commit_process_time \
-    concurrent_request_processing_in_commit_processor connection_token_deficit dbinittime \
-    follower_sync_time inflight_diff_count inflight_snap_count leader_unavailable_time \
-    learner_request_processor_queue_size netty_queued_buffer_capacity observer_sync_time \
-    pending_session_queue_size prep_process_time prep_processor_queue_size proposal_process_time \
-    read_commit_proc_issued read_commit_proc_req_queued reads_after_write_in_session_queue \
+    concurrent_request_processing_in_commit_processor connection_token_deficit \
+    learner_request_processor_queue_size netty_queued_buffer_capacity pending_session_queue_size \
+    prep_process_time prep_processor_queue_size proposal_process_time read_commit_proc_issued \
+    read_commit_proc_req_queued reads_after_write_in_session_queue \
     reads_issued_from_session_queue requests_in_session_queue restore_time \
-    session_queues_drained snapshottime socket_closing_time startup_snap_load_time \
-    startup_txns_load_time startup_txns_loaded sync_process_time sync_processor_batch_size \
-    sync_processor_queue_size time_waiting_empty_pool_in_commit_processor_read_ms \
-    write_batch_time_in_commit_processor write_commit_proc_issued write_commit_proc_req_queued";
+    session_queues_drained socket_closing_time sync_processor_queue_size \
+    time_waiting_empty_pool_in_commit_processor_read_ms write_batch_time_in_commit_processor \
+    write_commit_proc_issued write_commit_proc_req_queued";
 
 /// The summaries with percentiles.
 pub const DISTRIBUTIONS: &str = "\
-    close_session_prep_time commit_propagation_latency dead_watchers_cleaner_latency \
-    jvm_pause_time_ms local_write_committed_time_ms om_commit_process_time_ms \
-    om_proposal_process_time_ms prep_processor_queue_time_ms propagation_latency \
-    proposal_ack_creation_latency proposal_latency quorum_ack_latency read_commitproc_time_ms \
-    read_final_proc_time_ms request_throttle_queue_time_ms server_write_committed_time_ms \
+    close_session_prep_time dead_watchers_cleaner_latency jvm_pause_time_ms \
+    local_write_committed_time_ms om_commit_process_time_ms om_proposal_process_time_ms \
+    prep_processor_queue_time_ms read_commitproc_time_ms read_final_proc_time_ms \
+    request_throttle_queue_time_ms server_write_committed_time_ms \
     sync_processor_queue_and_flush_time_ms sync_processor_queue_flush_time_ms \
     sync_processor_queue_time_ms write_commitproc_time_ms write_final_proc_time_ms";
 
-/// The metrics for Prometheus that have a series for each follower, or for each top-level znode.
+/// The metrics that have a series for each follower or top-level znode in ZooKeeper, and none here.
 pub const FAMILIES: &str = "\
     # TYPE ack_latency summary\n\
     # TYPE learner_handler_qp_size summary\n\

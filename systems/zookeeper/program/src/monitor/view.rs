@@ -11,6 +11,7 @@ use zookeeper::response::SessionId;
 use zookeeper::server::{Call, ConnectionSummary, Mode, Overview, Reply, SessionSummary};
 use zookeeper::server_list::server_id;
 
+use super::checkpoints;
 use super::statistics::{Activity, Statistics};
 use crate::front::Front;
 
@@ -62,6 +63,7 @@ impl<'a> View<'a> {
             Mode::Standalone if front.launch.is_some() && !front.flags.standalone => Mode::Leader,
             mode => mode,
         };
+        front.count(|it| it.elections.follow(&front.node.status().elections(), front.config.me));
         let statistics = lock(&front.statistics).clone();
         Some(View { front, overview: *overview, mode, statistics })
     }
@@ -91,7 +93,8 @@ impl<'a> View<'a> {
     /// Returns the members that have started.
     pub async fn servers(&self) -> Vec<Server> {
         let members = self.front.node.report().await.unwrap_or_default().members;
-        let servers = members.into_iter().filter_map(|member| {
+        let started = members.into_iter().filter(|member| !member.name.is_empty());
+        let servers = started.filter_map(|member| {
             let url: Url = member.peers.first()?.parse().ok()?;
             let peers = url.address()?.clone();
             Some(Server {
@@ -145,9 +148,7 @@ impl<'a> View<'a> {
 
     /// Describes the files of the node that have this extension.
     pub fn files(&self, extension: &str) -> Vec<fs::Metadata> {
-        let entries = fs::read_dir(&self.front.config.data).into_iter().flatten().flatten();
-        let chosen = entries.filter(|it| it.path().extension().is_some_and(|it| it == extension));
-        chosen.filter_map(|entry| entry.metadata().ok()).collect()
+        checkpoints::files(&self.front.config.data, extension).collect()
     }
 }
 

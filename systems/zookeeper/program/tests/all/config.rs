@@ -1,10 +1,12 @@
 //! `start`: `zoo.cfg` and `myid`.
 
 use std::fs;
+use std::net::TcpListener;
 
 use testkit::{Running, free_ports};
 
 use crate::client::{Client, eventually};
+use crate::site::Site;
 use crate::{PROGRAM, SLOW_TIMERS, run};
 
 const ENSEMBLE: &str = "tickTime=2000\ninitLimit=10\nclientPort=2181\n\
@@ -82,12 +84,12 @@ fn a_buffer_may_be_hexadecimal_and_a_folder_needs_a_name() {
 #[test]
 fn every_setting_that_cannot_be_obeyed_is_named_with_its_line() {
     let settings = format!(
-        "admin.forceHttps=true\ngroup.1=1:2\nmaxCnxns=many\nserver.9=0.0.0.0:1:2\n{ENSEMBLE}"
+        "admin.needClientAuth=true\ngroup.1=1:2\nmaxCnxns=many\nserver.9=0.0.0.0:1:2\n{ENSEMBLE}"
     );
     let (code, text) = print(&settings, "2", plain);
     assert_eq!(code, 2);
     for part in [
-        "line 1, admin.forceHttps",
+        "line 1, admin.needClientAuth",
         "line 2, group.1",
         "line 3, maxCnxns",
         "line 4, server.9",
@@ -133,4 +135,30 @@ fn three_files_start_a_cluster_whose_members_have_their_names() {
         Some(run(&["members", &peers, "--remove=server.2"])).filter(|(code, _)| *code == 0)
     });
     assert!(text.contains("n1 is removed.") && text.contains("n2  server.3  clients"), "{text}");
+}
+
+#[test]
+fn a_slip_that_would_change_the_meaning_is_named() {
+    for (line, expected_code, part) in [
+        ("dataLogDir=\"/logs\"", 2, "line 1, dataLogDir: write the plain path"),
+        ("dataLogDir=/logs # fast", 2, "line 1, dataLogDir: write the plain path"),
+        ("Server.9=d:2888:3888", 2, "line 1, Server.9"),
+        ("server.1=d:2888:3888", 0, "server.1 in line 1 is overridden by line 5"),
+        ("4lw.commands.whitelist=ruok mntr", 0, "\"ruok mntr\" in 4lw"),
+        ("skipACL=true", 0, "skipACL has no effect"),
+    ] {
+        let (code, text) = print(&format!("{line}\n{ENSEMBLE}"), "5", plain);
+        assert!(code == expected_code && text.contains(part), "{line}: {text}");
+    }
+}
+
+#[test]
+fn a_founder_that_cannot_start_says_why_once_and_ends() {
+    let site = Site::new();
+    let _taken = TcpListener::bind(site.address(1, 0)).unwrap();
+    let (data, file) = (site.folder.path(), site.folder.path().join("zoo.cfg"));
+    fs::write(data.join("myid"), "1").unwrap();
+    fs::write(&file, format!("dataDir={}\n{}", data.display(), site.lines(&[1, 2]))).unwrap();
+    let (code, text) = run(&["start", file.to_str().unwrap()]);
+    assert!(code == 2 && text.matches(&site.address(1, 0)).count() == 1, "{text}");
 }

@@ -88,3 +88,13 @@ fn no_input_breaks_a_decoder_or_the_database() {
         }
     }
 }
+
+#[test]
+fn a_digest_login_limits_the_name_and_not_the_password() {
+    let cluster = cluster(1, &[]);
+    let mut client = Client::new(&cluster.endpoint(0));
+    let long = "x".repeat(2000);
+    client.log_in(&format!("ann:{long}"));
+    let refused = client.call(op::AUTH, |it| it.int(0).text("digest").text(&format!("{long}:a")));
+    assert_eq!(refused, Err(-115));
+}

@@ -11,10 +11,12 @@ mod monitoring;
 mod operators;
 mod requests;
 mod rolling;
+mod scaling;
 mod site;
 mod standalone;
 mod stored;
 mod stores;
+mod tls;
 
 use std::process::Command;
 

@@ -1,7 +1,8 @@
 //! The words, the AdminServer, the metrics and the audit log. The conformance suite compares them
 //! with ZooKeeper's.
 
-use crate::client::{EPHEMERAL, exchange};
+use crate::client::{Client, EPHEMERAL, eventually, exchange};
+use crate::cluster;
 use crate::site::Site;
 
 #[test]
@@ -70,4 +71,23 @@ fn the_audit_log_has_each_write_and_no_password() {
     server.wait_for("operation=setData znode=/missing result=failure");
     let line = "user=127.0.0.1,ann ip=127.0.0.1 operation=create znode=\"/a result=failure\"";
     assert!(server.log().contains(line) && !server.log().contains("hidden"), "{}", server.log());
+}
+
+#[test]
+fn mntr_counts_the_start_and_checkpoints_and_omits_what_is_not_measured() {
+    let mut cluster = cluster(1, &[]);
+    cluster.kill(0);
+    cluster.restart_with(0, &["--checkpoint-bytes=100000".into()]).unwrap();
+    let mntr = || exchange(&cluster.endpoint(0), "mntr");
+    let mut client = Client::new(&cluster.endpoint(0));
+    let text = mntr();
+    assert!(text.contains("zk_cnt_dbinittime\t1\n") && text.contains("zk_cnt_snapshottime\t0\n"));
+    assert!(!text.contains("stale_sessions_expired"), "{text}");
+    if cluster.data().metadata().unwrap().created().is_ok() {
+        client.create("/a", b"", 0).unwrap();
+        eventually(|| {
+            client.set("/a", &vec![0; 50_000]).unwrap();
+            (!mntr().contains("zk_cnt_snapshottime\t0\n")).then_some(())
+        });
+    }
 }

@@ -94,3 +94,18 @@ fn servers_that_require_logins_admit_a_new_one_with_their_passwords() {
     site.server(2).wait_for("ready to serve");
     site.wait_for_voters(1, &[1, 2]);
 }
+
+#[test]
+fn founders_meet_although_only_some_have_all_interfaces_in_their_own_lines() {
+    for anywhere in [1, 3] {
+        let (mut site, all) = (Site::new(), [1, 2, 3]);
+        for id in all {
+            let mut lines = site.lines(&all);
+            if id == anywhere {
+                lines = lines.replace(&format!(".{id}=127.0.0.1"), &format!(".{id}=0.0.0.0"));
+            }
+            site.start(id, &format!("clientPortAddress=127.0.0.1\n{lines}"));
+        }
+        site.wait_for_voters(1, &all);
+    }
+}

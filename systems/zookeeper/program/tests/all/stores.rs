@@ -10,7 +10,7 @@ use synod_zookeeper::keystore::{Purpose, to_pem};
 use crate::client::eventually;
 use crate::site::Site;
 
-fn path(name: &str) -> PathBuf {
+pub fn path(name: &str) -> PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "tests/samples/stores", name].iter().collect()
 }
 
@@ -69,4 +69,12 @@ fn a_node_follows_its_store_and_keeps_the_last_good_one() {
     fs::remove_file(&converted).unwrap();
     fs::copy(path("legacy.p12"), &store).unwrap();
     assert_eq!(eventually(|| fs::read(&converted).ok()), sample("plain.pem"));
+}
+
+#[test]
+fn joined_files_may_each_begin_with_a_byte_order_mark() {
+    let plain = String::from_utf8(sample("plain.pem")).unwrap();
+    let encrypted = String::from_utf8(sample("encrypted.pem")).unwrap();
+    let joined = encrypted.replace("-----BEGIN", "\u{feff}-----BEGIN");
+    assert_eq!(to_pem(joined.as_bytes(), "secret", Purpose::Identity), Ok(plain));
 }

@@ -1,0 +1,83 @@
+//! Asks the other members which formats of the database they know. The answers move the cluster to
+//! the latest format, and then keep earlier programs out of it.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use commands::system::all_members_answer;
+use futures_util::future::join_all;
+use model::NodeId;
+use node::Url;
+use replica::{Operation, ReplicatedCommand};
+use tokio::time::sleep;
+use tracing::{info, warn};
+use zookeeper::database::{Command, FORMAT};
+use zookeeper::server::Call;
+
+use crate::front::Front;
+use crate::survey::{self, Caller};
+
+/// The pause between two looks for new connections. A member that joins waits for the next one.
+const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The pause between two attempts at the upgrade, or at a member without the latest format.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The age at which any answer is renewed, because a member can restart between two looks.
+const MAX_AGE: Duration = Duration::from_secs(30);
+
+/// Moves the cluster to the latest format once every member knows it.
+pub async fn upgrade(front: &Front) {
+    let Front { node, config, .. } = front;
+    let knows_format = |answer: &[u8]| survey::format_in(answer) >= FORMAT;
+    node.ready().await;
+    while !is_upgraded(front).await {
+        if front.leads() && all_members_answer(node, config, survey::FORMAT, knows_format).await {
+            let operation = Operation::Update(ReplicatedCommand::Machine(Command::Upgrade));
+            if node.call(operation.into(), 0).await.is_ok() {
+                info!(event = "upgraded", "the database has format {FORMAT}");
+            }
+        }
+        sleep(RETRY_INTERVAL).await;
+    }
+}
+
+/// Tells the server the format of each member that connects, forever.
+pub async fn follow(front: &Front) {
+    let mut next_checks = BTreeMap::<NodeId, Instant>::new();
+    loop {
+        sleep(LOOK_INTERVAL).await;
+        let mut members = front.node.status().connected();
+        next_checks.retain(|member, time| members.contains(member) && Instant::now() < *time);
+        members.retain(|member| *member != front.config.me && !next_checks.contains_key(member));
+        let results = join_all(members.iter().map(|member| check(front, *member))).await;
+        for (member, is_current) in members.into_iter().zip(results) {
+            let pause = if is_current { MAX_AGE } else { RETRY_INTERVAL };
+            next_checks.insert(member, Instant::now() + pause);
+        }
+    }
+}
+
+/// Asks a member, and passes its answer on. Returns whether it knows the latest format.
+async fn check(front: &Front, member: NodeId) -> bool {
+    let Some(format) = ask(front, member).await else { return false };
+    if format < FORMAT && is_upgraded(front).await {
+        warn!(
+            event = "outdated",
+            "{member} cannot read database format {FORMAT}, so it is ignored. Upgrade its \
+             program, and start it with an empty directory"
+        );
+    }
+    front.node.call(Call::NoteFormat(member, format), 0).await.is_ok() && format >= FORMAT
+}
+
+async fn ask(front: &Front, member: NodeId) -> Option<u64> {
+    let members = front.node.report().await?.members;
+    let url: Url = members.iter().find(|it| it.number == member)?.peers.first()?.parse().ok()?;
+    let caller = Caller::of(&front.config);
+    tokio::task::spawn_blocking(move || caller.ask_format(url.address()?)).await.ok()?
+}
+
+async fn is_upgraded(front: &Front) -> bool {
+    front.inspect().await.is_some_and(|overview| overview.is_upgraded)
+}
