@@ -143,8 +143,15 @@ impl ConnectionModel {
     }
 
     fn restore(&mut self, tree: &Tree, path: &str, watch: WatchKind, seen: Zxid) {
-        let kind = match (tree.znodes.get(path).map(|it| it.stat), watch) {
-            (None, WatchKind::Absent) => return self.watches.push((path.into(), WatchKind::Data)),
+        let exists = Read::Exists(path.into(), false);
+        let is_hidden =
+            tree.read(&exists, self.welcome.session, &self.client) == Err(Error::NoAuth);
+        let stat = tree.znodes.get(path).map(|it| it.stat);
+        if watch == WatchKind::Absent && (stat.is_none() || is_hidden) {
+            return self.watches.push((path.into(), WatchKind::Data));
+        }
+        let kind = match (stat, watch) {
+            _ if is_hidden => return self.watches.push((path.into(), watch)),
             (Some(_), WatchKind::Absent) => EventKind::Created,
             (None, WatchKind::Data | WatchKind::Children) => EventKind::Deleted,
             (Some(stat), WatchKind::Data) if seen < stat.mzxid => EventKind::DataChanged,

@@ -7,7 +7,7 @@ use replica::Directory;
 
 use super::interface::ConnectionId;
 use super::watches::Watches;
-use crate::acl::{Id, Identity, WRITE};
+use crate::acl::{Id, Identity, READ, WRITE};
 use crate::database::Database;
 use crate::path::CONFIG;
 use crate::reconfiguration::{Plan, lists};
@@ -113,6 +113,9 @@ impl Local<'_> {
     }
 
     /// Adds a watch of an earlier connection, unless it would have fired after the zxid `seen`.
+    ///
+    /// A watch on a znode that the client may not read is always added. Otherwise a client could
+    /// try values of `seen`, and learn from the event or the missing watch when the znode changed.
     fn restore(
         &mut self,
         path: String,
@@ -120,7 +123,11 @@ impl Local<'_> {
         seen: Zxid,
         missed: &mut Vec<Event>,
     ) -> Result<(), Error> {
-        let kind = match (watch, self.database.znode(&path)) {
+        let znode = self.database.znode(&path);
+        if znode.as_ref().is_some_and(|it| self.identity.check(&it.acl, READ).is_err()) {
+            return self.watches.add(self.connection, &path, watch);
+        }
+        let kind = match (watch, znode) {
             (WatchKind::Data | WatchKind::Children, None) => EventKind::Deleted,
             (WatchKind::Data, Some(znode)) if znode.mzxid > seen => EventKind::DataChanged,
             (WatchKind::Children, Some(znode)) if znode.pzxid > seen => EventKind::ChildrenChanged,

@@ -60,6 +60,21 @@ impl<'a> Reader<'a> {
         str::from_utf8(self.buffer()?.unwrap_or_default()).map_err(|_| Malformed)
     }
 
+    /// Reads the path of a request. Bytes that are not UTF-8 become a control character, so the
+    /// request fails as with any other invalid path. U+FFFD could triple the size of the request.
+    pub(super) fn path(&mut self) -> Result<String, Malformed> {
+        const SUBSTITUTE: char = '\x1a';
+        let bytes = self.buffer()?.unwrap_or_default();
+        let mut path = String::with_capacity(bytes.len());
+        for chunk in bytes.utf8_chunks() {
+            path.push_str(chunk.valid());
+            if !chunk.invalid().is_empty() {
+                path.push(SUBSTITUTE);
+            }
+        }
+        Ok(path)
+    }
+
     /// Reads a list. Its memory grows with the items that are there, not with the stated length.
     pub fn list<T>(
         &mut self,

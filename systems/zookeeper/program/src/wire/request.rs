@@ -59,7 +59,7 @@ fn body<'a>(header: &mut Header, reader: &mut Reader<'a>) -> Result<Body<'a>, Ma
         op::WHO_AM_I => Request::WhoAmI,
         op::CLOSE_SESSION => Request::Transaction(Transaction::Close),
         op::SYNC => {
-            header.echo = Some(reader.text()?.into());
+            header.echo = Some(reader.path()?.into());
             Request::Sync
         }
         op::MULTI => {
@@ -90,14 +90,12 @@ fn body<'a>(header: &mut Header, reader: &mut Reader<'a>) -> Result<Body<'a>, Ma
 
 fn read(opcode: i32, reader: &mut Reader<'_>) -> Result<Option<Read>, Malformed> {
     Ok(Some(match opcode {
-        op::EXISTS => Read::Exists(reader.text()?.into(), reader.bool()?),
-        op::GET_DATA => Read::GetData(reader.text()?.into(), reader.bool()?),
-        op::GET_CHILDREN | op::GET_CHILDREN2 => {
-            Read::GetChildren(reader.text()?.into(), reader.bool()?)
-        }
-        op::GET_ACL => Read::GetAcl(reader.text()?.into()),
-        op::GET_ALL_CHILDREN_NUMBER => Read::CountDescendants(reader.text()?.into()),
-        op::GET_EPHEMERALS => Read::GetEphemerals(reader.text()?.into()),
+        op::EXISTS => Read::Exists(reader.path()?, reader.bool()?),
+        op::GET_DATA => Read::GetData(reader.path()?, reader.bool()?),
+        op::GET_CHILDREN | op::GET_CHILDREN2 => Read::GetChildren(reader.path()?, reader.bool()?),
+        op::GET_ACL => Read::GetAcl(reader.path()?),
+        op::GET_ALL_CHILDREN_NUMBER => Read::CountDescendants(reader.path()?),
+        op::GET_EPHEMERALS => Read::GetEphemerals(reader.path()?),
         _ => return Ok(None),
     }))
 }
@@ -105,16 +103,16 @@ fn read(opcode: i32, reader: &mut Reader<'_>) -> Result<Option<Read>, Malformed>
 fn write(opcode: i32, reader: &mut Reader<'_>) -> Result<Option<Write>, Malformed> {
     Ok(Some(match opcode {
         op::CREATE | op::CREATE2 | op::CREATE_CONTAINER | op::CREATE_TTL => create(opcode, reader)?,
-        op::DELETE => Write::Delete(reader.text()?.into(), reader.int()?),
-        op::SET_DATA => Write::SetData(reader.text()?.into(), reader.content()?, reader.int()?),
-        op::SET_ACL => Write::SetAcl(reader.text()?.into(), reader.acl()?, reader.int()?),
-        op::CHECK => Write::Check(reader.text()?.into(), reader.int()?),
+        op::DELETE => Write::Delete(reader.path()?, reader.int()?),
+        op::SET_DATA => Write::SetData(reader.path()?, reader.content()?, reader.int()?),
+        op::SET_ACL => Write::SetAcl(reader.path()?, reader.acl()?, reader.int()?),
+        op::CHECK => Write::Check(reader.path()?, reader.int()?),
         _ => return Ok(None),
     }))
 }
 
 fn create(opcode: i32, reader: &mut Reader<'_>) -> Result<Write, Malformed> {
-    let (path, data, acl) = (reader.text()?.into(), reader.content()?, reader.acl()?);
+    let (path, data, acl) = (reader.path()?, reader.content()?, reader.acl()?);
     let (mode, ttl) = (reader.int()?, if opcode == op::CREATE_TTL { reader.long()? } else { -1 });
     let lifetime = match mode {
         5 | 6 => Lifetime::Ttl(ttl),
@@ -151,13 +149,13 @@ fn restored_watches(opcode: i32, reader: &mut Reader<'_>) -> Result<Request, Mal
     let (seen, mut watches) = (reader.long()?, Vec::new());
     let lists = if opcode == op::SET_WATCHES { 3 } else { 5 };
     for kind in [Data, Absent, Children, Persistent, Recursive].into_iter().take(lists) {
-        watches.extend(reader.list(|it| Ok((it.text()?.into(), kind)))?);
+        watches.extend(reader.list(|it| Ok((it.path()?, kind)))?);
     }
     Ok(Request::RestoreWatches(seen, watches))
 }
 
 fn watch(opcode: i32, reader: &mut Reader<'_>) -> Result<Request, Malformed> {
-    let (path, number) = (reader.text()?.into(), reader.int()?);
+    let (path, number) = (reader.path()?, reader.int()?);
     let kind = match (opcode, number) {
         (op::ADD_WATCH, 0) => return Ok(Request::AddWatch(path, WatchKind::Persistent)),
         (op::ADD_WATCH, 1) => return Ok(Request::AddWatch(path, WatchKind::Recursive)),

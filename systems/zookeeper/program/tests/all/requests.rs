@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use synod_zookeeper::wire::jute::Reader;
 use synod_zookeeper::wire::opcode as op;
-use zookeeper::acl::Acl;
+use zookeeper::acl::{ALL, Acl, Id};
 use zookeeper::database::Handshake;
 
 use crate::client::{Client, EPHEMERAL, new_session};
@@ -12,6 +12,8 @@ use crate::cluster;
 
 const DELETED: i32 = 2;
 const DATA_CHANGED: i32 = 3;
+const BAD_ARGUMENTS: i32 = -8;
+const NO_NODE: i32 = -101;
 
 #[test]
 fn pipelined_reads_see_exactly_the_writes_before_them() {
@@ -57,8 +59,38 @@ fn a_session_moves_with_its_password_and_gets_the_events_that_it_has_missed() {
 
     other.get("/lock", true).unwrap();
     second.call(op::CLOSE_SESSION, |it| it).unwrap();
-    assert_eq!(other.get("/lock", false), Err(-101));
+    assert_eq!(other.get("/lock", false), Err(NO_NODE));
     assert_eq!(other.events, [(DELETED, "/lock".into())], "The event precedes the response.");
+}
+
+#[test]
+fn a_restored_watch_reports_nothing_of_a_znode_that_its_client_may_not_read() {
+    let cluster = cluster(1, &[]);
+    let [mut owner, mut other] = [0, 0].map(|node| Client::new(&cluster.endpoint(node)));
+    owner.log_in("owner:secret");
+    owner.create_with("/private", b"", &[Acl { permissions: ALL, id: Id::Creator }], 0).unwrap();
+    let paths = ["/private".to_string()];
+    for client in [&mut owner, &mut other] {
+        client
+            .call(op::SET_WATCHES, |it| it.long(0).texts(&paths).texts(&paths).texts(&paths))
+            .unwrap();
+    }
+    assert_eq!(owner.events.len(), 3);
+    assert_eq!(other.events, []);
+
+    other.log_in("owner:secret");
+    other.set("/private", b"new").unwrap();
+    assert_eq!(other.events, [(DATA_CHANGED, "/private".into())], "The watch has stayed.");
+}
+
+#[test]
+fn a_path_that_is_not_utf8_is_invalid_like_any_other() {
+    let cluster = cluster(1, &[]);
+    let mut client = Client::new(&cluster.endpoint(0));
+    let path = Some(&b"/caf\xe9"[..]);
+    assert_eq!(client.call(op::EXISTS, |it| it.buffer(path).bool(false)), Err(NO_NODE));
+    let created = client.call(op::CREATE, |it| it.buffer(path).int(0).acl(&[Acl::OPEN]).int(0));
+    assert_eq!(created, Err(BAD_ARGUMENTS));
 }
 
 #[test]
