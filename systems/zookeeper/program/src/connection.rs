@@ -20,7 +20,7 @@ use zookeeper::server::{Call, ConnectionId, Greeting, Reason, Reply};
 use zookeeper::window::{self, Window};
 
 use crate::access::{Accepted, Port};
-use crate::frames::{CHUNK, Frames, PREFIX};
+use crate::frames::{CHUNK, Frames, PREFIX, write_separately};
 use crate::front::{BYTES_PER_SHARE, Front, Link, SHARES};
 use crate::login::Logins;
 use crate::monitor::statistics::time_of_day;
@@ -362,7 +362,11 @@ impl Connection<'_> {
         loop {
             self.link.outbox.take(&mut items).await;
             let responses = self.encode(&mut items, &mut bytes);
-            writer.write_all(&bytes).await?;
+            if self.link.is_secure {
+                write_separately(writer, &bytes).await?;
+            } else {
+                writer.write_all(&bytes).await?;
+            }
             let Some(responses) = responses else { return Ok(()) };
             writer.flush().await?;
             self.window.borrow_mut().release(responses);

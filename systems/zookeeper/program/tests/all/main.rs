@@ -9,6 +9,7 @@ mod logins;
 mod migration;
 mod monitoring;
 mod operators;
+mod records;
 mod requests;
 mod rolling;
 mod site;
