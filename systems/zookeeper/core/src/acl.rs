@@ -75,7 +75,7 @@ impl Id {
             "world" if name == "anyone" => Id::Anyone,
             "auth" => Id::Creator,
             "digest" => Id::Digest(name.into()),
-            "ip" => Id::Ip(name.into()),
+            "ip" => Id::Ip(without_leading_zeros(name).unwrap_or_else(|| name.into())),
             "x509" => Id::X509(name.into()),
             "sasl" => Id::Sasl(name.into()),
             _ => Id::Unknown,
@@ -173,6 +173,16 @@ impl Identity {
             login => self.logins.contains(login),
         }
     }
+}
+
+/// Returns the usual text of an address or a network of IPv4. ZooKeeper reads `010` as ten.
+///
+/// The text changes before it enters the log, so that every release gives a command one result.
+fn without_leading_zeros(text: &str) -> Option<String> {
+    let (address, bits) = text.split_at(text.find('/').unwrap_or(text.len()));
+    let octets: Option<Vec<u8>> = address.split('.').map(|it| it.parse().ok()).collect();
+    let octets: [u8; 4] = octets?.try_into().ok()?;
+    Some(Ipv4Addr::from(octets).to_string() + bits)
 }
 
 /// Parses an address, or a network such as `10.0.0.0/8`, into an address and its leading bits.

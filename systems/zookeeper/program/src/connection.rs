@@ -20,12 +20,13 @@ use zookeeper::server::{Call, ConnectionId, Greeting, Reason, Reply};
 use zookeeper::window::{self, Window};
 
 use crate::access::{Accepted, Port};
-use crate::frames::{CHUNK, Frames, PREFIX, write_separately};
+use crate::frames::{CHUNK, Frames, PREFIX};
 use crate::front::{BYTES_PER_SHARE, Front, Link, SHARES};
 use crate::login::Logins;
 use crate::monitor::statistics::time_of_day;
 use crate::monitor::words;
 use crate::outbox::Item;
+use crate::records::{Buffered, write_separately};
 use crate::wire::{self, Body, Header, Hello, opcode as op};
 use crate::{audit, full_disk, reconfig};
 
@@ -72,7 +73,7 @@ async fn establish(
             serve(front, peer, reader, writer).await
         }
         Ok(Accepted::Tls(stream, subject)) => {
-            let (reader, writer) = tokio::io::split(stream);
+            let (reader, writer) = tokio::io::split(Buffered(stream));
             serve(front, Peer { remote, is_secure: true, subject, is_welcome }, reader, writer)
                 .await
         }
@@ -122,6 +123,7 @@ where
             mask = Some(i64::from_be_bytes(bytes));
         }
         writer.write_all(words::answer(&word, mask, front).await.as_bytes()).await?;
+        writer.flush().await?;
         return frames.linger(writer).await;
     }
     if !peer.is_welcome || !front.node.status().is_ready() {
@@ -368,8 +370,8 @@ impl Connection<'_> {
             } else {
                 writer.write_all(&bytes).await?;
             }
-            let Some(responses) = responses else { return Ok(()) };
             writer.flush().await?;
+            let Some(responses) = responses else { return Ok(()) };
             self.window.borrow_mut().release(responses);
             self.has_room.notify_one();
             bytes.clear();

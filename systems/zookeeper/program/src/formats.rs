@@ -28,14 +28,21 @@ const MAX_AGE: Duration = Duration::from_secs(30);
 
 /// Moves the cluster to the latest format once every member knows it.
 pub async fn upgrade(front: &Front) {
+    front.node.ready().await;
+    upgrade_to::<3>(front, Command::Upgrade).await;
+    upgrade_to::<4>(front, Command::SkipAnyVersion).await;
+}
+
+/// Waits until the cluster has a format. The leader proposes the command that begins it.
+async fn upgrade_to<const TARGET: u64>(front: &Front, command: Command) {
     let Front { node, config, .. } = front;
-    let knows_format = |answer: &[u8]| survey::format_in(answer) >= FORMAT;
-    node.ready().await;
-    while !is_upgraded(front).await {
+    let knows_format = |answer: &[u8]| survey::format_in(answer) >= TARGET;
+    while current_format(front).await < Some(TARGET) {
         if front.leads() && all_members_answer(node, config, survey::FORMAT, knows_format).await {
-            let operation = Operation::Update(ReplicatedCommand::Machine(Command::Upgrade));
+            let operation = Operation::Update(ReplicatedCommand::Machine(command.clone()));
             if node.call(operation.into(), 0).await.is_ok() {
-                info!(event = "upgraded", "the database has format {FORMAT}");
+                info!(event = "upgraded", "the database has format {TARGET}");
+                return;
             }
         }
         sleep(RETRY_INTERVAL).await;
@@ -61,10 +68,13 @@ pub async fn follow(front: &Front) {
 /// Asks a member, and passes its answer on. Returns whether it knows the latest format.
 async fn check(front: &Front, member: NodeId) -> bool {
     let Some(format) = ask(front, member).await else { return false };
-    if format < FORMAT && is_upgraded(front).await {
+    if format < FORMAT
+        && let Some(current) = current_format(front).await
+        && format < current
+    {
         warn!(
             event = "outdated",
-            "{member} cannot read database format {FORMAT}, so it is ignored. Upgrade its \
+            "{member} cannot read database format {current}, so it is ignored. Upgrade its \
              program, and start it with an empty directory"
         );
     }
@@ -78,6 +88,6 @@ async fn ask(front: &Front, member: NodeId) -> Option<u64> {
     tokio::task::spawn_blocking(move || caller.ask_format(url.address()?)).await.ok()?
 }
 
-async fn is_upgraded(front: &Front) -> bool {
-    front.inspect().await.is_some_and(|overview| overview.is_upgraded)
+async fn current_format(front: &Front) -> Option<u64> {
+    front.inspect().await?.format
 }

@@ -1,4 +1,4 @@
-//! The frames of a connection, each after its length.
+//! The input of a connection: frames, each after its length.
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -76,20 +76,4 @@ impl<'a, R: AsyncRead + Unpin> Frames<'a, R> {
         };
         timeout(Duration::from_secs(1), close).await?
     }
-}
-
-/// Writes each of these frames by itself, so that no record of TLS holds a second one.
-///
-/// kazoo reads one frame and then waits for its socket. A frame that TLS has already decrypted
-/// would stay unread until the response to the next ping, a third of the session timeout later.
-pub async fn write_separately(
-    writer: &mut (impl AsyncWrite + Unpin),
-    mut frames: &[u8],
-) -> io::Result<()> {
-    while let Some(prefix) = frames.first_chunk() {
-        let (frame, rest) = frames.split_at(PREFIX + u32::from_be_bytes(*prefix) as usize);
-        writer.write_all(frame).await?;
-        frames = rest;
-    }
-    Ok(())
 }

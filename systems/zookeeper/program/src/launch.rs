@@ -3,6 +3,7 @@
 
 use std::convert::Infallible;
 use std::ffi::OsString;
+use std::io::Write;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use std::process::Command;
 use std::{env, fs, io};
 
 use commands::failure::Failure;
-use node::data_folder;
+use node::{atomic_file, data_folder};
 use serde::{Deserialize, Serialize};
 use zookeeper::dynamic_file::Update;
 use zookeeper::server_list::ServerList;
@@ -100,10 +101,10 @@ impl DynamicFile {
         let replace = || {
             let path = self.path.canonicalize()?;
             let permissions = path.metadata()?.permissions();
-            let (directory, name) =
-                path.parent().zip(path.file_name()).ok_or(io::ErrorKind::IsADirectory)?;
-            data_folder::replace(directory, &name.to_string_lossy(), new.as_bytes())?;
-            fs::set_permissions(&path, permissions)
+            atomic_file::replace(&path, |file| {
+                file.set_permissions(permissions)?;
+                file.write_all(new.as_bytes())
+            })
         };
         replace().map_err(|error| commands::file::fail(&self.path, error))
     }

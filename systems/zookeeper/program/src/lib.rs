@@ -27,6 +27,7 @@ mod outbox;
 mod peer_port;
 mod ports;
 mod reconfig;
+mod records;
 mod restart;
 mod sasl;
 mod survey;

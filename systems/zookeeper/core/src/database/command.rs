@@ -31,7 +31,7 @@ pub enum Command {
     Configure(u64, String),
     /// Executes a step of an import.
     Import(Arc<Import>),
-    /// Notes that all members know this command and the following ones.
+    /// Notes that all members know this command and those of holds.
     Upgrade,
     /// Renews a session, and lets this node keep it alive without further commands.
     Hold(Ownership, NodeId),
@@ -41,6 +41,8 @@ pub enum Command {
     Revoke(NodeId),
     /// Gives deadlines to the sessions of a node, after its revocation with this number.
     Reclaim(NodeId, u64),
+    /// Lets the versions of znodes skip -1, once all members know this command.
+    SkipAnyVersion,
 }
 
 /// The first message of a connection.
@@ -122,6 +124,7 @@ impl Display for Command {
             Command::Batch(batch) => write!(f, "{} {}", batch.owner, List(&batch.transactions)),
             Command::Import(step) => write!(f, "{step}"),
             Command::Upgrade => f.write_str("upgrade"),
+            Command::SkipAnyVersion => f.write_str("skip version -1"),
             Command::Hold(owner, node) => write!(f, "{node} holds {owner}"),
             Command::Release(owners) => {
                 write!(f, "release {}", List(&Vec::from_iter(owners.iter().map(|it| it.0))))

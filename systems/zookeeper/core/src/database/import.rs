@@ -58,9 +58,13 @@ impl Database {
             // The new state is not followed, so every node closes its connections.
             Import::Begin(zxid) => {
                 let was_upgraded = self.is_upgraded();
+                let skipped_any_version = self.skips_any_version();
                 *self = Database::default();
                 if was_upgraded {
                     self.upgrade();
+                }
+                if skipped_any_version {
+                    self.skip_any_version();
                 }
                 (self.totals.zxid, self.totals.is_importing) = (totals.zxid.max(*zxid), true);
             }

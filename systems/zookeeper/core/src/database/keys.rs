@@ -15,6 +15,7 @@
 //! | `fe 02`, node, session | a session that this node holds |
 //! | `fe 03`, node | the number of the revocation of its holds |
 //! | `fe 04` | the number of the last revocation |
+//! | `fe 05` | the mark that all members know format 4 |
 //!
 //! The children of a znode are neighbours. No path has a 0, and no text has the bytes from `f8` on.
 //! A node has two bytes and other numbers eight, the highest first.
@@ -42,6 +43,9 @@ pub const ALL_REVOCATIONS: &[u8] = &[0xfe, 3];
 
 /// The key of the number of the last revocation.
 pub const REVOCATION_COUNT: &[u8] = &[0xfe, 4];
+
+/// The key of the mark that all members know format 4.
+pub const SKIPS_ANY_VERSION: &[u8] = &[0xfe, 5];
 
 /// The key of the changes of an unfinished `reconfig`.
 pub const INTENT: &[u8] = &[0xfc];

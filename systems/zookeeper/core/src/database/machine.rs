@@ -137,6 +137,7 @@ impl Database {
                 return self.import(&step, time).map_or_else(Applied::Refused, |()| Applied::Done);
             }
             Command::Upgrade => self.upgrade(),
+            Command::SkipAnyVersion => self.skip_any_version(),
             _ if self.totals.is_importing => return Applied::Behind,
             Command::Connect(handshake) => return self.connect(&handshake, time),
             Command::Batch(batch) => return self.execute(&batch, time),

@@ -40,8 +40,9 @@ use crate::response::{Content, Zxid};
 
 /// The version of what logs and checkpoints store: the commands, and the entries of the tree.
 /// Format 2 adds the intent of a `reconfig`, which programs of format 1 ignore. Format 3 adds
-/// holds. A cluster uses them after [`Command::Upgrade`].
-pub const FORMAT: u64 = 3;
+/// holds. A cluster uses them after [`Command::Upgrade`]. In format 4, versions skip -1 after
+/// [`Command::SkipAnyVersion`].
+pub const FORMAT: u64 = 4;
 
 /// The maximum size of a block of the tree in bytes. A write may copy one, and each takes about 80
 /// bytes in addition to its content.
@@ -111,6 +112,11 @@ impl Database {
     /// Returns the last transaction, and the numbers of znodes and sessions.
     pub fn totals(&self) -> Totals {
         self.totals
+    }
+
+    /// Returns the format that all members are known to read, if the cluster has ever upgraded.
+    pub fn format(&self) -> Option<u64> {
+        if self.skips_any_version() { Some(4) } else { self.is_upgraded().then_some(3) }
     }
 
     /// Returns a znode.

@@ -155,7 +155,7 @@ impl Database {
         let old = znode.footprint();
         // The clocks of two nodes differ, and a znode should not seem to get older.
         (znode.mzxid, znode.mtime) = (self.totals.zxid, at.time_of_day.max(znode.mtime));
-        znode.version = znode.version.wrapping_add(1);
+        znode.version = self.next_version(znode.version);
         znode.length = data.as_ref().map(|data| data.len());
         znode.expiry = end_of_ttl(znode.lifetime, at.time).or(znode.expiry);
         self.replace_znode(path, old, &znode, bytes);
@@ -169,9 +169,26 @@ impl Database {
             return Err(Error::BadArguments);
         }
         let acl = at.client.resolve(acl)?;
-        check_version(self.find(path, at, ADMIN)?.aversion, version)?;
-        let change = |it: &mut Znode| (it.acl, it.aversion) = (acl, it.aversion.wrapping_add(1));
+        let old = self.find(path, at, ADMIN)?.aversion;
+        check_version(old, version)?;
+        let aversion = self.next_version(old);
+        let change = |it: &mut Znode| (it.acl, it.aversion) = (acl, aversion);
         self.change_znode(path, change).map(|it| Response::Stat(it.stat())).ok_or(Error::NoNode)
+    }
+
+    /// Returns the version after this one. A client that has read -1 could not write on condition
+    /// of it, because that number matches any version.
+    fn next_version(&self, version: i32) -> i32 {
+        let next = version.wrapping_add(1);
+        if next == ANY_VERSION && self.skips_any_version() { 0 } else { next }
+    }
+
+    pub(super) fn skips_any_version(&self) -> bool {
+        self.entry(keys::SKIPS_ANY_VERSION).is_some()
+    }
+
+    pub(super) fn skip_any_version(&mut self) {
+        self.insert(keys::SKIPS_ANY_VERSION, &[], &[]);
     }
 
     /// Writes the members into `/zookeeper/config`, unless it has these or later ones.

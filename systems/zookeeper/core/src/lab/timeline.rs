@@ -132,7 +132,7 @@ impl<'a> Timeline<'a> {
                     }
                 }
             }
-            Command::Revoke(_) | Command::Reclaim(..) => {}
+            Command::Revoke(_) | Command::Reclaim(..) | Command::SkipAnyVersion => {}
             Command::Configure(version, servers) if *version > self.configuration_version => {
                 self.configuration_version = *version;
                 if self.configurations.last().is_none_or(|(_, last)| last != servers) {

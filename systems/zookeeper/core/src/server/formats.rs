@@ -1,7 +1,7 @@
-//! Keeps earlier programs out of a cluster that uses format 3.
+//! Keeps earlier programs out of a cluster that uses a later format.
 //!
-//! Such a program can load a state with holds, but takes a held session for one with a deadline. It
-//! would end that session alone, and show its clients a tree that no other node has. Its join looks
+//! Such a program can load the state, but may take a held session for one with a deadline, or count
+//! versions differently. It would show its clients a tree that no other node has. Its join looks
 //! like any other, so the ports ask each member for its format, and a node ignores:
 //!
 //! - a member with an earlier format. It then opens no session and wins no election;
@@ -11,9 +11,7 @@ use model::NodeId;
 use model::order::Order;
 
 use super::{Ordered, Server};
-
-/// The format that [`Command::Upgrade`](crate::database::Command::Upgrade) begins.
-const UPGRADED_FORMAT: u64 = 3;
+use crate::database::FORMAT;
 
 impl<O: Order<Command = Ordered>> Server<O> {
     /// Returns whether the messages of a node must be dropped.
@@ -21,13 +19,14 @@ impl<O: Order<Command = Ordered>> Server<O> {
         if !self.settings.checks_formats || node == self.member.id() {
             return false;
         }
-        let is_suspect = match self.formats.get(&node) {
-            Some(format) => *format < UPGRADED_FORMAT,
+        let known = self.formats.get(&node).copied();
+        let is_suspect = match known {
+            Some(format) => format < FORMAT,
             None => {
                 let member = self.member.directory().and_then(|members| members.get(node));
                 self.leads() && member.is_some_and(|it| it.name.is_empty())
             }
         };
-        is_suspect && self.database().is_upgraded()
+        is_suspect && known < self.database().format()
     }
 }

@@ -170,8 +170,10 @@ pub struct Overview {
     pub committed: u64,
     /// The other members, if this node leads.
     pub followers: Vec<Follower>,
-    /// Whether the cluster uses format 3.
+    /// Whether the cluster uses format 3 or a later one.
     pub is_upgraded: bool,
+    /// The result of [`Database::format`](crate::Database::format).
+    pub format: Option<u64>,
 }
 
 /// A session, for operators.

@@ -40,6 +40,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             committed: self.member.replica().delivered(),
             followers: self.followers(),
             is_upgraded: database.is_upgraded(),
+            format: database.format(),
         }
     }
 

@@ -6,7 +6,9 @@ use bytes::Bytes;
 use replica::Machine;
 use zookeeper::Database;
 use zookeeper::acl::{ALL, Acl, Id, Identity};
-use zookeeper::database::{Applied, Batch, CONTAINER_DELAY, Command, GRACE, Handshake, Ownership};
+use zookeeper::database::{
+    Applied, Batch, CONTAINER_DELAY, Command, GRACE, Handshake, Import, Ownership, Znode,
+};
 use zookeeper::request::{ANY_VERSION, Create, Lifetime, Transaction, Write};
 use zookeeper::response::{Error, Outcome, Response};
 
@@ -154,4 +156,37 @@ fn a_survivor_expires_all_sessions_and_is_ahead_of_every_lost_zxid() {
     assert!(it.database.totals().zxid > lost.totals().zxid);
     assert_eq!(it.execute(Transaction::Close), Err(Error::SessionExpired));
     assert_eq!(it.sweep(0), "kept zookeeper");
+}
+
+#[test]
+fn versions_skip_the_wildcard_once_all_members_do() {
+    for (skips, expected) in [(false, ANY_VERSION), (true, 0)] {
+        let mut database = Database::default();
+        if skips {
+            database.apply(Command::SkipAnyVersion, 0);
+        }
+        let znode = Znode { version: -2, aversion: -2, ..Znode::default() };
+        let znodes = Import::Znodes(vec![("/old".into(), znode, Bytes::new())]);
+        let finish = Import::Finish(database.totals().znodes + 1, 0);
+        for step in [Import::Begin(1), znodes, finish] {
+            assert_eq!(database.apply(Command::Import(Arc::new(step)), 0), Applied::Done);
+        }
+        let mut it = Example { database, owner: Ownership::default(), time: 0 };
+        it.owner = it.connect();
+        it.write(Write::SetData("/old".into(), None, -2));
+        it.write(Write::SetAcl("/old".into(), vec![Acl::OPEN], -2));
+        let znode = it.database.znode("/old").unwrap();
+        assert_eq!((znode.version, znode.aversion), (expected, expected));
+    }
+}
+
+#[test]
+fn leading_zeros_in_an_address_are_decimal() {
+    let client = Identity { address: Some([10, 8, 0, 1].into()), logins: Vec::new() };
+    let list = |name| client.resolve(&[Acl { permissions: ALL, id: Id::new("ip", name) }]);
+    for name in ["010.008.000.001", "010.008.0.0/016"] {
+        assert_eq!(client.check(&list(name).unwrap(), ALL), Ok(()));
+    }
+    assert_eq!(client.check(&list("012.8.0.1").unwrap(), ALL), Err(Error::NoAuth));
+    assert_eq!(list("010.8.0.256"), Err(Error::InvalidAcl));
 }

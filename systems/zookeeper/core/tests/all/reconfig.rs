@@ -245,7 +245,7 @@ fn a_new_member_gets_no_state_of_an_upgraded_cluster_unless_it_knows_the_format(
     let plan = addition(&mut cluster, first);
     begin(&mut cluster, &plan).unwrap();
     let new = cluster.start_next();
-    for (format, is_admitted) in [(None, false), (Some(FORMAT - 1), false), (Some(FORMAT), true)] {
+    for (format, is_admitted) in [(None, false), (Some(2), false), (Some(3), true)] {
         if let Some(format) = format {
             cluster.call(first, Call::NoteFormat(new, format));
         }
@@ -258,8 +258,10 @@ fn a_new_member_gets_no_state_of_an_upgraded_cluster_unless_it_knows_the_format(
 #[test]
 fn a_member_that_goes_back_to_an_earlier_format_opens_no_session() {
     let mut cluster = Cluster::new(3);
-    let upgrade = Operation::Update(ReplicatedCommand::Machine(Command::Upgrade));
-    cluster.call(cluster.leader(), Call::Members(upgrade.into()));
+    for command in [Command::Upgrade, Command::SkipAnyVersion] {
+        let upgrade = Operation::Update(ReplicatedCommand::Machine(command));
+        cluster.call(cluster.leader(), Call::Members(upgrade.into()));
+    }
     let [old, other] = followers(&cluster)[..] else { panic!() };
     for (format, sessions) in [(FORMAT - 1, 0), (FORMAT, 1)] {
         let mut cluster = cluster.clone();

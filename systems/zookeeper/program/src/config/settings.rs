@@ -52,7 +52,7 @@ const WITHOUT_EFFECT: &[(&[&str], &str)] = &[
     (
         &["initLimit", "syncLimit"],
         "catching up has no time limit, and a silent leader is replaced after 0.2 s. On a slow \
-         network or a throttled CPU, raise --election-timeout and --heartbeat-interval",
+         network or a throttled CPU, raise --election-timeout",
     ),
     (
         &[
@@ -108,12 +108,18 @@ impl Settings {
                 self.notes.push(format!("Synod needs no {}: {instead}.", given.join(" or ")));
             }
         }
+        if self.has_flag("election-timeout") && !self.has_flag("heartbeat-interval") {
+            self.add_heartbeat_interval();
+        }
         self.take_buffer();
         self.take_words();
         for unknown in self.take_all("") {
             if QUORUMS.iter().any(|start| unknown.key.starts_with(start)) {
                 self.refuse(&unknown, "a quorum is always a majority of the voters");
-            } else if server_id(&unknown.key.to_lowercase()).is_some() {
+            } else if server_id(&unknown.key.to_lowercase()).is_some()
+                && self.has_flag("standalone")
+            {
+                // ZooKeeper ignores the line too, and each server would run alone.
                 self.refuse(&unknown, "write `server` in lower case");
             } else if decides_access(&unknown.key) {
                 self.refuse(
@@ -124,6 +130,13 @@ impl Settings {
                 self.notes.push(format!("{} has no effect.", unknown.key.escape_debug()));
             }
         }
+    }
+
+    /// Adds the usual interval, or a shorter one if five do not fit into the election timeout.
+    fn add_heartbeat_interval(&mut self) {
+        const USUAL_MILLIS: u64 = 50;
+        let timeout = self.flag_value("election-timeout").and_then(|it| it.parse::<u64>().ok());
+        self.flag("heartbeat-interval", USUAL_MILLIS.min(timeout.unwrap_or(u64::MAX) / 5));
     }
 
     fn take_limits(&mut self) {

@@ -15,6 +15,7 @@ use rustls::pki_types::pem::PemObject;
 
 use super::Settings;
 use super::logins::PEER_TOKEN;
+use super::properties::Property;
 use super::servers::Servers;
 use crate::flags::ZooKeeper;
 use crate::keystore::{self, Conversion, Purpose};
@@ -193,7 +194,7 @@ impl Settings {
             let names = list.value.replace("TLSv", "TLS");
             versions.retain(|version| names.split(',').any(|name| name.trim() == *version));
             if versions.is_empty() {
-                return self.refuse(list, "it needs TLSv1.2 or TLSv1.3");
+                return self.reject_ciphers(kind, list, "it needs TLSv1.2 or TLSv1.3");
             }
         }
         if let Some(list) = &suites {
@@ -202,12 +203,21 @@ impl Settings {
             versions.retain(|version| offered.iter().any(|it| version_of(it) == Some(*version)));
             if offered.is_empty() {
                 let why = "an enabled version needs a suite of TLS 1.3, or one with ECDHE and GCM";
-                return self.refuse(list, why);
+                return self.reject_ciphers(kind, list, why);
             }
             self.flag(&format!("{}cipher-suites", kind.flag), offered.join(","));
         }
         if protocols.is_some() || suites.is_some() {
             self.flag(&format!("{}tls-versions", kind.flag), versions.join(","));
+        }
+    }
+
+    /// Refuses a list with nothing that a node offers. Peers are nodes too, so they can do without.
+    fn reject_ciphers(&mut self, kind: Kind, list: &Property, why: &str) {
+        if kind.key == PEERS.key {
+            self.notes.push(format!("{} has no effect: {why}.", list.key));
+        } else {
+            self.refuse(list, why);
         }
     }
 

@@ -142,7 +142,13 @@ fn a_slip_that_would_change_the_meaning_is_named() {
     for (line, expected_code, part) in [
         ("dataLogDir=\"/logs\"", 2, "line 1, dataLogDir: write the plain path"),
         ("dataLogDir=/logs # fast", 2, "line 1, dataLogDir: write the plain path"),
-        ("Server.9=d:2888:3888", 2, "line 1, Server.9"),
+        ("Server.9=d:2888:3888", 0, "Server.9 has no effect"),
+        (
+            "sslQuorum=true\nssl.quorum.keyStore.location=k\nssl.quorum.trustStore.location=t\n\
+             ssl.quorum.ciphersuites=TLS_RSA_WITH_AES_128_CBC_SHA",
+            0,
+            "ssl.quorum.ciphersuites has no effect",
+        ),
         ("server.1=d:2888:3888", 0, "server.1 in line 1 is overridden by line 5"),
         ("4lw.commands.whitelist=ruok mntr", 0, "\"ruok mntr\" in 4lw"),
         ("skipACL=true", 0, "skipACL has no effect"),
@@ -161,4 +167,22 @@ fn a_founder_that_cannot_start_says_why_once_and_ends() {
     fs::write(&file, format!("dataDir={}\n{}", data.display(), site.lines(&[1, 2]))).unwrap();
     let (code, text) = run(&["start", file.to_str().unwrap()]);
     assert!(code == 2 && text.matches(&site.address(1, 0)).count() == 1, "{text}");
+}
+
+#[test]
+fn misspelled_lines_do_not_make_each_server_run_alone() {
+    let (code, text) = print(&ENSEMBLE.replace("server.", "Server."), "5", plain);
+    assert_eq!((code, text.contains("in lower case")), (2, true), "{text}");
+}
+
+#[test]
+fn an_election_timeout_needs_no_heartbeat_interval() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("zoo.cfg");
+    fs::write(&file, format!("clientPort=2181\ndataDir={}\n", folder.path().display())).unwrap();
+    for (timeout, interval) in [("2000", 50), ("200", 40)] {
+        let start = ["start", "--print", file.to_str().unwrap()];
+        let (_, text) = run(&[&start[..], &["--", "--election-timeout", timeout]].concat());
+        assert!(text.contains(&format!("--heartbeat-interval={interval}\n")), "{text}");
+    }
 }

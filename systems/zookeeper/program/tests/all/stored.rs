@@ -33,6 +33,15 @@ fn the_sample_of_format_3_is_served() {
     });
 }
 
+/// The sample has a log that imports a znode with version -2, and then sets its data.
+#[test]
+fn the_sample_of_format_4_is_served() {
+    serve_sample("v4", |client| {
+        let (data, stat) = client.get("/v", false).unwrap();
+        assert_eq!((&data[..], stat.version), (&b"kept"[..], 0));
+    });
+}
+
 fn serve_sample(name: &str, check: fn(&mut Client)) {
     let (copy, port) = (tempfile::tempdir().unwrap(), free_ports(1));
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(name);
