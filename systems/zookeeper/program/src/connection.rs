@@ -26,6 +26,7 @@ use crate::login::Logins;
 use crate::monitor::statistics::time_of_day;
 use crate::monitor::words;
 use crate::outbox::Item;
+use crate::records::{Buffered, write_separately};
 use crate::wire::{self, Body, Header, Hello, opcode as op};
 use crate::{audit, full_disk, reconfig};
 
@@ -72,7 +73,7 @@ async fn establish(
             serve(front, peer, reader, writer).await
         }
         Ok(Accepted::Tls(stream, subject)) => {
-            let (reader, writer) = tokio::io::split(stream);
+            let (reader, writer) = tokio::io::split(Buffered(stream));
             serve(front, Peer { remote, is_secure: true, subject, is_welcome }, reader, writer)
                 .await
         }
@@ -122,9 +123,11 @@ where
             mask = Some(i64::from_be_bytes(bytes));
         }
         writer.write_all(words::answer(&word, mask, front).await.as_bytes()).await?;
+        writer.flush().await?;
         return frames.linger(writer).await;
     }
     if !peer.is_welcome || !front.node.status().is_ready() {
+        front.count(|it| it.early_connections += u64::from(!front.node.status().is_ready()));
         return Ok(());
     }
     let hello = Hello::decode(timeout(HANDSHAKE_TIMEOUT, frames.next()).await.map_err(late)??);
@@ -362,9 +365,13 @@ impl Connection<'_> {
         loop {
             self.link.outbox.take(&mut items).await;
             let responses = self.encode(&mut items, &mut bytes);
-            writer.write_all(&bytes).await?;
-            let Some(responses) = responses else { return Ok(()) };
+            if self.link.is_secure {
+                write_separately(writer, &bytes).await?;
+            } else {
+                writer.write_all(&bytes).await?;
+            }
             writer.flush().await?;
+            let Some(responses) = responses else { return Ok(()) };
             self.window.borrow_mut().release(responses);
             self.has_room.notify_one();
             bytes.clear();

@@ -9,12 +9,15 @@ mod logins;
 mod migration;
 mod monitoring;
 mod operators;
+mod records;
 mod requests;
 mod rolling;
+mod scaling;
 mod site;
 mod standalone;
 mod stored;
 mod stores;
+mod tls;
 
 use std::process::Command;
 
