@@ -14,7 +14,7 @@ use hyper::header::{CONNECTION, HeaderValue};
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
-use hyper::{Request, Response, Version};
+use hyper::{Method, Request, Response, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use mesh_policy::Outcome;
 use tokio::io::AsyncReadExt;
@@ -198,7 +198,8 @@ fn begin<'a>(
     let route = table.route(host.as_ref())?;
     headers::count_hop(&mut request);
     let upgrade = request.extensions.remove::<OnUpgrade>();
-    let upgrade = upgrade.map(|client| Upgrade { client, session: session.clone() });
+    let is_connect = request.method == Method::CONNECT;
+    let upgrade = upgrade.map(|client| Upgrade { client, session: session.clone(), is_connect });
     let upload = Upload::of(CheckedBody::new(body, request.version), route.settings.retry_buffer);
     let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
     if let Some(original) = original {

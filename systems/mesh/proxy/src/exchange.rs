@@ -272,7 +272,7 @@ impl Exchange<'_> {
         if let Some(upgrade) = self.upgrade.take()
             && let Some(instance) = head.extensions.remove::<OnUpgrade>()
         {
-            tokio::spawn(upgrade.join(instance, place));
+            tokio::spawn(upgrade.join(instance, place, self.route.clone()));
         }
         Response::from_parts(head, ResponseBody::whole(Bytes::new(), None))
     }

@@ -59,8 +59,7 @@ pub fn load(folder: &Path, allowed: &[String]) -> Result<(String, Arc<Credential
     let mut policy = TlsPolicy::default();
     policy.allowed_callers.hosts = allowed.iter().map(|name| host(name)).collect();
     let credentials = Credentials::load_with(files, policy).map_err(|error| error.to_string())?;
-    let names = CertificateDer::from_pem_file(&certificate).map(|it| services_of(&it));
-    let name = names.unwrap_or_default().into_iter().next();
+    let name = read_certificate(&certificate).and_then(|it| services_of(&it).into_iter().next());
     let unnamed = || format!("{} is for no host NAME{DOMAIN}", certificate.display());
     Ok((name.ok_or_else(unnamed)?, Arc::new(credentials)))
 }
@@ -77,6 +76,18 @@ pub fn issue(authority: &Path, service: &str, days: u32) -> Result<PathBuf, Stri
     let failed = |why: crate::BoxError| format!("cannot issue into {}: {why}", folder.display());
     write_certificate(authority, &folder, service, days.min(MAX_DAYS)).map_err(failed)?;
     Ok(folder)
+}
+
+/// Returns the first certificate in a file, unless the file is unreadable or invalid.
+pub fn read_certificate(file: &Path) -> Option<CertificateDer<'static>> {
+    read_certificates(file)?.into_iter().next()
+}
+
+/// Returns the certificates in a file, if it is valid and has any.
+pub(crate) fn read_certificates(file: &Path) -> Option<Vec<CertificateDer<'static>>> {
+    let text = read_pem(file).ok()?;
+    let certificates = CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>();
+    certificates.ok().filter(|certificates| !certificates.is_empty())
 }
 
 /// Returns the host name in the certificate of a service.
@@ -108,13 +119,13 @@ fn write_certificate(
     if !root_file.exists() {
         replace(&root_file, &root.self_signed(&root_key)?.pem())?;
     }
-    let root_der = CertificateDer::from_pem_file(&root_file)?;
+    let root_der = CertificateDer::from_pem_slice(&read_pem(&root_file)?)?;
     if Certificate::parse(&root_der).is_ok_and(|it| it.common_name() != Some(AUTHORITY)) {
         return Err("its ca.pem is another issuer's: issue with that one's tools".into());
     }
     for name in ["ca.pem", "cert.pem"] {
         let file = folder.join(name);
-        if file.exists() && !is_issued_by(&fs::read(&file)?, &root_der) {
+        if file.exists() && !is_issued_by(&read_pem(&file)?, &root_der) {
             return Err(format!("its {name} is another issuer's: move that file away").into());
         }
     }
@@ -155,7 +166,13 @@ fn key(file: &Path) -> Result<KeyPair, crate::BoxError> {
     if !file.exists() {
         replace(file, &KeyPair::generate()?.serialize_pem())?;
     }
-    Ok(KeyPair::from_pem(&fs::read_to_string(file)?)?)
+    Ok(KeyPair::from_pem(str::from_utf8(&read_pem(file)?)?)?)
+}
+
+/// Reads a file without the byte-order mark of some editors, which would hide its first section.
+fn read_pem(file: &Path) -> std::io::Result<Vec<u8>> {
+    let bytes = fs::read(file)?;
+    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
 }
 
 /// Writes a private file so that a reader or a crash sees the old content or the new one.

@@ -17,6 +17,7 @@
 //! | `pool` | connections to one instance |
 //! | `tunnel` | TCP, and connections after an upgrade |
 //! | `identity` | the certificates of services |
+//! | `trust` | closes connections whose certificates are no longer trusted |
 //! | `trace` | the spans of requests and attempts |
 //! | `admin` | metrics and the state of the breakers |
 
@@ -39,6 +40,7 @@ mod socket;
 mod splice;
 mod target;
 mod trace;
+mod trust;
 mod tunnel;
 mod upload;
 
@@ -48,6 +50,7 @@ use std::time::Duration;
 pub use port::{MAX_CONNECTIONS, Port};
 pub use route::{Direction, Protocol, Route, Settings};
 pub use routing::Routing;
+pub use trust::Trust;
 
 /// The largest head of a request or a response, in bytes: twice what most servers take.
 const MAX_HEAD: usize = 64 << 10;

@@ -23,6 +23,7 @@ use crate::problem::{Problem, cause};
 use crate::route::{Route, Settings};
 use crate::socket::Socket;
 use crate::splice::{Replacement, Splice, Spliced};
+use crate::trust::Guarded;
 use crate::upload::RequestBody;
 use crate::{CONNECTION_WINDOW, MAX_HEAD, WINDOW, identity, lock};
 
@@ -206,7 +207,8 @@ impl Pool {
         let connector = connector.with_alpn(Vec::from_iter(alpn.map(<[u8]>::to_vec)));
         let stream =
             connector.connect(name, stream).await.map_err(|error| failed(cause(&error)))?;
-        Ok(Socket::new(TlsStream::from(stream), settings.stall_timeout))
+        let stream = Guarded::new(TlsStream::from(stream), settings.trust.as_ref());
+        Ok(Socket::new(stream, settings.stall_timeout))
     }
 
     fn unreachable(&self, error: &'static str, why: impl std::fmt::Display) -> Problem {

@@ -17,6 +17,7 @@ use tracing::warn;
 use crate::route::Route;
 use crate::routing::{Routing, Session, Table};
 use crate::socket::Socket;
+use crate::trust::Guarded;
 use crate::{LOG, client, identity, trace, tunnel};
 
 /// The most connections to one port: sixteen callers that each fill a default bulkhead.
@@ -101,7 +102,8 @@ async fn handshake(
     match credentials.clone().acceptor().accept(stream).await {
         Ok(stream) => {
             let names = identity::services_of(client_certificate(&stream)?);
-            Some((Socket::new(TlsStream::from(stream), table.stall_timeout()), Some(names)))
+            let stream = Guarded::new(TlsStream::from(stream), table.trust());
+            Some((Socket::new(stream, table.stall_timeout()), Some(names)))
         }
         // A health check connects, and leaves at once.
         Err(error) if error.kind() != io::ErrorKind::PermissionDenied => None,
@@ -116,7 +118,9 @@ async fn handshake(
 async fn relay(route: &Arc<Route>, client: Socket, session: &Session) {
     let mut span = trace::tunnel(&route.settings);
     match tunnel::open(route).await {
-        Ok((instance, place)) => tunnel::join(client, instance, &place, session).await,
+        Ok((instance, place)) => {
+            tunnel::join(client, instance, &place, session.until_revoked()).await
+        }
         Err(problem) => {
             route.report(problem.error, &problem.why);
             span.fail(&problem.why);

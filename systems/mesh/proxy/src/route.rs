@@ -13,6 +13,7 @@ use tracing::{debug, warn};
 
 use crate::admin::Metrics;
 use crate::pool::Pool;
+use crate::trust::Trust;
 use crate::{LOG, lock};
 
 /// What the instances of a service speak.
@@ -68,6 +69,8 @@ pub struct Settings {
     pub retry_buffer: usize,
     /// The credentials for mutual TLS with the instances' proxies.
     pub tls: Option<Arc<Credentials>>,
+    /// Reviews the TLS connections to its instances and from its callers while they are open.
+    pub trust: Option<Trust>,
     /// The services that may call, if the route's port has TLS.
     pub access: Access,
     /// Whether CONNECT is passed on. A service that ignores the method would open a tunnel by
@@ -96,6 +99,7 @@ impl Settings {
             failed_timeout: Duration::from_secs(15),
             retry_buffer: 256 << 10,
             tls: None,
+            trust: None,
             access: Access::default(),
             allows_connect: direction == Direction::Outbound,
         }

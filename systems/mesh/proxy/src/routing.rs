@@ -12,6 +12,7 @@ use tracing::warn;
 use crate::LOG;
 use crate::problem::Problem;
 use crate::route::{Protocol, Route};
+use crate::trust::Trust;
 
 /// The handle that changes where a [`Port`](crate::Port) leads.
 #[derive(Clone)]
@@ -79,6 +80,11 @@ impl Table {
         self.routes.iter().map(|route| route.settings.stall_timeout).max().unwrap_or_default()
     }
 
+    /// Returns what reviews the certificates of its callers.
+    pub fn trust(&self) -> Option<&Trust> {
+        self.routes.iter().find_map(|route| route.settings.trust.as_ref())
+    }
+
     /// Counts a caller that is refused.
     pub fn count_denial(&self) {
         self.routes.iter().for_each(|route| _ = route.metrics.count_problem("caller_denied"));
@@ -141,6 +147,13 @@ impl Session {
             true
         };
         _ = self.routing.0.subscribe().wait_for(is_revoked).await;
+    }
+
+    /// Returns once the route to a service no longer passes CONNECT on.
+    pub async fn until_connect_is_refused(&self, service: &str) {
+        let refuses =
+            |it: &Arc<Route>| it.settings.service == service && !it.settings.allows_connect;
+        _ = self.routing.0.subscribe().wait_for(|table| table.routes.iter().any(refuses)).await;
     }
 
     /// Returns once the port has stopped.

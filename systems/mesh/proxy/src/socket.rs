@@ -11,7 +11,6 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
-use tokio_rustls::TlsStream;
 
 use crate::empty_frames::EmptyFrames;
 use crate::half_close::HalfClose;
@@ -19,6 +18,7 @@ use crate::interim::Interims;
 use crate::lock;
 use crate::splice::{Replacement, Splice};
 use crate::target::Targets;
+use crate::trust::Guarded;
 
 /// The time for which the input of a client of HTTP/1.1 is discarded after the last response.
 /// Closing at once could reset the connection before the client has read that (RFC 9112, 9.6).
@@ -40,9 +40,9 @@ impl Transport for TcpStream {
     }
 }
 
-impl Transport for TlsStream<TcpStream> {
+impl Transport for Guarded {
     fn tcp(&self) -> &TcpStream {
-        self.get_ref().0
+        self.socket()
     }
 }
 

@@ -22,14 +22,22 @@ const BUFFER: (usize, usize) = (4 << 10, 64 << 10);
 pub struct Upgrade {
     pub client: OnUpgrade,
     pub session: Arc<Session>,
+    pub is_connect: bool,
 }
 
 impl Upgrade {
     /// Joins it with that of an instance, once both have switched protocols.
-    pub async fn join(self, instance: OnUpgrade, place: Place) {
-        let Upgrade { client, session } = self;
+    pub async fn join(self, instance: OnUpgrade, place: Place, route: Arc<Route>) {
+        let Upgrade { client, session, is_connect } = self;
+        let revoked = async {
+            tokio::select! {
+                biased;
+                () = session.until_revoked() => {}
+                () = session.until_connect_is_refused(&route.settings.service), if is_connect => {}
+            }
+        };
         if let (Some(client), Some(instance)) = tokio::join!(socket(client), socket(instance)) {
-            join(client, instance, &place, &session).await;
+            join(client, instance, &place, revoked).await;
         }
     }
 }
@@ -50,7 +58,12 @@ pub async fn open(route: &Arc<Route>) -> Result<(Socket, Place), Problem> {
 /// Copies until both directions have ended. The end of one is passed on while the other goes on.
 /// An error, too long a silence in both directions, or the end of the caller's admission resets
 /// both connections.
-pub async fn join(client: Socket, instance: Socket, place: &Place, session: &Session) {
+pub async fn join(
+    client: Socket,
+    instance: Socket,
+    place: &Place,
+    revoked: impl Future<Output = ()>,
+) {
     let ((mut from_client, mut to_client), (mut from_instance, mut to_instance)) =
         (split(client), split(instance));
     let moved = Mutex::new(Instant::now());
@@ -58,7 +71,7 @@ pub async fn join(client: Socket, instance: Socket, place: &Place, session: &Ses
     let down = copy(&mut from_instance, &mut to_client, &moved);
     let is_complete = tokio::select! {
         biased;
-        () = session.until_revoked() => false,
+        () = revoked => false,
         result = async { tokio::try_join!(up, down) } => result.is_ok(),
         () = place.wait_until_idle(|| *lock(&moved)) => false,
     };

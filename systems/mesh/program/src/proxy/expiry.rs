@@ -1,13 +1,12 @@
-//! Warns before a proxy's certificate expires. Nothing renews it by itself, and open connections
-//! hide its end until the next handshake fails.
+//! Warns before a proxy's certificate expires. Nothing renews it by itself.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use mesh_proxy::identity;
 use node::tls::Certificate;
 use tokio::time::sleep;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
+use tokio_rustls::rustls::pki_types::UnixTime;
 use tracing::warn;
 
 /// The days before the end at which the warnings begin.
@@ -33,7 +32,7 @@ pub async fn watch(file: PathBuf) {
 /// Returns false for an unreadable file, which the next handshake reports.
 fn ends_soon(file: &Path) -> bool {
     let later = Duration::from_secs(UnixTime::now().as_secs() + NOTICE_DAYS * 24 * 3600);
-    let Ok(bytes) = CertificateDer::from_pem_file(file) else { return false };
+    let Some(bytes) = identity::read_certificate(file) else { return false };
     Certificate::parse(&bytes)
         .is_ok_and(|it| it.check_time(UnixTime::since_unix_epoch(later)).is_err())
 }

@@ -11,6 +11,7 @@ use mesh_proxy::{Direction, Protocol, Settings, identity};
 use node::tls::Credentials;
 use spans::Rate;
 
+use super::certificates::Certificates;
 use super::config::{Config, RouteConfig, resolve};
 
 /// The source of the settings.
@@ -25,7 +26,7 @@ pub struct Plan {
     pub listeners: BTreeMap<SocketAddr, Listener>,
     pub agents: Vec<SocketAddr>,
     pub admin: Option<SocketAddr>,
-    pub certificate: Option<PathBuf>,
+    pub certificates: Option<Certificates>,
     pub spans: Option<spans::Settings>,
     /// One line for each route.
     pub summary: Vec<String>,
@@ -66,7 +67,6 @@ impl Plan {
         let mut plan = Plan {
             agents: config.agents.iter().map(|it| resolve(it)).collect::<Result<_, _>>()?,
             admin: config.admin.as_deref().map(resolve).transpose()?,
-            certificate: config.certificates.as_ref().map(|it| folder.join(it).join("cert.pem")),
             ..Plan::default()
         };
         let allowed =
@@ -74,6 +74,9 @@ impl Plan {
         let load = |path: &PathBuf| identity::load(&folder.join(path), allowed);
         let (name, tls) = config.certificates.as_ref().map(load).transpose()?.unzip();
         plan.warnings.extend(tls.as_ref().and_then(|credentials| credentials.warning()));
+        if let (Some(path), Some(credentials)) = (&config.certificates, &tls) {
+            plan.certificates = Some(Certificates::new(folder.join(path), credentials.clone()));
+        }
         let own = name.clone().or_else(|| config.inbound.as_ref()?.service.clone());
         if let Some(route) = &config.inbound {
             let mut settings = route.settings(Direction::Inbound)?;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use commands::failure::Failure;
 use commands::service::export;
-use mesh_proxy::{Port, Route, Routing, Settings, admin};
+use mesh_proxy::{Direction, Port, Route, Routing, Settings, Trust, admin};
 use node::LimitedPort;
 use node::tls::Credentials;
 use spans::Exporter;
@@ -19,6 +19,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tracing::{info, warn};
 
+use super::certificates::Certificates;
 use super::plan::{Listener, Plan, RoutePlan};
 use super::{discovery, expiry};
 
@@ -29,8 +30,11 @@ const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Default)]
 pub struct Running {
     ports: BTreeMap<SocketAddr, OpenPort>,
-    /// The signals of closed ports. Their connections hold the receivers.
-    draining: Vec<watch::Sender<()>>,
+    /// The closed ports that may still have connections.
+    draining: Vec<OpenPort>,
+    /// The last ones that a plan has had. They outlast it, as its connections may.
+    certificates: Option<Certificates>,
+    trust: Trust,
     /// The admin port's address, and its task.
     admin: Option<(SocketAddr, JoinSet<()>)>,
     /// The routes that the admin port shows.
@@ -43,13 +47,47 @@ pub struct Running {
 struct OpenPort {
     routing: Routing,
     routes: Vec<Arc<Route>>,
+    tls: Option<Arc<Credentials>>,
+    /// Its connections hold the receivers.
     stop: watch::Sender<()>,
 }
 
 impl OpenPort {
     fn replace(&mut self, routes: Vec<Arc<Route>>, tls: Option<Arc<Credentials>>) {
-        self.routing.replace(routes.clone(), tls);
+        self.routing.replace(routes.clone(), tls.clone());
         self.routes = routes;
+        self.tls = tls;
+    }
+
+    /// Replaces its TLS connections, each after its requests in flight.
+    fn renew_connections(&mut self) {
+        let renew = |route: &Arc<Route>| match self.tls.is_some() || route.settings.tls.is_some() {
+            true => route.reconfigure(route.settings.clone()),
+            false => route.clone(),
+        };
+        self.replace(self.routes.iter().map(renew).collect(), self.tls.clone());
+    }
+
+    /// Takes the rules about callers from the routes that succeed its own at other ports.
+    fn adopt_rules(&mut self, listeners: &BTreeMap<SocketAddr, Listener>) {
+        let mut routes = self.routes.clone();
+        let mut tls = self.tls.clone();
+        for route in &mut routes {
+            let mut settings = route.settings.clone();
+            let is_inbound = settings.direction == Direction::Inbound;
+            let succeeds = |it: &&RoutePlan| {
+                it.settings.direction == settings.direction
+                    && (is_inbound || it.settings.service == settings.service)
+            };
+            let successor =
+                listeners.values().find_map(|it| Some((it, it.routes.iter().find(succeeds)?)));
+            let Some((listener, successor)) = successor else { continue };
+            settings.access = successor.settings.access.clone();
+            settings.allows_connect = successor.settings.allows_connect;
+            tls = listener.tls.clone();
+            *route = route.reconfigure(settings);
+        }
+        self.replace(routes, tls);
     }
 }
 
@@ -82,8 +120,18 @@ impl Running {
     /// Closes the ports, and returns once their calls have ended.
     pub async fn drain(&mut self) {
         self.close_ports(|_| true);
-        for stop in &self.draining {
-            stop.closed().await;
+        for port in &self.draining {
+            port.stop.closed().await;
+        }
+    }
+
+    /// Closes the connections that are no longer trusted. After a change of the files it renews
+    /// the others, so that no request is in flight when the earlier certificate expires.
+    pub fn review_certificates(&mut self) {
+        let Some(certificates) = &mut self.certificates else { return };
+        certificates.review(&self.trust);
+        if certificates.take_change() {
+            self.ports.values_mut().for_each(OpenPort::renew_connections);
         }
     }
 
@@ -96,10 +144,13 @@ impl Running {
     ) -> Result<(), Failure> {
         plan.warnings.iter().for_each(|warning| warn!(event = "warning", "{warning}"));
         self.watchers.shutdown().await;
-        if let Some(file) = plan.certificate {
-            self.watchers.spawn(expiry::watch(file));
+        if let Some(certificates) = plan.certificates {
+            self.watchers.spawn(expiry::watch(certificates.own_file()));
+            certificates.review(&self.trust);
+            self.certificates = Some(certificates);
         }
         self.close_ports(|address| !plan.listeners.contains_key(address));
+        self.draining.iter_mut().for_each(|port| port.adopt_rules(&plan.listeners));
         let mut answers = Vec::new();
         let mut waiting = Vec::new();
         for (address, Listener { routes, tls }) in plan.listeners {
@@ -126,9 +177,9 @@ impl Running {
             let port = opened.remove(&address).map_or_else(|| open(address), Ok)?;
             let (stop, stopped) = watch::channel(());
             let routing = port.routing();
-            routing.replace(routes.clone(), tls);
+            routing.replace(routes.clone(), tls.clone());
             tokio::spawn(port.serve(stopped));
-            self.ports.insert(address, OpenPort { routing, routes, stop });
+            self.ports.insert(address, OpenPort { routing, routes, tls, stop });
         }
         self.routes.send_replace(self.ports.values().flat_map(|it| it.routes.clone()).collect());
         self.admin.take_if(|(address, _)| Some(*address) != plan.admin);
@@ -146,10 +197,11 @@ impl Running {
     fn make_route(
         &mut self,
         address: SocketAddr,
-        RoutePlan { settings, instances }: RoutePlan,
+        RoutePlan { mut settings, instances }: RoutePlan,
         agents: &[SocketAddr],
         answers: &mut Vec<oneshot::Receiver<()>>,
     ) -> Arc<Route> {
+        settings.trust = Some(self.trust.clone());
         let mut earlier = self.ports.get(&address).into_iter().flat_map(|port| &port.routes);
         let is_same =
             |it: &Settings| it.service == settings.service && it.direction == settings.direction;
@@ -196,10 +248,10 @@ impl Running {
     }
 
     fn close_ports(&mut self, is_closed: impl Fn(&SocketAddr) -> bool) {
-        self.draining.retain(|stop| !stop.is_closed());
+        self.draining.retain(|port| !port.stop.is_closed());
         for (_, port) in self.ports.extract_if(.., |address, _| is_closed(address)) {
             port.stop.send_replace(());
-            self.draining.push(port.stop);
+            self.draining.push(port);
         }
     }
 

@@ -12,7 +12,7 @@ use model::NodeId;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::config::{Config, RouteConfig};
@@ -21,6 +21,9 @@ use super::running::Running;
 
 /// The time that requests in flight get after a request to stop.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time between two reviews of the certificates. The second one notices a removed authority.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The flags beside those of the route that a file replaces.
 const IN_FILE: [&str; 5] = ["agents", "admin", "certificates", "otlp_endpoint", "trace_one_in"];
@@ -123,6 +126,7 @@ async fn serve(source: Arc<Source>, plan: Plan, with_parent: bool) -> Result<(),
     loop {
         tokio::select! {
             () = lifetime.until_stop() => break,
+            () = sleep(REVIEW_INTERVAL) => running.review_certificates(),
             _ = hangups.recv() => match reload(&mut running, source.clone()).await {
                 Ok(()) => info!(event = "reload", "has reloaded its settings"),
                 Err(why) => warn!(event = "reload", "keeps its previous settings: {why}"),

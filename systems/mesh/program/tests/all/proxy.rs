@@ -1,6 +1,6 @@
 //! The commands of the proxy.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
@@ -284,4 +284,43 @@ fn a_reload_changes_ports_certificates_and_callers_and_fails_no_request() {
         assert!(get(port).contains(status), "{rule}");
     }
     assert_eq!(callee.stop().code, Some(0));
+}
+
+#[test]
+fn a_tunnel_ends_with_its_authority_and_obeys_new_rules_after_its_port_has_moved() {
+    let port = free_ports(1);
+    let root = tempfile::tempdir().unwrap();
+    let root = root.path();
+    assert_eq!(run(root, "certify shop front --authority .").0, 0);
+    assert_eq!(run(root, "certify shop --authority next").0, 0);
+    let instance = TcpListener::bind("127.0.0.1:0").unwrap();
+    let common = "protocol = 'tcp'\nconnect_timeout = 'none'\n";
+    let shop = |listen: u16| {
+        let to = instance.local_addr().unwrap();
+        let route = format!("listen = '127.0.0.1:{listen}'\nto = ['{to}']\n{common}");
+        format!("certificates = 'shop'\n[inbound]\n{route}")
+    };
+    let file = root.join("shop.toml");
+    std::fs::write(&file, shop(port + 1)).unwrap();
+    let mut callee = start(&format!("proxy --config {}", file.display()));
+    let _caller = start(&format!(
+        "proxy --listen 127.0.0.1:{port} --service shop --to 127.0.0.1:{} --protocol tcp \
+         --connect-timeout none --certificates {}",
+        port + 1,
+        root.join("front").display()
+    ));
+    let assert_ends_after = |change: &mut dyn FnMut()| {
+        let mut client = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        client.set_read_timeout(Some(DEADLINE)).unwrap();
+        let _server = instance.accept().unwrap();
+        change();
+        assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
+    };
+    let moved = shop(port + 2) + "deny = ['front']";
+    assert_ends_after(&mut || reload(&mut callee, &file, &moved, "has reloaded"));
+    reload(&mut callee, &file, &shop(port + 1), "has reloaded");
+    assert_ends_after(&mut || {
+        std::fs::copy(root.join("next/ca.pem"), root.join("shop/ca.pem")).unwrap();
+    });
+    callee.wait_for("no longer has its authority");
 }

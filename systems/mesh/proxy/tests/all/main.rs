@@ -11,3 +11,4 @@ mod support;
 mod tls;
 mod trace;
 mod transparency;
+mod trust;

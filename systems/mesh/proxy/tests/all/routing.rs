@@ -61,3 +61,18 @@ async fn a_caller_that_is_denied_loses_its_streams_and_tunnels_and_no_other_call
         assert_has(&mesh_proxy::admin::metrics(&[shop.route]), &["caller_denied"]);
     }
 }
+
+#[tokio::test]
+async fn a_tunnel_of_connect_ends_once_its_route_refuses_that_method() {
+    let (instance, proxy) = start(Protocol::Http);
+    let mut client = proxy.send("CONNECT a:1 HTTP/1.1\r\n\r\n").await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send("HTTP/1.1 200 OK\r\n\r\n~").await;
+    client.until("~").await;
+    for allows_connect in [true, false] {
+        let settings = Settings { allows_connect, ..settings(Protocol::Http) };
+        proxy.routing.replace(vec![proxy.route.reconfigure(settings)], None);
+        server.send("!").await;
+        assert_eq!(client.reaches(b'!').await, allows_connect);
+    }
+}
