@@ -1,13 +1,15 @@
 //! Streams of bytes in both directions: TCP, and connections of HTTP after an upgrade.
 
-use std::io;
+use std::io::{self, ErrorKind};
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use mesh_policy::Outcome;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::lock;
 use crate::problem::Problem;
@@ -18,11 +20,31 @@ use crate::socket::Socket;
 /// The buffer of each direction grows from the first size to the second while reads fill it.
 const BUFFER: (usize, usize) = (4 << 10, 64 << 10);
 
+/// The time for passing on what an end has sent before it stopped reading. A server that refuses
+/// a large message says why, and closes while its client still writes.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// The connection of a client that has asked for another protocol.
 pub struct Upgrade {
     pub client: OnUpgrade,
     pub session: Arc<Session>,
     pub is_connect: bool,
+}
+
+/// What the two directions of a tunnel share.
+struct Progress {
+    /// When the last bytes have left.
+    moved: Instant,
+    /// Whether a write has met a reset. The system reports that once, and reads then just end.
+    was_reset: bool,
+}
+
+/// How one direction has ended.
+#[derive(PartialEq, Eq)]
+enum End {
+    Complete,
+    Unreadable,
+    Unwritable,
 }
 
 impl Upgrade {
@@ -64,16 +86,31 @@ pub async fn join(
     place: &Place,
     revoked: impl Future<Output = ()>,
 ) {
-    let ((mut from_client, mut to_client), (mut from_instance, mut to_instance)) =
-        (split(client), split(instance));
-    let moved = Mutex::new(Instant::now());
-    let up = copy(&mut from_client, &mut to_instance, &moved);
-    let down = copy(&mut from_instance, &mut to_client, &moved);
+    let (mut from_client, mut to_client) = split(client);
+    let (mut from_instance, mut to_instance) = split(instance);
+    let progress = Mutex::new(Progress { moved: Instant::now(), was_reset: false });
+    let copying = async {
+        let mut up = pin!(copy(&mut from_client, &mut to_instance, &progress));
+        let mut down = pin!(copy(&mut from_instance, &mut to_client, &progress));
+        let (first, other) = tokio::select! {
+            biased;
+            end = &mut up => (end, down),
+            end = &mut down => (end, up),
+        };
+        match first {
+            End::Complete => other.await == End::Complete,
+            End::Unreadable => false,
+            End::Unwritable => {
+                _ = timeout(DRAIN_TIMEOUT, other).await;
+                false
+            }
+        }
+    };
     let is_complete = tokio::select! {
         biased;
         () = revoked => false,
-        result = async { tokio::try_join!(up, down) } => result.is_ok(),
-        () = place.wait_until_idle(|| *lock(&moved)) => false,
+        is_complete = copying => is_complete,
+        () = place.wait_until_idle(|| lock(&progress).moved) => false,
     };
     if !is_complete {
         from_client.unsplit(to_client).abort();
@@ -84,23 +121,33 @@ pub async fn join(
 async fn copy(
     from: &mut ReadHalf<Socket>,
     to: &mut WriteHalf<Socket>,
-    moved: &Mutex<Instant>,
-) -> io::Result<()> {
+    progress: &Mutex<Progress>,
+) -> End {
     let mut buffer = vec![0; BUFFER.0];
     loop {
-        let count = from.read(&mut buffer).await?;
+        let Ok(count) = from.read(&mut buffer).await else { return End::Unreadable };
         if count == 0 {
+            if lock(progress).was_reset {
+                return End::Unreadable;
+            }
             // It fails if that end has closed already, and the other direction then ends by itself.
             _ = to.shutdown().await;
-            return Ok(());
+            return End::Complete;
         }
-        to.write_all(&buffer[..count]).await?;
-        to.flush().await?;
-        *lock(moved) = Instant::now();
+        if let Err(error) = send(to, &buffer[..count]).await {
+            lock(progress).was_reset |= error.kind() == ErrorKind::ConnectionReset;
+            return End::Unwritable;
+        }
+        lock(progress).moved = Instant::now();
         if count == buffer.len() {
             buffer.resize(BUFFER.1.min(4 * count), 0);
         }
     }
+}
+
+async fn send(to: &mut WriteHalf<Socket>, bytes: &[u8]) -> io::Result<()> {
+    to.write_all(bytes).await?;
+    to.flush().await
 }
 
 async fn socket(upgrade: OnUpgrade) -> Option<Socket> {

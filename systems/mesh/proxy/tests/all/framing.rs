@@ -28,6 +28,22 @@ async fn a_refusal_arrives_although_the_instance_has_closed_during_the_upload() 
 }
 
 #[tokio::test]
+async fn a_refusal_arrives_although_the_instance_has_reset_a_tunnel() {
+    let (instance, proxy) = start(Protocol::Tcp);
+    for _ in 0..4 {
+        let mut client = proxy.send("?").await;
+        let (server, _) = instance.receive("?").await;
+        // The proxy runs on this thread, so it finds the data, the refusal and the reset together.
+        client.0.try_write(b"more").unwrap();
+        server.0.try_write(b"refused").unwrap();
+        socket2::SockRef::from(&server.0).set_linger(Some(std::time::Duration::ZERO)).unwrap();
+        drop(server);
+        client.until("refused").await;
+        assert_eq!(client.rest().await, None);
+    }
+}
+
+#[tokio::test]
 async fn a_response_that_ends_with_its_connection_gets_an_end_of_its_own() {
     let (instance, proxy) = start(Protocol::Http);
     let mut client = proxy.send(GET).await;
