@@ -1,5 +1,6 @@
 //! Streams of bytes in both directions: TCP, and connections of HTTP after an upgrade.
 
+use std::convert::Infallible;
 use std::io::{self, ErrorKind};
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
@@ -9,6 +10,7 @@ use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use mesh_policy::Outcome;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
 use crate::lock;
@@ -86,9 +88,26 @@ pub async fn join(
     place: &Place,
     revoked: impl Future<Output = ()>,
 ) {
+    let progress = Arc::new(Mutex::new(Progress { moved: Instant::now(), was_reset: false }));
+    let (_permit, withdrawn) = oneshot::channel();
+    // The copying has a task of its own, so that a message polls no timer and no shared signal.
+    let task = tokio::spawn(relay(client, instance, progress.clone(), withdrawn));
+    tokio::select! {
+        () = revoked => {}
+        _ = task => {}
+        () = place.wait_until_idle(|| lock(&progress).moved) => {}
+    }
+}
+
+/// Copies in both directions, at most until the sender of `withdrawn` is dropped.
+async fn relay(
+    client: Socket,
+    instance: Socket,
+    progress: Arc<Mutex<Progress>>,
+    withdrawn: oneshot::Receiver<Infallible>,
+) {
     let (mut from_client, mut to_client) = split(client);
     let (mut from_instance, mut to_instance) = split(instance);
-    let progress = Mutex::new(Progress { moved: Instant::now(), was_reset: false });
     let copying = async {
         let mut up = pin!(copy(&mut from_client, &mut to_instance, &progress));
         let mut down = pin!(copy(&mut from_instance, &mut to_client, &progress));
@@ -108,9 +127,8 @@ pub async fn join(
     };
     let is_complete = tokio::select! {
         biased;
-        () = revoked => false,
+        _ = withdrawn => false,
         is_complete = copying => is_complete,
-        () = place.wait_until_idle(|| lock(&progress).moved) => false,
     };
     if !is_complete {
         from_client.unsplit(to_client).abort();
