@@ -15,7 +15,7 @@
 //! | `target`, `splice`, `interim` | the parts of HTTP/1.1 that `hyper` does not carry |
 //! | `incoming`, `empty_frames` | resets and empty frames of HTTP/2 that `hyper` misreads |
 //! | `pool` | connections to one instance |
-//! | `tunnel` | TCP, and connections after an upgrade |
+//! | `tunnel`, `relay` | TCP, and connections after an upgrade |
 //! | `identity` | the certificates of services |
 //! | `trust` | closes connections whose certificates are no longer trusted |
 //! | `trace` | the spans of requests and attempts |
@@ -34,6 +34,7 @@ mod interim;
 mod pool;
 mod port;
 mod problem;
+mod relay;
 mod route;
 mod routing;
 mod socket;

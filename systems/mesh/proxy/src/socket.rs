@@ -157,6 +157,11 @@ impl Socket {
         _ = SockRef::from(self.transport.tcp()).set_linger(Some(Duration::ZERO));
     }
 
+    /// Returns whether a reset or TCP's keepalive has shown that the other end is gone.
+    pub fn is_gone(&self) -> bool {
+        !matches!(self.transport.tcp().take_error(), Ok(None))
+    }
+
     /// Writes the rest of the interim responses that have begun.
     fn poll_interim(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.interim.is_empty() {

@@ -73,3 +73,17 @@ async fn a_half_close_within_a_body_fails_the_request() {
     client.0.shutdown().await.unwrap();
     assert_has(&client.until(".\n").await, &["400", "incomplete"]);
 }
+
+#[tokio::test]
+async fn a_tunnel_frees_its_place_once_its_half_closed_instance_is_gone() {
+    let (instance, proxy) = start(Protocol::Tcp);
+    let mut client = proxy.send("").await;
+    let mut server = instance.accept().await;
+    server.send("bye").await;
+    server.0.shutdown().await.unwrap();
+    assert_eq!(client.rest().await.unwrap(), "bye");
+    // The system answers a keepalive for a socket that it has forgotten in the same way.
+    socket2::SockRef::from(&server.0).set_linger(Some(std::time::Duration::ZERO)).unwrap();
+    drop(server);
+    proxy.wait_until_idle().await;
+}
