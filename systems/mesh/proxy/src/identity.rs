@@ -86,7 +86,8 @@ pub fn read_certificate(file: &Path) -> Option<CertificateDer<'static>> {
 /// Returns the certificates in a file, if it is valid and has any.
 pub(crate) fn read_certificates(file: &Path) -> Option<Vec<CertificateDer<'static>>> {
     let text = read_pem(file).ok()?;
-    let certificates = CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>();
+    let certificates =
+        CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>();
     certificates.ok().filter(|certificates| !certificates.is_empty())
 }
 
@@ -119,13 +120,13 @@ fn write_certificate(
     if !root_file.exists() {
         replace(&root_file, &root.self_signed(&root_key)?.pem())?;
     }
-    let root_der = CertificateDer::from_pem_slice(&read_pem(&root_file)?)?;
+    let root_der = CertificateDer::from_pem_slice(read_pem(&root_file)?.as_bytes())?;
     if Certificate::parse(&root_der).is_ok_and(|it| it.common_name() != Some(AUTHORITY)) {
         return Err("its ca.pem is another issuer's: issue with that one's tools".into());
     }
     for name in ["ca.pem", "cert.pem"] {
         let file = folder.join(name);
-        if file.exists() && !is_issued_by(&read_pem(&file)?, &root_der) {
+        if file.exists() && !is_issued_by(read_pem(&file)?.as_bytes(), &root_der) {
             return Err(format!("its {name} is another issuer's: move that file away").into());
         }
     }
@@ -135,7 +136,7 @@ fn write_certificate(
     own.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     let own = own.signed_by(&key(&folder.join("key.pem"))?, &Issuer::new(root, root_key))?;
-    replace(&folder.join("ca.pem"), &fs::read_to_string(&root_file)?)?;
+    replace(&folder.join("ca.pem"), &read_pem(&root_file)?)?;
     Ok(replace(&folder.join("cert.pem"), &own.pem())?)
 }
 
@@ -166,13 +167,13 @@ fn key(file: &Path) -> Result<KeyPair, crate::BoxError> {
     if !file.exists() {
         replace(file, &KeyPair::generate()?.serialize_pem())?;
     }
-    Ok(KeyPair::from_pem(str::from_utf8(&read_pem(file)?)?)?)
+    Ok(KeyPair::from_pem(&read_pem(file)?)?)
 }
 
-/// Reads a file without the byte-order mark of some editors, which would hide its first section.
-fn read_pem(file: &Path) -> std::io::Result<Vec<u8>> {
-    let bytes = fs::read(file)?;
-    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
+/// Reads a file without the byte-order marks of some editors. Each would hide the section after it,
+/// and joined files can have several.
+fn read_pem(file: &Path) -> std::io::Result<String> {
+    Ok(String::from_utf8_lossy(&fs::read(file)?).replace('\u{feff}', ""))
 }
 
 /// Writes a private file so that a reader or a crash sees the old content or the new one.

@@ -76,7 +76,7 @@ async fn either_side_ends_a_call_once_the_authority_of_the_other_is_removed() {
             trust.review(&files[side], UnixTime::now());
         };
         let own = &authorities[side];
-        let only_needed = format!("\u{feff}{}", authorities[1 - side]);
+        let only_needed = format!("\u{feff}\n\u{feff}{}", authorities[1 - side]);
         for text in [&both, own, &only_needed, &only_needed, "", "", own] {
             review(text);
             call.assert_is_open().await;
