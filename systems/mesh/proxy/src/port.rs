@@ -9,7 +9,7 @@ use net::LimitedPort;
 use net::tls::client_certificate;
 use node::tls::Credentials;
 use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::interval;
 use tokio_rustls::TlsStream;
 use tracing::warn;
@@ -63,13 +63,23 @@ impl Port {
                 _ = stop.changed() => return,
             };
             let Some(permit) = permit else { continue };
-            let serving = serve_connection(self.routing(), stream, stop.clone());
-            tokio::spawn(async move {
-                serving.await;
-                drop(permit);
-            });
+            spawn_connection(self.routing(), stream, stop.clone(), permit);
         }
     }
+}
+
+/// Starts the task of a connection. It must be neither `async` nor generic: the compiler would then
+/// build the whole path of a request in the calling crate, without this crate's optimisation.
+fn spawn_connection(
+    routing: Routing,
+    stream: TcpStream,
+    stop: watch::Receiver<()>,
+    permit: OwnedSemaphorePermit,
+) {
+    tokio::spawn(async move {
+        serve_connection(routing, stream, stop).await;
+        drop(permit);
+    });
 }
 
 async fn serve_connection(routing: Routing, stream: TcpStream, stop: watch::Receiver<()>) {
