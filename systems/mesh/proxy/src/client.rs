@@ -134,8 +134,10 @@ impl Http1Client {
         let method = request.method().clone();
         let may_switch = headers::may_switch(&request);
         let table = self.session.table();
-        let exchange = begin(&self.session, &table, request, Some(&self));
-        let mut response = answer(&self.session, exchange).await;
+        let mut response = {
+            let mut exchange = begin(&self.session, &table, request, Some(&self));
+            answer(&self.session, &mut exchange).await
+        };
         self.interims.finish().await;
         if !headers::has_switched(&method, response.status()) {
             if may_switch {
@@ -169,11 +171,13 @@ async fn serve_http2(session: Arc<Session>, socket: Socket, closing: oneshot::Re
     let service = service_fn(move |request| {
         let session = session.clone();
         let turns = turns.clone();
-        async move {
+        // Spawning a stream's task moves its future a dozen times.
+        Box::pin(async move {
             let _turn = turns.acquire().await;
             let table = session.table();
-            Ok::<_, Infallible>(answer(&session, begin(&session, &table, request, None)).await)
-        }
+            let mut exchange = begin(&session, &table, request, None);
+            Ok::<_, Infallible>(answer(&session, &mut exchange).await)
+        })
     });
     let mut builder = http2::Builder::new(TokioExecutor::new());
     builder.max_concurrent_streams(MAX_STREAMS).max_header_list_size(MAX_HEAD as u32);
@@ -220,9 +224,9 @@ fn begin<'a>(
 /// Returns the response of the service, or else one of the proxy.
 async fn answer(
     session: &Session,
-    mut exchange: Result<Exchange<'_>, Problem>,
+    exchange: &mut Result<Exchange<'_>, Problem>,
 ) -> Response<ResponseBody> {
-    let exchange = match &mut exchange {
+    let exchange = match exchange {
         Ok(exchange) => exchange,
         Err(problem) => return problem.response(None),
     };
