@@ -2,6 +2,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
@@ -13,7 +14,7 @@ use hyper::{Method, Request, Response, StatusCode, Version};
 use mesh_policy::{Attempt, Dialing, Outcome, UNLIMITED, is_idempotent};
 use spans::Span;
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::download::{Download, ResponseBody};
 use crate::headers::{self, Head, UNSENT};
@@ -28,6 +29,9 @@ use crate::upload::{Progress, RequestBody, Upload};
 
 /// The largest body that [`Route::fetch`] reads.
 const MAX_FETCHED: usize = 16 << 20;
+
+/// The longest single wait for a response. Adding an unlimited time to an instant would overflow.
+const MAX_WAIT: Duration = Duration::from_secs(24 * 3600);
 
 /// A request on its way through a route.
 pub struct Exchange<'a> {
@@ -152,11 +156,13 @@ impl Exchange<'_> {
         // Either end may begin to hold an upload up at any time.
         let interval = idle_timeout.min(stall_timeout).min(failed_timeout);
         let mut next_check = if self.upload.is_some() { interval } else { failed_timeout };
+        let mut checked = began;
         loop {
-            let wait = next_check.min(deadline.saturating_duration_since(Instant::now()));
-            if let Ok(result) = timeout(wait, &mut sending).await {
+            let wait = next_check.min(deadline.saturating_duration_since(checked)).min(MAX_WAIT);
+            if let Ok(result) = timeout_at(checked + wait, &mut sending).await {
                 return result.map_err(|problem| self.blame(problem));
             }
+            checked = Instant::now();
             let Some(upload) = &self.upload else {
                 next_check = place.grace(began, failed_timeout);
                 if next_check.is_zero() || deadline <= Instant::now() {
