@@ -14,7 +14,7 @@ use hyper::header::{CONNECTION, HeaderValue};
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
-use hyper::{Request, Response, Version};
+use hyper::{Method, Request, Response, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use mesh_policy::Outcome;
 use tokio::io::AsyncReadExt;
@@ -134,8 +134,10 @@ impl Http1Client {
         let method = request.method().clone();
         let may_switch = headers::may_switch(&request);
         let table = self.session.table();
-        let exchange = begin(&self.session, &table, request, Some(&self));
-        let mut response = answer(&self.session, exchange).await;
+        let mut response = {
+            let mut exchange = begin(&self.session, &table, request, Some(&self));
+            answer(&self.session, &mut exchange).await
+        };
         self.interims.finish().await;
         if !headers::has_switched(&method, response.status()) {
             if may_switch {
@@ -169,11 +171,13 @@ async fn serve_http2(session: Arc<Session>, socket: Socket, closing: oneshot::Re
     let service = service_fn(move |request| {
         let session = session.clone();
         let turns = turns.clone();
-        async move {
+        // Spawning a stream's task moves its future a dozen times.
+        Box::pin(async move {
             let _turn = turns.acquire().await;
             let table = session.table();
-            Ok::<_, Infallible>(answer(&session, begin(&session, &table, request, None)).await)
-        }
+            let mut exchange = begin(&session, &table, request, None);
+            Ok::<_, Infallible>(answer(&session, &mut exchange).await)
+        })
     });
     let mut builder = http2::Builder::new(TokioExecutor::new());
     builder.max_concurrent_streams(MAX_STREAMS).max_header_list_size(MAX_HEAD as u32);
@@ -198,7 +202,8 @@ fn begin<'a>(
     let route = table.route(host.as_ref())?;
     headers::count_hop(&mut request);
     let upgrade = request.extensions.remove::<OnUpgrade>();
-    let upgrade = upgrade.map(|client| Upgrade { client, session: session.clone() });
+    let is_connect = request.method == Method::CONNECT;
+    let upgrade = upgrade.map(|client| Upgrade { client, session: session.clone(), is_connect });
     let upload = Upload::of(CheckedBody::new(body, request.version), route.settings.retry_buffer);
     let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
     if let Some(original) = original {
@@ -219,9 +224,9 @@ fn begin<'a>(
 /// Returns the response of the service, or else one of the proxy.
 async fn answer(
     session: &Session,
-    mut exchange: Result<Exchange<'_>, Problem>,
+    exchange: &mut Result<Exchange<'_>, Problem>,
 ) -> Response<ResponseBody> {
-    let exchange = match &mut exchange {
+    let exchange = match exchange {
         Ok(exchange) => exchange,
         Err(problem) => return problem.response(None),
     };

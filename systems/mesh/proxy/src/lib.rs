@@ -15,8 +15,9 @@
 //! | `target`, `splice`, `interim` | the parts of HTTP/1.1 that `hyper` does not carry |
 //! | `incoming`, `empty_frames` | resets and empty frames of HTTP/2 that `hyper` misreads |
 //! | `pool` | connections to one instance |
-//! | `tunnel` | TCP, and connections after an upgrade |
+//! | `tunnel`, `relay` | TCP, and connections after an upgrade |
 //! | `identity` | the certificates of services |
+//! | `trust` | closes connections whose certificates are no longer trusted |
 //! | `trace` | the spans of requests and attempts |
 //! | `admin` | metrics and the state of the breakers |
 
@@ -33,12 +34,14 @@ mod interim;
 mod pool;
 mod port;
 mod problem;
+mod relay;
 mod route;
 mod routing;
 mod socket;
 mod splice;
 mod target;
 mod trace;
+mod trust;
 mod tunnel;
 mod upload;
 
@@ -48,6 +51,7 @@ use std::time::Duration;
 pub use port::{MAX_CONNECTIONS, Port};
 pub use route::{Direction, Protocol, Route, Settings};
 pub use routing::Routing;
+pub use trust::Trust;
 
 /// The largest head of a request or a response, in bytes: twice what most servers take.
 const MAX_HEAD: usize = 64 << 10;

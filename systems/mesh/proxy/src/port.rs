@@ -9,7 +9,7 @@ use net::LimitedPort;
 use net::tls::client_certificate;
 use node::tls::Credentials;
 use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::interval;
 use tokio_rustls::TlsStream;
 use tracing::warn;
@@ -17,6 +17,7 @@ use tracing::warn;
 use crate::route::Route;
 use crate::routing::{Routing, Session, Table};
 use crate::socket::Socket;
+use crate::trust::Guarded;
 use crate::{LOG, client, identity, trace, tunnel};
 
 /// The most connections to one port: sixteen callers that each fill a default bulkhead.
@@ -62,13 +63,23 @@ impl Port {
                 _ = stop.changed() => return,
             };
             let Some(permit) = permit else { continue };
-            let serving = serve_connection(self.routing(), stream, stop.clone());
-            tokio::spawn(async move {
-                serving.await;
-                drop(permit);
-            });
+            spawn_connection(self.routing(), stream, stop.clone(), permit);
         }
     }
+}
+
+/// Starts the task of a connection. It must be neither `async` nor generic: the compiler would then
+/// build the whole path of a request in the calling crate, without this crate's optimisation.
+fn spawn_connection(
+    routing: Routing,
+    stream: TcpStream,
+    stop: watch::Receiver<()>,
+    permit: OwnedSemaphorePermit,
+) {
+    tokio::spawn(async move {
+        serve_connection(routing, stream, stop).await;
+        drop(permit);
+    });
 }
 
 async fn serve_connection(routing: Routing, stream: TcpStream, stop: watch::Receiver<()>) {
@@ -101,7 +112,8 @@ async fn handshake(
     match credentials.clone().acceptor().accept(stream).await {
         Ok(stream) => {
             let names = identity::services_of(client_certificate(&stream)?);
-            Some((Socket::new(TlsStream::from(stream), table.stall_timeout()), Some(names)))
+            let stream = Guarded::new(TlsStream::from(stream), table.trust());
+            Some((Socket::new(stream, table.stall_timeout()), Some(names)))
         }
         // A health check connects, and leaves at once.
         Err(error) if error.kind() != io::ErrorKind::PermissionDenied => None,
@@ -116,7 +128,9 @@ async fn handshake(
 async fn relay(route: &Arc<Route>, client: Socket, session: &Session) {
     let mut span = trace::tunnel(&route.settings);
     match tunnel::open(route).await {
-        Ok((instance, place)) => tunnel::join(client, instance, &place, session).await,
+        Ok((instance, place)) => {
+            tunnel::join(client, instance, &place, session.until_revoked()).await
+        }
         Err(problem) => {
             route.report(problem.error, &problem.why);
             span.fail(&problem.why);

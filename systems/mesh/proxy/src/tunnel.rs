@@ -1,35 +1,40 @@
 //! Streams of bytes in both directions: TCP, and connections of HTTP after an upgrade.
 
-use std::io;
 use std::sync::{Arc, Mutex};
 
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use mesh_policy::Outcome;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::lock;
 use crate::problem::Problem;
+use crate::relay::Relay;
 use crate::route::{Place, Route};
 use crate::routing::Session;
 use crate::socket::Socket;
-
-/// The buffer of each direction grows from the first size to the second while reads fill it.
-const BUFFER: (usize, usize) = (4 << 10, 64 << 10);
 
 /// The connection of a client that has asked for another protocol.
 pub struct Upgrade {
     pub client: OnUpgrade,
     pub session: Arc<Session>,
+    pub is_connect: bool,
 }
 
 impl Upgrade {
     /// Joins it with that of an instance, once both have switched protocols.
-    pub async fn join(self, instance: OnUpgrade, place: Place) {
-        let Upgrade { client, session } = self;
+    pub async fn join(self, instance: OnUpgrade, place: Place, route: Arc<Route>) {
+        let Upgrade { client, session, is_connect } = self;
+        let revoked = async {
+            tokio::select! {
+                biased;
+                () = session.until_revoked() => {}
+                () = session.until_connect_is_refused(&route.settings.service), if is_connect => {}
+            }
+        };
         if let (Some(client), Some(instance)) = tokio::join!(socket(client), socket(instance)) {
-            join(client, instance, &place, &session).await;
+            join(client, instance, &place, revoked).await;
         }
     }
 }
@@ -50,43 +55,20 @@ pub async fn open(route: &Arc<Route>) -> Result<(Socket, Place), Problem> {
 /// Copies until both directions have ended. The end of one is passed on while the other goes on.
 /// An error, too long a silence in both directions, or the end of the caller's admission resets
 /// both connections.
-pub async fn join(client: Socket, instance: Socket, place: &Place, session: &Session) {
-    let ((mut from_client, mut to_client), (mut from_instance, mut to_instance)) =
-        (split(client), split(instance));
-    let moved = Mutex::new(Instant::now());
-    let up = copy(&mut from_client, &mut to_instance, &moved);
-    let down = copy(&mut from_instance, &mut to_client, &moved);
-    let is_complete = tokio::select! {
-        biased;
-        () = session.until_revoked() => false,
-        result = async { tokio::try_join!(up, down) } => result.is_ok(),
-        () = place.wait_until_idle(|| *lock(&moved)) => false,
-    };
-    if !is_complete {
-        from_client.unsplit(to_client).abort();
-        from_instance.unsplit(to_instance).abort();
-    }
-}
-
-async fn copy(
-    from: &mut ReadHalf<Socket>,
-    to: &mut WriteHalf<Socket>,
-    moved: &Mutex<Instant>,
-) -> io::Result<()> {
-    let mut buffer = vec![0; BUFFER.0];
-    loop {
-        let count = from.read(&mut buffer).await?;
-        if count == 0 {
-            // It fails if that end has closed already, and the other direction then ends by itself.
-            _ = to.shutdown().await;
-            return Ok(());
-        }
-        to.write_all(&buffer[..count]).await?;
-        to.flush().await?;
-        *lock(moved) = Instant::now();
-        if count == buffer.len() {
-            buffer.resize(BUFFER.1.min(4 * count), 0);
-        }
+pub async fn join(
+    client: Socket,
+    instance: Socket,
+    place: &Place,
+    revoked: impl Future<Output = ()>,
+) {
+    let moved = Arc::new(Mutex::new(Instant::now()));
+    let (_permit, withdrawn) = oneshot::channel();
+    // The copying has a task of its own, so that a message polls no timer and no shared signal.
+    let task = tokio::spawn(Relay::new(client, instance, moved.clone()).run(withdrawn));
+    tokio::select! {
+        () = revoked => {}
+        _ = task => {}
+        () = place.wait_until_idle(|| *lock(&moved)) => {}
     }
 }
 
