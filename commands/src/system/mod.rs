@@ -42,6 +42,7 @@ mod simulated;
 mod survey;
 mod top;
 mod up;
+mod worker_watch;
 mod workers;
 mod workload;
 
@@ -63,4 +64,5 @@ pub use security::only_reads_members;
 pub use served_order::ServedOrder;
 pub use simulated::SimulatedMachine;
 pub use survey::all_members_answer;
+pub use worker_watch::watch_workers;
 pub use workers::answer_with_workers;

@@ -246,7 +246,10 @@ where
     }
 }
 
-async fn execute<M, P>(operation: OperationOf<M>, node: &Handle<P>) -> Result<WorkerReply, String>
+pub(super) async fn execute<M, P>(
+    operation: OperationOf<M>,
+    node: &Handle<P>,
+) -> Result<WorkerReply, String>
 where
     M: HasWorkers,
     P: Served<Call: From<OperationOf<M>>, Reply: TryInto<ReplicatedReply<M::Reply>>>,

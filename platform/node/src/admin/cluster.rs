@@ -1,19 +1,13 @@
 //! The reports of all members, joined into one view. Nothing here does I/O.
 
-use std::collections::BTreeMap;
-
 use model::NodeId;
 use serde_json::{Value, json};
 
 use super::finding::Finding;
-use super::load::{INTERVAL, Sample, Window};
+use super::load::{self, Window, percentiles};
 use super::profile::{Measure, Profile};
 use super::report::NodeReport;
 use super::snapshot::{Description, MemberState};
-use crate::histogram::Distribution;
-
-/// The milliseconds after the end of a sample from which all members should have recorded it.
-const SETTLING: u64 = 1000;
 
 /// A cluster as one of its nodes sees it.
 #[derive(Clone, Debug)]
@@ -105,20 +99,18 @@ impl Cluster {
             let is_size = measure.gauge().ends_with("bytes");
             Some(json!({ "label": label, "value": self.measure(*measure)?, "is_size": is_size }))
         });
+        let samples = self.reports().flat_map(|(_, report)| &report.load);
         json!({
             "system": self.description.system,
             "cluster": format!("{:016x}", self.description.cluster),
             "node": self.member(self.description.me).map(Member::name),
             "leader": self.leader().map(Member::name),
             "workers": self.measure(Measure::Replicated("registered_workers")),
+            "unasked_workers": self.unasked_workers(),
             "findings": findings,
             "figures": Vec::from_iter(figures),
             "members": Vec::from_iter(self.members.iter().map(|it| self.describe(it))),
-            "load": {
-                "requests": self.profile.requests,
-                "from": now.saturating_sub(window.millis()), "to": now, "step": window.step(),
-                "points": self.points(now),
-            },
+            "load": load::chart(self.profile.requests, samples, window, now),
         })
     }
 
@@ -132,8 +124,18 @@ impl Cluster {
 
     /// Returns the leader of the highest term that any member knows one for, unless it is down.
     pub(super) fn leader(&self) -> Option<&Member> {
-        let (_, leader) = self.reports().filter_map(|(_, it)| Some((it.term, it.leader?))).max()?;
+        // A worker hears of a change last.
+        let me = self.description.me;
+        let reports = self.reports().filter(|(it, _)| !it.is_worker() || it.state.number == me);
+        let (_, leader) = reports.filter_map(|(_, it)| Some((it.term, it.leader?))).max()?;
         self.member(leader).filter(|it| !matches!(it.contact, Contact::Down))
+    }
+
+    /// Returns the number of registered workers that are not among its members.
+    pub(super) fn unasked_workers(&self) -> i64 {
+        let registered = self.measure(Measure::Replicated("registered_workers")).unwrap_or(0);
+        let asked = self.members.iter().filter(|member| member.is_worker()).count();
+        registered.saturating_sub(asked as i64).max(0)
     }
 
     /// Returns a number for the whole cluster, unless no member has its gauge.
@@ -174,37 +176,5 @@ impl Cluster {
         });
         let MemberState { name, role, clients, .. } = &member.state;
         json!({ "name": name, "role": role, "clients": clients, "state": state, "report": report })
-    }
-
-    /// Adds the samples of all members.
-    fn points(&self, now: u64) -> Vec<Value> {
-        let mut steps: BTreeMap<u64, Vec<&Sample>> = BTreeMap::new();
-        for sample in self.reports().flat_map(|(_, report)| &report.load) {
-            if sample.at.saturating_add(INTERVAL + SETTLING) <= now {
-                steps.entry(sample.at).or_default().push(sample);
-            }
-        }
-        let point = |(at, samples): (u64, Vec<&Sample>)| {
-            let mut all = Sample::default();
-            samples.iter().for_each(|sample| all.append(sample));
-            json!({
-                "at": at,
-                "rate": samples.iter().map(|it| it.rate(it.requests.count())).sum::<f64>(),
-                "failed": samples.iter().map(|it| it.rate(it.failed)).sum::<f64>(),
-                "latency": percentiles(&all.requests),
-                "sync": percentiles(&all.syncs),
-                "size": samples.iter().map(|it| it.size).max(),
-            })
-        };
-        steps.into_iter().map(point).collect()
-    }
-}
-
-/// Returns three percentiles in microseconds, or null if nothing was counted.
-fn percentiles(durations: &Distribution) -> Value {
-    let micros = |percent| durations.percentile(percent).map(|it| it.as_micros() as u64);
-    match durations.count() {
-        0 => Value::Null,
-        _ => json!({ "p50": micros(50), "p90": micros(90), "p99": micros(99) }),
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime};
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::snapshot::millis;
 use crate::histogram::Distribution;
@@ -16,7 +17,10 @@ use crate::request_queue::lock;
 use crate::status::Status;
 
 /// The time that one sample covers, in milliseconds.
-pub(super) const INTERVAL: u64 = 5000;
+const INTERVAL: u64 = 5000;
+
+/// The milliseconds after the end of a sample from which all members should have recorded it.
+const SETTLING: u64 = 1000;
 
 const MINUTE: u64 = 60_000;
 
@@ -97,6 +101,11 @@ impl Sample {
         }
     }
 
+    /// Returns the work of a server that is no node since its start.
+    pub fn of_requests(requests: Distribution) -> Sample {
+        Sample { requests, ..Sample::default() }
+    }
+
     /// Adds a later sample of the same node.
     pub(super) fn append(&mut self, later: &Sample) {
         self.millis = self.millis.saturating_add(later.millis);
@@ -138,6 +147,13 @@ impl Load {
         }
     }
 
+    /// Returns the `load` in the health of a [rendered](super::console::rendered) console.
+    /// `requests` names what it counts.
+    pub fn to_json(&self, requests: &str, window: Window) -> Value {
+        let now = millis(SystemTime::now());
+        chart(requests, self.samples(window, now).iter(), window, now)
+    }
+
     /// Returns one sample for each step of a window that ends now.
     pub(super) fn samples(&self, window: Window, now: u64) -> Vec<Sample> {
         let mut steps: BTreeMap<u64, Sample> = BTreeMap::new();
@@ -168,6 +184,45 @@ impl Load {
             samples.pop_front();
         }
         samples.push_back(sample);
+    }
+}
+
+/// Adds the samples of any number of nodes, and returns them as the charts need them.
+pub(super) fn chart<'a>(
+    requests: &str,
+    samples: impl Iterator<Item = &'a Sample>,
+    window: Window,
+    now: u64,
+) -> Value {
+    let mut steps: BTreeMap<u64, Vec<&Sample>> = BTreeMap::new();
+    for sample in samples.filter(|it| it.at.saturating_add(INTERVAL + SETTLING) <= now) {
+        steps.entry(sample.at).or_default().push(sample);
+    }
+    let point = |(at, samples): (u64, Vec<&Sample>)| {
+        let mut all = Sample::default();
+        samples.iter().for_each(|sample| all.append(sample));
+        json!({
+            "at": at,
+            "rate": samples.iter().map(|it| it.rate(it.requests.count())).sum::<f64>(),
+            "failed": samples.iter().map(|it| it.rate(it.failed)).sum::<f64>(),
+            "latency": percentiles(&all.requests),
+            "sync": percentiles(&all.syncs),
+            "size": samples.iter().map(|it| it.size).max(),
+        })
+    };
+    json!({
+        "requests": requests,
+        "from": now.saturating_sub(window.millis()), "to": now, "step": window.step(),
+        "points": Vec::from_iter(steps.into_iter().map(point)),
+    })
+}
+
+/// Returns three percentiles in microseconds, or null if nothing was counted.
+pub(super) fn percentiles(durations: &Distribution) -> Value {
+    let micros = |percent| durations.percentile(percent).map(|it| it.as_micros() as u64);
+    match durations.count() {
+        0 => Value::Null,
+        _ => json!({ "p50": micros(50), "p90": micros(90), "p99": micros(99) }),
     }
 }
 

@@ -16,6 +16,7 @@
 //! or in a private network.
 
 mod activity;
+mod cache;
 mod cluster;
 pub mod console;
 mod content;
@@ -44,8 +45,9 @@ use crate::handle::Handle;
 use crate::health::Problem;
 use crate::metrics::Metrics;
 pub use activity::activity;
+pub use cache::SurveyCache;
 pub use cluster::{Cluster, Contact, Member};
-pub use content::{Content, Inspection};
+pub use content::{Content, Inspection, WorkerList};
 pub use diagnosis::diagnose;
 pub use finding::{Finding, Severity, quote};
 pub use history::{History, Totals};

@@ -26,7 +26,7 @@ pub enum Measure {
     Sum(&'static str),
 }
 
-/// A problem that exists while a measure is above zero.
+/// A problem that exists while a measure is above zero, or [while it is zero](Alert::when_zero).
 ///
 /// In its texts, `{count}` stands for the measure, and `{nodes}` for the members that add to it. In
 /// its command, `{program}`, `{clients}` and `{peers}` are the program and addresses of this node.
@@ -37,6 +37,7 @@ pub struct Alert {
     pub(super) summary: &'static str,
     pub(super) advice: &'static str,
     pub(super) command: &'static str,
+    pub(super) is_about_zero: bool,
 }
 
 impl Profile {
@@ -81,6 +82,11 @@ impl Alert {
         advice: &'static str,
         command: &'static str,
     ) -> Alert {
-        Alert { measure, severity, summary, advice, command }
+        Alert { measure, severity, summary, advice, command, is_about_zero: false }
+    }
+
+    /// Makes it a problem that exists while every member reports zero.
+    pub const fn when_zero(self) -> Alert {
+        Alert { is_about_zero: true, ..self }
     }
 }

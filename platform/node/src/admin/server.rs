@@ -2,8 +2,8 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
 
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
@@ -11,10 +11,10 @@ use net::LimitedPort;
 use net::http::{HTML, JSON, Server, TEXT};
 use serde_json::json;
 use served::Served;
-use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::activity::activity;
+use super::cache::SurveyCache;
 use super::content::Content;
 use super::diagnosis::diagnose;
 use super::history::{History, Totals};
@@ -27,11 +27,6 @@ use super::{console, metrics, survey};
 use crate::handle::Handle;
 use crate::peers::{MAX_QUESTION, Question};
 use crate::request_queue::lock;
-
-/// The time for which all browsers get the same view of the cluster.
-const CACHE_TIME: Duration = Duration::from_secs(1);
-
-const INSPECTION_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The time for a page. Its connection is closed after 10 s.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(8);
@@ -46,10 +41,9 @@ pub struct Admin<P: Served> {
     content: Content,
     history: History,
     load: Load,
-    /// The last view of the cluster for each window. Its lock lets all browsers share one survey.
-    last_surveys: [Mutex<Option<(Instant, String)>>; Window::MINUTES.len()],
+    last_surveys: SurveyCache<String>,
     /// The members that the process has last named. It names none while it hangs or waits for room.
-    last_members: std::sync::Mutex<Vec<MemberState>>,
+    last_members: Mutex<Vec<MemberState>>,
 }
 
 impl<P: Served + Send> Admin<P> {
@@ -116,20 +110,14 @@ impl<P: Served + Send> Admin<P> {
         let mut report =
             NodeReport::new(&self.description, self.node.status(), data, &self.load, window);
         report.add_snapshot(snapshot);
-        if let Some(inspect) = &self.content.inspect {
-            report.findings = timeout(INSPECTION_TIMEOUT, inspect()).await.unwrap_or_default();
-        }
+        let constants = self.content.constants.iter();
+        report.gauges.extend(constants.map(|(name, value)| (name.to_string(), *value)));
+        report.findings = self.content.findings(self.description.me).await;
         report
     }
 
     /// Returns the JSON of the whole cluster.
     async fn survey(&self, window: Window) -> String {
-        let mut last = self.last_surveys[window.index].lock().await;
-        if let Some((at, json)) = &*last
-            && at.elapsed() < CACHE_TIME
-        {
-            return json.clone();
-        }
         let Admin { description, content, node, .. } = self;
         let snapshot = self.snapshot().await;
         let own = self.report(&snapshot, window).await;
@@ -138,9 +126,7 @@ impl<P: Served + Send> Admin<P> {
         let now = millis(SystemTime::now());
         let cluster =
             survey::gather(description, content, node.detours(), members, own, window).await;
-        let json = cluster.to_json(&diagnose(&cluster), window, now).to_string();
-        *last = Some((Instant::now(), json.clone()));
-        json
+        cluster.to_json(&diagnose(&cluster), window, now).to_string()
     }
 
     async fn respond(&self, request: &Parts, remote: Option<SocketAddr>) -> Response<String> {
@@ -157,7 +143,7 @@ impl<P: Served + Send> Admin<P> {
             "/" => ok(HTML, console::overview(description.system, content)),
             "/cluster" => {
                 let window = Window::from_query(request.uri.query().unwrap_or_default());
-                ok(JSON, self.survey(window).await)
+                ok(JSON, self.last_surveys.get_or_run(window, self.survey(window)).await)
             }
             "/status" => {
                 let mut status = json!(self.snapshot().await);

@@ -22,6 +22,9 @@ const QUESTION: &str = "console?";
 /// The time for an answer. A member waits for its event loop for 1 s, and for its system for 0.5 s.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The workers that one survey asks. Each takes a thread and a connection, at most once a second.
+const MAX_WORKERS: usize = 64;
+
 /// Returns whether a question at the peer port is that of a console.
 pub fn asks_for_report(question: &[u8]) -> bool {
     question.starts_with(QUESTION.as_bytes())
@@ -45,6 +48,14 @@ pub(super) async fn gather(
     let me = description.me;
     if members.iter().all(|member| member.number != me) {
         members.push(MemberState { number: me, ..MemberState::default() });
+    }
+    if let Some(list) = &content.workers {
+        let mut workers = list();
+        // If they are too many, those that have stopped matter most.
+        workers.sort_by_key(|worker| worker.is_connected);
+        workers.truncate(MAX_WORKERS);
+        workers.sort_by_key(|worker| worker.number);
+        members.extend(workers);
     }
     let deadline = Instant::now() + TIMEOUT;
     let mut answers = Vec::new();

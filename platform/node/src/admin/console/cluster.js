@@ -1,5 +1,5 @@
 /* global element, make, count, bytes, showHealth, fillTable, stateLabel, plot, rate, latency, COLOURS */
-/* exported showCluster, chartMinutes, prepareCharts */
+/* exported showCluster, chartMinutes, prepareCharts, requestCharts, showCharts */
 
 /** The time that the charts show. */
 let chartMinutes = 5;
@@ -22,22 +22,30 @@ function prepareCharts(title, refresh) {
     make("div", { id: "charts" }), make("p", { id: "gaps", className: "note" }));
 }
 
-function showLoad({ load, members, workers }, further) {
-  const percentiles = (field) => [["p50", COLOURS.green], ["p90", COLOURS.blue], ["p99", COLOURS.amber]]
-    .map(([label, colour]) => ({ label, colour, value: (point) => point[field]?.[label] }));
+const percentileSeries = (field) => [["p50", COLOURS.green], ["p90", COLOURS.blue], ["p99", COLOURS.amber]]
+  .map(([label, colour]) => ({ label, colour, value: (point) => point[field]?.[label] }));
+
+/** Returns the charts of the rate and the latency of requests. */
+function requestCharts(load) {
   const rates = [
     { label: "answered", colour: COLOURS.blue, value: (point) => point.rate },
     { label: "timed out", colour: COLOURS.red, value: (point) => point.failed },
   ];
-  const charts = [
+  return [
     plot(`${load.requests} a second`, load, rates, rate),
-    plot(`Latency of ${load.requests.toLowerCase()}`, load, percentiles("latency"), latency),
-    plot("Syncs of the logs", load, percentiles("sync"), latency),
+    plot(`Latency of ${load.requests.toLowerCase()}`, load, percentileSeries("latency"), latency),
   ];
+}
+
+function showCharts(charts) {
   // A new chart would lose the values under the pointer.
-  if (!element("charts").querySelector(".area:hover")) element("charts").replaceChildren(...charts, ...further);
+  if (!element("charts").querySelector(".area:hover")) element("charts").replaceChildren(...charts);
+}
+
+function showLoad({ load, members, unasked_workers: workers }, further) {
+  showCharts([...requestCharts(load), plot("Syncs of the logs", load, percentileSeries("sync"), latency), ...further]);
   const missing = members.filter((member) => !member.report).map((member) => member.name);
-  if (workers) missing.push(`the workers (${workers}), whose own consoles have their load and their disks`);
+  if (workers) missing.push(`further workers (${workers}), whose own consoles have their load and their disks`);
   element("gaps").textContent = missing.length ? `The figures and charts lack ${missing.join(", ")}.` : "";
 }
 
@@ -52,7 +60,7 @@ function showNodes({ members, node, leader, cluster }) {
     ];
     if (!report) return cells;
     return [...cells, rate(report.rate), report.latency ? latency(report.latency.p99) : "–",
-      ...(hasLag ? [count(report.lag ?? 0)] : []),
+      ...(hasLag ? [report.lag === null ? "–" : count(report.lag)] : []),
       report.disk ? bytes(report.disk.free) : "–", report.memory ? bytes(report.memory) : "–",
       report.version.slice(0, 8)];
   });

@@ -1,6 +1,6 @@
 /* global element, make, heading, count, bytes */
 /* exported showHealth, showFailure, poll, getJson, fillTable, stateLabel, refreshContent, view,
-   update, showVerdict */
+   update, showVerdict, REQUEST_TIMEOUT */
 "use strict";
 
 /** The milliseconds between two requests for the same thing. */

@@ -45,9 +45,11 @@ pub fn frame(system: &str, tabs: &[Tab<'_>], body: &str, script: &str) -> String
 
 /// Returns a console without a script of its own. The browser fetches it again and again. `health`
 /// has a `summary`, the [`findings`](super::Finding), and `figures` with a `label` and a `value`.
+/// If it also has a [`load`](super::Load::to_json), the browser names its window in the query.
 pub fn rendered(system: &str, tabs: &[Tab<'_>], health: &Value, html: &str) -> String {
+    let load = if health["load"].is_null() { "" } else { "<div id='load' data-view=''></div>" };
     let health = escape(&health.to_string());
-    let body = format!("<main><div id='content' data-health='{health}'>{html}</div></main>");
+    let body = format!("<main><div id='content' data-health='{health}'>{html}</div>{load}</main>");
     frame(system, tabs, &body, include_str!("content.js"))
 }
 

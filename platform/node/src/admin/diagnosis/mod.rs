@@ -33,14 +33,14 @@ const MAX_RECENT_LEADERS: usize = 5;
 /// The letters of a commit that name a release.
 const SHORT_COMMIT: usize = 8;
 
-/// The alerts of every system with these gauges.
-const COMMON_ALERTS: &[Alert] = &[Alert::new(
+/// The alert of a cluster whose workers were not all asked.
+const STOPPED_WORKERS: Alert = Alert::new(
     Measure::Replicated("expired_workers"),
     Warning,
     "Workers that have stopped: {count}.",
     "Start them again, or remove them. This command lists them:",
     "{program} members {peers}",
-)];
+);
 
 /// Returns the problems of a cluster, the worst first.
 pub fn diagnose(cluster: &Cluster) -> Vec<Finding> {
@@ -60,8 +60,10 @@ pub fn diagnose(cluster: &Cluster) -> Vec<Finding> {
             }
         }
     }
-    let alerts = cluster.profile.alerts.iter().chain(COMMON_ALERTS);
-    findings.extend(alerts.filter_map(|it| alert(cluster, it)));
+    findings.extend(cluster.profile.alerts.iter().filter_map(|it| alert(cluster, it)));
+    if cluster.unasked_workers() > 0 {
+        findings.extend(alert(cluster, &STOPPED_WORKERS));
+    }
     findings.extend([quota, timeouts, elections, versions].iter().filter_map(|it| it(cluster)));
     findings.extend(cluster.members.iter().filter_map(unknown));
     // A removal needs a majority, and the absent member may have the last copy of some data.
@@ -109,6 +111,9 @@ fn leadership(cluster: &Cluster) -> Option<Finding> {
 
 fn absence(cluster: &Cluster, member: &Member, may_remove: bool) -> Finding {
     let name = member.name();
+    if member.is_worker() {
+        return absent_worker(cluster, member, may_remove);
+    }
     if matches!(member.contact, Contact::Silent) {
         let advice = "It is connected, so its process may hang or wait for the disk. Read its log:";
         return Finding::new(Warning, format!("{name} does not respond."))
@@ -123,6 +128,19 @@ fn absence(cluster: &Cluster, member: &Member, may_remove: bool) -> Finding {
             "If its data is lost for good, remove it, and let an empty node join:",
             removal,
         ),
+        _ => finding,
+    }
+}
+
+/// Reports a worker. No member keeps a connection to it, so a dead one looks like one that hangs.
+fn absent_worker(cluster: &Cluster, worker: &Member, may_remove: bool) -> Finding {
+    let address = worker.state.clients.join(" ");
+    let summary = format!("The worker {} at {address} does not answer.", worker.name());
+    let restart = format!("systemctl restart {}", cluster.unit);
+    let finding =
+        Finding::new(Warning, summary).suggest("On its machine, start it again:", restart);
+    match &worker.removal {
+        Some(removal) if may_remove => finding.suggest("If it is gone for good:", removal),
         _ => finding,
     }
 }
@@ -149,22 +167,30 @@ fn obstacles(cluster: &Cluster, has_leader: bool) -> Vec<Finding> {
     if !has_leader {
         reasons.remove(NO_LEADER);
     }
+    let advice = if cluster.members.iter().all(Member::is_up) {
+        "If this lasts, the log has the cause:"
+    } else {
+        "The nodes that are missing may be the cause. Otherwise the log has it:"
+    };
     let describe = |(why, names): (String, Vec<&str>)| {
         let summary = format!("{} cannot serve clients: {why}.", names.join(", "));
         Finding::new(if is_total { Critical } else { Warning }, summary)
-            .suggest("If this lasts, the log has the cause:", read_log(cluster))
+            .suggest(advice, read_log(cluster))
     };
     reasons.into_iter().map(describe).collect()
 }
 
 fn impairments(cluster: &Cluster) -> Vec<Finding> {
+    let lacks_gfs =
+        cluster.reports().all(|(_, it)| it.impairments.iter().any(|(subject, _)| subject == "gfs"));
     let describe = |((subject, why), names): ((String, String), Vec<&str>)| {
         let finding = Finding::new(Warning, format!("{}: {why}.", names.join(", ")));
         match subject.as_str() {
             "clock" => finding.suggest("Check whether the clock is synchronised:", "timedatectl"),
             "ranges" => Finding::new(Critical, finding.summary)
                 .advise("Requests for their data fail. Start the missing nodes, and remove none."),
-            "gfs" => finding.advise("Open the console of GFS, which has the cause."),
+            "gfs" => Finding::new(if lacks_gfs { Critical } else { Warning }, finding.summary)
+                .advise("Files cannot be written there. Start GFS, or open its console."),
             "chunks" => finding.suggest("Look at the disks:", "df -h"),
             _ => finding.suggest("Some requests may fail. Read the log:", read_log(cluster)),
         }
@@ -226,9 +252,18 @@ fn damage(member: &Member, report: &NodeReport) -> Option<Finding> {
 }
 
 fn alert(cluster: &Cluster, alert: &Alert) -> Option<Finding> {
-    let count = cluster.measure(alert.measure).filter(|count| *count > 0)?;
-    let adds = |it: &NodeReport| it.gauges.get(alert.measure.gauge()).is_some_and(|it| *it > 0);
-    let nodes = names(cluster, adds)?;
+    let count = cluster.measure(alert.measure)?;
+    let gauge = |it: &NodeReport| it.gauges.get(alert.measure.gauge()).copied();
+    let applies = if alert.is_about_zero {
+        // An earlier release may lack the gauge.
+        cluster.reports().all(|(_, report)| gauge(report) == Some(0))
+    } else {
+        count > 0
+    };
+    if !applies {
+        return None;
+    }
+    let nodes = names(cluster, |it| gauge(it).is_some_and(|value| value > 0)).unwrap_or_default();
     let here = &cluster.member(cluster.description.me)?.state;
     let address = |urls: &[String]| {
         let url = urls.first().map_or("", String::as_str);

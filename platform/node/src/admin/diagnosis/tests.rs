@@ -117,11 +117,53 @@ fn no_removal_is_suggested_while_data_is_unavailable() {
 }
 
 #[test]
+fn a_cluster_that_has_lost_its_gfs_is_critical() {
+    let mut cluster = healthy();
+    for (member, severity) in [Warning, Warning, Critical].into_iter().enumerate() {
+        report(&mut cluster, member).impairments.push(("gfs".into(), "GFS fails".into()));
+        assert_eq!(diagnose(&cluster)[0].severity, severity);
+    }
+}
+
+#[test]
 fn a_leader_without_a_report_is_not_taken_for_healthy() {
     let mut cluster = healthy();
     cluster.members[0].contact = Contact::OtherRelease;
     let worst = diagnose(&cluster).remove(0);
     assert_eq!((worst.severity, worst.summary.as_str()), (Warning, "The state of n0 is unknown."));
+}
+
+#[test]
+fn a_stopped_worker_is_named_and_has_no_vote() {
+    let mut cluster = healthy();
+    let gauges = [("registered_workers".into(), 1), ("expired_workers".into(), 1)];
+    report(&mut cluster, 0).gauges.extend(gauges);
+    assert_eq!(summaries(&cluster), ["Workers that have stopped: 1."]);
+
+    let state = MemberState {
+        number: served::FIRST_WORKER,
+        name: "w".into(),
+        role: "worker".into(),
+        clients: vec!["h:1".into()],
+        ..MemberState::default()
+    };
+    cluster.members.push(Member::new(state, Contact::Down));
+    cluster.members[2].contact = Contact::Down;
+    assert_eq!(summaries(&cluster), ["n2 is down.", "The worker w at h:1 does not answer."]);
+}
+
+#[test]
+fn a_lack_is_reported_only_if_every_member_confirms_it() {
+    const LACK: &[Alert] =
+        &[Alert::new(Measure::Sum("slots"), Warning, "None.", "", "").when_zero()];
+    let mut cluster = Cluster { profile: Profile::new(&[], LACK), ..healthy() };
+    for member in 0..3 {
+        assert_eq!(diagnose(&cluster), []);
+        report(&mut cluster, member).gauges.insert("slots".into(), 0);
+    }
+    assert_eq!(summaries(&cluster), ["None."]);
+    report(&mut cluster, 2).gauges.insert("slots".into(), 1);
+    assert_eq!(diagnose(&cluster), []);
 }
 
 #[test]
