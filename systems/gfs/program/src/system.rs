@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use commands::failure::Failure;
 use commands::system::{
     DrillProfile, Logins, OverRaft, Replication, Surroundings, System, answer_with_workers,
+    watch_workers,
 };
 use exhibit::Entry;
 use gfs::{Metadata, Node};
 use model::Random;
-use node::admin::Page;
+use node::admin::{Content, Page};
 use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
@@ -94,6 +95,10 @@ impl System for Gfs {
 
     fn full_page(&self, _: &Handle<Process>, files: &FileSystem) -> Option<Page> {
         Some(console::page(files.clone(), self.access.caller(self.access.superuser())))
+    }
+
+    fn extend_console(&self, console: &mut Content, node: &Handle<Process>, _: &FileSystem) {
+        watch_workers::<Metadata, _>(console, node, Self::NAME);
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

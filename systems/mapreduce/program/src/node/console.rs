@@ -10,9 +10,9 @@ use mapreduce::master::TIMELINE_ATTEMPTS;
 use mapreduce::names::{AttemptId, JobId};
 use mapreduce::status::{Attempt, Fate, Status, Summary};
 use node::Handle;
-use node::admin::Measure::Replicated;
+use node::admin::Measure::{Replicated, Sum};
 use node::admin::console::{self, escape};
-use node::admin::{Page, Profile};
+use node::admin::{Alert, Page, Profile, Severity};
 use replica::{Operation, ReplicatedQuery, ReplicatedReply};
 
 use super::replication::Process;
@@ -22,17 +22,43 @@ const LEGEND: &str = "<div class='path'><ul class='note'><li><i class='map'></i>
     <li><i class='stopped'></i>no longer needed<li><i class='lost'></i>lost\
     <li><i class='failed'></i>failed<li>* backup</ul></div>";
 
-/// The figures of MapReduce.
+/// The figures and the troubles of MapReduce. The master knows a worker only during a job, so each
+/// node counts its own slots.
 pub const PROFILE: Profile = Profile::new(
     &[
         ("Active jobs", Replicated("mapreduce_active_jobs")),
         ("All jobs", Replicated("mapreduce_submitted_jobs")),
         ("Running attempts", Replicated("mapreduce_running_attempts")),
-        ("Slots", Replicated("mapreduce_slots")),
-        ("Workers", Replicated("mapreduce_workers")),
+        ("Slots", Sum("slots")),
+        ("Nodes with slots", Sum("has_slots")),
     ],
-    &[],
+    &[
+        Alert::new(
+            Sum("cannot_run_tasks"),
+            Severity::Warning,
+            "{nodes} cannot run tasks.",
+            "The log has the reason at the node's start:",
+            "journalctl -u synod-mapreduce -g 'runs no tasks'",
+        ),
+        Alert::new(
+            Sum("slots"),
+            Severity::Critical,
+            "No node that answers has a slot, so jobs wait.",
+            "Start a node with --slots above 0, or add a worker with:",
+            "{program} serve --role worker --join {peers} ...",
+        )
+        .when_zero(),
+    ],
 );
+
+/// Returns the numbers of a node with these slots, or of one whose worker has failed to start.
+pub fn constants(slots: Option<i64>) -> Vec<(&'static str, i64)> {
+    vec![
+        ("slots", slots.unwrap_or(0)),
+        ("has_slots", slots.is_some_and(|slots| slots > 0).into()),
+        ("cannot_run_tasks", slots.is_none().into()),
+    ]
+}
 
 /// Whether the page shows the names that clients have given their jobs.
 #[derive(Clone, Copy)]
@@ -118,8 +144,9 @@ fn draw(Status { summary, elapsed, attempts, .. }: &Status, names: Names) -> Str
         lanes.iter().for_each(|(_, bars)| _ = write!(html, "<div class='lane'>{bars}</div>"));
         html += "</div></div>";
     }
-    let ticks =
-        [0, 1, 2, 3, 4].map(|it| format!("<span>{:.1} s</span>", (elapsed * it) as f64 / 4e3));
+    let digits = if *elapsed < 2000 { 2 } else { 1 };
+    let ticks = [0, 1, 2, 3, 4]
+        .map(|it| format!("<span>{:.digits$} s</span>", (elapsed * it) as f64 / 4e3));
     _ = write!(html, "<div class='axis note'>{}</div>", ticks.concat());
     if attempts.len() == TIMELINE_ATTEMPTS {
         _ = write!(html, "<p class='note'>Only the last {TIMELINE_ATTEMPTS} attempts show.</p>");

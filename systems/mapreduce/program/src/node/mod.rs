@@ -15,10 +15,11 @@ use std::sync::Arc;
 
 use commands::drill::Procedure;
 use commands::failure::Failure;
-use commands::system::{DrillProfile, Logins, Surroundings, System};
+use commands::system::{DrillProfile, Logins, Surroundings, System, watch_workers};
 use exhibit::Entry;
+use mapreduce::Master;
 use node::Handle;
-use node::admin::Page;
+use node::admin::{Content, Page};
 use tokio::net::TcpStream;
 
 pub use flags::MapReduce;
@@ -73,6 +74,11 @@ impl System for MapReduce {
 
     fn full_page(&self, node: &Handle<Process>, _: &NodeState) -> Option<Page> {
         Some(console::page(node.clone(), console::Names::Shown))
+    }
+
+    fn extend_console(&self, content: &mut Content, node: &Handle<Process>, state: &NodeState) {
+        watch_workers::<Master, _>(content, node, Self::NAME);
+        content.constants = console::constants(state.slots);
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

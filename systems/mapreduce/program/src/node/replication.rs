@@ -38,6 +38,8 @@ pub struct Masters(pub Settings);
 /// A running node.
 pub struct NodeState {
     pub port: Arc<Port>,
+    /// The tasks that it can run at once, unless its worker has failed to start.
+    pub slots: Option<i64>,
     _worker: Option<Driver>,
 }
 
@@ -82,7 +84,8 @@ impl Replication for Masters {
         let port = Arc::new(Port { dialer, gfs, master, list_nodes, jobs: Jobs::default() });
         let worker = start_worker(settings, address, &port, config)
             .inspect_err(|why| tracing::warn!(event = "setting", "this node runs no tasks: {why}"));
-        NodeState { port, _worker: worker.ok().flatten() }
+        let slots = worker.is_ok().then_some(settings.slots.into());
+        NodeState { port, slots, _worker: worker.ok().flatten() }
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
