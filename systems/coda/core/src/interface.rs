@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::claim::{Claim, Grant, LockMode};
 use crate::layout::{Derivation, Recipe, Summary};
+use crate::listing::Listing;
 use crate::object::{Access, Blob, Link, Object, Piece, Time};
 use crate::transaction::{Change, Identity, TransactionId};
 use crate::trash::{Removed, Restoration};
@@ -139,6 +140,8 @@ pub enum Query {
     Rival(ClientId, Claim),
     /// Asks for the removed objects at, below and above a path, from an id on.
     Removed(Bytes, Id),
+    /// Asks for the directory at a path, from a name on. A server asks only its own replica.
+    List(Bytes, Bytes),
 }
 
 /// The place of a client in the changes of the volume.
@@ -222,6 +225,8 @@ pub enum Reply {
         /// The pieces that name the layers.
         layers: Vec<Piece>,
     },
+    /// The directory has these entries.
+    Listing(Listing),
 }
 
 /// The reason why the volume refuses a client.
@@ -321,6 +326,7 @@ impl Display for Query {
             Query::Layout(blob, _) => write!(f, "Layout {}", blob.id),
             Query::Recipe(piece) => write!(f, "Recipe {} piece={}", piece.blob.id, piece.index),
             Query::Rival(_, claim) => write!(f, "Rival {}", claim.object),
+            Query::List(path, _) => write!(f, "List {}", path.escape_ascii()),
             Query::Removed(path, _) => write!(f, "Removed {}", path.escape_ascii()),
         }
     }
@@ -359,6 +365,7 @@ impl Display for Reply {
             Reply::Granted(_, grants) => write!(f, "Granted files={}", grants.len()),
             Reply::Rival(mode) => write!(f, "Rival {mode:?}"),
             Reply::Removed(all, _) => write!(f, "Removed objects={}", all.len()),
+            Reply::Listing(_) => f.write_str("Listing"),
             Reply::Undeleted(count) => write!(f, "Undeleted {count}"),
             Reply::Layers { blobs, layers, .. } => {
                 write!(f, "Garbage blobs={} layers={}", blobs.len(), layers.len())

@@ -25,6 +25,7 @@ pub mod interface;
 #[cfg(feature = "lab")]
 pub mod lab;
 pub mod layout;
+pub mod listing;
 mod merge;
 mod mutant;
 mod namespace;

@@ -50,8 +50,17 @@ impl Namespace {
 
     /// Returns the names in a folder in order, with their ids.
     pub fn entries(&self, folder: Id) -> impl Iterator<Item = (&[u8], Id)> {
+        self.entries_from(folder, &[])
+    }
+
+    /// Returns the names in a folder from a name on, with their ids.
+    pub(crate) fn entries_from<'a>(
+        &'a self,
+        folder: Id,
+        first: &[u8],
+    ) -> impl Iterator<Item = (&'a [u8], Id)> + use<'a> {
         let prefix = key(Table::Entries, folder.0);
-        let rows = self.rows.from(&prefix);
+        let rows = self.rows.from(&[&prefix, first].concat());
         rows.map_while(move |(key, id)| Some((key.strip_prefix(&prefix)?, decode(id))))
     }
 

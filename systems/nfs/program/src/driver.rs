@@ -47,8 +47,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// A running gateway.
 pub struct Driver {
     state: Mutex<State>,
-    link: Link,
-    access: Arc<Access>,
+    pub link: Link,
+    pub access: Arc<Access>,
     /// The zero of the gateway's clock.
     started: Instant,
     threads: Arc<Semaphore>,

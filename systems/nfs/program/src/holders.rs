@@ -47,14 +47,28 @@ impl OwnCommand for Command {
             );
         }
         let mut after = 0;
-        while let Answer::Clients(batch) = ask(&link, Request::List(after))?
-            && let Some(last) = batch.last()
-        {
+        loop {
+            let batch = list(&link, after)?;
+            let Some(last) = batch.last() else { return Ok(()) };
             after = last.client;
             batch.iter().for_each(|summary| print(summary, json));
         }
-        Ok(())
     }
+}
+
+/// Returns the next clients after a number. It blocks.
+pub fn list(link: &Link, after: u64) -> Result<Vec<Summary>, Failure> {
+    match ask(link, Request::List(after))? {
+        Answer::Clients(batch) => Ok(batch),
+        _ => Ok(Vec::new()),
+    }
+}
+
+/// Returns the address of a client, its version of NFS, and its name.
+pub fn describe(Summary { host, silence, .. }: &Summary) -> (String, &'static str, String) {
+    let address = IpAddr::from(Ipv6Addr::from(host.address)).to_canonical().to_string();
+    let version = if silence.is_some() { "4.1" } else { "3" };
+    (address, version, host.name.escape_ascii().to_string())
 }
 
 fn ask(link: &Link, request: Request) -> Result<Answer, Failure> {
@@ -71,10 +85,9 @@ fn ask(link: &Link, request: Request) -> Result<Answer, Failure> {
     }
 }
 
-fn print(Summary { client, host, states, silence }: &Summary, as_json: bool) {
-    let address = IpAddr::from(Ipv6Addr::from(host.address)).to_canonical().to_string();
-    let version = if silence.is_some() { "4.1" } else { "3" };
-    let name = host.name.escape_ascii().to_string();
+fn print(summary: &Summary, as_json: bool) {
+    let Summary { client, states, silence, .. } = summary;
+    let (address, version, name) = describe(summary);
     if as_json {
         // Many readers of JSON round a number above 2^53.
         let id = client.to_string();

@@ -11,6 +11,7 @@ use commands::system::{DrillProfile, Replication, SetRecords, Surroundings, Syst
 use exhibit::Entry;
 use gfs_beside::faults;
 use model::Random;
+use node::admin::{Content, Page};
 use node::health::Problem;
 use node::{Address, Config, Handle, Protocol};
 use replica::Member;
@@ -22,7 +23,7 @@ use crate::driver::Driver;
 use crate::flags::{Loaded, Nfs};
 use crate::link::Link;
 use crate::presence::{ACTIVITY, Presence};
-use crate::{portmap, surroundings};
+use crate::{console, portmap, surroundings};
 
 const NO_MEMBERSHIP: &str = "gateways share nothing but GFS, so none joins or leaves: start one \
     with `serve --gfs` and without --join, and stop it when it is not needed";
@@ -35,7 +36,7 @@ impl System for Nfs {
     const ABOUT: &str = "Gateways that export GFS to clients of NFS versions 3 and 4.1";
     const COUNTERS: &'static [&'static str] = &["calls", "lost_writes"];
     const NUMBER: u8 = 10;
-    const CONSOLE: node::admin::Profile = crate::console::PROFILE;
+    const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 2049;
     const FORMATS: &[(&str, u64)] = &[("namespace format", gfs_names::FORMAT)];
 
@@ -71,6 +72,17 @@ impl System for Nfs {
 
     async fn serve(&self, stream: TcpStream, driver: &Arc<Driver>) -> io::Result<()> {
         driver.serve(stream).await
+    }
+
+    fn page(&self, _: &Handle<Presence>, driver: &Arc<Driver>) -> Option<Page> {
+        Some(console::exports_page(driver.clone()))
+    }
+
+    /// Only a superuser of GFS may list the clients.
+    fn extend_console(&self, content: &mut Content, _: &Handle<Presence>, driver: &Arc<Driver>) {
+        if content.password.is_some() || !self.gfs.has_credentials() {
+            content.pages.push(console::clients_page(driver.clone()));
+        }
     }
 
     /// A reply of RPC needs a call, and a client of NFS connects again by itself.

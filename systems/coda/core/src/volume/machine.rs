@@ -7,6 +7,7 @@ use replica::Machine;
 
 use super::{Header, MAX_CLIENTS, Part, Volume};
 use crate::interface::{Command, Page, Query, Reply};
+use crate::listing::Listing;
 use crate::merge::Rules;
 use crate::object::Object;
 use crate::rows::encode;
@@ -110,6 +111,7 @@ impl Machine for Volume {
             Query::Layout(blob, from) => Ok(self.summaries(*blob, *from)),
             Query::Recipe(piece) => Ok(Reply::Recipe(self.recipe(*piece))),
             Query::Rival(client, claim) => Ok(Reply::Rival(self.rival(*client, *claim))),
+            Query::List(path, first) => Ok(Reply::Listing(Listing::new(&self.names, path, first))),
             Query::Removed(path, from) => Ok(self.removed(path, *from)),
         };
         reply.unwrap_or_else(Reply::Refused)

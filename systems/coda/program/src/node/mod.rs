@@ -18,11 +18,14 @@ use std::sync::Arc;
 use commands::failure::Failure;
 use commands::system::{DrillProfile, KeyRecords, Logins, Surroundings, System};
 use exhibit::Entry;
+use node::Handle;
+use node::admin::Page;
 use tokio::net::TcpStream;
 
 pub use flags::{Coda, ContentFlags};
 use port::Port;
 use replication::Volumes;
+use upgrade::Process;
 
 impl System for Coda {
     const NAME: &str = "coda";
@@ -69,6 +72,10 @@ impl System for Coda {
         let socket = stream.into_std()?;
         std::thread::Builder::new().spawn(move || done.send(port.serve(socket)))?;
         end.await.unwrap_or(Ok(()))
+    }
+
+    fn full_page(&self, node: &Handle<Process>, _: &Arc<Port>) -> Option<Page> {
+        Some(console::page(node.clone()))
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

@@ -1,7 +1,22 @@
-//! The figures of the console. It names no principal.
+//! The figures of the console, and its page with the principals. That needs the console's password.
 
+use std::sync::Arc;
+
+use kerberos::MasterKey;
+use kerberos::database::{Query, Reply};
+use kerberos::password_policy::PasswordPolicy;
+use kerberos::principal::{Principal, is_built_in};
 use node::admin::Measure::Replicated;
-use node::admin::Profile;
+use node::admin::console::{escape, table};
+use node::admin::{Page, Profile};
+use replica::Operation;
+
+use super::centre::Centre;
+use super::flags::Settings;
+use crate::dates;
+
+/// The principals on one page.
+const SHOWN: usize = 100;
 
 pub const PROFILE: Profile = Profile::new(
     &[
@@ -13,3 +28,87 @@ pub const PROFILE: Profile = Profile::new(
     ],
     &[],
 );
+
+/// Returns the page. Its query has the name of the `first` principal to list.
+pub fn page(centre: Arc<Centre>, settings: &Settings) -> Page {
+    let files = &settings.files;
+    let masters: Arc<[MasterKey]> =
+        [&files.master].into_iter().chain(&files.next_master).cloned().collect();
+    let render = move |query: &str| {
+        let mut parameters = form_urlencoded::parse(query.as_bytes());
+        let first = parameters.find(|(key, _)| key == "first").unwrap_or_default().1.into_owned();
+        let (centre, masters) = (centre.clone(), masters.clone());
+        Box::pin(async move { html(&centre, &masters, &first).await }) as _
+    };
+    Page { name: "principals", render: Box::new(render) }
+}
+
+async fn html(centre: &Centre, masters: &[MasterKey], first: &str) -> String {
+    let Some(principals) = read(centre, first).await else {
+        return "<p class='error'>The node does not answer.</p>".into();
+    };
+    let now = centre.clock().seconds;
+    let rows = principals.iter().take(SHOWN).map(|(name, it)| row(name, it, masters, now));
+    let mut html = format!(
+        "<h2>Principals of {}</h2><form class='browse'><input name='first' value='{}' \
+         placeholder='Begin at this name' aria-label='First name'><button>Show</button></form>{}",
+        escape(&centre.realm),
+        escape(first),
+        table("name|state|#wrong passwords|keys|#version|expires|policy|notes", rows),
+    );
+    if let Some((next, _)) = principals.get(SHOWN) {
+        let next = String::from_iter(form_urlencoded::byte_serialize(next.as_bytes()));
+        html += &format!("<p><a href='?first={next}'>Next page</a></p>");
+    }
+    html
+}
+
+/// Returns the principals from a name on: all, or more than fit on a page. It needs no quorum.
+async fn read(centre: &Centre, first: &str) -> Option<Vec<(String, Principal)>> {
+    let ask = |query| centre.database.execute(Operation::LocalRead(query));
+    let Ok(Reply::Principals(exact)) = ask(Query::Get(vec![first.into()])).await else {
+        return None;
+    };
+    let mut found = Vec::from_iter(exact.into_iter().flatten().map(|it| (first.to_string(), it)));
+    let mut after = first.to_string();
+    loop {
+        found.retain(|(name, _)| PasswordPolicy::name_in(name).is_none());
+        if found.len() > SHOWN {
+            return Some(found);
+        }
+        let Ok(Reply::Page(page)) = ask(Query::List(after)).await else { return None };
+        let Some((last, _)) = page.last() else { return Some(found) };
+        after = last.clone();
+        found.extend(page);
+    }
+}
+
+fn row(name: &str, principal: &Principal, masters: &[MasterKey], now: i64) -> Vec<String> {
+    let record = masters.iter().find_map(|master| master.open_record(name, principal));
+    let account = record.map(|record| record.account);
+    let (tone, state) = match &account {
+        None => ("critical", "under another master key"),
+        Some(account) if account.is_disabled() => ("notice", "disabled"),
+        Some(account) if account.is_expired(now) => ("notice", "expired"),
+        Some(_) if principal.is_locked(now) => ("warning", "locked"),
+        Some(account) if account.needs_new_password(now) => ("warning", "needs a new password"),
+        Some(_) => ("passing", "active"),
+    };
+    let account = account.unwrap_or_default();
+    let failures = if now < principal.failures_until { principal.failures.len() } else { 0 };
+    let notes = [
+        ("built-in", is_built_in(name)),
+        ("admin", principal.rights.is_admin),
+        ("login-only", principal.rights.is_login_only),
+    ];
+    vec![
+        escape(name),
+        format!("<span class='state {tone}'>{state}</span>"),
+        failures.to_string(),
+        if principal.has_password { "password" } else { "random" }.into(),
+        principal.version.to_string(),
+        if account.expires == 0 { "never".into() } else { dates::format(account.expires.into()) },
+        escape(&account.policy.unwrap_or_default()),
+        Vec::from_iter(notes.iter().filter(|note| note.1).map(|note| note.0)).join(", "),
+    ]
+}

@@ -82,6 +82,14 @@ impl System for Kerberos {
         ports::serve_stream(stream, centre).await
     }
 
+    fn full_page(
+        &self,
+        _: &node::Handle<<Replicas as commands::system::Replication>::Process>,
+        centre: &Arc<Centre>,
+    ) -> Option<node::admin::Page> {
+        Some(console::page(centre.clone(), &self.settings()))
+    }
+
     fn refusal(reason: &str) -> Vec<u8> {
         frame(&error_message("", Refusal::new(code::SVC_UNAVAILABLE, reason), now(), None))
     }
