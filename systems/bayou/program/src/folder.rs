@@ -30,6 +30,8 @@ pub struct Folder {
     pub path: PathBuf,
     /// The latencies of the reads and writes over HTTP.
     pub request_durations: Histogram,
+    /// Their course in the last hour.
+    pub load: node::admin::Load,
     pub peers: PeerVerdicts,
     /// The faults that a test injects.
     gate: Option<Gate>,
@@ -60,6 +62,7 @@ impl Folder {
         let folder = Folder {
             path: path.into(),
             request_durations: Histogram::default(),
+            load: node::admin::Load::default(),
             peers: PeerVerdicts::default(),
             gate: None,
             open: Mutex::new(None),

@@ -1,6 +1,9 @@
-//! Whether a served directory belongs to the database of the peers in its flags.
+//! Whether a served directory belongs to the database of the peers in its flags, and reaches them.
 
-use std::sync::OnceLock;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, OnceLock};
+
+use node::request_queue::lock;
 
 use crate::error::{Error, Result, invalid};
 use crate::transfer::OTHER_DATABASE;
@@ -11,6 +14,8 @@ use crate::transfer::OTHER_DATABASE;
 pub struct PeerVerdicts {
     confirmation: OnceLock<()>,
     refusal: OnceLock<String>,
+    /// The URL of each peer, with the error of the last synchronisation if that has failed.
+    last_errors: Mutex<BTreeMap<String, Option<String>>>,
 }
 
 impl PeerVerdicts {
@@ -18,12 +23,19 @@ impl PeerVerdicts {
         _ = self.confirmation.set(());
     }
 
-    pub fn note_error(&self, error: &Error) {
-        if let Error::Invalid(why) = error
+    /// Notes how a synchronisation has ended.
+    pub fn note_outcome(&self, peer: String, error: Option<&Error>) {
+        lock(&self.last_errors).insert(peer, error.map(Error::to_string));
+        if let Some(Error::Invalid(why)) = error
             && why.contains(OTHER_DATABASE)
         {
             _ = self.refusal.set(why.clone());
         }
+    }
+
+    /// Returns the URL of each peer, with the error of the last synchronisation if that has failed.
+    pub fn last_errors(&self) -> BTreeMap<String, Option<String>> {
+        lock(&self.last_errors).clone()
     }
 
     /// Fails if a peer has another database, and none has this one.

@@ -259,9 +259,7 @@ impl Chores {
                 let mut span = spans::Span::server("anti-entropy", None);
                 let on_round = |_: &_| folder.peers.note_same_database();
                 let result = span.run(|| peer.synchronise(&folder, BATCH_ITEMS, on_round));
-                if let Err(error) = &result {
-                    folder.peers.note_error(error);
-                }
+                folder.peers.note_outcome(peer.url.to_string(), result.as_ref().err());
                 drop(untried.take());
                 result.inspect_err(|_| span.fail("the synchronisation has failed")).map(drop)
             })?;

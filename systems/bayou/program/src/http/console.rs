@@ -1,9 +1,9 @@
 //! What operators see of a replica: a page, and metrics.
 
 use bayou::View;
-use node::admin::Severity::{Critical, Warning};
+use node::admin::Severity::{Critical, Notice, Warning};
 use node::admin::console::{self, escape};
-use node::admin::{Finding, quote};
+use node::admin::{Finding, Window, quote};
 use node::health::Space;
 use node::metrics::Metrics;
 use serde_json::json;
@@ -16,7 +16,8 @@ use crate::sql::value::{Parameters, Value};
 /// The content type of the metrics.
 pub const METRICS: &str = node::metrics::CONTENT_TYPE;
 
-pub fn page(folder: &Folder) -> Result<String> {
+/// Returns the page. Its query names the `minutes` of its charts.
+pub fn page(folder: &Folder, query: &str) -> Result<String> {
     let status = api::status(folder)?;
     let columns = "stamp || '@' || replica AS write, outcome, alternative, error";
     let tentative = format!("SELECT {columns} FROM bayou_tentative ORDER BY stamp DESC LIMIT 20");
@@ -41,12 +42,13 @@ pub fn page(folder: &Folder) -> Result<String> {
         "summary": format!("This is the {} replica {}.", status.role, status.replica),
         "findings": findings(folder, &status),
         "figures": figures.map(|(label, value)| json!({ "label": label, "value": value })),
+        "load": folder.load.to_json("Requests", Window::from_query(query)),
     });
     let tabs = [("Overview", "#"), ("Internals", "#internals")];
     Ok(console::rendered("bayou", &tabs, &health, &html))
 }
 
-/// Returns the problems of this replica. Others may be offline at any time, so that is none.
+/// Returns the problems of this replica, the worst first.
 fn findings(folder: &Folder, status: &api::Status) -> Vec<Finding> {
     let data = quote(&folder.path.display().to_string());
     let command = |name: &str| format!("synod-bayou {name} --data {data}");
@@ -79,6 +81,26 @@ fn findings(folder: &Folder, status: &api::Status) -> Vec<Finding> {
         let summary = format!("Accepted writes that have had no effect: {}.", status.failed);
         let advice = "List them. The command retry then repeats or discards each one:";
         findings.push(Finding::new(Warning, summary).suggest(advice, command("failed")));
+    }
+    findings.extend(unreached_peers(folder, status));
+    findings
+}
+
+/// Reports the peers that are offline. That is usual, and a problem only while writes wait for it.
+fn unreached_peers(folder: &Folder, status: &api::Status) -> Vec<Finding> {
+    let peers = folder.peers.last_errors();
+    let mut findings = Vec::new();
+    if status.tentative > 0 && !peers.is_empty() && peers.values().all(Option::is_some) {
+        let summary = "This replica reaches none of its peers, so its writes stay tentative.";
+        let advice = "Reads and writes go on. Until a peer has the writes, this may be their only \
+            copy. Start the peers, or repair the network.";
+        findings.push(Finding::new(Warning, summary).advise(advice));
+    }
+    for (url, error) in peers {
+        if let Some(why) = error {
+            let summary = format!("The last synchronisation with {url} has failed.");
+            findings.push(Finding::new(Notice, summary).advise(why));
+        }
     }
     findings
 }

@@ -37,7 +37,7 @@ pub fn respond(folder: &Folder, request: &Parts, body: &mut dyn Read) -> Result<
     let session = request.headers.get("bayou-session");
     let mut session = session.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
     let (path, parameters) = (request.uri.path(), request.uri.query());
-    if parameters.is_some() && path != "/sync" {
+    if parameters.is_some() && !matches!(path, "/sync" | "/") {
         return Err(invalid("this path takes no parameters: put them into the body"));
     }
     if (matches!(path, "/write" | "/read" | "/health" | "/readyz") || path.ends_with("/retry"))
@@ -57,7 +57,10 @@ pub fn respond(folder: &Folder, request: &Parts, body: &mut dyn Read) -> Result<
             let invited = folder.with(|replica| Ok(replica.create_replica()?))?;
             return send_transfer(folder, Summary::default(), Some(invited), Extent::NOTHING);
         }
-        ("GET", "/") => return Ok(text("text/html; charset=utf-8", &console::page(folder)?)),
+        ("GET", "/") => {
+            let page = console::page(folder, parameters.unwrap_or_default())?;
+            return Ok(text("text/html; charset=utf-8", &page));
+        }
         ("GET", "/metrics") => return Ok(text(console::METRICS, &console::metrics(folder)?)),
         ("GET", "/health" | "/readyz") if folder.check_is_current().is_err() => {
             return Ok(refuse(StatusCode::SERVICE_UNAVAILABLE, &Error::Superseded.to_string()));

@@ -12,6 +12,7 @@ use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
 use net::http::access::{is_from_page, names_no_site};
 use net::{LimitedPort, Token};
+use node::admin::Sample;
 use node::tls::Credentials;
 use spans::Span;
 use tokio::task::block_in_place;
@@ -67,6 +68,11 @@ pub fn start(
     http.idle_timeout = SILENCE;
     http.lifetime = LIFETIME;
     http.max_buffer = MAX_BUFFER;
+    let measured = folder.clone();
+    runtime.spawn(async move {
+        let total = || Sample::of_requests(measured.request_durations.distribution());
+        measured.load.record(total).await
+    });
     let server = Arc::new(Server { folder, access });
     let serving = runtime.spawn(http.serve(port, move |request, _| server.clone().answer(request)));
     thread::spawn(move || runtime.block_on(serving));
