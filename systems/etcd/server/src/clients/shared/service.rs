@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
-use node::admin::{History, Load, Sample, Totals};
+use node::admin::{History, Load, Sample, SurveyCache, Totals};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
 use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
@@ -38,6 +38,7 @@ pub struct EtcdService {
     pub(crate) handled: Arc<RequestCounts>,
     pub(crate) history: Arc<History>,
     pub(crate) load: Arc<Load>,
+    pub(crate) last_surveys: Arc<SurveyCache<serde_json::Value>>,
     pub(crate) memory: ResponseMemory,
     pub(crate) requests: RequestMemory,
     pub(crate) workers: Workers,
@@ -75,6 +76,7 @@ impl EtcdService {
             handled,
             history,
             load: Arc::default(),
+            last_surveys: Arc::default(),
             memory: ResponseMemory::new(),
             requests: RequestMemory::default(),
             workers: Workers::default(),

@@ -67,9 +67,18 @@ impl EtcdService {
         window: Window,
     ) -> Result<Value, Status> {
         self.check_user(&super::request(headers))?;
-        let now = admin::millis(SystemTime::now());
         // A node that is not ready may lack the users, so it shows nothing about other members.
-        let is_ready = self.status.is_ready();
+        let cluster = if self.status.is_ready() {
+            self.last_surveys.get_or_run(window, self.survey_all(true, window)).await
+        } else {
+            self.survey_all(false, window).await
+        };
+        self.check_user(&super::request(headers))?; // The node may have caught up in between.
+        Ok(cluster)
+    }
+
+    async fn survey_all(&self, is_ready: bool, window: Window) -> Value {
+        let now = admin::millis(SystemTime::now());
         let mut members = Vec::new();
         for (node, member) in self.status.directory().members() {
             if is_ready || node == self.config.me {
@@ -90,8 +99,7 @@ impl EtcdService {
             Cluster::new(Description { needs_leader: is_ready, ..self.about() }, PROFILE);
         cluster.unit = "synod".into();
         cluster.members = members.into_iter().map(|(_, member)| member).collect();
-        self.check_user(&super::request(headers))?; // The node may have caught up in between.
-        Ok(cluster.to_json(&admin::diagnose(&cluster), window, now))
+        cluster.to_json(&admin::diagnose(&cluster), window, now)
     }
 
     fn about(&self) -> Description {

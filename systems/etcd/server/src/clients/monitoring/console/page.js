@@ -75,7 +75,8 @@ class Refusal extends Error {}
 async function call(path, request) {
   const [headers, began] = [token ? { authorization: token } : {}, session];
   const post = request && { method: "POST", body: JSON.stringify(request) };
-  const response = await fetch(`console${path}`, { headers, cache: "no-store", ...post });
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT);
+  const response = await fetch(`console${path}`, { headers, cache: "no-store", signal, ...post });
   const reply = await response.json();
   if (!response.ok && began === session && LOGIN_REASONS.has(reply.message)) {
     askForLogin(LOGIN_REASONS.get(reply.message));
