@@ -38,15 +38,16 @@ HURRY = """if (performance.now() - (window.hurried ??= 0) > 500) {
 
 
 @contextlib.contextmanager
-def cluster(browser, options, system, *flags):
+def cluster(browser, options, system, *flags, data=None):
     """Runs three nodes, and yields their process IDs."""
     with tempfile.TemporaryDirectory() as directory:
-        command = [options.synod, system, "up", f"--base-port={PORT}", f"--data={directory}/data"]
+        data = data or f"{directory}/data"
+        command = [options.synod, system, "up", f"--base-port={PORT}", f"--data={data}"]
         program = subprocess.Popen([*command, *flags], stdout=subprocess.PIPE, text=True)
         try:
             pids = []
             for line in program.stdout:
-                if re.match(r"  n\d .* pid \d+$", line):
+                if re.match(r"  [nw]\d .* pid \d+$", line):
                     pids.append(int(line.split()[-1]))
                 if line.startswith("Open"):
                     break

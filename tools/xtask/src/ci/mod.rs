@@ -236,7 +236,7 @@ fn diagrams() -> Result<()> {
 
 fn browser(synod: &Path) -> Result<()> {
     install::debian("chromium", "chromium")?;
-    ["explore", "pictures", "learn", "console", "consoles"].iter().try_for_each(|page| {
+    ["explore", "pictures", "learn", "console", "consoles", "outages"].iter().try_for_each(|page| {
         let mut script = in_root("python3", &format!("cli/tests/browser/{page}.py --synod"));
         script.arg(synod).env("BASE_PORT", ports::reserve(CLUSTER_PORTS).to_string()).run()
     })

@@ -38,8 +38,8 @@ pub const PROFILE: Profile = Profile::new(
             Sum("endangered_chunks"),
             Severity::Warning,
             "Under-replicated chunks: {count}.",
-            "The master copies them once a server without a replica has room. Stop no further \
-             node. This command names the files:",
+            "After --repair-delay, the master copies them to other servers with room. Stop no \
+             further node. This command names the files:",
             FSCK,
         ),
         Alert::new(
