@@ -142,11 +142,11 @@ def check_dynamo(browser, options):
 
 
 def check_rpc(browser, options):
-    with cluster(browser, options, "rpc") as pids:
-        with background(options, "rpc", "example", "serve", f"--binder=127.0.0.1:{PORT}"):
-            browser.open(CONSOLE)
-            wait_for_text(browser, "#content", "udp")
-            lose_nodes(browser, options, "rpc", pids)
+    server = background(options, "rpc", "example", "serve", f"--binder=127.0.0.1:{PORT}")
+    with cluster(browser, options, "rpc") as pids, server:
+        browser.open(CONSOLE)
+        wait_for_text(browser, "#content", "udp")
+        lose_nodes(browser, options, "rpc", pids)
 
 
 def check_kerberos(browser, options):
