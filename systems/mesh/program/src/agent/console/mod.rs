@@ -88,10 +88,14 @@ impl Console {
         }
         let failed = agent.gossip().members().filter(|(_, state)| *state == State::Failed);
         let failed = failed.map(|(member, _)| {
+            let finding = Finding::new(Warning, format!("The agent {} has failed.", member.name))
+                .suggest("Its instances get no traffic. Start it:", "systemctl start synod-mesh");
+            // A removal needs the store.
+            if agent.store_problem().is_some() {
+                return finding;
+            }
             let removal = format!("synod-mesh members {api} --remove {}", quote(&member.name));
-            Finding::new(Warning, format!("The agent {} has failed.", member.name))
-                .suggest("Its instances get no traffic. Start it:", "systemctl start synod-mesh")
-                .suggest("If its machine is gone for good, remove its instances:", removal)
+            finding.suggest("If its machine is gone for good, remove its instances:", removal)
         });
         findings.extend(shorten(failed.collect(), "agents"));
         let services = agent.services().filter_map(|name| diagnose(name, count(agent, name)));
