@@ -73,7 +73,9 @@ function showNodes({ members, node, leader, cluster }) {
 /** Shows the health of a cluster, and its load and its nodes if the page has room for them. */
 function showCluster(cluster, furtherCharts = []) {
   const up = cluster.members.filter(({ state }) => ["up", "not ready"].includes(state)).length;
-  const leader = cluster.leader ? `, and ${cluster.leader} leads` : "";
+  // A leader notices the loss of its quorum only after a timeout.
+  const lacksQuorum = cluster.findings.some(({ summary }) => summary.startsWith("No quorum"));
+  const leader = cluster.leader && !lacksQuorum ? `, and ${cluster.leader} leads` : "";
   const nodes = cluster.members.length === 1 ? "The only node is up" : `${up} of ${cluster.members.length} nodes are up`;
   showHealth({ ...cluster, summary: `${nodes}${leader}.` });
   if (element("charts")) showLoad(cluster, furtherCharts);
