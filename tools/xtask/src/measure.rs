@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::path::PathBuf;
 
 use anyhow::Result;
-use clap::Args;
+use clap::{Args, value_parser};
 use regex_lite::Regex;
 
 /// A figure from fewer rounds is rough.
@@ -51,17 +51,17 @@ pub struct Contender {
 #[derive(Args)]
 pub struct Size {
     /// How long each rate is measured, after one second that does not count
-    #[arg(long, default_value_t = USUAL_SECONDS, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = USUAL_SECONDS, value_parser = value_parser!(u64).range(1..))]
     pub seconds: u64,
     /// Measure only the rates whose names match this regular expression
     #[arg(long, value_name = "REGEX", value_parser = Regex::new)]
     pub points: Option<Regex>,
     /// The number of writes in the benchmarks that fill a store
-    #[arg(long, default_value_t = USUAL_WRITES, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = USUAL_WRITES, value_parser = value_parser!(u64).range(1..))]
     pub writes: u64,
     /// The MiB of data in the benchmarks that write much: 4096 for GFS, 1024 for MapReduce, and
     /// 3072 for Spanner and Dynamo
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_parser = value_parser!(u64).range(1..))]
     pub mib: Option<u64>,
 }
 
