@@ -15,6 +15,9 @@ use crate::systems::programs;
 /// The store's help states this rule once, instead of a variable for each flag.
 const ETCD_RULE: &str = "Each flag of etcd can also be a variable";
 
+/// The commands of this one are Hadoop's, which have no `-h`.
+const HADOOP: &str = "synod-mapreduce hadoop";
+
 /// Released facts, each with the start of its successor. As in etcd, a quota of 0 is 2 GiB.
 const RESPELLED: &[(&str, &str)] = &[
     ("--quota-backend-bytes default 2147483648", "--quota-backend-bytes default 0"),
@@ -31,7 +34,9 @@ pub fn record(folder: &Path) -> Result<String> {
     let mut open: Vec<String> = present.map(String::from).collect();
     while let Some(words) = open.pop() {
         let help = help(folder, &words)?;
-        open.extend(subcommands(&help).map(|name| format!("{words} {name}")));
+        if words != HADOOP {
+            open.extend(subcommands(&help).map(|name| format!("{words} {name}")));
+        }
         lines.extend(reader.facts(&help).iter().map(|fact| format!("{words}: {fact}\n")));
     }
     ensure!(!lines.is_empty(), "no program in {} names a flag", folder.display());
