@@ -9,6 +9,11 @@ if [ $$ != 1 ] || ip -oneline address | grep -qv ' lo '; then
 fi
 scripts=$(dirname "$(realpath "$0")")
 libraries=$(find "$tree" -name '*.so*' -printf '%h\n' | sort -u | paste -sd:)
+preload=
+if grep -q amx_tile /proc/cpuinfo; then
+    preload=$PWD/xstate.so
+    cc -O2 -Wall -Werror -shared -fPIC -Wl,-z,now -o "$preload" "$scripts/xstate.c"
+fi
 export PATH=$tree/sbin:$tree/usr/sbin:$tree/bin:$tree/usr/bin:/usr/sbin:/sbin:$PATH
 export LD_LIBRARY_PATH=$libraries
 if [ ! -e "$tree/indexed" ] || [ "$tree/unpacked" -nt "$tree/indexed" ]; then
@@ -70,7 +75,8 @@ boot() {
     chmod +x "init$number"
     {
         # The guest signals its whole process group when it halts.
-        TMPDIR=/dev/shm setsid --wait linux.uml mem=512M rootfstype=hostfs ro quiet \
+        LD_PRELOAD=$preload TMPDIR=/dev/shm setsid --wait \
+            linux.uml mem=512M rootfstype=hostfs ro quiet \
             init="$PWD/init$number" uml_dir="$PWD" con=null con0=null,fd:1 \
             "vec0:transport=tap,ifname=tap$number,depth=128,gro=1" </dev/null 2>&1 |
             cat >"console$number.log"
