@@ -101,8 +101,26 @@ class Browser:
         """Calls a method that replaces the page, and waits for the new page."""
         self.loaded = False
         self.call(method, **params)
+        self.wait_for_load()
+
+    def wait_for_load(self) -> None:
         while not self.loaded:
             self.receive()
+
+    def click_link(self, link: str) -> None:
+        """Clicks the link that a script returns, and waits for its page if that is another one.
+
+        A script that runs while the page is replaced would fail, or read the old page.
+        """
+        self.loaded = False
+        stays = self.evaluate(f"""((link) => {{
+          const [page, ...fragment] = link.href.split("#");
+          const stays = fragment.length > 0 && page === location.href.split("#")[0];
+          link.click();
+          return stays;
+        }})({link})""")
+        if not stays:
+            self.wait_for_load()
 
     def evaluate(self, script):
         answer = self.call("Runtime.evaluate", expression=script, returnByValue=True,

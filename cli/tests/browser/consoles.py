@@ -74,7 +74,7 @@ def follow(browser, selector):
     """Clicks a link. A refresh may move it, so the click needs no position."""
     link = f"document.querySelector({json.dumps(selector)})"
     wait_for(browser, f"{link} !== null", True)
-    browser.evaluate(f"{link}.click()")
+    browser.click_link(link)
 
 
 def check_layouts(browser, options, name):
