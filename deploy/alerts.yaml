@@ -110,4 +110,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Unstable writes of NFS have failed, and their clients must repeat them. Check GFS.
+            Unstable writes of NFS have failed, and their clients must retry them. Check GFS.

@@ -12,7 +12,7 @@ use synod_etcd::{EngineFlags, Part};
 
 const HELP: &str = "\
 All protocols of the family are simulated with the same clients: without faults, with a crash, and
-with a partition. For the family order, a second table follows: the store on each of its engines,
+with a partition. For the family order, a second table follows: synod-etcd on each of its engines,
 simulated and as real processes on this machine, under the same puts until its leader is killed.
 That takes about a minute. The flags under Engines belong to it.
 

@@ -57,7 +57,7 @@ enum Command {
     Measure(measure::Measure),
     /// Show what no protocol can do: two generals, FLP, CAP
     Impossible(impossible::Impossible),
-    /// Inject faults into a real cluster of the store and check what its clients saw
+    /// Inject faults into a real synod-etcd cluster and check what its clients saw
     Chaos(Chaos),
     /// Run a Maelstrom node, or test any node as Maelstrom does
     Maelstrom(maelstrom::Maelstrom),

@@ -39,8 +39,7 @@ pub struct UpFlags {
     /// The directory with a subdirectory for each node; created if it does not exist
     #[arg(long, default_value = "synod-data")]
     pub data: PathBuf,
-    /// The first port: node i listens for clients on BASE_PORT + 10 i, and for peers on the next
-    /// one
+    /// The first port. Node i has the client port BASE_PORT + 10 i, and the peer port after it
     #[arg(long, default_value_t = 2379)]
     pub base_port: u16,
     /// Print events as JSON, one object per line

@@ -93,8 +93,8 @@ pub struct Check {
     #[arg(long, default_value_t = 4096)]
     memory: usize,
     /// Maximum time in seconds. Without explicit bounds, larger and larger ones are explored until
-    /// then, 60 seconds by default. With explicit bounds, there is no limit by default, and the
-    /// verdict at the limit is unknown
+    /// then. With explicit bounds, the verdict at the limit is unknown [default: 60, or no limit
+    /// with explicit bounds]
     #[arg(long)]
     seconds: Option<u64>,
     /// Number of threads; 0 for one per core

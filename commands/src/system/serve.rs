@@ -53,7 +53,7 @@ pub struct Serve<S: System> {
     /// The directory of this node's log; created if it does not exist
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// The addresses of this node, for clients and for peers [default: the system's usual ports on
+    /// The client address and the peer address of this node [default: the system's usual ports on
     /// 127.0.0.1]
     #[arg(long, value_name = "CLIENTS/PEERS", value_parser = Addresses::parse,
         conflicts_with = "members")]
@@ -77,7 +77,7 @@ pub struct Serve<S: System> {
     #[arg(long, requires = "join")]
     learner: bool,
     /// If this node's log is lost or beyond repair, join again as a new member through these peer
-    /// addresses. Without this, the node stops and says what is wrong
+    /// addresses [default: stop, and say what is wrong]
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = address)]
     rejoin: Vec<Address>,
     #[command(flatten)]

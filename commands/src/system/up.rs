@@ -17,8 +17,8 @@ use crate::failure::Failure;
 #[derive(Args)]
 #[command(
     mut_arg("base_port", |flag| flag.default_value(&*S::PORT.to_string().leak()).help(
-        "The first port: node i listens for clients on BASE_PORT + 10 i, for peers on the next \
-         port, and for operators on the one after it")),
+        "The first port. Node i has the client port BASE_PORT + 10 i, and after it the peer port \
+         and the admin port")),
     mut_arg("data", |flag| flag.default_value(&*format!("synod-{}-data", S::NAME).leak())),
 )]
 pub struct Up<S: System> {

@@ -38,7 +38,7 @@ pub struct Cut {
     /// A story, a name that `synod stories` lists, or a trace from `synod trace --json`. Use - for
     /// standard input
     run: PathBuf,
-    /// How many events of each node the cut contains, n0 first. Without them, the events are listed
+    /// How many events of each node the cut contains, n0 first [default: list the events]
     #[arg(value_name = "EVENTS", value_delimiter = ',')]
     counts: Vec<u32>,
     /// Say whether one of two events happened before the other. n0:2 is the second event of n0;

@@ -246,8 +246,8 @@ impl Exhibit for Quorums<u64> {
         in_range("w", writes, copies)?;
         match lab.own.initial.homes() {
             given if given > copies => Err(format!(
-                "initial lists {given} copies, but there are only {copies} homes; list fewer, or \
-                 use more nodes"
+                "initial lists {given} copies, but there are only {copies} replicas; list fewer, \
+                 or use more nodes"
             )),
             _ => Ok(()),
         }

@@ -72,7 +72,7 @@ fn read_copy(text: &str) -> Result<Option<(u64, u64)>, String> {
     });
     copy.map(Some).ok_or_else(|| {
         format!(
-            "takes VALUE@TIME or - for each home, with times from 1 to {}, such as 10@5,-,8@3, \
+            "takes VALUE@TIME or - for each replica, with times from 1 to {}, such as 10@5,-,8@3, \
              not {text:?}",
             u32::MAX
         )

@@ -52,7 +52,7 @@ fn wrong_initial_copies_are_refused() {
         ("10", "takes VALUE@TIME"),
         ("10@0", "times from 1"),
         ("10@5,8@5", "the same time 5"),
-        ("1@1,1@1,1@1,1@1", "only 3 homes"),
+        ("1@1,1@1,1@1,1@1", "only 3 replicas"),
     ] {
         let error = lab(3, "").set("initial", copies).expect_err(copies);
         assert!(error.starts_with("initial") && error.contains(why), "{error}");

@@ -41,7 +41,7 @@ of `synod serve` processes, on free ports and in a directory of its own:
 
 The report names every part of the plan that cannot be injected into real processes. All the time,
 clients get, put and compare-and-swap keys, add to a set, and append to lists in transactions, which
-they repeat at other nodes. Once the faults have healed, every node of the plan's core
+they retry at other nodes. Once the faults have healed, every node of the plan's core
 must accept writes again, and no acknowledged write may be lost. The exit code is 0 if nothing is
 violated, 1 for safety, 4 for liveness, 5 if a node exits by itself, and 2 if the result is unknown.
 
@@ -71,7 +71,7 @@ pub struct Chaos {
     /// lying and wiped disks, clock jumps, restarts, state transfers and replaced members
     #[arg(long, conflicts_with_all = ["plan", "resize", "upgrade_from", "order"])]
     incidents: bool,
-    /// The protocol that puts the commands of the store into one order
+    /// The consensus engine
     #[arg(long, default_value_t, value_parser = crate::serve::order())]
     order: StoreOrder,
     /// How one node of a Byzantine engine lies, as for `serve`, or none [default: all]

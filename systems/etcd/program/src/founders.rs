@@ -20,9 +20,9 @@ pub struct Founders {
     /// The name of this node
     #[arg(long, env = "ETCD_NAME", default_value = DEFAULT_NAME)]
     pub name: String,
-    /// The nodes that found the cluster, each with its peer URLs:
-    /// a=http://host-a:2380,b=http://host-b:2380,... Without it, `serve` founds one alone. A node
-    /// with data ignores it
+    /// The nodes that found the cluster, each with its peer URLs, as in
+    /// a=http://host-a:2380,b=http://host-b:2380. A node with data ignores this flag [default: only
+    /// this node]
     #[arg(long, value_name = "NAME=URL", env = "ETCD_INITIAL_CLUSTER", value_delimiter = ',')]
     initial_cluster: Vec<String>,
     /// A text that distinguishes clusters with the same nodes

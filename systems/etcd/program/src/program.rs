@@ -54,12 +54,12 @@ enum Command {
     Backup(crate::backup::Backup),
     #[command(flatten)]
     Store(StoreCommand),
-    /// Inject faults into a real cluster of the store and check what its clients saw
+    /// Inject faults into a real synod-etcd cluster and check what its clients saw
     #[cfg(feature = "lab")]
     Chaos(crate::chaos::Chaos),
     /// Rehearse what operators do on real processes, and check that no write is lost
     Drill(commands::drill::Drill),
-    /// Compare the engines of the store under the same load, and kill their leaders
+    /// Compare the consensus engines under the same load, and kill their leaders
     #[cfg(feature = "lab")]
     Engines(crate::engines::Engines),
     #[cfg(feature = "lab")]

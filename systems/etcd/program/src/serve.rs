@@ -56,7 +56,7 @@ pub struct Serve {
         conflicts_with_all = ["node", "cluster", "members"])]
     join: Vec<Url>,
     /// If this node's log is lost or beyond repair, join again as a new member through these
-    /// members. Without this, the node stops and says what is wrong
+    /// members [default: stop, and say what is wrong]
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = named::port)]
     rejoin: Vec<Url>,
     /// A user with the role root, for --join and --rejoin in a cluster that checks users
@@ -66,9 +66,8 @@ pub struct Serve {
     /// This node's own addresses with --join, as CLIENTS/PEERS
     #[arg(long, value_parser = named::member, requires = "join")]
     listen: Option<MemberUrls>,
-    /// The protocol that puts the commands into one order, the same for all nodes. pbft and
-    /// hotstuff tolerate nodes that lie, and need --keys. The members can change only with raft and
-    /// zab
+    /// The consensus engine, the same for all nodes. pbft and hotstuff tolerate nodes that lie, and
+    /// need --keys. The members can change only with raft and zab
     #[arg(long, default_value_t, value_parser = order())]
     order: StoreOrder,
     #[command(flatten)]

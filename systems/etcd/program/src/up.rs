@@ -29,8 +29,8 @@ pub struct Up {
     /// check them
     #[arg(long, value_name = "KIND", value_parser = ["self-signed"])]
     tls: Option<String>,
-    /// The protocol that puts the commands into one order. pbft and hotstuff tolerate nodes that
-    /// lie. The members can change only with raft and zab
+    /// The consensus engine. pbft and hotstuff tolerate nodes that lie. The members can change only
+    /// with raft and zab
     #[arg(long, default_value_t, value_parser = crate::serve::order())]
     order: StoreOrder,
     /// The signatures of a new cluster with pbft or hotstuff; see `synod keys --help`

@@ -25,7 +25,7 @@ pub const PROFILE: Profile = Profile::new(
         Sum("lost_writes"),
         Severity::Warning,
         "Unstable writes that have failed since the start of {nodes}: {count}.",
-        "Their clients must repeat them. Check GFS:",
+        "Their clients must retry them. Check GFS:",
         "synod-gfs servers",
     )],
 )

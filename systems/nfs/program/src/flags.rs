@@ -30,8 +30,8 @@ pub struct Nfs {
     /// The same for groups [default: /etc/group]
     #[arg(long, value_name = "FILE")]
     group_file: Option<PathBuf>,
-    /// Take the further groups of a user from that file, and not from the client. Without this, the
-    /// file only completes a list that the client has cut at 16 groups
+    /// Take the further groups of a user from that file, and not from the client [default: the file
+    /// only completes a list that the client has cut at 16 groups]
     #[arg(long)]
     manage_gids: bool,
     /// The time for which a client of version 4.1 keeps its locks after its last call

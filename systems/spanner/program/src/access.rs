@@ -18,8 +18,8 @@ use crate::users::Users;
 #[derive(Clone, clap::Args)]
 #[command(next_help_heading = "Access of clients")]
 pub struct Access {
-    /// Clients log in with a password of this file, which the command `user` writes. Without it or
-    /// --keytab, every client is trusted
+    /// Clients log in with a password of this file, which the command `user` writes [default: trust
+    /// every client, unless there is a --keytab]
     #[arg(long, value_name = "FILE")]
     users_file: Option<PathBuf>,
     #[arg(skip)]

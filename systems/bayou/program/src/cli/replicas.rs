@@ -19,8 +19,8 @@ use crate::transfer::{self, BATCH_ITEMS, Counts, Extent};
 
 #[derive(Args)]
 pub struct Create {
-    /// The URL of any replica, or a file from `invite`. Without it, this founds a new database,
-    /// and is its primary
+    /// The URL of any replica, or a file from `invite` [default: found a new database, with this
+    /// replica as its primary]
     #[arg(long, value_name = "URL|FILE")]
     from: Option<String>,
     /// The steps of SQLite's virtual machine that one write may take, on every replica. Ten bytes

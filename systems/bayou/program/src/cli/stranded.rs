@@ -75,7 +75,7 @@ impl Stranded {
             return Ok(());
         }
         let is_certain = number > known.forgotten || !known.vector.contains(&write.id);
-        let doubt = if is_certain { "" } else { " (too old to compare: check before repeating)" };
+        let doubt = if is_certain { "" } else { " (too old to compare: check before retrying)" };
         let fate = api::look_up(replica, &write.id)?;
         let content = operation.to_json();
         let text = format!("{}{doubt}\n  {content}", visible(fate.to_string()));

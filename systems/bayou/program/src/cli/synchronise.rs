@@ -39,8 +39,8 @@ pub struct Export {
     /// The file to write
     #[arg(value_parser = path)]
     file: PathBuf,
-    /// Leave out what the replica knew that exported this file. Without it, any replica can import
-    /// the result
+    /// A file that the receiver has exported. The writes that it had then are left out [default: an
+    /// export that any replica can import]
     #[arg(long = "for", value_name = "FILE")]
     receiver: Option<PathBuf>,
     /// Write no writes, but only what this replica knows, for another one's --for

@@ -79,7 +79,7 @@ fn findings(folder: &Folder, status: &api::Status) -> Vec<Finding> {
     }
     if status.failed > 0 {
         let summary = format!("Accepted writes that have had no effect: {}.", status.failed);
-        let advice = "List them. The command retry then repeats or discards each one:";
+        let advice = "List them. The command retry then resubmits or discards each one:";
         findings.push(Finding::new(Warning, summary).suggest(advice, command("failed")));
     }
     findings.extend(unreached_peers(folder, status));

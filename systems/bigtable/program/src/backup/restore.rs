@@ -44,7 +44,7 @@ pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,
     /// Replace the tables that have the names of those in the file, once all rows are loaded beside
-    /// them. Without this, they are an error
+    /// them [default: fail if such a table exists]
     #[arg(long)]
     replace: bool,
     /// Give a table of the file another name. Each side is an ID or a whole name. Repeatable

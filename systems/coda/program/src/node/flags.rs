@@ -17,7 +17,7 @@ pub struct Coda {
     /// every file. `up` creates one
     #[arg(long, value_name = "FILE")]
     pub(super) token_file: Option<PathBuf>,
-    /// The certificate of the port for clients, in PEM. Clients then need TLS
+    /// The certificate of the client port, in PEM. Clients then need TLS
     #[arg(long, value_name = "FILE", requires = "key_file")]
     cert_file: Option<PathBuf>,
     /// The key of that certificate

@@ -57,7 +57,7 @@ pub struct Backup {
 #[command(after_help = "\
 The file may come from either mode, or be an RDB file of Redis. The whole file is checked first.
 Each of its keys then replaces the key with that name, and other keys stay. A restore that was
-interrupted can be repeated.")]
+interrupted can be retried.")]
 #[command(mut_arg("endpoints", |it| it.visible_alias("into")))]
 pub struct Restore {
     #[command(flatten)]

@@ -69,11 +69,11 @@ pub struct EngineFlags {
 /// A part of `synod compare order`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Part {
-    /// All protocols of the family, without the store
+    /// All protocols of the family, without synod-etcd
     Protocols,
-    /// The store on each engine, in the simulator
+    /// synod-etcd on each consensus engine, in the simulator
     Simulated,
-    /// The store on each engine, as real processes
+    /// synod-etcd on each consensus engine, as real processes
     Real,
 }
 

@@ -142,7 +142,7 @@ impl FileSystem {
                         return Err(Obstacle::Lasting(ALL_DRAINING.into()));
                     }
                     obstacle = format!(
-                        "{STILL_DRAINING}, and still has {left} of its replicas. Repeat this \
+                        "{STILL_DRAINING}, and still has {left} of its replicas. Retry this \
                          command with --wait, or keep it with `synod gfs drain {member} --cancel`"
                     );
                     sleep(POLL_INTERVAL).await;

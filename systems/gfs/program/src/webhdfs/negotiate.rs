@@ -67,7 +67,7 @@ impl Negotiator {
         match header.filter(|(scheme, _)| scheme.eq_ignore_ascii_case(SCHEME)) {
             Some((_, token)) => self.accept(token.trim()).map(Some),
             None if pass.is_some() => Err(Error::unauthenticated(
-                "The redirect has expired, or is for another request or node. Repeat its step.",
+                "The redirect has expired, or is for another request or node. Retry the request.",
             )),
             None => Ok(None),
         }

@@ -363,7 +363,7 @@ fn end_is_final(nodes: &[&Node]) -> Result<(), String> {
         let files = &nodes[0].files;
         let (has_failed, has_output) = (files.jobs[&job].has_failed, files.has_output(job));
         if files.has_staging(job) && !has_failed {
-            return Err(format!("The staging folder of {job} exists after its clean-up."));
+            return Err(format!("The staging directory of {job} exists after its clean-up."));
         }
         let is_open = matches!(verdict, Verdict::Unknown(_)) && has_failed;
         if !is_open && has_output != (verdict == Verdict::Succeeded) {

@@ -31,20 +31,20 @@ pub struct Options {
     /// The directory for the parts of the result. It must not exist, and appears only on success
     #[arg(long, value_name = "DIRECTORY")]
     pub output: String,
-    /// The program that reads input lines, and prints lines with a key, a tab and a value. No
-    /// shell reads the command: for a pipeline, write "sh -c 'a | b'". Without it, the records of
-    /// the input pass with their keys
+    /// The program that reads input lines, and prints lines with a key, a tab and a value. No shell
+    /// reads the command: for a pipeline, write "sh -c 'a | b'" [default: the identity, which
+    /// passes each record on with its key]
     #[arg(long, value_name = "COMMAND")]
     pub mapper: Option<String>,
-    /// The program that reads such lines, sorted by key. Without it, they are the output. With
-    /// NONE, each mapper's lines are the output, unsorted. `aggregate` folds the values of keys
-    /// such as LongValueSum:NAME
+    /// The program that reads such lines, sorted by key. With NONE, each mapper's lines are the
+    /// output, unsorted. `aggregate` folds the values of keys such as LongValueSum:NAME [default:
+    /// the identity, so the sorted lines are the output]
     #[arg(long, value_name = "COMMAND")]
     pub reducer: Option<String>,
     /// A program like the reducer that shrinks the output of each mapper before the shuffle
     #[arg(long, value_name = "COMMAND")]
     pub combiner: Option<String>,
-    /// The number of reducers, and so of parts: 1 without this option
+    /// The number of reducers, and so of parts [default: 1]
     #[arg(long, visible_alias = "numReduceTasks", value_name = "COUNT")]
     pub num_reduce_tasks: Option<u32>,
     /// How keys are assigned to reducers. Hadoop's class names also work [default: hash]

@@ -21,14 +21,14 @@ const USUAL_TIMEOUT: u64 = 10_000;
 #[derive(clap::Args)]
 pub struct MapReduce {
     /// The file with the secret that all nodes and clients share. Its holders can run any program
-    /// on the workers. `up` creates one; without it, a node only replicates the master
+    /// on the workers. `up` creates one [default: none, and the node only replicates the master]
     #[arg(long, value_name = "FILE")]
     pub(super) token_file: Option<PathBuf>,
     /// The number of tasks that the node runs at once [default: one for each core]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(0..=MAX_SLOTS))]
     slots: Option<u32>,
-    /// Milliseconds without a heartbeat after which the tasks of this node run elsewhere: 10000
-    /// without this flag
+    /// Milliseconds without a heartbeat after which the tasks of this node run elsewhere [default:
+    /// 10000]
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(500..=3_600_000))]
     pub(super) worker_timeout: Option<u64>,
     /// The certificate of the client port, in PEM. Clients and the shuffle then need TLS

@@ -17,7 +17,7 @@ use crate::statement::{Reply, Statement, describe, read_line};
 use crate::words;
 
 pub const EXAMPLES: &str = "\
-Statements in arguments are one transaction, which is repeated after a conflict. On standard input
+Statements in arguments are one transaction, which is retried after a conflict. On standard input
 each runs as it arrives, and the line `commit` or `abort` ends a transaction. Further ones may
 follow. The exit code is 1 after a conflict.
 

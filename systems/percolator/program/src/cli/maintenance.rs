@@ -42,7 +42,7 @@ pub struct Observers {
 
 #[derive(Args)]
 pub struct Locks {
-    /// The tables; all by default
+    /// The tables [default: all]
     tables: Vec<String>,
 }
 

@@ -161,8 +161,8 @@ fn begin(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
         if why.contains("--peer-token-file") {
             return io::Error::other(why);
         }
-        let hint = "Name the port for peers of a running member, not its port for clients. If \
-                    the nodes use TLS, this command needs the same flags";
+        let hint = "Name the peer port of a running member, not its client port. If the nodes \
+                    use TLS, this command needs the same flags";
         io::Error::other(format!("it does not answer: {why}. {hint}"))
     })?;
     repeat(contact, step)

@@ -30,7 +30,7 @@ fn backups_changes_of_members_and_the_console_need_a_credential() {
     }
     let (has_succeeded, text) = run(&["restore", &saved, "--into", &node], "");
     assert!(!has_succeeded && text.contains("needs a credential"), "{text}");
-    assert!(!text.contains("port for clients"), "{text}");
+    assert!(!text.contains("not its client port"), "{text}");
 
     assert!(get(cluster.base_port(), "/ranges").starts_with("HTTP/1.1 401"));
     assert!(get(cluster.base_port(), "/database").starts_with("HTTP/1.1 401"));
