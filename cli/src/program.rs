@@ -18,12 +18,12 @@ use crate::{compare, impossible, learn, maelstrom, measure, system_protocols, sy
 const START: &str = "\
 Start here:
   synod learn                           read lessons in the browser, from logical clocks to CAP
-  synod up                              start a three-node store for any etcd v3 client
+  synod up                              start a three-node cluster for any etcd v3 client
   synod check raft                      check every short run of the same Raft
   synod sim raft --nodes 5 --runs 1000  simulate it under faults; every failure can be replayed
   synod trace raft --diagram run.html   draw one run
   synod run raft                        run it as real processes over TCP
-  synod chaos                           inject faults into the real store and check its clients
+  synod chaos                           inject faults into a real cluster and check its clients
 ";
 
 /// The commands of the store that [`StoreCommand`] lacks. `synod-etcd` parses and runs them.

@@ -70,5 +70,5 @@ fn the_worked_examples_have_their_answers() {
             commands += 1;
         }
     }
-    assert_eq!(commands, 5);
+    assert_eq!(commands, 4);
 }
