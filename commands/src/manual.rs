@@ -25,6 +25,7 @@ The archive and the Debian package have these pages. After `cargo install`, writ
 ")]
 pub struct Manual {
     /// The directory for the pages, which is created
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Print the number of pages as one line of JSON
     #[arg(long)]

@@ -18,9 +18,9 @@ const MIN_MEMORY_BYTES: u64 = 4 << 20;
 #[derive(clap::Args)]
 pub struct Dynamo {
     /// Found a cluster in which every command, transaction and script is atomic and linearizable.
-    /// It suits locks, queues and ids, and needs a majority of its nodes. Without this flag, a
-    /// cluster stays writable during a partition, and suits caches, sessions and counters. The
-    /// mode is stored with the data
+    /// It suits locks, queues and ids, and needs a majority of its nodes. The mode is stored with
+    /// the data [default: leaderless, which stays writable during a partition, and suits caches,
+    /// sessions and counters]
     #[arg(long)]
     pub consistent: bool,
     /// N: how many nodes have each key. The highest value among the members counts
