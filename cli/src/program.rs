@@ -18,12 +18,12 @@ use crate::{compare, impossible, learn, maelstrom, measure, system_protocols, sy
 const START: &str = "\
 Start here:
   synod learn                           read lessons in the browser, from logical clocks to CAP
-  synod up                              start a three-node store for any etcd v3 client
+  synod up                              start a three-node cluster for any etcd v3 client
   synod check raft                      check every short run of the same Raft
   synod sim raft --nodes 5 --runs 1000  simulate it under faults; every failure can be replayed
   synod trace raft --diagram run.html   draw one run
   synod run raft                        run it as real processes over TCP
-  synod chaos                           inject faults into the real store and check its clients
+  synod chaos                           inject faults into a real cluster and check its clients
 ";
 
 /// The commands of the store that [`StoreCommand`] lacks. `synod-etcd` parses and runs them.
@@ -57,7 +57,7 @@ enum Command {
     Measure(measure::Measure),
     /// Show what no protocol can do: two generals, FLP, CAP
     Impossible(impossible::Impossible),
-    /// Inject faults into a real cluster of the store and check what its clients saw
+    /// Inject faults into a real synod-etcd cluster and check what its clients saw
     Chaos(Chaos),
     /// Run a Maelstrom node, or test any node as Maelstrom does
     Maelstrom(maelstrom::Maelstrom),
