@@ -9,8 +9,8 @@ import (
 )
 
 // A generator draws requests from few keys, columns and timestamps, so that they collide.
-// It avoids what the emulator does against the documentation, which docs/systems/bigtable/api.md
-// lists.
+// It avoids what the emulator does against the documentation, which
+// docs/systems/bigtable/from-cloud-bigtable.md lists.
 type generator struct{ *rand.Rand }
 
 var (

@@ -8,6 +8,13 @@
 //!
 //! FTS5 may take ten times `--max-steps` in a new write. In a redo it has no limit, or 640 times as
 //! many if an index reads a view and the statement uses none with `contentless_delete`.
+//!
+//! # All uses of FTS5 that a write is refused
+//!
+//! - `rank`, the auxiliary functions, and a table's name as a value outside `MATCH`.
+//! - Except at the primary, the rowid of an index's rows in a statement that contains a number.
+//! - The tables `_data` and `_idx` of an index with `contentless_delete`.
+//! - Such an index and an index of a view in one statement, also through triggers.
 
 use std::collections::BTreeSet;
 
