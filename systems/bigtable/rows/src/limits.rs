@@ -48,7 +48,9 @@ pub const PATTERN_MEMORY_BYTES: usize = 8 << 20;
 /// so 20 KiB of filter could ask for 2 to the power of 1,000. A million cells take 100 MB.
 pub const COPIED_CELLS: usize = 1 << 20;
 /// The steps that a filter may take for one row. A step is the test of one cell by one filter, and
-/// takes about 10 ns. A server that filters for a second is close to losing its lock.
+/// takes about 10 ns. A server that filters for a second is close to losing its lock. Each copy of
+/// a cell in an interleave or a condition counts 8. A regular expression counts an eighth of its
+/// bytes of input times its literals and classes.
 pub const FILTER_STEPS: usize = 1 << 26;
 /// The steps of a filter after which a page ends.
 pub const PAGE_STEPS: usize = 1 << 20;

@@ -46,6 +46,34 @@
 //! - a trigger inserts the row with `VALUES`, for a statement that lists its rows or names them by
 //!   key;
 //! - one write rebuilds a table and copies its keys, and the key is a rowid or committed.
+//!
+//! # The premises
+//!
+//! - A write that finds or refers to a row by a rowid fails if SQLite has given that rowid to
+//!   another row, or the row another rowid. The rowid may be a literal, a parameter or an
+//!   expression of them.
+//! - A write that changes or refers to a tentative row, however it finds that row, fails if the row
+//!   has another rowid and the write misses it: it reaches the former rowid, or no row.
+//! - A write that names a row by a key, to change it, read it or refer to it, fails if the row has
+//!   another key, or another row has that key.
+//! - A write that names a row by a key that a tentative write has inserted or set fails if that
+//!   write has failed, or no longer gives that key to the same row.
+//! - A write that names a row by a key that a tentative write has lost fails if that write has
+//!   another outcome, or gives that key otherwise.
+//! - A write that has no check and changes or refers to a row that a tentative write has inserted
+//!   fails if that write has failed, or has merged so that the row may be another one.
+//! - A write that has no check and updates a row by a key fails if the row is gone.
+//! - A write that names a table fails if that name has passed to another table. A plain `INSERT`
+//!   fails only if the former table was renamed.
+//! - A write that names a column fails if that name has passed to another column.
+//! - A write that inserts without a list of columns fails if the columns have changed, other than
+//!   by `RENAME`.
+//! - A write that drops a table fails if its definition, indexes or triggers have changed.
+//! - A write that drops a table or a column fails if a tentative write has another outcome, from
+//!   the first tentative change of the schema on.
+//!
+//! A key that had no row for the author is only a condition: it applies to the rows that exist at
+//! the redo. So is a key from a table, for the rows that the write only reads or spares.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;

@@ -18,6 +18,20 @@
 //! A move follows the earlier writes of its source, and waits with them for another rename.
 //! `SMOVE`, `LMOVE` and its variants get `UNKNOWN` if an abandoned write of their element appears
 //! between their steps.
+//!
+//! # After a failover or a restart
+//!
+//! Nodes then order a client's writes by time. An abandoned write can overtake a later one if:
+//!
+//! - it is delayed on the way to its coordinator.
+//! - it, or a later write of its key, lacks a majority of the primaries.
+//! - a clock jumps between two heartbeats.
+//! - it is an `LSET` of a popped element.
+//! - it is an increment, and another one joins it after the reset, in the 0.4 s before their
+//!   coordinator notices the fault.
+//!
+//! An abandoned reset may also still precede a later increment. After `SET k 10`, an abandoned
+//! `SET k 50` and `INCR k`, the counter ends at 51 or 11, although `INCR` has replied 11.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

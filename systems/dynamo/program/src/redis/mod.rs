@@ -20,6 +20,14 @@
 //!   the keys of which the node is a primary.
 //! - `CONFIG SET` changes `slowlog-*`, `latency-tracking*` and `acllog-max-len`, and accepts the
 //!   current value of any setting.
+//!
+//! # Rare limits
+//!
+//! - The commands that wait while their client reads no replies or is blocked have at most 62 MiB.
+//!   Then the connection closes, after 30 s if it is not blocked.
+//! - One command reads at most 256 MiB again from keys that it names several times.
+//! - The product of the lengths in `LCS` is at most 2^24.
+//! - The name of a consumer or of its group has at most 1 KiB.
 
 mod access;
 mod acl;

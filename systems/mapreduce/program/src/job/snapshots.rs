@@ -2,6 +2,14 @@
 //!
 //! GFS tells an append from an overwrite by neither a time nor a version. A snapshot costs one
 //! command for each file, and copies no bytes. A job that can have none relies on checksums.
+//!
+//! The snapshots are private to the client's user, so a job has them only in these cases:
+//!
+//! - Its output is in GFS, and the workers have the client's user, or only that user may write in
+//!   the staging directory. They are in that directory.
+//! - Its output is local, and it has no cluster, or the client and the workers name the same
+//!   `--gfs-user` without a token or a certificate. They are in `/tmp/_staging-…` or `/_staging-…`
+//!   of GFS.
 
 use std::io;
 

@@ -6,9 +6,12 @@
 //!   status 431.
 //! - Half-sent requests above 4 KiB take at most 64 MiB a connection, and 192 MiB a node. Further
 //!   ones get `too many requests`.
-//! - While a node holds more than 128 MiB of them, a request must arrive within 5 s, without a
+//! - A request must arrive within 60 s, or it gets `DeadlineExceeded` or loses its connection.
+//!   While a node holds more than 128 MiB of half-sent ones, it must arrive within 5 s, without a
 //!   pause of half a second.
-//! - Only unread responses above 4 KiB count towards their limit.
+//! - Unread responses above 4 KiB take at most 64 MiB a connection, or one larger response, and
+//!   256 MiB a node. Beyond that, other reads wait for up to 30 s, and a client that reads nothing
+//!   for 5 s meanwhile is disconnected.
 //! - Unread events take at most 1 MiB a stream (16 MiB in fragments), and 128 MiB a connection.
 //!   Beyond that, its watchers wait and catch up later.
 //! - A connection has at most 16,384 pending or unread keep-alives. Beyond that, the stream waits.
