@@ -81,9 +81,15 @@ impl Relay {
 
     /// Returns whether the tunnel has ended in good order.
     async fn copy(&mut self) -> bool {
-        let first = poll_fn(|cx| match (self.poll_copy(cx, 0), self.poll_copy(cx, 1)) {
-            (Poll::Ready(()), _) => Poll::Ready(0),
-            (Poll::Pending, second) => second.map(|()| 1),
+        // The directions take turns at going first. A busy one would otherwise spend the task's
+        // whole budget of operations in each poll, and starve the other.
+        let mut leader = 0;
+        let first = poll_fn(|cx| {
+            leader = 1 - leader;
+            match (self.poll_copy(cx, leader), self.poll_copy(cx, 1 - leader)) {
+                (Poll::Ready(()), _) => Poll::Ready(leader),
+                (Poll::Pending, second) => second.map(|()| 1 - leader),
+            }
         });
         let first = first.await;
         let other = 1 - first;
