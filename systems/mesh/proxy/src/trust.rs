@@ -1,8 +1,8 @@
-//! Closes the connections whose certificates are no longer trusted.
+//! Closes the connections whose certificates have lost their authority.
 //!
-//! A handshake checks a certificate once, and a connection can last for months. Two things can
-//! change meanwhile: the authorities in `ca.pem`, and the time. So a review looks only for a path
-//! of signatures from a current authority, on which nothing has expired. It admits nobody.
+//! A handshake checks a certificate once, and a connection can last for months. So a review looks
+//! for a path of signatures from an authority that `ca.pem` still has. It admits nobody. It ignores
+//! expiry, as HAProxy and Envoy do: short-lived certificates would otherwise cut every long tunnel.
 
 use std::collections::HashMap;
 use std::io::{self, ErrorKind, IoSlice};
@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio_rustls::TlsStream;
 use tokio_rustls::rustls::crypto::aws_lc_rs;
-use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
+use tokio_rustls::rustls::pki_types::CertificateDer;
 use tracing::warn;
 
 use crate::{LOG, identity, lock};
@@ -40,8 +40,8 @@ struct State {
 
 #[derive(Default, Debug)]
 struct Peer {
-    /// The end of its trust under the current authorities, once a review has computed that.
-    trusted_until: Option<UnixTime>,
+    /// Whether a review has found its path from the current authorities.
+    is_verified: bool,
     connections: Vec<oneshot::Sender<()>>,
 }
 
@@ -53,20 +53,15 @@ pub struct Guarded {
     is_distrusted: bool,
 }
 
-/// A certificate, with the time until which a path may lead through it.
-struct Link<'a> {
-    der: &'a Der,
-    certificate: Certificate<'a>,
-    until: UnixTime,
-}
-
 impl Trust {
-    /// Reads the authorities in a file, and closes the connections that they do not cover at this
-    /// time. An unreadable file changes no authority, as for handshakes.
-    pub fn review(&self, file: &Path, now: UnixTime) {
+    /// Reads the authorities in a file, and closes the connections that they do not cover. An
+    /// unreadable or invalid file changes no authority, as for handshakes.
+    pub fn review(&self, file: &Path) {
         // The lock comes first, so no handshake has seen a later file than this review.
         let mut state = lock(&self.0);
-        if let Some(read) = identity::read_certificates(file) {
+        if let Some(read) = identity::read_certificates(file)
+            && read.iter().all(|der| Certificate::parse(der).is_ok())
+        {
             state.note_authorities(read);
         }
         let State { authorities, peers, .. } = &mut *state;
@@ -75,15 +70,13 @@ impl Trust {
             if peer.connections.is_empty() {
                 return false;
             }
-            if peer.trusted_until.is_none() {
-                peer.trusted_until = trusted_until(chain, authorities);
+            // Until the file has been read once, only the handshakes know the authorities.
+            if peer.is_verified || authorities.is_empty() || has_authority(chain, authorities) {
+                peer.is_verified = true;
+                return true;
             }
-            let why = match peer.trusted_until {
-                Some(until) if now <= until => return true,
-                Some(_) => "a certificate in its chain has expired".into(),
-                None => format!("{} no longer has its authority", file.display()),
-            };
             let names = chain.first().map(identity::services_of).unwrap_or_default();
+            let why = format!("{} no longer has its authority", file.display());
             warn!(target: LOG, event = "refused", "closes the connections with {names:?}: {why}");
             for connection in peer.connections.drain(..) {
                 _ = connection.send(());
@@ -101,7 +94,7 @@ impl State {
         self.last_read = read;
         if authorities != self.authorities {
             self.authorities = authorities;
-            self.peers.values_mut().for_each(|peer| peer.trusted_until = None);
+            self.peers.values_mut().for_each(|peer| peer.is_verified = false);
         }
     }
 }
@@ -179,35 +172,25 @@ impl AsyncWrite for Guarded {
     }
 }
 
-impl<'a> Link<'a> {
-    fn parse(der: &'a Der) -> Option<Link<'a>> {
-        let (_, fields) = x509_parser::parse_x509_certificate(der).ok()?;
-        let seconds = fields.validity().not_after.timestamp().try_into().ok()?;
-        let until = UnixTime::since_unix_epoch(std::time::Duration::from_secs(seconds));
-        Some(Link { der, certificate: Certificate::parse(der).ok()?, until })
+/// Returns whether signatures lead from an authority to the first certificate of a chain. The
+/// search reaches each certificate once.
+fn has_authority(chain: &[Der], authorities: &[Der]) -> bool {
+    let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms.all;
+    let mut reached = parse_all(authorities);
+    let mut unreached = parse_all(chain);
+    while let Some((der, issuer)) = reached.pop() {
+        if Some(der) == chain.first() {
+            return true;
+        }
+        reached.extend(unreached.extract_if(.., |(_, certificate)| {
+            certificate.names_as_issuer(&issuer)
+                && issuer.check_authority(0).is_ok()
+                && certificate.is_signed_by(&issuer, algorithms)
+        }));
     }
+    false
 }
 
-/// Returns the end of the path that lasts longest, from an authority to the first certificate of a
-/// chain. The search takes the longest-lasting issuer first, so it reaches each certificate once.
-fn trusted_until(chain: &[Der], authorities: &[Der]) -> Option<UnixTime> {
-    let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms.all;
-    let own = chain.first()?;
-    let mut reached = Vec::from_iter(authorities.iter().filter_map(Link::parse));
-    let mut unreached = Vec::from_iter(chain.iter().filter_map(Link::parse));
-    loop {
-        reached.sort_by_key(|link| link.until);
-        let issuer = reached.pop()?;
-        if issuer.der == own {
-            return Some(issuer.until);
-        }
-        let is_issued = |link: &mut Link<'_>| {
-            link.certificate.names_as_issuer(&issuer.certificate)
-                && issuer.certificate.check_authority(0).is_ok()
-                && link.certificate.is_signed_by(&issuer.certificate, algorithms)
-        };
-        for link in unreached.extract_if(.., is_issued) {
-            reached.push(Link { until: link.until.min(issuer.until), ..link });
-        }
-    }
+fn parse_all(certificates: &[Der]) -> Vec<(&Der, Certificate<'_>)> {
+    certificates.iter().filter_map(|der| Some((der, Certificate::parse(der).ok()?))).collect()
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use mesh_proxy::Trust;
 use node::tls::Credentials;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::pki_types::UnixTime;
 
 /// The directory of a service, and the credentials that follow its files.
 pub struct Certificates {
@@ -28,7 +27,7 @@ impl Certificates {
 
     /// Closes the connections that the authorities in this directory no longer cover.
     pub fn review(&self, trust: &Trust) {
-        trust.review(&self.directory.join("ca.pem"), UnixTime::now());
+        trust.review(&self.directory.join("ca.pem"));
     }
 
     /// Returns whether a file has changed since the last call.

@@ -1,4 +1,5 @@
-//! Warns before a proxy's certificate expires. Nothing renews it by itself.
+//! Warns before a proxy's certificate expires. Nothing renews it by itself, and open connections
+//! hide its end until the next handshake fails.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
