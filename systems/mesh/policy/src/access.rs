@@ -30,6 +30,10 @@ pub enum Denial {
     NotAllowed,
     /// It has no name, so it may be a service that is denied.
     Unnamed,
+    /// It has no TLS, and the port demands a certificate.
+    NoCertificate,
+    /// It has a tunnel of CONNECT, which the route no longer passes on.
+    NoConnect,
 }
 
 impl Access {
@@ -58,6 +62,8 @@ impl Display for Denial {
             Denial::Denied => "`deny` names it",
             Denial::NotAllowed => "`allow` does not name it",
             Denial::Unnamed => "with `deny`, a certificate must name its service",
+            Denial::NoCertificate => "it has no certificate",
+            Denial::NoConnect => "it has a tunnel of CONNECT, and `connect` is false",
         })
     }
 }

@@ -11,7 +11,7 @@
 //!    because a client can leave at any moment.
 //!
 //! [`IdleConnections`] and [`Dialing`] choose the connection of an attempt. On the side of the
-//! service, [`Access`] decides who may call.
+//! service, [`Access`] decides who may call. [`Rules`] decides which connections a reload ends.
 //!
 //! A request that may have reached an instance is repeated only if it is idempotent, and only
 //! within the budget. So a service executes any other request at most once.
@@ -27,6 +27,7 @@ mod interface;
 pub mod lab;
 mod policy;
 mod pool;
+mod rules;
 mod upstream;
 
 pub use access::{Access, Denial};
@@ -35,4 +36,5 @@ pub use failures::Failures;
 pub use interface::{Attempt, Counters, InstanceStatus, Mutant, Outcome, Refusal};
 pub use policy::{MAX_ATTEMPTS, MAX_IDLE, Policy, UNLIMITED, is_idempotent};
 pub use pool::{Dialing, IdleConnections, SendError};
+pub use rules::Rules;
 pub use upstream::{Call, Upstream};

@@ -4,7 +4,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use mesh_policy::{Access, Attempt, Call, Failures, Outcome, Policy, Refusal, UNLIMITED, Upstream};
+use mesh_policy::{
+    Access, Attempt, Call, Failures, Outcome, Policy, Refusal, Rules, UNLIMITED, Upstream,
+};
 use model::Moment;
 use node::tls::Credentials;
 use spans::Span;
@@ -103,6 +105,17 @@ impl Settings {
             access: Access::default(),
             allows_connect: direction == Direction::Outbound,
         }
+    }
+
+    /// Returns what the route demands of its callers, at a port with or without TLS.
+    pub fn rules(&self, has_tls: bool) -> Rules {
+        let mut rules = Rules::default();
+        rules.service.clone_from(&self.service);
+        rules.is_inbound = self.direction == Direction::Inbound;
+        rules.needs_certificate = has_tls;
+        rules.access = self.access.clone();
+        rules.allows_connect = self.allows_connect;
+        rules
     }
 }
 

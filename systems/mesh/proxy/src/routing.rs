@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hyper::StatusCode;
 use hyper::header::HeaderValue;
+use mesh_policy::{Denial, Rules};
 use node::tls::Credentials;
 use tokio::sync::watch;
 use tracing::warn;
@@ -22,6 +23,10 @@ pub struct Routing(watch::Sender<Arc<Table>>);
 pub struct Table {
     pub routes: Vec<Arc<Route>>,
     pub tls: Option<Arc<Credentials>>,
+    /// The rules of its routes.
+    rules: Vec<Rules>,
+    /// The rules of the routes at all ports of the proxy, since its last reload.
+    proxy_rules: Arc<[Rules]>,
 }
 
 /// The right of one connection to use a port. It lasts as long as the connection or its tunnel.
@@ -39,13 +44,21 @@ pub struct Session {
 
 impl Routing {
     pub(crate) fn new(routes: Vec<Arc<Route>>, tls: Option<Arc<Credentials>>) -> Routing {
-        Routing(watch::Sender::new(Arc::new(Table { routes, tls })))
+        Routing(watch::Sender::new(Table::new(routes, tls, Arc::default())))
     }
 
     /// Sends all later requests to these routes. Requests in flight end on their old ones, but the
     /// connections of callers that are no longer admitted close at once.
     pub fn replace(&self, routes: Vec<Arc<Route>>, tls: Option<Arc<Credentials>>) {
-        self.0.send_replace(Arc::new(Table { routes, tls }));
+        self.0.send_modify(|table| *table = Table::new(routes, tls, table.proxy_rules.clone()));
+    }
+
+    /// Announces the rules of all ports, so that a connection obeys its route wherever that has
+    /// moved. The connections that they no longer permit close at once.
+    pub fn announce(&self, proxy_rules: Arc<[Rules]>) {
+        self.0.send_modify(|table| {
+            *table = Table::new(table.routes.clone(), table.tls.clone(), proxy_rules);
+        });
     }
 
     pub(crate) fn current(&self) -> Arc<Table> {
@@ -54,6 +67,15 @@ impl Routing {
 }
 
 impl Table {
+    fn new(
+        routes: Vec<Arc<Route>>,
+        tls: Option<Arc<Credentials>>,
+        proxy_rules: Arc<[Rules]>,
+    ) -> Arc<Table> {
+        let rules = routes.iter().map(|route| route.settings.rules(tls.is_some())).collect();
+        Arc::new(Table { routes, tls, rules, proxy_rules })
+    }
+
     /// Returns the route of a request for this host.
     pub fn route(&self, host: Option<&HeaderValue>) -> Result<&Arc<Route>, Problem> {
         if let [only] = &*self.routes {
@@ -92,14 +114,9 @@ impl Table {
 
     /// Returns the name under which a caller is admitted to all routes, or why it is not.
     fn admit<'a>(&self, names: Option<&'a [String]>) -> Result<Option<&'a str>, String> {
-        let Some(names) = names else {
-            return if self.tls.is_some() { Err("it has no certificate".into()) } else { Ok(None) };
-        };
         let mut name = None;
-        for route in &self.routes {
-            let service = &route.settings.service;
-            let explain = |why| format!("{} may not call {service}: {why}", names.join(", "));
-            name = route.settings.access.admit(names).map_err(explain)?;
+        for rules in &self.rules {
+            name = rules.admit(names).map_err(|why| explain(names, rules, why))?;
         }
         Ok(name)
     }
@@ -140,24 +157,40 @@ impl Session {
 
     /// Returns once the caller is no longer admitted.
     pub async fn until_revoked(&self) {
-        let is_revoked = |table: &Arc<Table>| {
-            let Err(why) = table.admit(self.names.as_deref()) else { return false };
-            warn!(target: LOG, event = "refused", "closes the connection of a caller: {why}");
-            table.count_denial();
-            true
-        };
-        _ = self.routing.0.subscribe().wait_for(is_revoked).await;
+        self.until_denied(&self.accepted.rules, false).await;
     }
 
-    /// Returns once the route to a service no longer passes CONNECT on.
-    pub async fn until_connect_is_refused(&self, service: &str) {
-        let refuses =
-            |it: &Arc<Route>| it.settings.service == service && !it.settings.allows_connect;
-        _ = self.routing.0.subscribe().wait_for(|table| table.routes.iter().any(refuses)).await;
+    /// Returns once a tunnel that CONNECT has opened through this route is no longer permitted.
+    pub async fn until_connect_is_revoked(&self, route: &Route) {
+        self.until_denied(&[route.settings.rules(self.names.is_some())], true).await;
     }
 
     /// Returns once the port has stopped.
     pub async fn until_stop(&self) {
         _ = self.stop.clone().changed().await;
+    }
+
+    /// Returns once the core ends a connection that began under these rules.
+    async fn until_denied(&self, earlier: &[Rules], is_connect: bool) {
+        let names = self.names.as_deref();
+        let is_denied = |table: &Arc<Table>| {
+            let verdict = earlier.iter().try_for_each(|rules| {
+                let verdict = rules.review(names, is_connect, &table.rules, &table.proxy_rules);
+                verdict.map_err(|why| explain(names, rules, why))
+            });
+            let Err(why) = verdict else { return false };
+            warn!(target: LOG, event = "refused", "closes the connection of a caller: {why}");
+            table.count_denial();
+            true
+        };
+        _ = self.routing.0.subscribe().wait_for(is_denied).await;
+    }
+}
+
+/// Returns why a route refuses a caller, as a phrase.
+fn explain(names: Option<&[String]>, route: &Rules, why: Denial) -> String {
+    match names {
+        Some(names) => format!("{} may not call {}: {why}", names.join(", "), route.service),
+        None => why.to_string(),
     }
 }

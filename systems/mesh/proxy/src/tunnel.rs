@@ -27,10 +27,10 @@ impl Upgrade {
     pub async fn join(self, instance: OnUpgrade, place: Place, route: Arc<Route>) {
         let Upgrade { client, session, is_connect } = self;
         let revoked = async {
-            tokio::select! {
-                biased;
-                () = session.until_revoked() => {}
-                () = session.until_connect_is_refused(&route.settings.service), if is_connect => {}
+            if is_connect {
+                session.until_connect_is_revoked(&route).await;
+            } else {
+                session.until_revoked().await;
             }
         };
         if let (Some(client), Some(instance)) = tokio::join!(socket(client), socket(instance)) {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use commands::failure::Failure;
 use commands::file;
+use mesh_policy::Rules;
 use mesh_proxy::{Direction, Protocol, Settings, identity};
 use node::tls::Credentials;
 use spans::Rate;
@@ -62,6 +63,14 @@ impl Source {
 }
 
 impl Plan {
+    /// Returns what the routes at all ports demand of their callers.
+    pub fn rules(&self) -> Arc<[Rules]> {
+        let rules = self.listeners.values().flat_map(|Listener { routes, tls }| {
+            routes.iter().map(|route| route.settings.rules(tls.is_some()))
+        });
+        rules.collect()
+    }
+
     /// Looks up addresses and reads certificates. Their path is relative to `folder`.
     fn new(config: &Config, folder: &Path) -> Result<Plan, String> {
         let mut plan = Plan {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use commands::failure::Failure;
 use commands::service::export;
-use mesh_proxy::{Direction, Port, Route, Routing, Settings, Trust, admin};
+use mesh_proxy::{Port, Route, Routing, Settings, Trust, admin};
 use node::LimitedPort;
 use node::tls::Credentials;
 use spans::Exporter;
@@ -67,28 +67,6 @@ impl OpenPort {
         };
         self.replace(self.routes.iter().map(renew).collect(), self.tls.clone());
     }
-
-    /// Takes the rules about callers from the routes that succeed its own at other ports.
-    fn adopt_rules(&mut self, listeners: &BTreeMap<SocketAddr, Listener>) {
-        let mut routes = self.routes.clone();
-        let mut tls = self.tls.clone();
-        for route in &mut routes {
-            let mut settings = route.settings.clone();
-            let is_inbound = settings.direction == Direction::Inbound;
-            let succeeds = |it: &&RoutePlan| {
-                it.settings.direction == settings.direction
-                    && (is_inbound || it.settings.service == settings.service)
-            };
-            let successor =
-                listeners.values().find_map(|it| Some((it, it.routes.iter().find(succeeds)?)));
-            let Some((listener, successor)) = successor else { continue };
-            settings.access = successor.settings.access.clone();
-            settings.allows_connect = successor.settings.allows_connect;
-            tls = listener.tls.clone();
-            *route = route.reconfigure(settings);
-        }
-        self.replace(routes, tls);
-    }
 }
 
 impl Running {
@@ -126,7 +104,7 @@ impl Running {
     }
 
     /// Closes the connections that are no longer trusted. After a change of the files it renews
-    /// the others, so that no request is in flight when the earlier certificate expires.
+    /// the others, so that no request is in flight when the earlier authority is removed.
     pub fn review_certificates(&mut self) {
         let Some(certificates) = &mut self.certificates else { return };
         certificates.review(&self.trust);
@@ -143,6 +121,7 @@ impl Running {
         admin: Option<LimitedPort>,
     ) -> Result<(), Failure> {
         plan.warnings.iter().for_each(|warning| warn!(event = "warning", "{warning}"));
+        let rules = plan.rules();
         self.watchers.shutdown().await;
         if let Some(certificates) = plan.certificates {
             self.watchers.spawn(expiry::watch(certificates.own_file()));
@@ -150,7 +129,9 @@ impl Running {
             self.certificates = Some(certificates);
         }
         self.close_ports(|address| !plan.listeners.contains_key(address));
-        self.draining.iter_mut().for_each(|port| port.adopt_rules(&plan.listeners));
+        for port in self.ports.values().chain(&self.draining) {
+            port.routing.announce(rules.clone());
+        }
         let mut answers = Vec::new();
         let mut waiting = Vec::new();
         for (address, Listener { routes, tls }) in plan.listeners {

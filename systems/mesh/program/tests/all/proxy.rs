@@ -319,6 +319,12 @@ fn a_tunnel_ends_with_its_authority_and_obeys_new_rules_after_its_port_has_moved
     let moved = shop(port + 2) + "deny = ['front']";
     assert_ends_after(&mut || reload(&mut callee, &file, &moved, "has reloaded"));
     reload(&mut callee, &file, &shop(port + 1), "has reloaded");
+    // An upstream, which admits everyone, takes over the port.
+    let to = instance.local_addr().unwrap();
+    let heir = format!("[[upstream]]\nlisten = '127.0.0.1:{}'\nto = ['{to}']", port + 1);
+    let replaced = format!("{moved}\n{heir}\ntls = false");
+    assert_ends_after(&mut || reload(&mut callee, &file, &replaced, "has reloaded"));
+    reload(&mut callee, &file, &shop(port + 1), "has reloaded");
     assert_ends_after(&mut || {
         std::fs::copy(root.join("next/ca.pem"), root.join("shop/ca.pem")).unwrap();
     });
