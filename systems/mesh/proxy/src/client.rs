@@ -5,20 +5,20 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hyper::body::Incoming;
-use hyper::header::{CONNECTION, HeaderValue};
-use hyper::server::conn::{http1, http2};
+use hyper::header::{CONNECTION, CONTENT_LENGTH, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
-use hyper::{Method, Request, Response, Version};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper::{Method, Request, Response, StatusCode, Version};
+use hyper_util::rt::TokioIo;
 use mesh_policy::Outcome;
 use tokio::io::AsyncReadExt;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::download::ResponseBody;
@@ -26,22 +26,16 @@ use crate::exchange::Exchange;
 use crate::half_close::{HalfClose, Tracked};
 use crate::headers::{self, CALLER, Head, UNSENT};
 use crate::incoming::CheckedBody;
-use crate::interim::Interims;
+use crate::interim::{Interims, Sink};
 use crate::problem::Problem;
 use crate::routing::{Session, Table};
 use crate::socket::Socket;
 use crate::splice::{Splice, Spliced};
+use crate::streams::{self, Responder};
 use crate::target::Targets;
 use crate::tunnel::Upgrade;
 use crate::upload::Upload;
-use crate::{CONNECTION_WINDOW, MAX_HEAD, WINDOW, lock, trace};
-
-/// The most streams on one connection of HTTP/2: the default bulkhead.
-const MAX_STREAMS: u32 = 1024;
-
-/// The most of them that are forwarded and have no response yet. Further ones wait, so that one
-/// client's burst takes only a quarter of that bulkhead.
-const MAX_UNANSWERED: usize = 256;
+use crate::{MAX_HEAD, WINDOW, lock, trace};
 
 /// The time in which the head of the next request must arrive. It is longer than clients keep idle
 /// connections (90 s in Go), so they close first.
@@ -50,8 +44,15 @@ const HEAD_TIMEOUT: Duration = Duration::from_secs(120);
 /// How a client of HTTP/2 begins (RFC 9113, 3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
+/// The sender of a request.
+#[derive(Clone, Copy)]
+pub enum Client<'a> {
+    Http1(&'a Http1Client),
+    Http2(&'a Responder),
+}
+
 /// A connection of HTTP/1.1, with the links to its socket.
-struct Http1Client {
+pub struct Http1Client {
     session: Arc<Session>,
     targets: Arc<Mutex<Targets>>,
     half_close: HalfClose,
@@ -72,7 +73,7 @@ pub async fn serve(session: Arc<Session>, mut socket: Socket) {
     let mut http1 = None;
     let mut task = if is_http2 {
         socket.begin_http2(PREFACE.len());
-        tokio::spawn(serve_http2(session.clone(), socket, closing))
+        tokio::spawn(streams::serve(session.clone(), socket, closing))
     } else {
         let client = Arc::new(Http1Client::new(session.clone(), &mut socket));
         tokio::spawn(http1.insert(client).clone().serve(socket, closing))
@@ -119,7 +120,15 @@ impl Http1Client {
         builder.max_header_size(MAX_HEAD).max_buf_size(WINDOW as usize);
         let mut connection =
             builder.serve_connection(TokioIo::new(socket), service).with_upgrades();
-        let result = drive(&mut connection, closing, |it| it.graceful_shutdown()).await;
+        // An invalid request has had its response, and a client that has left needs none.
+        let result = tokio::select! {
+            biased;
+            result = &mut connection => result,
+            _ = closing => {
+                std::pin::Pin::new(&mut connection).graceful_shutdown();
+                (&mut connection).await
+            }
+        };
         // A body has broken off. A client of HTTP/1.0 would take a plain close for its end.
         if result.is_err_and(|error| error.is_user()) {
             connection.into_parts().into_iter().for_each(|it| it.io.into_inner().abort());
@@ -135,7 +144,9 @@ impl Http1Client {
         let may_switch = headers::may_switch(&request);
         let table = self.session.table();
         let mut response = {
-            let mut exchange = begin(&self.session, &table, request, Some(&self));
+            let (request, body) = request.into_parts();
+            let body = CheckedBody::new(body, version);
+            let mut exchange = begin(&self.session, &table, request, body, Client::Http1(&self));
             answer(&self.session, &mut exchange).await
         };
         self.interims.finish().await;
@@ -146,6 +157,12 @@ impl Http1Client {
             if self.session.is_outdated(&table) {
                 response.headers_mut().append(CONNECTION, HeaderValue::from_static("close"));
             }
+        }
+        // `hyper` drops the length of a 304 if it can tell that the body is empty.
+        if response.status() == StatusCode::NOT_MODIFIED
+            && response.headers().contains_key(CONTENT_LENGTH)
+        {
+            *response.body_mut() = ResponseBody::of_unknown_length();
         }
         let response = response.map(|body| Spliced::new(body, Some(self.splice.clone())));
         Ok(self.half_close.track(response, version))
@@ -166,45 +183,25 @@ impl Http1Client {
     }
 }
 
-async fn serve_http2(session: Arc<Session>, socket: Socket, closing: oneshot::Receiver<()>) {
-    let turns = Arc::new(Semaphore::new(MAX_UNANSWERED));
-    let service = service_fn(move |request| {
-        let session = session.clone();
-        let turns = turns.clone();
-        // Spawning a stream's task moves its future a dozen times.
-        Box::pin(async move {
-            let _turn = turns.acquire().await;
-            let table = session.table();
-            let mut exchange = begin(&session, &table, request, None);
-            Ok::<_, Infallible>(answer(&session, &mut exchange).await)
-        })
-    });
-    let mut builder = http2::Builder::new(TokioExecutor::new());
-    builder.max_concurrent_streams(MAX_STREAMS).max_header_list_size(MAX_HEAD as u32);
-    // A client may cancel all its calls at once.
-    builder.max_pending_accept_reset_streams(MAX_STREAMS as usize);
-    builder.initial_connection_window_size(CONNECTION_WINDOW);
-    builder.initial_stream_window_size(WINDOW);
-    let mut connection = Box::new(builder.serve_connection(TokioIo::new(socket), service));
-    _ = drive(&mut *connection, closing, |it| it.graceful_shutdown()).await;
-}
-
 /// Checks a request, and translates it for its route.
-fn begin<'a>(
+pub fn begin<'a>(
     session: &Arc<Session>,
     table: &'a Table,
-    request: Request<Incoming>,
-    http1: Option<&'a Http1Client>,
+    mut request: Parts,
+    body: CheckedBody,
+    client: Client<'_>,
 ) -> Result<Exchange<'a>, Problem> {
-    let (mut request, body) = request.into_parts();
-    let original = http1.and_then(|client| lock(&client.targets).next_original());
+    let original = match client {
+        Client::Http1(client) => lock(&client.targets).next_original(),
+        Client::Http2(_) => None,
+    };
     let host = headers::check(&request)?;
     let route = table.route(host.as_ref())?;
     headers::count_hop(&mut request);
     let upgrade = request.extensions.remove::<OnUpgrade>();
     let is_connect = request.method == Method::CONNECT;
     let upgrade = upgrade.map(|client| Upgrade { client, session: session.clone(), is_connect });
-    let upload = Upload::of(CheckedBody::new(body, request.version), route.settings.retry_buffer);
+    let upload = Upload::of(body, route.settings.retry_buffer);
     let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
     if let Some(original) = original {
         head.restore_target(&original)?;
@@ -212,17 +209,18 @@ fn begin<'a>(
     if let Some(name) = &session.caller {
         head.headers.insert(CALLER, name.clone());
     }
-    // RFC 9110, 15.2: a client of HTTP/1.0 gets no interim responses.
-    let interims = match http1 {
-        Some(client) if head.version == Version::HTTP_11 => Some(&client.interims),
-        _ => None,
+    let interims = match client {
+        // RFC 9110, 15.2: a client of HTTP/1.0 gets no interim responses.
+        Client::Http1(_) if head.version == Version::HTTP_10 => None,
+        Client::Http1(client) => Some(client.interims.sink()),
+        Client::Http2(responder) => Some(Sink::Http2(responder.clone())),
     };
     let span = trace::request(&route.settings, &head, session.caller.as_ref());
     Ok(Exchange { route, head, upload, upgrade, interims, span })
 }
 
 /// Returns the response of the service, or else one of the proxy.
-async fn answer(
+pub async fn answer(
     session: &Session,
     exchange: &mut Result<Exchange<'_>, Problem>,
 ) -> Response<ResponseBody> {
@@ -243,21 +241,6 @@ async fn answer(
     });
     route.metrics.count_response(response.status(), began.elapsed());
     response
-}
-
-/// Runs a connection to its end. An invalid request has had its response, and a client that has
-/// left needs none.
-async fn drive<C: Future + Unpin>(
-    connection: &mut C,
-    closing: oneshot::Receiver<()>,
-    close: fn(Pin<&mut C>),
-) -> C::Output {
-    tokio::select! {
-        biased;
-        result = &mut *connection => return result,
-        _ = closing => close(Pin::new(connection)),
-    }
-    connection.await
 }
 
 /// Returns whether a client speaks HTTP/2, and leaves its input unread.

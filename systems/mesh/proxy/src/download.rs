@@ -165,6 +165,11 @@ impl ResponseBody {
     pub fn whole(held: Bytes, trailers: Option<HeaderMap>) -> ResponseBody {
         ResponseBody { held, trailers, rest: None }
     }
+
+    /// Returns a body without data, whose empty trailers hide that until it is read.
+    pub fn of_unknown_length() -> ResponseBody {
+        ResponseBody::whole(Bytes::new(), Some(HeaderMap::new()))
+    }
 }
 
 impl Body for ResponseBody {

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::download::{Download, ResponseBody};
 use crate::headers::{self, Head, UNSENT};
 use crate::incoming::CheckedBody;
-use crate::interim::Interims;
+use crate::interim::Sink;
 use crate::pool::{Lease, Pool};
 use crate::problem::{Problem, cause};
 use crate::route::{Place, Route, Settings};
@@ -40,7 +40,7 @@ pub struct Exchange<'a> {
     pub upload: Option<Upload>,
     pub upgrade: Option<Upgrade>,
     /// The way to a client that takes interim responses.
-    pub interims: Option<&'a Interims>,
+    pub interims: Option<Sink>,
     /// The span of the request.
     pub span: Span,
 }
@@ -58,9 +58,11 @@ impl Exchange<'_> {
     pub async fn run(&mut self) -> Result<Response<ResponseBody>, Problem> {
         let (mut place, mut attempt) =
             self.route.enter(is_idempotent(self.head.method.as_str()))?;
-        // Many servers refuse chunks, so a request keeps its length unless it has trailers.
+        // Many servers refuse chunks, so a request keeps its length unless it has trailers. A
+        // body that waits for the instance's 100 (Continue) cannot be read ahead to find out.
         if self.head.version == Version::HTTP_2
             && !self.head.is_http2
+            && !self.head.awaits_continue
             && let Some(upload) = &self.upload
             && upload.hold_for_trailers().await
         {
@@ -218,9 +220,12 @@ impl Exchange<'_> {
             let why = "the body is too large to be sent again";
             return Err(Problem::of_client(StatusCode::BAD_GATEWAY, why));
         }
-        if let Some(sink) = self.interims.map(Interims::sink) {
+        // In HTTP/2, the client of `hyper` reports no interim responses.
+        if !self.head.is_http2
+            && let Some(sink) = self.interims.clone()
+        {
             hyper::ext::on_informational(&mut request, move |response| match response.status() {
-                // `hyper` sends the client its own once the body is read.
+                // The first read of the body sends the client its own.
                 StatusCode::CONTINUE => wanted.iter().for_each(|it| it.notify_one()),
                 status => sink.push(status, response.headers()),
             });
@@ -247,7 +252,7 @@ impl Exchange<'_> {
         let is_expected = head.headers.contains_key(TRAILER)
             || self.head.headers.contains_key(TE)
             || headers::has_type(&head.headers, "application/grpc");
-        self.head.method != Method::HEAD
+        headers::has_content(&self.head.method, head.status)
             && (download.has_trailers() || is_expected && !download.has_ended())
     }
 
@@ -264,6 +269,7 @@ impl Exchange<'_> {
             head.headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
             head.headers.insert(UPGRADE, protocol);
         }
+        headers::repair_length(head.status, &mut head.headers);
         if self.is_response_downgraded() && self.needs_chunks(&head, &download) {
             head.headers.remove(CONTENT_LENGTH);
         }

@@ -49,7 +49,7 @@ pub struct Head {
     pub is_http2: bool,
     /// Whether it asks for another protocol, by `Upgrade` or CONNECT.
     pub is_upgrade: bool,
-    /// Whether its body waits for a 100 (Continue).
+    /// Whether its body waits for the instance's 100 (Continue).
     pub awaits_continue: bool,
     /// The beginning of the request line, if `uri` cannot hold the client's target.
     line: Option<Replacement>,
@@ -109,6 +109,16 @@ pub fn has_switched(method: &Method, status: StatusCode) -> bool {
     status == StatusCode::SWITCHING_PROTOCOLS || method == Method::CONNECT && status.is_success()
 }
 
+/// Returns whether a response can have a body (RFC 9110, 6.4.1).
+pub fn has_content(method: &Method, status: StatusCode) -> bool {
+    method != Method::HEAD && status != StatusCode::NO_CONTENT && status != StatusCode::NOT_MODIFIED
+}
+
+/// Returns whether the client of a request may wait for a 100 (Continue) before it sends the body.
+pub fn expects_continue(headers: &HeaderMap) -> bool {
+    lists(headers, EXPECT, "100-continue")
+}
+
 impl Head {
     /// Translates the head of a client's request. `host` is the result of [`check`].
     pub fn new(
@@ -130,9 +140,9 @@ impl Head {
             && !has_type(&headers, "application/grpc-web");
         let is_upgrade = upgrade.is_some() || method == Method::CONNECT;
         let is_http2 = !is_upgrade && (is_grpc || settings.protocol == Protocol::Http2);
-        let expects = lists(&headers, EXPECT, "100-continue");
+        let expects = expects_continue(&headers);
         let awaits_continue =
-            expects && !is_http2 && upload.is_some() && version == Version::HTTP_11;
+            expects && !is_http2 && upload.is_some() && version != Version::HTTP_10;
         if expects && !awaits_continue {
             headers.remove(EXPECT);
         }
@@ -235,6 +245,22 @@ pub fn remove_hop_by_hop(headers: &mut HeaderMap) {
     named.iter().chain(&HOP_BY_HOP).for_each(|name| _ = headers.remove(name));
 }
 
+/// Leaves a response one `Content-Length` with one number, or none (RFC 9110, 8.6). A 204 must have
+/// none. Lengths that are invalid or differ get this far only in a response without a body.
+pub fn repair_length(status: StatusCode, headers: &mut HeaderMap) {
+    let is_allowed = status != StatusCode::NO_CONTENT;
+    let mut values = headers.get_all(CONTENT_LENGTH).iter();
+    let Some(first) = values.next() else { return };
+    if is_allowed && values.next().is_none() && parse_length(first.as_bytes()).is_some() {
+        return;
+    }
+    let lengths = elements(headers, CONTENT_LENGTH).map(parse_length);
+    match lengths.reduce(|one, other| if one == other { one } else { None }).flatten() {
+        Some(length) if is_allowed => headers.insert(CONTENT_LENGTH, length.into()),
+        _ => headers.remove(CONTENT_LENGTH),
+    };
+}
+
 /// Returns whether a head announces a body that is not empty.
 pub fn announces_body(headers: &HeaderMap) -> bool {
     headers.contains_key(TRANSFER_ENCODING)
@@ -287,6 +313,13 @@ fn join_cookies(headers: &mut HeaderMap) {
     if let Ok(joined) = HeaderValue::from_bytes(&joined) {
         cookies.insert(joined);
     }
+}
+
+fn parse_length(text: &[u8]) -> Option<u64> {
+    if !text.iter().all(u8::is_ascii_digit) {
+        return None;
+    }
+    str::from_utf8(text).ok()?.parse().ok()
 }
 
 fn elements(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {

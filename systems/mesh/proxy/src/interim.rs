@@ -1,7 +1,7 @@
-//! Interim responses of HTTP/1.1, such as 102 (Processing) and 103 (Early Hints).
+//! Interim responses, such as 102 (Processing) and 103 (Early Hints).
 //!
-//! The server of `hyper` cannot send them, so the client's socket does, while `hyper` has nothing
-//! buffered. The final response waits until the socket has taken them all.
+//! In HTTP/1.1, the server of `hyper` cannot send them. So the client's socket does, while `hyper`
+//! has nothing buffered. The final response waits until the socket has taken them all.
 
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex};
@@ -12,9 +12,10 @@ use hyper::header::CONTENT_LENGTH;
 use hyper::{HeaderMap, StatusCode};
 
 use crate::headers::remove_hop_by_hop;
+use crate::streams::Responder;
 use crate::{MAX_HEAD, lock};
 
-/// The link between the attempts for one client and its socket.
+/// The link between the attempts for one client of HTTP/1.1 and its socket.
 #[derive(Clone, Default)]
 pub struct Interims(Arc<Mutex<State>>);
 
@@ -29,15 +30,16 @@ struct State {
 }
 
 /// The way to the client for the interim responses to one request.
-pub struct Sink {
-    link: Interims,
-    request: u64,
+#[derive(Clone)]
+pub enum Sink {
+    Http1 { link: Interims, request: u64 },
+    Http2(Responder),
 }
 
 impl Interims {
     /// Returns a sink for the current request.
     pub fn sink(&self) -> Sink {
-        Sink { link: self.clone(), request: lock(&self.0).request }
+        Sink::Http1 { link: self.clone(), request: lock(&self.0).request }
     }
 
     /// Ends the current request, so that an abandoned attempt adds nothing. The task of the
@@ -63,6 +65,20 @@ impl Interims {
         cx.waker().wake_by_ref();
         Some(std::mem::take(&mut state.queued).into())
     }
+
+    fn queue(&self, request: u64, status: StatusCode, headers: &HeaderMap) {
+        let reason = status.canonical_reason().unwrap_or_default();
+        let mut head = format!("HTTP/1.1 {} {reason}\r\n", status.as_u16()).into_bytes();
+        for (name, value) in headers {
+            head.extend([name.as_str().as_bytes(), b": ", value.as_bytes(), b"\r\n"].concat());
+        }
+        head.extend(b"\r\n");
+        let mut state = lock(&self.0);
+        if state.request == request && state.queued.len() < MAX_HEAD {
+            state.queued.extend(head);
+            state.task.iter().for_each(Waker::wake_by_ref);
+        }
+    }
 }
 
 impl Sink {
@@ -72,16 +88,9 @@ impl Sink {
         remove_hop_by_hop(&mut headers);
         // RFC 9110, 8.6.
         headers.remove(CONTENT_LENGTH);
-        let reason = status.canonical_reason().unwrap_or_default();
-        let mut head = format!("HTTP/1.1 {} {reason}\r\n", status.as_u16()).into_bytes();
-        for (name, value) in &headers {
-            head.extend([name.as_str().as_bytes(), b": ", value.as_bytes(), b"\r\n"].concat());
-        }
-        head.extend(b"\r\n");
-        let mut state = lock(&self.link.0);
-        if state.request == self.request && state.queued.len() < MAX_HEAD {
-            state.queued.extend(head);
-            state.task.iter().for_each(Waker::wake_by_ref);
+        match self {
+            Sink::Http1 { link, request } => link.queue(*request, status, &headers),
+            Sink::Http2(responder) => responder.send_interim(status, headers),
         }
     }
 }

@@ -8,6 +8,7 @@
 //! | `port`, `socket` | accepts connections, with TLS, and tells the versions of HTTP apart |
 //! | `routing` | the routes of a port, which can change, and who may call them |
 //! | `client` | the requests of one connection of HTTP |
+//! | `streams` | the streams of a client of HTTP/2 |
 //! | `half_close` | tells a client that has closed its half from one that has left |
 //! | `headers` | what an intermediary removes, adds and refuses (RFC 9110 and 9112) |
 //! | `exchange` | the attempts of one request |
@@ -17,7 +18,7 @@
 //! | `pool` | connections to one instance |
 //! | `tunnel`, `relay` | TCP, and connections after an upgrade |
 //! | `identity` | the certificates of services |
-//! | `trust` | closes connections whose certificates are no longer trusted |
+//! | `trust` | closes connections whose certificates have lost their authority |
 //! | `trace` | the spans of requests and attempts |
 //! | `admin` | metrics and the state of the breakers |
 
@@ -39,6 +40,7 @@ mod route;
 mod routing;
 mod socket;
 mod splice;
+mod streams;
 mod target;
 mod trace;
 mod trust;

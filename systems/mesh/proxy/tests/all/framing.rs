@@ -121,3 +121,14 @@ async fn a_long_target_passes_in_both_versions() {
     server.send("HTTP/1.1 304 X\r\nConnection: keep-alive\r\nContent-Length: 7\r\n\r\n").await;
     assert_has(&client.until("\r\n\r\n").await, &["304"]);
 }
+
+#[tokio::test]
+async fn a_response_that_repeats_its_length_streams_with_one() {
+    let (instance, proxy) = start(Protocol::Http);
+    let mut client = proxy.send("POST / HTTP/1.1\r\nHost: a\r\n\r\n").await;
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    server.send("HTTP/1.1 200 OK\r\nContent-Length: 4, 4\r\n\r\ndo").await;
+    assert_has(&client.until("\r\n\r\ndo").await, &["content-length: 4\r\n"]);
+    server.send("ne").await;
+    client.until("ne").await;
+}

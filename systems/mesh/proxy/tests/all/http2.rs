@@ -202,3 +202,44 @@ async fn an_upload_that_is_reset_without_an_error_code_is_incomplete() {
     up.send_reset(Reason::NO_ERROR);
     assert_eq!(server.rest().await.unwrap_or_default(), "");
 }
+
+#[tokio::test]
+async fn the_code_with_which_an_instance_resets_a_response_reaches_the_client() {
+    let (instance, proxy) = start(Protocol::Http2);
+    let mut streams = streams(instance);
+    let request = Request::post("http://shop/").body(()).unwrap();
+    let (response, _) = connect(&proxy).await.send_request(request, true).unwrap();
+    let (_request, mut responder) = soon(streams.recv()).await.unwrap();
+    let mut down = responder.send_response(Response::new(()), false).unwrap();
+    let mut body = soon(response).await.unwrap().into_body();
+    down.send_reset(Reason::ENHANCE_YOUR_CALM);
+    let error = soon(body.data()).await.unwrap().unwrap_err();
+    assert_eq!(error.reason(), Some(Reason::ENHANCE_YOUR_CALM));
+}
+
+#[tokio::test]
+async fn a_client_of_http2_gets_no_fields_of_a_connection_in_a_head_or_in_trailers() {
+    let (instance, proxy) = start(Protocol::Http);
+    let request = Request::get("http://shop/").body(()).unwrap();
+    let (response, _) = connect(&proxy).await.send_request(request, true).unwrap();
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    let head = "HTTP/1.1 426 No\r\nUpgrade: a\r\nTransfer-Encoding: chunked\r\n\r\n";
+    server.send(&format!("{head}0\r\nSum: 7\r\nKeep-Alive: 1\r\n\r\n")).await;
+    let mut response = soon(response).await.unwrap();
+    assert_eq!(response.status(), 426);
+    assert_eq!(soon(response.body_mut().trailers()).await.unwrap(), Some(sum()));
+}
+
+#[tokio::test]
+async fn a_port_that_stops_finishes_its_streams_and_then_closes_their_connection() {
+    let (instance, proxy) = start(Protocol::Http);
+    let mut client = connect(&proxy).await;
+    let request = Request::get("http://shop/").body(()).unwrap();
+    let (response, _) = client.send_request(request, true).unwrap();
+    let (mut server, _) = instance.receive("\r\n\r\n").await;
+    proxy.stop.send_replace(());
+    server.send(OK).await;
+    let mut body = soon(response).await.unwrap().into_body();
+    assert_eq!(soon(body.data()).await.unwrap().unwrap(), "done");
+    soon(proxy.stop.closed()).await;
+}
