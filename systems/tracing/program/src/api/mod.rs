@@ -19,7 +19,7 @@ use crate::cluster::Cluster;
 use crate::collector::Workers;
 use crate::http::export::JSON;
 use crate::refusal::{Refusal, Result};
-pub use jaeger::{Query, V3_SEARCH, parse_search_body, render_exports};
+pub use jaeger::{Query, V3_SEARCHES, parse_search_body, render_exports};
 pub use monitoring::monitor;
 use parameters::Cursor;
 pub use parameters::Parameters;

@@ -160,8 +160,9 @@ impl Server {
             self.access.check_read(request)?;
             return self.answer_peer(request, body).await;
         }
-        let has_search_body =
-            request.method == Method::POST && dialect == Dialect::Jaeger && path == api::V3_SEARCH;
+        let has_search_body = request.method == Method::POST
+            && dialect == Dialect::Jaeger
+            && api::V3_SEARCHES.contains(&path);
         if !has_search_body && !matches!(request.method, Method::GET | Method::HEAD) {
             let why = format!("Spans go to {TRACES}. This path takes only GET.");
             return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, why));

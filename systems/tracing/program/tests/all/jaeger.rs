@@ -91,7 +91,9 @@ fn a_silent_collector_is_a_warning_beside_spans_and_an_error_without_them() {
         let trace = &server.get(&format!("/jaeger/api/{path}")).json()["data"][0];
         assert!(trace["spans"][0]["warnings"][0].as_str().unwrap().contains("are missing"));
     }
-    for path in ["traces/2", "traces?service=b", "dependencies", "v3/traces/1"] {
+    for path in
+        ["traces/2", "traces?service=b", "dependencies", "v3/traces/1", "v3/trace-summaries"]
+    {
         server.get(&format!("/jaeger/api/{path}")).expect(503, "are missing");
     }
 }
@@ -226,4 +228,30 @@ fn the_api_v3_has_the_dependencies_in_a_range() {
     let call = json!({ "parent": "a", "child": "b", "callCount": "1" });
     assert_eq!(found, json!({ "dependencies": [call] }));
     get("startTime=yesterday").expect(400, "start_time");
+}
+
+#[test]
+fn the_api_v3_summarizes_the_traces_of_a_search() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let orphan = Draft { times: (900, 950), is_error: true, ..span(1, 3, 9, "b") };
+    let root = Draft { name: "order", ..span(1, 1, 0, "a") };
+    server.send(&[root, span(1, 2, 1, "b"), orphan, root, span(2, 1, 0, "c")]);
+    let expected = json!({ "summaries": [{
+        "traceId": "00000000000000000000000000000001",
+        "rootServiceName": "a", "rootOperationName": "order",
+        "minStartTimeUnixNano": "900", "maxEndTimeUnixNano": "1490",
+        "spanCount": 3, "errorSpanCount": 1, "orphanSpanCount": 1,
+        "services": [
+            { "name": "a", "spanCount": 1, "errorSpanCount": 0 },
+            { "name": "b", "spanCount": 2, "errorSpanCount": 1 },
+        ],
+    }] });
+    let get = |query: &str| server.get(&format!("/jaeger/api/v3/trace-summaries?{query}"));
+    assert_eq!(get("query.serviceName=b").json(), expected);
+    assert_eq!(get("query.serviceName=d").json(), json!({ "summaries": [] }));
+    get("query.filter=x").expect(400, "query.filter");
+    let body = br#"{"query": {"serviceName": "b"}}"#;
+    let response = request(server.port, "POST /jaeger/api/v3/trace-summaries", &[JSON], body);
+    assert_eq!(response.json(), expected);
 }

@@ -8,6 +8,7 @@ mod fetch;
 mod model;
 mod otlp_json;
 mod query;
+mod summary;
 
 use std::collections::BTreeSet;
 
@@ -27,11 +28,12 @@ pub use query::{Query, parse_search_body};
 
 const V3: &str = "/api/v3/";
 
-/// The only path that also takes its parameters as the body of a `POST`.
-pub const V3_SEARCH: &str = "/api/v3/traces";
+/// The paths that also take their parameters as the body of a `POST`.
+pub const V3_SEARCHES: [&str; 2] = ["/api/v3/traces", "/api/v3/trace-summaries"];
 
 const PATHS: &str = "Of Jaeger's API, this collector has /api/services, /api/operations, \
-    /api/traces and /api/dependencies, all of them also below /api/v3.";
+    /api/traces and /api/dependencies, all of them also below /api/v3, and \
+    /api/v3/trace-summaries.";
 
 /// The warning for a response that ends early.
 const TOO_LARGE: &str = "Only some of the spans fit into 128 MiB.";
@@ -89,17 +91,16 @@ impl Reader<'_> {
                 return Ok(Document { warnings, ..Document::json(&json!({ "operations": all })) });
             }
             ["dependencies"] => return self.dependencies_v3(parameters).await,
+            ["trace-summaries"] => {
+                let traces = self.find(Query::parse_v3(&mut parameters)?).await?;
+                check_is_complete(&traces)?;
+                return self.workers.run(|| summary::render(traces)).await;
+            }
             ["traces"] => self.find(Query::parse_v3(&mut parameters)?).await?,
             ["traces", id] => self.fetch(vec![parse_id(id)?]).await?,
             _ => return Err(Refusal::new(StatusCode::NOT_FOUND, PATHS)),
         };
-        // A program that passes the spans on would not look at a header.
-        if let Some(why) = traces.failures.first() {
-            return Err(Refusal::unavailable(why));
-        }
-        if traces.is_cut {
-            return Err(incomplete(&traces.warnings.join(" ")));
-        }
+        check_is_complete(&traces)?;
         let traces = traces.or_absent()?;
         self.workers.run(|| render_v3(traces)).await?
     }
@@ -220,6 +221,17 @@ fn render_v3(Traces { exports, warnings, .. }: Traces) -> Result<Document> {
     }
     out.extend(b"]}}");
     Ok(Document { warnings, ..Document::new(JSON, out) })
+}
+
+/// Refuses a part of a result. A program that passes it on would not look at a header.
+fn check_is_complete(traces: &Traces) -> Result<()> {
+    if let Some(why) = traces.failures.first() {
+        return Err(Refusal::unavailable(why));
+    }
+    if traces.is_cut {
+        return Err(incomplete(&traces.warnings.join(" ")));
+    }
+    Ok(())
 }
 
 /// Returns the refusal of a result that the API v3 could not mark as incomplete.
