@@ -15,7 +15,7 @@ use dapper::batch::Batch;
 use dapper::block::VERSION;
 use dapper::commit::{Committer, Effect, View};
 use dapper::question::{Answer, Question};
-use dapper::store::{Bounds, OpenError, Store};
+use dapper::store::{Bounds, OpenError, Store, file_name};
 use files::{Error, Files};
 use node::health::Space;
 use node::request_queue::lock;
@@ -265,15 +265,17 @@ pub fn check_is_not_foreign(path: &Path) -> std::result::Result<(), Failure> {
 
 fn report_recovery(path: &Path, store: &Store) {
     node::private::warning(path).into_iter().for_each(print_notice);
-    let (path, discarded, damaged) =
-        (path.display(), store.discarded, store.index().totals().damaged);
-    if discarded > 0 {
-        print_notice(format!(
-            "{path}: the last commit is incomplete; {discarded} bytes are cut off"
-        ));
+    if store.discarded > 0 {
+        let (path, bytes) = (path.display(), store.discarded);
+        print_notice(format!("{path}: the last commit is incomplete; {bytes} bytes are cut off"));
     }
-    if damaged > 0 {
-        print_notice(format!("{path}: {damaged} bytes are damaged, and their spans are lost"));
+    for segment in store.index().segments().filter(|segment| segment.totals.damaged > 0) {
+        let file = path.join(file_name(segment.number));
+        let bytes = segment.totals.damaged;
+        print_notice(format!(
+            "{}: {bytes} bytes are damaged, and their spans are lost",
+            file.display()
+        ));
     }
 }
 

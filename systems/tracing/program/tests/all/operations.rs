@@ -102,6 +102,11 @@ fn every_read_that_meets_new_damage_has_a_warning() {
     let (is_saved, output) = server.run(&format!("backup {}/backup", folder.path().display()));
     assert_eq!((paths.map(count), output.matches("damaged").count()), ([1; 5], 1), "{output}");
     assert!(is_saved && output.contains("Spans saved: 1"), "{output}");
+
+    // The next start names the file that an operator may remove.
+    drop(server);
+    let log = Server::start(folder.path(), "").process.stop().stderr;
+    assert!(log.contains(&format!("{}: ", file_name(1))) && log.contains("damaged"), "{log}");
 }
 
 #[test]
