@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use crate::block::{Block, Summary};
 use crate::index::{EXTENT_KEYS, Key};
 use crate::limits::{BLOCK_BYTES, MAX_ORIGIN_BYTES, MAX_SERVICE_BYTES, MAX_SPAN_BYTES};
-use crate::otlp::{self, Encoder, Origin, Span, UNKNOWN_SERVICE};
+use crate::otlp::{self, Encoder, Marks, Origin, Span, UNKNOWN_SERVICE};
 use crate::schema::Message;
 use crate::wire::{fields, repeated};
 
@@ -34,6 +34,7 @@ struct OpenBlock {
     summary: Summary,
     /// The position of the last resource whose service the summary has.
     resource: Option<usize>,
+    has_marks: bool,
 }
 
 impl Batch {
@@ -116,6 +117,7 @@ impl OpenBlock {
         if !has_service {
             self.add(Key::service(UNKNOWN_SERVICE));
         }
+        self.has_marks |= span.marks != Marks::default();
         let Summary { spans, starts, .. } = &mut self.summary;
         let (first, last) = if *spans == 0 { (span.start, span.start) } else { *starts };
         (*spans, *starts) = (*spans + 1, (first.min(span.start), last.max(span.start)));
@@ -134,6 +136,10 @@ impl OpenBlock {
     }
 
     fn finish(self) -> Block {
-        Block::new(self.summary, self.encoder.bytes())
+        if self.has_marks {
+            Block::new(self.summary, self.encoder.bytes())
+        } else {
+            Block::unmarked(self.summary, self.encoder.bytes())
+        }
     }
 }

@@ -11,6 +11,10 @@
 //! | 4 | the CRC-32C of the body |
 //! | 4 | the CRC-32C of the 40 bytes above. Every version keeps this field and the first two |
 //! | any | the body: a [`Summary`] in postcard, then an export of OTLP in LZ4 |
+//!
+//! In version 2, spans may have [marks](crate::otlp::Marks), and the summary has a key for parts.
+//! A block without marks is still written in version 1. Releases up to 9 read only that version, so
+//! they can open and back up a store until it gets its first marked span.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,8 +24,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::MAX_BLOCK_BYTES;
 
-/// The version of the format.
-pub const VERSION: u32 = 1;
+/// The latest version of the format.
+pub const VERSION: u32 = 2;
+
+/// The version of a block in which no span has marks.
+const UNMARKED_VERSION: u32 = 1;
 
 /// The size of a header.
 pub const HEADER_BYTES: usize = 44;
@@ -48,6 +55,7 @@ pub struct Summary {
 pub struct Block {
     /// The summary, which the body has too.
     pub summary: Summary,
+    version: u32,
     body: Vec<u8>,
     checksum: u32,
 }
@@ -78,7 +86,7 @@ pub struct Header {
 pub enum Unreadable {
     /// They are torn or damaged.
     Damaged,
-    /// They have this other version.
+    /// They have this unknown version.
     Version(u32),
 }
 
@@ -100,7 +108,12 @@ impl Block {
         summary.size = export.len() as u32;
         let mut body = postcard::to_allocvec(&summary).expect("A summary has an encoding.");
         body.extend_from_slice(&lz4_flex::block::compress(export));
-        Block { summary, checksum: crc32c(&body), body }
+        Block { summary, version: VERSION, checksum: crc32c(&body), body }
+    }
+
+    /// Compresses an export in which no span has marks.
+    pub(crate) fn unmarked(summary: Summary, export: &[u8]) -> Block {
+        Block { version: UNMARKED_VERSION, ..Block::new(summary, export) }
     }
 
     /// Returns the bytes that it takes in a segment.
@@ -112,7 +125,7 @@ impl Block {
     pub fn write(&self, place: Place, out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(MAGIC);
-        out.extend(VERSION.to_le_bytes());
+        out.extend(self.version.to_le_bytes());
         out.extend(
             [place.segment, place.offset, place.commit].map(u64::to_le_bytes).as_flattened(),
         );
@@ -126,7 +139,7 @@ impl Header {
     /// Reads the header with which bytes begin.
     ///
     /// # Errors
-    /// Fails if it is damaged, or has another version.
+    /// Fails if it is damaged, or has an unknown version.
     pub fn read(bytes: &[u8]) -> Result<Header, Unreadable> {
         let head = bytes.get(..HEADER_BYTES).filter(|head| head.starts_with(MAGIC));
         let head = head.ok_or(Unreadable::Damaged)?;
@@ -135,7 +148,7 @@ impl Header {
         if crc32c(&head[..40]) != word(40) {
             return Err(Unreadable::Damaged);
         }
-        if word(4) != VERSION {
+        if !(UNMARKED_VERSION..=VERSION).contains(&word(4)) {
             return Err(Unreadable::Version(word(4)));
         }
         let place = Place { segment: number(8), offset: number(16), commit: number(24) };
@@ -149,7 +162,7 @@ impl<'a> Stored<'a> {
     /// Reads the block with which bytes begin.
     ///
     /// # Errors
-    /// Fails if it is damaged, or has another version.
+    /// Fails if it is damaged, or has an unknown version.
     pub fn read(bytes: &'a [u8]) -> Result<Stored<'a>, Unreadable> {
         let Header { place, length, checksum } = Header::read(bytes)?;
         let bytes = bytes.get(..HEADER_BYTES + length).ok_or(Unreadable::Damaged)?;
@@ -170,7 +183,7 @@ impl<'a> Stored<'a> {
 /// continues with the next header that names its own place.
 ///
 /// # Errors
-/// Returns the version of a block that has another one.
+/// Returns the version of a block that has an unknown one.
 pub fn scan(bytes: &[u8], segment: u64, offset: u64) -> Result<Vec<Stored<'_>>, u32> {
     let (mut found, mut at) = (Vec::new(), 0);
     while at < bytes.len() {

@@ -14,7 +14,7 @@ use crate::wire::{Content, fields, last, repeated};
 pub(crate) const UNKNOWN_SERVICE: &[u8] = b"unknown_service";
 
 /// The numbers of the fields that a collector adds to the message `Span` for Zipkin's spans. They
-/// are a part of the stored format. Like every reader of OTLP, earlier releases skip them.
+/// belong to version 2 of the [block format](crate::block). Other readers of OTLP skip them.
 const IS_PART: u32 = 50_001;
 const IS_UNTIMED: u32 = 50_002;
 const CLIENT_PARENT: u32 = 50_003;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use dapper::batch::Batch;
+use dapper::block::VERSION;
 use dapper::draft::{Draft, export};
 use dapper::filter::{Attribute, Filter};
 use dapper::limits::{MAX_SCAN_BYTES, MAX_TRACE_SPANS};
@@ -158,10 +159,11 @@ fn a_flipped_bit_costs_one_block_and_is_reported() {
 fn a_later_format_is_refused() {
     let mut image = Disk::with_traces(1, BOUNDS).1.durable();
     let file = image.get_mut(&file_name(1)).unwrap();
-    file[4] = 2;
+    file[4] = VERSION as u8 + 1;
     let checksum = crc32c::crc32c(&file[..40]);
     file[40..44].copy_from_slice(&checksum.to_le_bytes());
-    assert_eq!(Disk::open(&image, BOUNDS).err(), Some(OpenError::Version(file_name(1), 2)));
+    let refusal = OpenError::Version(file_name(1), VERSION + 1);
+    assert_eq!(Disk::open(&image, BOUNDS).err(), Some(refusal));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Tests of real collectors. They form one program, which is linked once.
 
 mod access;
+mod formats;
 mod jaeger;
 mod operations;
 mod otlp;
