@@ -113,7 +113,7 @@ impl Answers {
     }
 
     /// Adds the failures and the damage that an earlier question of the same read has met.
-    fn keep_warnings_of(&mut self, earlier: &Answers) {
+    pub(crate) fn keep_warnings_of(&mut self, earlier: &Answers) {
         self.failures.extend_from_slice(&earlier.failures);
         for (name, own) in self.names.iter().zip(&mut self.answers) {
             let other = earlier.names.iter().position(|it| it == name);

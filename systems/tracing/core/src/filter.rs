@@ -3,8 +3,9 @@
 //! Formats other than OTLP carry the status, the kind and the scope of a span as tags. People
 //! search for those, so these fields also match under the names of their tags.
 //!
-//! A part of a span matches if it starts in time, and the joined span meets the other conditions.
-//! No collector may have all parts, so each only names those for which joining matters.
+//! All conditions apply to the joined span, of which no collector may have all parts. So a
+//! collector *nominates* each report that matches alone, and each part that may make its span
+//! match. The reader joins the parts, and decides.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -13,6 +14,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::index::{Extent, Key};
+use crate::limits::MAX_PART_LEAD;
 use crate::otlp::{Origin, Span, UNKNOWN_SERVICE, Value, attributes, spans};
 use crate::schema::{KINDS, STATUS_CODES};
 use crate::trace::Trace;
@@ -61,65 +63,72 @@ impl Filter {
         self.may_be_among(extent.starts, |key| extent.may_have(key))
     }
 
-    /// Returns whether spans with this range of starts and these keys may have a match.
+    /// Returns whether spans with this range of starts and these keys may have a nominee.
     pub(crate) fn may_be_among(&self, starts: (u64, u64), may_have: impl Fn(Key) -> bool) -> bool {
         let service = self.service.as_ref().map(|it| Key::service(it.as_bytes()));
         let name = self.name.as_ref().map(|it| Key::name(it.as_bytes()));
-        let keys = [service, name, self.only_errors.then_some(Key::ERROR)];
-        let may_have_part = || {
-            may_have(Key::PART)
-                && (service.is_none_or(&may_have) || may_have(Key::service(UNKNOWN_SERVICE)))
-        };
-        starts.0 <= self.starts.1
-            && self.starts.0 <= starts.1
-            && (keys.into_iter().flatten().all(&may_have) || may_have_part())
+        let error = self.only_errors.then_some(Key::ERROR);
+        let is_in_range = starts.0 <= self.starts.1 && self.starts.0 <= starts.1;
+        if is_in_range && [service, name, error].into_iter().flatten().all(&may_have) {
+            return true;
+        }
+        let may_have_part = may_have(Key::PART)
+            && (service.is_none_or(&may_have) || may_have(Key::service(UNKNOWN_SERVICE)));
+        let may_supply =
+            !self.attributes.is_empty() || [name, error].into_iter().flatten().any(&may_have);
+        may_have_part && (is_in_range || may_supply && self.earliest_part() <= starts.1)
     }
 
-    /// Returns whether a span is a part that bears on a condition, so that only its joined span
-    /// shows whether it matches.
-    pub(crate) fn depends_on_join(&self, span: &Span) -> bool {
-        let bears_on_condition = || {
-            self.duration != Filter::ANY.duration
-                || self.service.as_ref().is_some_and(|name| name.as_bytes() == UNKNOWN_SERVICE)
-                || self.name.as_ref().is_some_and(|name| name.as_bytes() == span.name)
-                || self.only_errors && span.is_error()
-                || self.attributes.iter().any(|attribute| attribute.is_of_span(span))
-        };
-        span.marks.is_part
-            && (self.starts.0..=self.starts.1).contains(&span.start)
-            && bears_on_condition()
-    }
-
-    /// Returns such parts in an export, each with its index there, unless their service is another.
+    /// Returns the parts in an export that may make their spans match, each with its index there.
     pub(crate) fn select_parts<'a>(&self, export: &'a [u8]) -> Vec<(u64, Span<'a>)> {
         let mut selected = Vec::new();
         for (index, (origin, span)) in (0..).zip(spans(export)) {
             let is_other =
                 |name: &String| ![name.as_bytes(), UNKNOWN_SERVICE].contains(&origin.service);
             let span = Span::of(span);
-            if !self.service.as_ref().is_some_and(is_other) && self.depends_on_join(&span) {
+            if !self.service.as_ref().is_some_and(is_other) && self.may_complete_match(&span) {
                 selected.push((index, span));
             }
         }
         selected
     }
 
-    /// Returns those of such parts in a whole trace whose joined spans match.
-    pub(crate) fn confirm_parts<'a>(&self, trace: &Trace<'a>) -> Vec<Span<'a>> {
-        let at_any_time = Filter { starts: Filter::ANY.starts, ..self.clone() };
+    /// Returns the first nominee of each matching span in a whole trace, with that span's parent.
+    pub(crate) fn confirm<'a>(&self, trace: &Trace<'a>) -> Vec<Span<'a>> {
         let mut confirmed = Vec::new();
         for node in &trace.nodes {
-            let reports = [&node.span.bytes].into_iter().chain(&node.parts).map(|it| Span::of(it));
-            let parts = Vec::from_iter(reports.filter(|span| self.depends_on_join(span)));
             let origin = Origin { scope: node.scope, ..trace.resources[node.resource] };
-            if !parts.is_empty()
-                && let Some(left) = self.left_to_spans(&origin)
-                && at_any_time.matches(&Span::of(&node.message()), &left)
-            {
-                confirmed.extend(parts);
+            let Some(left) = self.left_to_spans(&origin) else { continue };
+            if !self.matches(&Span::of(&node.message()), &left) {
+                continue;
             }
+            let first = Span::of(node.span.bytes);
+            let nominee = if self.matches(&first, &left) || self.may_complete_match(&first) {
+                Some(first)
+            } else {
+                node.parts.iter().map(|it| Span::of(it)).find(|it| self.may_complete_match(it))
+            };
+            confirmed.extend(nominee.map(|span| Span { parent: node.span.parent, ..span }));
         }
         confirmed
+    }
+
+    /// Returns whether a span is a part that may make its joined span match. An unfinished span
+    /// gets its duration by the join, and any later part can supply a name, an error or a tag.
+    fn may_complete_match(&self, span: &Span) -> bool {
+        if !span.marks.is_part || span.start < self.earliest_part() {
+            return false;
+        }
+        let is_in_range = (self.starts.0..=self.starts.1).contains(&span.start);
+        is_in_range && self.duration.0 > 0
+            || self.name.as_ref().is_some_and(|name| name.as_bytes() == span.name)
+            || self.only_errors && span.is_error()
+            || self.attributes.iter().any(|attribute| attribute.is_of_span(span))
+    }
+
+    /// Returns the earliest time of a part whose span may start in the range. There is no latest.
+    fn earliest_part(&self) -> u64 {
+        self.starts.0.saturating_sub(MAX_PART_LEAD)
     }
 
     /// Returns the matching spans of an export, each with its index there and its origin.

@@ -15,6 +15,7 @@
 //! | [`fan_out`] | the answers of all, and their warnings |
 //! | [`trace`], [`critical_path`] | the tree of one trace |
 //! | [`search`] | the traces of one page of a search |
+//! | [`operations`] | the operations of a service |
 //! | [`overview`] | the results of a search, and the map of services |
 //!
 //! Invariants: the index has only what is durable, and no input makes this crate panic.
@@ -37,6 +38,7 @@ pub mod index;
 pub mod lab;
 pub mod limits;
 mod mutant;
+pub mod operations;
 pub mod otlp;
 pub mod overview;
 mod parts;

@@ -102,8 +102,7 @@ impl ServiceMap {
     pub fn of(outlines: Vec<Outline>) -> ServiceMap {
         let mut map = ServiceMap::default();
         let mut outlines = distinct(outlines);
-        // The span of such a part starts outside the range, and has the only name of its service.
-        outlines.retain(|it| !it.marks.is_part || it.service.as_bytes() != UNKNOWN_SERVICE);
+        outlines.retain(|outline| !is_stray_part(outline));
         outlines.chunk_by(|a, b| a.trace == b.trace).for_each(|it| map.add_trace(it));
         map.inferred.retain(|name, _| !map.services.contains_key(name));
         let all = map.services.values_mut().chain(map.calls.values_mut());
@@ -162,6 +161,12 @@ impl Traffic {
 fn distinct(mut outlines: Vec<Outline>) -> Vec<Outline> {
     parts::join_outlines(&mut outlines);
     outlines
+}
+
+/// Returns whether an outline only adds to a span that starts outside the range of a map.
+fn is_stray_part(outline: &Outline) -> bool {
+    let is_late_tag = outline.marks.is_untimed && outline.name.is_empty();
+    outline.marks.is_part && (is_late_tag || outline.service.as_bytes() == UNKNOWN_SERVICE)
 }
 
 /// Returns the index of a span's parent among the sorted spans of its trace.

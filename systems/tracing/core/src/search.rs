@@ -6,7 +6,9 @@
 //! last step of a long job does not lift that job above newer traces. An anchor that arrives
 //! between the two questions gives its trace a rank that nobody has named, which counts as well.
 //!
-//! If a candidate depends on a part of a span, the round asks a third time, for its whole trace.
+//! If a candidate's trace has [parts](crate::filter) of spans, the round asks a third time, for the
+//! whole trace, and joins them. A trace can only have a rank that a collector names. So a span that
+//! matches only because of a late part ranks by the time of that part.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -132,27 +134,34 @@ impl Page {
 
     fn merge_anchors(&mut self, answers: &[Answer]) {
         let parts = answers.iter().flat_map(|answer| &answer.matches);
-        let parts = BTreeSet::from_iter(parts.map(|part| (part.trace, part.start)));
+        let mut unjoined = BTreeSet::from_iter(parts.map(|part| part.trace));
         for span in answers.iter().flat_map(|answer| &answer.outlines) {
-            if !span.marks.is_part || !parts.contains(&(span.trace, span.start)) {
-                self.add_anchor(span.trace, span.parent, span.start);
+            if span.marks.is_part {
+                unjoined.insert(span.trace);
+            } else {
+                self.add_anchor(span.trace, anchor_key(span.parent, span.start));
             }
         }
-        self.unjoined = parts.into_iter().map(|(trace, _)| trace).collect();
-        self.unjoined.dedup();
+        self.unjoined = unjoined.into_iter().collect();
     }
 
     fn join_parts(&mut self, answers: &[Answer]) {
         let traces = core::mem::take(&mut self.unjoined);
         for (trace, export) in otlp::split(&traces, answers.iter().map(|it| &it.bytes[..])) {
-            for part in self.filter.confirm_parts(&Trace::assemble(&[&export], false, None)) {
-                self.add_anchor(trace, SpanId::of(part.parent), part.start);
+            // Of the finished spans, only this one is sure to be a candidate. It stands for all
+            // that match, also if a part has changed it so that it does not match itself.
+            let finished = self.anchors.remove(&trace);
+            for nominee in self.filter.confirm(&Trace::assemble(&[&export], false, None)) {
+                let key = match finished {
+                    Some(key) if !nominee.marks.is_part => key,
+                    _ => anchor_key(SpanId::of(nominee.parent), nominee.start),
+                };
+                self.add_anchor(trace, key);
             }
         }
     }
 
-    fn add_anchor(&mut self, trace: TraceId, parent: SpanId, start: u64) {
-        let key = anchor_key(parent, start);
+    fn add_anchor(&mut self, trace: TraceId, key: (bool, u64)) {
         let least = self.anchors.entry(trace).or_insert(key);
         *least = key.min(*least);
     }

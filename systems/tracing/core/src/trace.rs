@@ -92,7 +92,7 @@ impl<'a> Trace<'a> {
         if mutant != Some(Mutant::ShowsRepeats) {
             trace.nodes.dedup_by(|a, b| identity(a) == identity(b));
         }
-        parts::join_nodes(&mut trace.nodes, |node| trace.resources[node.resource].service);
+        parts::join_nodes(&mut trace.nodes, &trace.resources);
         trace.link_parents();
         trace.cut_cycles();
         trace.arrange();

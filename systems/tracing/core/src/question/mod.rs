@@ -35,15 +35,18 @@ pub enum Question {
     /// [`Answer::next`] holds the rank down to which [`Answer::matches`] is complete.
     Candidates(Filter, Rank, usize),
     /// Asks for the outlines of the spans that may give these traces their ranks.
-    /// [`Answer::matches`] holds the parts that match or not depending on the rest of their spans.
+    /// [`Answer::matches`] holds a part for each of these traces that has any.
     Anchors(Filter, Vec<TraceId>),
     /// Asks for the spans of these traces, as one export in [`Answer::bytes`].
     Traces(Vec<TraceId>),
     /// Asks for the [operations](Answer::operations) among the newest spans of a service.
+    /// [`Answer::matches`] holds a part for each trace in which joining may change them.
     Operations(String),
     /// Asks as [`Question::Recent`] does. A span that names its callee also gets a child of that
     /// service with the ID 0, which stands for the span that the callee may not send.
     Calls((u64, u64)),
+    /// Asks as [`Question::Operations`] does, but skips these traces.
+    OperationsOutside(String, Vec<TraceId>),
 }
 
 /// The name and the kind of some spans.
@@ -190,6 +193,7 @@ impl Question {
     pub fn fallback(&self) -> Option<Question> {
         match self {
             Question::Calls(starts) => Some(Question::Recent(*starts)),
+            Question::OperationsOutside(service, _) => Some(Question::Operations(service.clone())),
             _ => None,
         }
     }

@@ -7,16 +7,17 @@ use alloc::vec::Vec;
 
 use files::{Error, Files};
 
-use super::{Answer, Match, Operation, Outline, Position, Question, Rank, anchor_key};
+use super::{Answer, Match, Outline, Position, Question, Rank, anchor_key};
 use crate::block::{self, Stored};
 use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::index::{Extent, Index, Key};
 use crate::limits::{
-    BACKUP_PART_BYTES, MAX_OPERATION_BYTES, MAX_OPERATIONS, MAX_OUTLINE_NAME_BYTES, MAX_OUTLINES,
-    MAX_RESULTS, MAX_SCAN_BYTES, MAX_SERVICES, MAX_TRACE_BYTES, MAX_TRACE_SPANS,
+    BACKUP_PART_BYTES, MAX_OUTLINE_NAME_BYTES, MAX_OUTLINES, MAX_RESULTS, MAX_SCAN_BYTES,
+    MAX_SERVICES, MAX_TRACE_BYTES, MAX_TRACE_SPANS,
 };
-use crate::otlp::{self, Encoder, Origin, Span};
+use crate::operations;
+use crate::otlp::{self, Encoder, Origin, Span, UNKNOWN_SERVICE};
 use crate::store::file_name;
 
 pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<Answer, Error> {
@@ -25,7 +26,8 @@ pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<
     match question {
         Question::Spans(trace) => scan.spans(&[*trace])?,
         Question::Traces(traces) => scan.spans(&traces[..traces.len().min(MAX_RESULTS)])?,
-        Question::Operations(service) => scan.operations(service)?,
+        Question::Operations(service) => scan.operations(service, &[])?,
+        Question::OperationsOutside(service, traces) => scan.operations(service, traces)?,
         Question::Calls(starts) => scan.recent(*starts, true)?,
         Question::Matches(filter, before, limit) => scan.matches(filter, *before, *limit)?,
         Question::Outlines(traces) => scan.outlines(&traces[..traces.len().min(MAX_RESULTS)])?,
@@ -155,7 +157,8 @@ impl<F: Files> Scan<'_, F> {
                 }
                 bytes += export.len().max(block.bytes.len());
                 let anchors = anchors_in(&export, filter).into_iter().map(|(at, _, it)| (at, it));
-                let parts = parts_in(block, &export, filter);
+                let parts =
+                    if has_parts(block) { filter.select_parts(&export) } else { Vec::new() };
                 for (at, Span { trace, start, .. }) in anchors.chain(parts) {
                     let rank = Rank::new(start, trace);
                     if rank < below {
@@ -180,35 +183,41 @@ impl<F: Files> Scan<'_, F> {
         Ok(())
     }
 
+    /// Any part may keep a span from matching, so this also reads the parts that the filter skips.
     fn anchors(&mut self, filter: &Filter, traces: &[TraceId]) -> Result<(), Error> {
         let keys = Vec::from_iter(traces.iter().map(|trace| Key::trace(*trace)));
         let traces = BTreeSet::from_iter(traces.iter().copied());
         let mut least = BTreeMap::new();
         let mut anchors = BTreeMap::new();
+        let mut parts = BTreeMap::new();
         let is_wanted = |extent: &Extent| {
-            filter.may_match(extent) && keys.iter().any(|key| extent.may_have(*key))
+            (filter.may_match(extent) || extent.may_have(Key::PART))
+                && keys.iter().any(|key| extent.may_have(*key))
         };
         self.visit(Position::NEWEST, is_wanted, |scan, block| {
-            let export = scan.open_if_matching(block, filter, &keys);
+            let export = if has_parts(block) {
+                scan.open(block, &keys)
+            } else {
+                scan.open_if_matching(block, filter, &keys)
+            };
             for (_, origin, span) in anchors_in(&export, filter) {
-                let group = anchor_group(&span, filter);
+                // Earlier releases join nothing, so they also get the least part that matches.
+                let group = (span.trace, span.marks.is_part);
                 let key = anchor_key(SpanId::of(span.parent), span.start);
                 if traces.contains(&span.trace) && least.get(&group).is_none_or(|it| key < *it) {
                     least.insert(group, key);
                     anchors.insert(group, scan.outline(&origin, &span));
                 }
             }
-            for (at, Span { trace, start, .. }) in parts_in(block, &export, filter) {
-                if scan.answer.matches.len() == MAX_OUTLINES {
-                    scan.answer.is_cut = true;
-                } else if traces.contains(&trace) {
-                    let position = Position(block.place.segment, block.place.offset, at);
-                    scan.answer.matches.push(Match { trace, start, position });
+            for (part, _, _) in parts_in(block, &export) {
+                if traces.contains(&part.trace) {
+                    parts.insert(part.trace, part);
                 }
             }
             true
         })?;
         self.answer.outlines = anchors.into_values().collect();
+        self.answer.matches = parts.into_values().collect();
         Ok(())
     }
 
@@ -255,9 +264,11 @@ impl<F: Files> Scan<'_, F> {
         })
     }
 
-    fn operations(&mut self, service: &str) -> Result<(), Error> {
+    fn operations(&mut self, service: &str, skipped: &[TraceId]) -> Result<(), Error> {
         let filter = Filter { service: Some(service.into()), ..Filter::ANY };
-        let mut found = BTreeSet::<Operation>::new();
+        let skipped = BTreeSet::from_iter(skipped.iter().copied());
+        let mut found = BTreeSet::new();
+        let mut parts = BTreeMap::new();
         let mut scanned = 0;
         let is_wanted = |extent: &Extent| filter.may_match(extent);
         self.visit(Position::NEWEST, is_wanted, |scan, block| {
@@ -267,18 +278,27 @@ impl<F: Files> Scan<'_, F> {
             }
             let export = scan.open_if_matching(block, &filter, &[]);
             scanned += export.len().max(block.bytes.len());
-            let spans = filter.select(&export).into_iter().map(|(_, _, it)| (it.name, it.kind));
-            for (name, kind) in BTreeSet::from_iter(spans) {
-                let operation = (String::from_utf8_lossy(name).into(), kind);
-                if found.len() < MAX_OPERATIONS && name.len() <= MAX_OPERATION_BYTES {
-                    found.insert(operation);
-                } else if !found.contains(&operation) {
+            let spans = filter.select(&export).into_iter().map(|(_, _, span)| span);
+            let spans = spans.filter(|span| !skipped.contains(&span.trace));
+            scan.answer.is_cut |= !operations::add_all(spans, &mut found);
+            for (part, origin, span) in parts_in(block, &export) {
+                let is_own = origin.service == service.as_bytes();
+                let is_relevant = (is_own || origin.service == UNKNOWN_SERVICE)
+                    && (!span.name.is_empty() || span.kind != 0);
+                if !is_relevant || skipped.contains(&part.trace) {
+                    continue;
+                }
+                if parts.len() < MAX_RESULTS {
+                    parts.insert(part.trace, part);
+                } else if !is_own && !parts.contains_key(&part.trace) {
+                    // Only a join would show whether its name belongs to this service.
                     scan.answer.is_cut = true;
                 }
             }
             true
         })?;
         self.answer.bytes = postcard::to_allocvec(&found).expect("A set has an encoding.");
+        self.answer.matches = parts.into_values().collect();
         Ok(())
     }
 
@@ -401,24 +421,33 @@ fn by_last_start<'a>(index: &'a Index, filter: &Filter, below: Rank) -> Vec<(u64
     extents
 }
 
-/// Returns the spans of each trace that would be its anchor if there were only this export.
+/// Returns the span of each trace that would be its anchor if there were only this export, and all
+/// matching parts. A part may not match once it is joined, so it must hide no other span.
 fn anchors_in<'a>(export: &'a [u8], filter: &Filter) -> Vec<(u64, Origin<'a>, Span<'a>)> {
     let mut spans = filter.select(export);
     spans.sort_by_cached_key(|(_, _, span)| {
-        (anchor_group(span, filter), anchor_key(SpanId::of(span.parent), span.start))
+        (span.trace, span.marks.is_part, anchor_key(SpanId::of(span.parent), span.start))
     });
-    spans.dedup_by_key(|(_, _, span)| anchor_group(span, filter));
+    spans.dedup_by(|(_, _, span), (_, _, least)| span.trace == least.trace && !span.marks.is_part);
     spans
 }
 
-/// Returns the group in which a span competes to be the anchor. A part that matches alone may not
-/// match once it is joined, so it must hide no other span. Earlier releases take it as it is.
-fn anchor_group(span: &Span, filter: &Filter) -> (TraceId, bool) {
-    (span.trace, filter.depends_on_join(span))
+fn has_parts(block: &Stored) -> bool {
+    block.summary.keys.binary_search(&Key::PART.0).is_ok()
 }
 
-/// Returns the parts in the export of a block that match or not depending on their joined spans.
-fn parts_in<'a>(block: &Stored, export: &'a [u8], filter: &Filter) -> Vec<(u64, Span<'a>)> {
-    let has_parts = block.summary.keys.binary_search(&Key::PART.0).is_ok();
-    if has_parts { filter.select_parts(export) } else { Vec::new() }
+/// Returns the parts in the export of a block, each with its place and its origin.
+fn parts_in<'a>(block: &Stored, export: &'a [u8]) -> Vec<(Match, Origin<'a>, Span<'a>)> {
+    let mut parts = Vec::new();
+    if !has_parts(block) {
+        return parts;
+    }
+    for (at, (origin, bytes)) in (0..).zip(otlp::spans(export)) {
+        let span = Span::of(bytes);
+        if span.marks.is_part {
+            let position = Position(block.place.segment, block.place.offset, at);
+            parts.push((Match { trace: span.trace, start: span.start, position }, origin, span));
+        }
+    }
+    parts
 }

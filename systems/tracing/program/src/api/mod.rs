@@ -10,6 +10,7 @@ mod trace;
 use std::collections::BTreeSet;
 
 use dapper::fan_out::Answers;
+use dapper::operations::Listing;
 use dapper::overview::{ServiceMap, Traffic};
 use dapper::question::{Operation, Question};
 use hyper::StatusCode;
@@ -152,9 +153,16 @@ impl Reader<'_> {
 
     /// Returns the operations of a service, and the warnings.
     async fn operations(&self, service: &str) -> Result<(BTreeSet<Operation>, Vec<String>)> {
-        let all = self.cluster.ask(|_| Some(Question::Operations(service.into()))).await?;
-        let warnings = all.warnings("Only the operations of the newest spans are listed.");
-        Ok((all.answers.iter().flat_map(|answer| answer.operations()).collect(), warnings))
+        let mut listing = Listing::new(service);
+        while let Some(question) = listing.question() {
+            let all = self.cluster.ask(|name| listing.asks(name).then(|| question.clone())).await?;
+            let receive = move || {
+                listing.receive(all);
+                listing
+            };
+            listing = self.workers.run(receive).await?;
+        }
+        Ok(listing.finish())
     }
 
     /// Returns a line with the cursor of the next part, which is empty at the end, and then blocks.

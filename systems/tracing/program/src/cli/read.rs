@@ -32,7 +32,7 @@ pub struct Search {
     /// The name of the span
     #[arg(long)]
     name: Option<String>,
-    /// An attribute of the span, of one of its events, or of its resource. Can be repeated
+    /// An attribute of the span, or of its events, scope or resource. Can be repeated
     #[arg(long, value_name = "KEY=VALUE")]
     attribute: Vec<String>,
     /// Only spans whose status is an error

@@ -6,6 +6,7 @@ mod jaeger;
 mod operations;
 mod otlp;
 mod parsers;
+mod parts;
 mod reading;
 mod server;
 mod zipkin;

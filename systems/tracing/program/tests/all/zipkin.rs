@@ -1,12 +1,9 @@
 //! Spans in Zipkin's formats.
 
-use std::path::Path;
-
-use dapper::draft::Draft;
 use dapper::wire::{Content, put_message};
 use serde_json::{Value, json};
 
-use crate::server::{JSON, PROTOBUF, Server, request, span};
+use crate::server::{JSON, PROTOBUF, Server, request};
 
 /// A call whose span both ends share. The child of the server's half arrives first.
 pub const SPANS: &str = r#"[
@@ -107,49 +104,6 @@ fn a_list_with_an_invalid_span_is_refused_as_a_whole() {
 }
 
 #[test]
-fn the_parts_of_a_span_at_two_collectors_are_one_span_in_every_view() {
-    let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "--nodes=2");
-    let post = |port, list: &str| {
-        request(port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
-    };
-    post(server.port, SPANS);
-    let late = r#"[
-      {"traceId": "a1", "id": "2", "localEndpoint": {"serviceName": "shop"}, "tags": {"user": "7"}},
-      {"traceId": "a1", "id": "2", "shared": true, "tags": {"error": "declined"}}]"#;
-    post(server.port, late);
-    post(server.port + 10, late);
-    let trace = server.get("/api/traces/a1").json();
-    assert_eq!(trace["warnings"], json!([]));
-    let spans = trace["spans"].as_array().unwrap().iter();
-    let spans = spans.map(|it| json!([it["name"], it["duration_ns"], it["status_message"]]));
-    let expected = json!([
-        ["post", 80_000, ""],
-        ["charge", 60_000, "declined"],
-        ["select", 20_000, "timeout"]
-    ]);
-    assert_eq!(Value::from_iter(spans), expected);
-    let attributes = json!({ "peer.service": "pay.internal", "user": "7" });
-    assert_eq!(trace["spans"][0]["attributes"], attributes);
-    let found = &server.get("/api/search?attribute=user=7&since=1h").json()["traces"][0];
-    let summary = ["name", "duration_ns", "spans", "errors"].map(|it| found[it].clone());
-    assert_eq!(Value::from_iter(summary), json!(["post", 80_000, 3, 2]));
-    let calls = &server.get("/api/map").json()["calls"];
-    assert_eq!([&calls[1]["from"], &calls[1]["spans"]], [&json!("shop"), &json!(1)]);
-
-    // The API v3 has the same tree.
-    let result = server.get("/jaeger/api/v3/traces/a1").json()["result"].to_string();
-    let half = trace["spans"][1]["span_id"].to_string();
-    assert!(result.contains(&format!("\"parentSpanId\":{half}")), "{result}");
-    let other = Server::start(&folder.path().join("other"), "");
-    other.post(&[JSON], result.as_bytes()).expect(200, "");
-    let copy = other.get("/api/traces/a1").json();
-    for field in ["parent_id", "attributes", "events", "status", "start_ns", "duration_ns"] {
-        (0..3).for_each(|at| assert_eq!(copy["spans"][at][field], trace["spans"][at][field]));
-    }
-}
-
-#[test]
 fn what_envoy_and_a_clock_that_steps_back_send_is_accepted() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
@@ -167,83 +121,6 @@ fn what_envoy_and_a_clock_that_steps_back_send_is_accepted() {
     server.get("/jaeger/api/v3/traces/c1").expect(200, "\"parentSpanId\":\"\"");
     server.get("/api/traces/c2").expect(200, "end before they start");
     post(r#"[{"traceId": "1", "id": "1", "duration": "long"}]"#).expect(400, "long is no number");
-}
-
-#[test]
-fn spans_of_otlp_with_one_id_stay_apart() {
-    let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "");
-    server.send(&[span(1, 1, 0, "a"), Draft { times: (1_600, 1_600), ..span(1, 1, 0, "a") }]);
-    assert_eq!(server.get("/api/traces/1").json()["spans"][1]["flaw"], "shared_id");
-    assert_eq!(server.get("/api/search").json()["traces"][0]["spans"], 2);
-    assert_eq!(server.get("/api/map").json()["services"][0]["spans"], 2);
-}
-
-/// Starts two collectors. The first has `SPANS`, and the second a last part as zipkin-js sends it.
-fn start_with_late_part(folder: &Path) -> Server {
-    let server = Server::start(folder, "--nodes=2");
-    let late = r#"[{"traceId": "a1", "id": "2", "shared": true, "tags": {"user": "7"}}]"#;
-    for (port, list) in [(server.port, SPANS), (server.port + 10, late)] {
-        request(port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
-    }
-    server
-}
-
-#[test]
-fn a_search_matches_the_joined_span() {
-    let folder = tempfile::tempdir().unwrap();
-    let server = start_with_late_part(folder.path());
-    for (query, count) in [
-        ("service=pay&attribute=user=7", 1),
-        ("name=charge&attribute=user=7&attribute=span.kind=server&min_duration=60us", 1),
-        ("service=shop&attribute=user=7", 0),
-        ("name=select&attribute=user=7", 0),
-        ("service=pay&attribute=user=8", 0),
-        ("max_duration=1us", 0),
-        ("service=unknown_service", 0),
-    ] {
-        let found = server.get(&format!("/api/search?{query}")).json();
-        assert_eq!(found["traces"].as_array().unwrap().len(), count, "{query}");
-        assert_eq!(found["warnings"], json!([]));
-    }
-    server.get("/jaeger/api/traces?service=pay&tag=user:7").expect(200, "charge");
-}
-
-#[test]
-fn a_search_for_late_tags_has_each_trace_on_one_page() {
-    let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "--nodes=2");
-    for trace in 1..=12 {
-        let service = if trace % 3 == 0 { "pay" } else { "shop" };
-        let whole = json!([{
-            "traceId": trace.to_string(), "id": "1", "timestamp": trace, "duration": 5,
-            "localEndpoint": {"serviceName": service},
-        }]);
-        let late = json!([{
-            "traceId": trace.to_string(), "id": "1", "timestamp": 100 + trace, "tags": {"a": "b"},
-        }]);
-        for (port, list) in [(server.port, whole), (server.port + 10, late)] {
-            let list = list.to_string();
-            request(port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
-        }
-    }
-    let mut starts = Vec::new();
-    let mut next = Some(String::new());
-    while let Some(below) = next {
-        let path = format!("/api/search?service=pay&attribute=a=b&limit=1&next={below}");
-        let page = server.get(&path).json();
-        starts.extend(page["traces"].as_array().unwrap().iter().map(|it| it["start_ns"].clone()));
-        next = page["next"].as_str().map(String::from);
-    }
-    assert_eq!(starts, [12_000, 9_000, 6_000, 3_000]);
-}
-
-#[test]
-fn a_part_without_a_service_adds_none() {
-    let folder = tempfile::tempdir().unwrap();
-    let server = start_with_late_part(folder.path());
-    assert_eq!(server.get("/api/services").json()["services"], json!(["pay", "shop"]));
-    assert_eq!(server.get("/api/map?since=1h").json()["services"], json!([]));
 }
 
 #[test]
@@ -272,16 +149,4 @@ fn a_shared_span_without_its_client_keeps_its_parent() {
     assert_eq!([&calls[0]["from"], &calls[0]["to"]], ["shop", "pay"]);
     post(r#"[{"traceId": "d1", "id": "2", "parentId": "1", "timestamp": 20, "duration": 70}]"#);
     assert_eq!(depths(), json!([0, 1, 2, 3]));
-}
-
-#[test]
-fn a_late_tag_does_not_lengthen_an_unfinished_span() {
-    let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "");
-    let list = r#"[{"traceId": "e1", "id": "1", "timestamp": 10},
-      {"traceId": "e1", "id": "1", "annotations": [{"timestamp": 15, "value": "finish"}]},
-      {"traceId": "e1", "id": "1", "tags": {"user": "7"}}]"#;
-    request(server.port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
-    assert_eq!(server.get("/api/traces/e1").json()["duration_ns"], 5_000);
-    assert_eq!(server.get("/api/search").json()["traces"][0]["duration_ns"], 5_000);
 }
