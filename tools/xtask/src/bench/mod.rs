@@ -81,6 +81,7 @@ impl Bench {
                 let samples = self.measure(benchmark, &contenders)?;
                 println!("\n{} {}: {}\n", system.name, benchmark.name, benchmark.about);
                 println!("{}\n\n{samples}", caption(self.rounds));
+                println!("The short form, which --record writes:\n\n{}", samples.compact());
                 if let Some(section) = section {
                     section.record(&self.flags(), self.rounds, &contenders[0].program, &samples)?;
                 }

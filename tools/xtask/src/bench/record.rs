@@ -16,7 +16,7 @@ const QUIET_SHARE: f64 = 0.1;
 /// The columns of `/proc/stat` for idle cores, and for cores that wait for the disk.
 const IDLE_COLUMNS: Range<usize> = 3..5;
 
-/// A section of a page: a benchmark's command, its caption and its table, in this order.
+/// A section of a page: a benchmark's command, and then its caption and its table, if it has them.
 pub struct Section {
     page: String,
     /// The words with which the command begins.
@@ -54,13 +54,18 @@ impl Section {
             flags.is_some_and(|flags| flags.is_empty() || flags.starts_with(" --"))
         };
         let mut paragraphs = Vec::from_iter(page.trim_end().split("\n\n"));
-        let start = paragraphs
-            .windows(3)
-            .position(|it| is_command(it[0]) && it[1].starts_with('*') && it[2].starts_with('|'));
-        let Some(start) = start else {
-            bail!("{} needs the line `{}`, then a *caption* and a table", self.page, self.command);
+        let Some(start) = paragraphs.iter().position(|it| is_command(it)) else {
+            bail!("{} needs the line `{}`", self.page, self.command);
         };
-        paragraphs.splice(start..start + 3, [text]);
+        let first_letter = |offset: usize| paragraphs.get(start + offset)?.chars().next();
+        let length = match (first_letter(1), first_letter(2)) {
+            (Some('*'), Some('|')) => 3,
+            (Some('*' | '|'), _) => {
+                bail!("in {}, `{}` needs a *caption* and then a table", self.page, self.command)
+            }
+            _ => 1,
+        };
+        paragraphs.splice(start..start + length, [text]);
         Ok(paragraphs.join("\n\n") + "\n")
     }
 }
@@ -112,6 +117,7 @@ fn machine() -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::systems::SYSTEMS;
 
     #[test]
     fn only_the_command_its_caption_and_its_table_are_replaced() {
@@ -125,5 +131,28 @@ mod tests {
             format!("# A\n\n{other}\n\nnew\n\nWhy.\n")
         );
         assert!(replace("    bench a put\n\n*Old.*\n\nA reason.\n\n| 2 |\n").is_err());
+    }
+
+    #[test]
+    fn a_command_without_figures_gets_them() {
+        let section = Section { page: "page".into(), command: "bench a put".into() };
+        let replace = |page: &str| section.replaced(page, "new");
+        assert_eq!(replace("    bench a put\n").unwrap(), "new\n");
+        assert_eq!(replace("    bench a put\n\nWhy.\n").unwrap(), "new\n\nWhy.\n");
+        assert!(replace("    bench a put\n\n| 2 |\n").is_err());
+        assert!(replace("    bench a get\n").is_err());
+    }
+
+    #[test]
+    fn every_command_of_the_pages_names_one_benchmark_that_can_be_recorded() {
+        for system in SYSTEMS {
+            let page = read(format!("docs/systems/{}/performance.md", system.name)).unwrap();
+            let prefix = format!("    cargo xtask bench {}", system.name);
+            for words in page.lines().filter_map(|line| line.strip_prefix(&prefix)) {
+                let name = words.split(" --").next().unwrap().trim();
+                assert!(system.benchmarks.iter().any(|it| it.name == name), "{prefix}{words}");
+                Section::find(system.name, name).unwrap();
+            }
+        }
     }
 }

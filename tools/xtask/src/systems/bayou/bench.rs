@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use crate::measure::{Benchmark, Round, Samples};
+use crate::measure::{Benchmark, Round, Samples, counted};
 use crate::process::{Run, command};
 
 /// The time of a synchronisation with a small and a large database.
@@ -15,7 +15,8 @@ pub const SYNC: Benchmark = Benchmark {
     about: "a synchronisation of 10 writes, with 1,000 rows and with --writes rows",
     has_peer: false,
     round: |round, samples| {
-        let measure = |rows| measure(round, samples, &format!("sync --rows {rows}"));
+        let measure =
+            |rows| measure(round, samples, &counted(rows, "row"), &format!("sync --rows {rows}"));
         [1_000, round.size.writes].into_iter().try_for_each(measure)
     },
 };
@@ -25,7 +26,7 @@ pub const REDO: Benchmark = Benchmark {
     name: "redo",
     about: "10,000 tentative writes that are undone and redone, beside plain SQLite",
     has_peer: false,
-    round: |round, samples| measure(round, samples, "redo --writes 10000"),
+    round: |round, samples| measure(round, samples, "10,000 writes", "redo --writes 10000"),
 };
 
 /// Runs both benchmarks, for profile-guided optimisation.
@@ -35,9 +36,9 @@ pub fn train(program: &Path, profiles: &Path) -> Result<()> {
     })
 }
 
-fn measure(round: &Round, samples: &mut Samples, point: &str) -> Result<()> {
+fn measure(round: &Round, samples: &mut Samples, point: &str, arguments: &str) -> Result<()> {
     for contender in round.contenders.iter().filter(|_| round.size.includes(point)) {
-        let mut bench = command(&contender.program, &format!("bench {point} --json --folder"));
+        let mut bench = command(&contender.program, &format!("bench {arguments} --json --folder"));
         let figures: BTreeMap<String, f64> =
             serde_json::from_str(&bench.arg(std::env::temp_dir()).read()?)?;
         for (figure, value) in figures {

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 
 use super::servers::{Servers, go_program};
-use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::measure::{Benchmark, Contender, Round, Samples, counted};
 use crate::process::{Run, command, take_peak_mib};
 
 /// The loads that follow the batched writes, which fill the table.
@@ -23,9 +23,6 @@ const LOADS: [&str; 6] = [
     "random-writes",
 ];
 
-/// The memory of each server in the benchmark `large`.
-const LARGE_MEMORY_BYTES: u64 = 256 << 20;
-
 /// All benchmarks.
 pub const ALL: &[Benchmark] = &[
     Benchmark {
@@ -36,7 +33,7 @@ pub const ALL: &[Benchmark] = &[
     },
     Benchmark {
         name: "large",
-        about: "the same on 3 GiB with 256 MiB a server, a backup, a restart and a server's loss",
+        about: "the same on --mib, with a twelfth as memory; a backup, a restart, a server's loss",
         has_peer: false,
         round: large,
     },
@@ -131,9 +128,10 @@ fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
 }
 
 fn large(round: &Round, samples: &mut Samples) -> Result<()> {
-    let load = Load::new(round, 3072)?;
+    let load = Load::new(round, round.size.large_mib())?;
+    let memory_bytes = round.size.memory_mib() << 20;
     for contender in &round.contenders {
-        let up = || command(&contender.program, &format!("up --memory-bytes={LARGE_MEMORY_BYTES}"));
+        let up = || command(&contender.program, &format!("up --memory-bytes={memory_bytes}"));
         let mut servers = Servers::up_with(up(), 3)?;
         let mut add =
             |point: &str, figure, value| samples.add(contender.name, point, figure, value);
@@ -198,8 +196,9 @@ fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
     let load = Load::new(round, 128)?;
     for (contender, nodes) in round.contenders.iter().flat_map(|it| [1, 3, 5].map(|n| (it, n))) {
         let servers = Servers::up(&contender.program, nodes, "")?;
+        let point = counted(nodes.into(), "server");
         for (kind, rate) in load.rates(round, &servers, &["random-reads", "scans"])? {
-            samples.add(contender.name, &format!("{kind}, {nodes} servers"), "rows/s", rate);
+            samples.add_relative(contender.name, &point, &format!("rate of {kind}"), rate);
         }
     }
     Ok(())

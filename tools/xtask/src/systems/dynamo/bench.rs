@@ -10,13 +10,13 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::cassandra::{Cassandra, Operation};
-use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::measure::{Benchmark, Contender, Round, Samples, counted};
 use crate::process::{Background, Run, command};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Each point, with its operation of `bench` for Synod and for Redis, and its number of clients.
-const POINTS: [(&str, &str, &str, usize); 5] = [
+const POINTS: [(&str, &str, &str, u64); 5] = [
     ("SET on two disks", "set", "set-wait", 1),
     ("SET on two disks", "set", "set-wait", 64),
     ("GET with R=1", "read-one", "read", 1),
@@ -151,14 +151,18 @@ fn load(generator: &Path, ports: &[u16], arguments: &str) -> Command {
     bench
 }
 
-/// Adds the figures of a report of `bench`, and returns its number of errors.
-fn add(samples: &mut Samples, contender: &Contender, point: &str, report: &str) -> Result<f64> {
-    let report: Value = serde_json::from_str(report)?;
-    let number =
-        |name: &str| report[name].as_f64().with_context(|| format!("{report} has no {name}"));
-    samples.add(contender.name, point, "requests/s", number("requests_per_second")?);
-    samples.add(contender.name, point, "p99 us", number("p99_us")?);
-    number("errors")
+/// Returns a figure of a report of `bench`.
+fn figure(report: &str, name: &str) -> Result<f64> {
+    let figures: Value = serde_json::from_str(report)?;
+    figures[name].as_f64().with_context(|| format!("{report} has no {name}"))
+}
+
+/// Adds the figures of a report of `bench`. Fails if a request has failed.
+fn add(samples: &mut Samples, contender: &Contender, point: &str, report: &str) -> Result<()> {
+    ensure!(figure(report, "errors")? == 0.0, "errors: {report}");
+    samples.add(contender.name, point, "requests/s", figure(report, "requests_per_second")?);
+    samples.add(contender.name, point, "p99 us", figure(report, "p99_us")?);
+    Ok(())
 }
 
 /// Measures at one node after the other, because a client may or may not have reached the leader or
@@ -199,14 +203,15 @@ fn rates(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<
     let cluster = Cluster::start(&contender.program, contender.is_peer, 3, None)?;
     load(round.generator, &cluster.ports[..1], "set --clients 64 --seconds 3").read()?;
     for (name, own, of_peer, clients) in POINTS {
-        let (point, seconds) = (format!("{name}, {clients} clients"), round.size.seconds);
+        let (point, seconds) =
+            (format!("{name}, {}", counted(clients, "client")), round.size.seconds);
         if round.size.includes(&point) {
             let operation = if contender.is_peer { of_peer } else { own };
             // Only Redis' primary takes writes.
             let ports = &cluster.ports[..if operation == "set-wait" { 1 } else { 3 }];
             let arguments = format!("{operation} --clients {clients} --seconds {seconds}");
             let report = load(round.generator, ports, &arguments).read()?;
-            ensure!(add(samples, contender, &point, &report)? == 0.0, "errors: {report}");
+            add(samples, contender, &point, &report)?;
         }
     }
     Ok(())
@@ -222,7 +227,7 @@ fn memory(round: &Round, contender: &Contender, samples: &mut Samples) -> Result
     samples.add(contender.name, "empty", "MiB of a node", before);
     samples.add(
         contender.name,
-        "full",
+        &counted(writes, "key"),
         "bytes for each key",
         (after - before) * 1_048_576.0 / keys,
     );
@@ -230,14 +235,18 @@ fn memory(round: &Round, contender: &Contender, samples: &mut Samples) -> Result
 }
 
 fn growth(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
-    let seconds = round.size.seconds;
+    let (name, seconds) = (contender.name, round.size.seconds);
     for count in [3, 5, 7] {
+        let point = format!("{count} nodes");
         let mut cluster = Cluster::start(&contender.program, false, count, None)?;
         let arguments = |operation| format!("{operation} --clients 64 --seconds {seconds}");
         for operation in ["set", "read", "incr"] {
             let report = load(round.generator, &cluster.ports, &arguments(operation)).read()?;
-            let errors = add(samples, contender, &format!("{operation}, {count} nodes"), &report)?;
-            ensure!(errors == 0.0, "errors: {report}");
+            ensure!(figure(&report, "errors")? == 0.0, "errors: {report}");
+            let rate = figure(&report, "requests_per_second")?;
+            samples.add_relative(name, &point, &format!("{operation} rate"), rate);
+            let p99_us = figure(&report, "p99_us")?;
+            samples.add_detail(name, &point, &format!("{operation} p99 us"), p99_us);
         }
         let mut bench = load(round.generator, &cluster.ports[1..], &arguments("set"));
         let report = std::thread::scope(|scope| {
@@ -246,9 +255,10 @@ fn growth(round: &Round, contender: &Contender, samples: &mut Samples) -> Result
             cluster.nodes[0].kill();
             running.join().expect("A command does not panic.")
         })?;
-        let point = format!("set while one of {count} nodes is killed");
-        let errors = add(samples, contender, &point, &report)?;
-        samples.add(contender.name, &point, "errors", errors);
+        samples.add(name, &point, "failed sets during a kill", figure(&report, "errors")?);
+        let rate = figure(&report, "requests_per_second")?;
+        samples.add_detail(name, &point, "set rate during a kill", rate);
+        samples.add_detail(name, &point, "set p99 us during a kill", figure(&report, "p99_us")?);
     }
     Ok(())
 }
@@ -274,7 +284,7 @@ fn beside_cassandra(round: &Round, samples: &mut Samples) -> Result<()> {
         for (contender, cluster) in &clusters {
             let arguments = format!("{own} --clients 64 --seconds {seconds}");
             let report = load(round.generator, &cluster.ports, &arguments).read()?;
-            ensure!(add(samples, contender, point, &report)? == 0.0, "errors: {report}");
+            add(samples, contender, point, &report)?;
         }
         if let Some(cassandra) = &cassandra {
             let report = cassandra.load(operation, 64, seconds)?;

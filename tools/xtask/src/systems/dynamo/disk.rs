@@ -12,12 +12,6 @@ use crate::measure::{Benchmark, Contender, Round, Samples};
 use crate::process::{Run, command};
 use crate::systems::spanner::cluster::{Cluster, TIMEOUT};
 
-/// The memory of each node for its data. With less data it is a twelfth of that, within the bounds.
-const MEMORY_MIB: RangeInclusive<u64> = 4..=256;
-const DATA_PER_MEMORY: u64 = 12;
-
-const USUAL_DATA_MIB: u64 = 3072;
-
 /// With values of 1 KiB, two cores would need half an hour for the usual data.
 const VALUE_BYTES: u64 = 16 << 10;
 
@@ -43,36 +37,36 @@ const MIB: f64 = (1 << 20) as f64;
 /// Memory, restarts and rates with data on disk.
 pub const DISK: Benchmark = Benchmark {
     name: "disk",
-    about: "--mib of values of 16 KiB, 3072 by default, on nodes with up to 256 MiB for them",
+    about: "--mib of values of 16 KiB, 3072 by default, on nodes with a twelfth as memory",
     has_peer: false,
     round: |round, samples| round.contenders.iter().try_for_each(|it| measure(round, it, samples)),
 };
 
 fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
     let name = contender.name;
-    let data_mib = round.size.mib.unwrap_or(USUAL_DATA_MIB);
-    let memory_mib = (data_mib / DATA_PER_MEMORY).clamp(*MEMORY_MIB.start(), *MEMORY_MIB.end());
-    let memory = format!("--data-memory-bytes={}", memory_mib << 20);
+    let memory = format!("--data-memory-bytes={}", round.size.memory_mib() << 20);
     // The nodes share the cores, so one that is slow must not count as failed.
     let timers = ["--heartbeat-interval=100", "--election-timeout=10000"];
     let flags = [&memory, "--max-data-bytes=1000000000000", timers[0], timers[1]];
     let mut cluster = Cluster::start(&contender.program, |node| _ = node.args(flags))?;
     let port = cluster.ports[0];
-    let keys = (data_mib << 20) / VALUE_BYTES;
+    let keys = (round.size.large_mib() << 20) / VALUE_BYTES;
     let options = |test| format!("-t {test} -d {VALUE_BYTES} -c 64 -r {}", NAMES_PER_KEY * keys);
     for (point, wanted) in [("a tenth of the data", keys / 10), ("all data", keys)] {
         let (rate, errors) = load(&cluster, &options("set"), wanted)?;
         samples.add(name, point, "writes/s", rate);
-        samples.add(name, point, "failed batches", errors as f64);
+        samples.add_detail(name, point, "failed batches", errors as f64);
         samples.add(name, point, "peak MiB of a node in the load", cluster.take_peak_mib()?);
-        let (bytes, seconds) = idle_checkpoint(&cluster)?;
-        samples.add(name, point, "idle checkpoint, MiB", bytes / MIB);
-        samples.add(name, point, "idle checkpoint, ms of processor time", 1e3 * seconds);
+        if round.size.includes("idle checkpoint") {
+            let (bytes, seconds) = idle_checkpoint(&cluster)?;
+            samples.add(name, point, "idle checkpoint, MiB", bytes / MIB);
+            samples.add(name, point, "idle checkpoint, ms of processor time", 1e3 * seconds);
+        }
         cluster.nodes[2].kill();
         let began = Instant::now();
         cluster.restart(&[2])?;
         samples.add(name, point, "restart after kill -9, seconds", began.elapsed().as_secs_f64());
-        samples.add(name, point, "MiB of files", gauges(&cluster, "file_bytes")?[0] / MIB);
+        samples.add_detail(name, point, "MiB of files", gauges(&cluster, "file_bytes")?[0] / MIB);
     }
     let rate = redis_benchmark(port, &options("get"), READS_PER_SECOND * round.size.seconds)?;
     samples.add(name, "random reads", "requests/s", rate);

@@ -14,14 +14,14 @@ use serde_json::json;
 use super::cluster::{Cluster, Endpoint, TIMEOUT, list};
 use super::load;
 use crate::install;
-use crate::measure::{Benchmark, Round, Samples};
+use crate::measure::{Benchmark, Round, Samples, counted};
 use crate::process::{Run, command};
 
 pub const MILLION: Benchmark = Benchmark {
     name: "million",
-    about: "memory with a million keys, and the restart after kill -9 of all nodes",
+    about: "memory with --writes keys, and the restart after kill -9 of all nodes",
     has_peer: true,
-    round: |round, samples| in_turns(round, samples, "many keys", million),
+    round: |round, samples| in_turns(round, samples, &counted(round.size.writes, "key"), million),
 };
 
 pub const CHECKPOINT: Benchmark = Benchmark {

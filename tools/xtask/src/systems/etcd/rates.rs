@@ -10,7 +10,7 @@ pub const RATES: Benchmark = Benchmark {
     name: "rates",
     about: "rates, latencies and the servers' CPU time: 3 nodes, 10,000 keys, 256 bytes",
     has_peer: true,
-    round: |round, samples| measure(round, samples, 3, POINTS),
+    round: rates,
 };
 
 pub const GROWTH: Benchmark = Benchmark {
@@ -52,26 +52,58 @@ const CASES: &[(&str, u16, &str)] = &[
     ("5,000,000 keys", 3, "--clients 64 --keys 5000000"),
 ];
 
+/// The outcome of one load on one contender.
+struct Outcome<'a> {
+    contender: &'static str,
+    point: &'a str,
+    rate: f64,
+    p50_us: f64,
+    p99_us: f64,
+    cpu_us: f64,
+    errors: f64,
+}
+
+fn rates(round: &Round, samples: &mut Samples) -> Result<()> {
+    for outcome in measure(round, 3, POINTS)? {
+        let Outcome { contender, point, .. } = outcome;
+        samples.add(contender, point, "requests/s", outcome.rate);
+        samples.add_detail(contender, point, "p50 us", outcome.p50_us);
+        samples.add(contender, point, "p99 us", outcome.p99_us);
+        samples.add(contender, point, "CPU us/request", outcome.cpu_us);
+        add_errors(samples, &outcome);
+    }
+    Ok(())
+}
+
 fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
     for (case, nodes, flags) in CASES {
         for operation in ["put", "get"] {
             let (point, load) = (format!("{operation}, {case}"), format!("{operation} {flags}"));
-            measure(round, samples, *nodes, &[(&point, &load)])?;
+            for outcome in measure(round, *nodes, &[(&point, &load)])? {
+                let (name, figure) = (outcome.contender, |what| format!("{operation} {what}"));
+                samples.add_relative(name, case, &figure("rate"), outcome.rate);
+                samples.add_detail(name, case, &figure("p50 us"), outcome.p50_us);
+                samples.add_relative(name, case, &figure("p99"), outcome.p99_us);
+                samples.add_detail(name, case, &figure("CPU us/request"), outcome.cpu_us);
+                add_errors(samples, &outcome);
+            }
         }
     }
     Ok(())
 }
 
+fn add_errors(samples: &mut Samples, outcome: &Outcome<'_>) {
+    if outcome.errors > 0.0 {
+        let figure = "errors, in rounds that had any";
+        samples.add(outcome.contender, outcome.point, figure, outcome.errors);
+    }
+}
+
 /// Starts a cluster for each contender. They take turns at every point.
-fn measure(
-    round: &Round,
-    samples: &mut Samples,
-    nodes: u16,
-    points: &[(&str, &str)],
-) -> Result<()> {
+fn measure<'a>(round: &Round, nodes: u16, points: &[(&'a str, &str)]) -> Result<Vec<Outcome<'a>>> {
     let points: Vec<_> = points.iter().filter(|(point, _)| round.size.includes(point)).collect();
     if points.is_empty() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let mut clusters = Vec::new();
     for contender in &round.contenders {
@@ -79,21 +111,24 @@ fn measure(
         cluster.start_all()?;
         clusters.push((contender.name, cluster));
     }
-    for (point, load) in points {
+    let mut outcomes = Vec::new();
+    for &(point, load) in points {
         for (name, cluster) in &mut clusters {
             let load = format!("{load} --seconds {}", round.size.seconds);
             let (report, cores) = load::measure(round.generator, cluster, &load)?;
             let field = |key| report[key].as_f64().with_context(|| format!("no {key} in {report}"));
             let rate = field("requests_per_second")?;
             ensure!(rate > 0.0, "{name} has served no request: {report}");
-            samples.add(name, point, "requests/s", rate);
-            samples.add(name, point, "p50 us", field("p50_us")?);
-            samples.add(name, point, "p99 us", field("p99_us")?);
-            samples.add(name, point, "CPU us/request", cores / rate * 1e6);
-            if field("errors")? > 0.0 {
-                samples.add(name, point, "errors, in rounds that had any", field("errors")?);
-            }
+            outcomes.push(Outcome {
+                contender: name,
+                point,
+                rate,
+                p50_us: field("p50_us")?,
+                p99_us: field("p99_us")?,
+                cpu_us: cores / rate * 1e6,
+                errors: field("errors")?,
+            });
         }
     }
-    Ok(())
+    Ok(outcomes)
 }

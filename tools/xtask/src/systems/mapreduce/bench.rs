@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 
 use super::cluster::Cluster;
 use super::inputs::{example, write_records, write_text};
-use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::measure::{Benchmark, Contender, Round, Samples, counted};
 use crate::process::{Run, command};
 
 /// The size of an input without `--mib`.
@@ -133,7 +133,7 @@ fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
     for mib in [most.div_ceil(4), most] {
         write_records(&folder.path().join("in"), mib << 20)?;
         for (contender, nodes) in round.contenders.iter().flat_map(|it| [(it, 1), (it, 3)]) {
-            let point = format!("{mib} MiB on {nodes} nodes");
+            let point = format!("{mib} MiB on {}", counted(nodes.into(), "node"));
             if !round.size.includes(&point) {
                 continue;
             }

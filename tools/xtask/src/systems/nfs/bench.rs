@@ -16,6 +16,10 @@ use crate::process::{Run, command};
 /// The size of the file without `--mib`.
 const USUAL_MIB: u64 = 1024;
 
+/// The loads of `calls`, each with its numbers of clients and of gateways.
+const LOADS: [(&str, u16, u16); 3] =
+    [("1 client", 1, 1), ("64 clients", 64, 1), ("64 clients at 3 gateways", 64, 3)];
+
 pub const ALL: &[Benchmark] = &[
     Benchmark {
         name: "streams",
@@ -67,10 +71,8 @@ fn streams(round: &Round, samples: &mut Samples) -> Result<()> {
         for (point, client, words, direct) in steps {
             let over_nfs = rate(server.libnfs(client, &words)?)?;
             samples.add(it.name, point, "MiB/s", over_nfs);
-            if !it.is_peer {
-                let direct = rate(server.gfs(&it.program, &direct)?)?;
-                samples.add(it.name, point, "MiB/s of GFS's command", direct);
-                samples.add(it.name, point, "% of that", 100.0 * over_nfs / direct);
+            if it.program == *round.generator {
+                samples.add("gfs", point, "MiB/s", rate(server.gfs(&it.program, &direct)?)?);
             }
         }
     }
@@ -81,9 +83,8 @@ fn calls(round: &Round, samples: &mut Samples) -> Result<()> {
     for it in &round.contenders {
         let server = Server::of_synod(&it.program, None)?;
         for operation in ["getattr", "mkdir", "read", "write"] {
-            for (clients, gateways) in [(1, 1), (64, 1), (64, 3)] {
-                let point = format!("{operation}, {clients} clients, {gateways} gateways");
-                if !round.size.includes(&point) {
+            for (load, clients, gateways) in LOADS {
+                if !round.size.includes(&format!("{operation}, {load}")) {
                     continue;
                 }
                 let address = |node: u16| format!("127.0.0.1:{}", server.ports[0] + 10 * node);
@@ -96,7 +97,7 @@ fn calls(round: &Round, samples: &mut Samples) -> Result<()> {
                 let report: Value = serde_json::from_str(&text)?;
                 let rate =
                     report["requests_per_second"].as_f64().context("the report has no rate")?;
-                samples.add(it.name, &point, "calls/s", rate);
+                samples.add(it.name, operation, &format!("calls/s of {load}"), rate);
             }
         }
     }

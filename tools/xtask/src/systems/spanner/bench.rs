@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::clients::{figure, pgbench, query};
 use super::cluster::Cluster;
 use super::postgres::{Postgres, USUAL_CACHE_MIB};
-use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::measure::{Benchmark, Contender, Round, Samples, counted};
 use crate::process::Run;
 
 pub const WORKLOADS: [&str; 3] = ["select-only", "simple-update", "tpcb-like"];
@@ -70,12 +70,14 @@ fn rates(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<
     let target = Target { name: contender.name, port: servers.port(), cluster: servers.cluster() };
     let began = std::time::Instant::now();
     initialize(round, target.port)?;
-    samples.add(target.name, "pgbench -i", "seconds", began.elapsed().as_secs_f64());
+    samples.add_detail(target.name, "pgbench -i", "seconds", began.elapsed().as_secs_f64());
     for workload in WORKLOADS {
         for (clients, protocol) in [(16, "simple"), (16, "prepared"), (1, "prepared")] {
-            let point = format!("{workload}, {protocol}, {clients} clients");
+            let point = format!("{workload}, {protocol}, {}", counted(clients, "client"));
             let words = format!("-b {workload} -M {protocol} -c {clients}");
-            target.measure(round, &point, &words, samples)?;
+            if let Some(rate) = target.measure(round, &point, &words, samples)? {
+                samples.add(target.name, &point, "transactions/s", rate);
+            }
         }
     }
     Ok(())
@@ -89,12 +91,16 @@ fn ranges(round: &Round, contender: &Contender, samples: &mut Samples) -> Result
         let (step, last) = (rows / count, rows - 1);
         let split = format!("SPLIT AT SELECT generate_series({step}, {last}, {step})");
         query(target.port, &format!("ALTER TABLE pgbench_accounts {split}"))?;
-        let name = format!("{count} ranges");
-        samples.add(target.name, &name, "ranges of all tables", cluster.gauges("ranges")?[0]);
-        samples.add(target.name, &name, "MiB of a node", cluster.nodes[0].resident_mib()?);
+        let point = counted(count, "range");
+        let all = cluster.gauges("ranges")?[0];
+        samples.add_detail(target.name, &point, "ranges of all tables", all);
+        samples.add_detail(target.name, &point, "MiB of a node", cluster.nodes[0].resident_mib()?);
         for workload in WORKLOADS {
+            let case = format!("{workload}, {point}");
             let words = format!("-b {workload} -M prepared -c 16");
-            target.measure(round, &format!("{workload}, {name}"), &words, samples)?;
+            if let Some(rate) = target.measure(round, &case, &words, samples)? {
+                samples.add_relative(target.name, &point, &format!("{workload} rate"), rate);
+            }
         }
     }
     Ok(())
@@ -111,27 +117,28 @@ pub fn initialize(round: &Round, port: u16) -> Result<u64> {
 }
 
 impl Target<'_> {
-    /// Runs pgbench with these words, unless the user has left the point out.
+    /// Runs pgbench with these words, unless the user has left the point out. Returns the
+    /// transactions a second, and adds the other figures as details.
     pub fn measure(
         &self,
         round: &Round,
         point: &str,
         words: &str,
         samples: &mut Samples,
-    ) -> Result<()> {
+    ) -> Result<Option<f64>> {
         if !round.size.includes(point) {
-            return Ok(());
+            return Ok(None);
         }
         let run = |seconds| pgbench(self.port, &format!("{words} -n --max-tries=0 -T {seconds}"));
         run(1)?.read()?;
         let before = self.commit_waits()?;
         let report = run(round.size.seconds)?.read()?;
-        let mut add = |figure, value| samples.add(self.name, point, figure, value);
+        let mut add = |figure, value| samples.add_detail(self.name, point, figure, value);
         let (latency, after) = (figure(&report, "latency average =")?, self.commit_waits()?);
-        add("transactions/s", figure(&report, "tps =")?);
+        let rate = figure(&report, "tps =")?;
         add("mean latency, ms", latency);
         if words.contains("select-only") {
-            return Ok(());
+            return Ok(Some(rate));
         }
         let processed = figure(&report, "number of transactions actually processed:")?;
         add("retries for each commit", figure(&report, "total number of retries:")? / processed);
@@ -139,7 +146,7 @@ impl Target<'_> {
             add("commit wait, % of the latency", (after - before) / processed / latency / 10.0);
             add("ε, µs", cluster.gauges("epsilon_micros")?[0]);
         }
-        Ok(())
+        Ok(Some(rate))
     }
 
     /// Returns the microseconds by which commit wait has delayed responses so far.

@@ -45,10 +45,12 @@ fn cores(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<
             micros.insert(name.as_str(), used * MICROS_PER_SECOND / count);
         }
         let (all, serial) = (micros.values().sum::<f64>(), micros[EVENT_LOOP]);
+        let mut detail =
+            |figure, value| samples.add_detail(contender.name, workload, figure, value);
+        detail("transactions/s", figure(&report, "tps =")?);
+        detail("µs on the first thread for clients", micros[FIRST_THREAD]);
         let mut add = |figure, value| samples.add(contender.name, workload, figure, value);
-        add("transactions/s", figure(&report, "tps =")?);
         add("µs on all threads", all);
-        add("µs on the first thread for clients", micros[FIRST_THREAD]);
         add("µs on the event loop", serial);
         add("event loop, % of all", 100.0 * serial / all);
         add("ceiling, transactions/s", MICROS_PER_SECOND / serial);

@@ -11,11 +11,6 @@ use super::postgres::Postgres;
 use crate::measure::{Benchmark, Contender, Round, Samples};
 use crate::process::{Run, command};
 
-/// The memory of each server for its data.
-const MEMORY_MIB: u64 = 256;
-
-const USUAL_DATA_MIB: u64 = 3072;
-
 /// The bytes that an account counts in the size of a node's replicas.
 const ACCOUNT_BYTES: u64 = 304;
 
@@ -25,7 +20,7 @@ const BATCH_ROWS: u64 = 20_000;
 /// Memory, restarts and rates with data on disk.
 pub const DISK: Benchmark = Benchmark {
     name: "disk",
-    about: "--mib of accounts, 3072 by default, on nodes with 256 MiB of memory for them",
+    about: "--mib of accounts, 3072 by default, on nodes with a twelfth as memory",
     has_peer: true,
     round: |round, samples| {
         round.contenders.iter().try_for_each(|contender| match contender.is_peer {
@@ -37,7 +32,7 @@ pub const DISK: Benchmark = Benchmark {
 
 fn measure_synod(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
     let name = contender.name;
-    let memory = format!("--data-memory-bytes={}", MEMORY_MIB << 20);
+    let memory = format!("--data-memory-bytes={}", round.size.memory_mib() << 20);
     let flags = [&memory, "--max-data-bytes=1000000000000"];
     let mut cluster = Cluster::start(&contender.program, |node| _ = node.args(flags))?;
     let port = cluster.ports[0];
@@ -53,7 +48,8 @@ fn measure_synod(round: &Round, contender: &Contender, samples: &mut Samples) ->
         samples.add(name, point, "restart after kill -9, seconds", began.elapsed().as_secs_f64());
         for (figure, gauge) in [("MiB of replicas", "range_bytes"), ("MiB of files", "file_bytes")]
         {
-            samples.add(name, point, figure, cluster.gauges(gauge)?[0] / f64::from(1 << 20));
+            let mib = cluster.gauges(gauge)?[0] / f64::from(1 << 20);
+            samples.add_detail(name, point, figure, mib);
         }
     }
     samples.add(name, "load", "rows/s", rows as f64 / seconds);
@@ -80,7 +76,7 @@ fn measure_synod(round: &Round, contender: &Contender, samples: &mut Samples) ->
 }
 
 fn measure_peer(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
-    let postgres = Postgres::start_pair(&contender.program, MEMORY_MIB)?;
+    let postgres = Postgres::start_pair(&contender.program, round.size.memory_mib())?;
     let rows = create_tables(round, postgres.port)?;
     let seconds = load(postgres.port, 0..rows)?;
     samples.add(contender.name, "load", "rows/s", rows as f64 / seconds);
@@ -91,7 +87,7 @@ fn measure_peer(round: &Round, contender: &Contender, samples: &mut Samples) -> 
 
 /// Creates pgbench's tables without accounts, and returns the number that they need.
 fn create_tables(round: &Round, port: u16) -> Result<u64> {
-    let bytes = round.size.mib.unwrap_or(USUAL_DATA_MIB) << 20;
+    let bytes = round.size.large_mib() << 20;
     let scale = bytes.div_ceil(ACCOUNT_BYTES * ROWS_PER_SCALE);
     pgbench(port, "--initialize --quiet --init-steps=dtp")?.read()?;
     query(port, "ALTER TABLE pgbench_accounts DROP filler, ADD filler text")?;
@@ -117,7 +113,11 @@ fn load(port: u16, accounts: std::ops::Range<u64>) -> Result<f64> {
 }
 
 fn measure_rates(round: &Round, target: &Target<'_>, samples: &mut Samples) -> Result<()> {
-    WORKLOADS.iter().try_for_each(|workload| {
-        target.measure(round, workload, &format!("-b {workload} -M prepared -c 16"), samples)
-    })
+    for workload in WORKLOADS {
+        let words = format!("-b {workload} -M prepared -c 16");
+        if let Some(rate) = target.measure(round, workload, &words, samples)? {
+            samples.add(target.name, workload, "transactions/s", rate);
+        }
+    }
+    Ok(())
 }

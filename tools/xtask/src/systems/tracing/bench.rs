@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::collector::{Collector, get};
 use super::jaeger::Jaeger;
-use crate::measure::{Benchmark, Round, Samples};
+use crate::measure::{Benchmark, Round, Samples, counted};
 use crate::process::{Background, Run, command};
 
 /// The rate and the memory of one collector.
@@ -86,7 +86,8 @@ fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
         let cluster =
             Collector::start_with(command(&contender.program, "up --max-disk-mib=65536"), nodes)?;
         for spans in [round.size.writes, 10 * round.size.writes] {
-            let point = format!("{nodes} × {} spans", spans / u64::from(nodes));
+            let point =
+                format!("{}, {}", counted(nodes.into(), "collector"), counted(spans, "span"));
             if !round.size.includes(&point) {
                 continue;
             }

@@ -7,11 +7,11 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::ensemble::{Ensemble, Session, TIMEOUT};
-use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::measure::{Benchmark, Contender, Round, Samples, counted};
 use crate::process::{Run, command};
 
 /// The operations of `bench`, each with its number of clients.
-const POINTS: [(&str, usize); 6] =
+const POINTS: [(&str, u64); 6] =
     [("set", 1), ("set", 64), ("read", 1), ("read", 64), ("get", 64), ("create", 64)];
 
 /// The load before a measurement. It creates the znodes, and lets Java compile its server.
@@ -33,7 +33,7 @@ pub const GROWTH: Benchmark = Benchmark {
     name: "growth",
     about: "writes and reads of 64 clients with 3, 5 and 7 nodes, and with --writes further znodes",
     has_peer: false,
-    round: |round, samples| each(round, samples, growth),
+    round: |round, samples| round.contenders.iter().try_for_each(|it| growth(round, it, samples)),
 };
 
 /// The memory for many znodes.
@@ -80,41 +80,43 @@ fn rates(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
     let ensemble = start(contender)?;
     load(round.generator, &ensemble, WARM_UP)?;
     for (operation, clients) in POINTS {
-        let point = format!("{operation}, {clients} clients");
+        let point = format!("{operation}, {}", counted(clients, "client"));
         if round.size.includes(&point) {
-            measure(round, &ensemble, (operation, clients), &point, add)?;
+            let (rate, p99_us) = measure(round, &ensemble, operation, clients)?;
+            add(&point, "requests/s", rate);
+            add(&point, "p99 us", p99_us);
         }
     }
     Ok(())
 }
 
-fn growth(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
+fn growth(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
     for (nodes, znodes) in [(3, 0), (5, 0), (7, 0), (3, round.size.writes)] {
         let ensemble = Ensemble::start(&contender.program, contender.is_peer, nodes, None)?;
         fill(&ensemble, znodes)?;
+        let point = format!("{nodes} nodes, {}", counted(znodes, "further znode"));
         for operation in ["set", "read"] {
-            let point = format!("{operation}, {nodes} nodes, {znodes} further znodes");
-            measure(round, &ensemble, (operation, 64), &point, add)?;
+            let (rate, p99_us) = measure(round, &ensemble, operation, 64)?;
+            samples.add_relative(contender.name, &point, &format!("{operation} rate"), rate);
+            samples.add_detail(contender.name, &point, &format!("{operation} p99 us"), p99_us);
         }
     }
     Ok(())
 }
 
+/// Returns the requests a second, and the 99th percentile of their latency in microseconds.
 fn measure(
     round: &Round,
     ensemble: &Ensemble,
-    (operation, clients): (&str, usize),
-    point: &str,
-    add: Add<'_>,
-) -> Result<()> {
+    operation: &str,
+    clients: u64,
+) -> Result<(f64, f64)> {
     let arguments = format!("{operation} --clients {clients} --seconds {}", round.size.seconds);
     let report: Value = serde_json::from_str(&load(round.generator, ensemble, &arguments)?)?;
     let number =
         |name: &str| report[name].as_f64().with_context(|| format!("{report} has no {name}"));
-    add(point, "requests/s", number("requests_per_second")?);
-    add(point, "p99 us", number("p99_us")?);
-    ensure!(number("errors")? == 0.0, "{point} has errors: {report}");
-    Ok(())
+    ensure!(number("errors")? == 0.0, "`bench {arguments}` has errors: {report}");
+    Ok((number("requests_per_second")?, number("p99_us")?))
 }
 
 /// Creates znodes of 100 bytes.
@@ -132,13 +134,14 @@ fn million(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
     add("empty", "MiB of a follower", ensemble.nodes[follower].resident_mib()?);
     fill(&ensemble, round.size.writes)?;
     Session::open(ensemble.port(follower))?; // It then has all of them.
-    add("full", "MiB of a follower", ensemble.nodes[follower].resident_mib()?);
-    add("full", "MiB of the leader", ensemble.nodes[leader].resident_mib()?);
+    let full = counted(round.size.writes, "znode");
+    add(&full, "MiB of a follower", ensemble.nodes[follower].resident_mib()?);
+    add(&full, "MiB of the leader", ensemble.nodes[leader].resident_mib()?);
     ensemble.nodes[follower].kill();
     let began = Instant::now();
     ensemble.restart(follower)?;
-    add("full", "ms until a killed follower serves", millis(began));
-    add("full", "MiB after that restart", ensemble.nodes[follower].resident_mib()?);
+    add(&full, "ms until a killed follower serves", millis(began));
+    add(&full, "MiB after that restart", ensemble.nodes[follower].resident_mib()?);
     Ok(())
 }
 

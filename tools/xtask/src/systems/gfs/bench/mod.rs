@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use crate::measure::{Benchmark, Contender, Round, Samples};
+use crate::measure::{Benchmark, Contender, Round, Samples, counted};
 use target::{Target, fill};
 
 /// The size of the large files without `--mib`.
@@ -53,7 +53,9 @@ pub const ALL: &[Benchmark] = &[
         name: "growth",
         about: "four streams of --mib / 16 each, records and names, with 3, 5 and 7 nodes",
         has_peer: false,
-        round: |round, samples| each(round, samples, growth),
+        round: |round, samples| {
+            round.contenders.iter().try_for_each(|it| growth(round, it, samples))
+        },
     },
     Benchmark {
         name: "roles",
@@ -64,7 +66,7 @@ pub const ALL: &[Benchmark] = &[
 ];
 
 /// The operations of `bench`, each with its number of clients.
-const POINTS: [(&str, usize); 9] = [
+const POINTS: [(&str, u64); 9] = [
     ("mkdirs", 1),
     ("status", 1),
     ("mkdirs", 64),
@@ -76,8 +78,8 @@ const POINTS: [(&str, usize); 9] = [
     ("get", 64),
 ];
 
-/// The load before a measurement, which lets Java compile its servers.
-const WARM_UP: &str = "mkdirs status rename delete put get --clients 16";
+/// The seconds of load in which Java compiles its servers. The measured operations share them.
+const JAVA_WARM_UP_SECONDS: usize = 48;
 const WARM_UP_MIB: u64 = 256;
 
 /// The longest time in which files are created. A slow machine then has fewer than it should.
@@ -129,13 +131,22 @@ fn streams(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
 }
 
 fn names(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
+    let name =
+        |(operation, clients): (&str, u64)| format!("{operation}, {}", counted(clients, "client"));
+    let points = Vec::from_iter(POINTS.into_iter().filter(|it| round.size.includes(&name(*it))));
+    if points.is_empty() {
+        return Ok(());
+    }
     let target = Target::start(contender)?;
-    let seconds = if contender.is_peer { 8 } else { 1 };
-    target.load(round.generator, &format!("{WARM_UP} --seconds {seconds}"))?;
-    for (operation, clients) in POINTS {
-        let point = format!("{operation}, {clients} clients");
-        if round.size.includes(&point) {
-            measure(round, &target, (operation, clients), &point, add)?;
+    let seconds = if contender.is_peer { JAVA_WARM_UP_SECONDS.div_ceil(points.len()) } else { 1 };
+    for (operation, _) in &points {
+        target.load(round.generator, &format!("{operation} --clients 16 --seconds {seconds}"))?;
+    }
+    for (operation, clients) in points {
+        if let Some((rate, p99_us)) = measure(round, &target, operation, clients)? {
+            let point = name((operation, clients));
+            add(&point, "requests/s", rate);
+            add(&point, "p99 us", p99_us);
         }
     }
     Ok(())
@@ -171,28 +182,34 @@ fn memory(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
     Ok(())
 }
 
-fn growth(round: &Round, contender: &Contender, add: Add<'_>) -> Result<()> {
+fn growth(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
     let mib = round.size.mib.unwrap_or(USUAL_MIB).div_ceil(4 * STREAMS as u64);
     for nodes in [3, 5, 7] {
         let (target, total) =
             (Target::synod(&contender.program, nodes, None)?, mib * STREAMS as u64);
-        let point = |operation: &str| format!("{operation}, {nodes} nodes");
-        add(&point("write"), "MiB/s", rate(total, STREAMS, |file| target.write(file, mib))?);
-        add(&point("read"), "MiB/s", rate(total, STREAMS, |file| target.read(file, mib))?);
+        let (name, point) = (contender.name, format!("{nodes} nodes"));
+        let written = rate(total, STREAMS, |file| target.write(file, mib))?;
+        samples.add_relative(name, &point, "write MiB/s", written);
+        let read = rate(total, STREAMS, |file| target.read(file, mib))?;
+        samples.add_relative(name, &point, "read MiB/s", read);
         for operation in ["add", "mkdirs", "status"] {
-            measure(round, &target, (operation, 64), &point(operation), add)?;
+            if let Some((rate, p99_us)) = measure(round, &target, operation, 64)? {
+                samples.add_relative(name, &point, &format!("{operation} rate"), rate);
+                samples.add_detail(name, &point, &format!("{operation} p99 us"), p99_us);
+            }
         }
     }
     Ok(())
 }
 
+/// Returns the requests a second and the 99th percentile of their latency in microseconds, unless
+/// no request has ended.
 fn measure(
     round: &Round,
     target: &Target,
-    (operation, clients): (&str, usize),
-    point: &str,
-    add: Add<'_>,
-) -> Result<()> {
+    operation: &str,
+    clients: u64,
+) -> Result<Option<(f64, f64)>> {
     // One of 64 clients can wait a second for a new file, so a rate takes twice the usual time.
     let arguments = format!("{operation} --clients {clients} --seconds {}", 2 * round.size.seconds);
     let report: Value = serde_json::from_str(&target.load(round.generator, &arguments)?)?;
@@ -200,13 +217,11 @@ fn measure(
         |name: &str| report[name].as_f64().with_context(|| format!("{report} has no {name}"));
     let rate = number("requests_per_second")?;
     if rate == 0.0 {
-        eprintln!("{point}: no request has ended in time, so it is left out. Raise --seconds");
-        return Ok(());
+        eprintln!("{operation}: no request has ended in time, so it is left out. Raise --seconds");
+        return Ok(None);
     }
-    add(point, "requests/s", rate);
-    add(point, "p99 us", number("p99_us")?);
-    ensure!(number("errors")? == 0.0, "{point} has errors: {report}");
-    Ok(())
+    ensure!(number("errors")? == 0.0, "`bench {arguments}` has errors: {report}");
+    Ok(Some((rate, number("p99_us")?)))
 }
 
 /// Runs some threads that move `mib` together, and returns their MiB/s.
