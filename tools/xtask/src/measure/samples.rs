@@ -167,7 +167,7 @@ impl Samples {
             return Some(summary.map(number));
         };
         let [_, unit, _] = summarise(&base.columns[contender])?;
-        Some(summary.map(|value| format!("{:.2}", value / unit)))
+        (unit > 0.0).then(|| summary.map(|value| format!("{:.2}", value / unit)))
     }
 }
 
@@ -297,5 +297,13 @@ mod tests {
         assert_eq!(samples.compact(), expected);
         let all = samples.to_string();
         assert!(all.contains("| 5 nodes | puts/s | 50 | 40..70 |") && all.contains("p99 us"));
+    }
+
+    #[test]
+    fn nothing_is_relative_to_zero() {
+        let mut samples = Samples::new(vec!["synod"]);
+        samples.add_relative("synod", "3 nodes", "rate", 0.0);
+        samples.add_relative("synod", "5 nodes", "rate", 2.0);
+        assert!(samples.compact().ends_with("| 3 nodes |  |\n| 5 nodes |  |\n"));
     }
 }

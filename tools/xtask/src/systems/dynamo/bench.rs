@@ -244,6 +244,7 @@ fn growth(round: &Round, contender: &Contender, samples: &mut Samples) -> Result
             let report = load(round.generator, &cluster.ports, &arguments(operation)).read()?;
             ensure!(figure(&report, "errors")? == 0.0, "errors: {report}");
             let rate = figure(&report, "requests_per_second")?;
+            ensure!(rate > 0.0, "no request has ended in time: {report}");
             samples.add_relative(name, &point, &format!("{operation} rate"), rate);
             let p99_us = figure(&report, "p99_us")?;
             samples.add_detail(name, &point, &format!("{operation} p99 us"), p99_us);
