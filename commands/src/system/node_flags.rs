@@ -17,6 +17,13 @@ use crate::service::open_files;
 /// The clients that fit into 1,024 open files, beside the log and the peers.
 const USUAL_CLIENTS: u32 = 800;
 
+/// The milliseconds between two heartbeats if only the election timeout is given, as in etcd. No
+/// system has a longer interval, so the limits that follow from it do not become shorter.
+const USUAL_HEARTBEAT_INTERVAL: u64 = 100;
+
+/// The number of heartbeats that must fit into an election timeout.
+const HEARTBEATS_PER_TIMEOUT: u64 = 5;
+
 /// The settings of a node, with those of its system `S`.
 #[derive(Args)]
 #[command(next_help_heading = "Settings of each node")]
@@ -28,11 +35,12 @@ pub struct NodeFlags<S: System> {
     #[arg(long, value_name = "COUNT",
         value_parser = value_parser!(u32).range(1..=1_000_000))]
     max_clients: Option<u32>,
-    /// Milliseconds between two heartbeats, for a slow network
+    /// Milliseconds between two heartbeats, for a slow network [default: with --election-timeout,
+    /// a fifth of it, and at most 100]
     #[arg(long, value_name = "MS", requires = "election_timeout")]
     heartbeat_interval: Option<u64>,
     /// Milliseconds without a heartbeat after which a node counts as failed
-    #[arg(long, value_name = "MS", requires = "heartbeat_interval",
+    #[arg(long, value_name = "MS",
         value_parser = value_parser!(u64).range(Timing::MIN_ELECTION_TIMEOUT.as_millis() as u64..))]
     election_timeout: Option<u64>,
     #[command(flatten)]
@@ -61,8 +69,9 @@ impl<S: System> NodeFlags<S> {
 
     /// Returns the timers, unless they are the usual ones.
     pub fn timing(&self) -> Result<Option<Timing>, Failure> {
-        let given = self.heartbeat_interval.zip(self.election_timeout);
-        let timing = given.map(|(heartbeat, election)| {
+        let timing = self.election_timeout.map(|election| {
+            let usual = USUAL_HEARTBEAT_INTERVAL.min(election / HEARTBEATS_PER_TIMEOUT);
+            let heartbeat = self.heartbeat_interval.unwrap_or(usual);
             Timing::new(Duration::from_millis(heartbeat), Duration::from_millis(election))
         });
         timing.transpose().map_err(|error| Failure::new(error.to_string()))
