@@ -1,5 +1,6 @@
 //! Access control: who a client is, and what the list of a znode allows it.
 
+use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
@@ -75,7 +76,7 @@ impl Id {
             "world" if name == "anyone" => Id::Anyone,
             "auth" => Id::Creator,
             "digest" => Id::Digest(name.into()),
-            "ip" => Id::Ip(without_leading_zeros(name).unwrap_or_else(|| name.into())),
+            "ip" => Id::Ip(usual_network(name).unwrap_or_else(|| name.into())),
             "x509" => Id::X509(name.into()),
             "sasl" => Id::Sasl(name.into()),
             _ => Id::Unknown,
@@ -175,14 +176,19 @@ impl Identity {
     }
 }
 
-/// Returns the usual text of an address or a network of IPv4. ZooKeeper reads `010` as ten.
+/// Returns the usual text of an address or a network of IPv4. ZooKeeper reads each number as a
+/// signed decimal one, so `010` and `+10` are ten, and `-0` is zero.
 ///
 /// The text changes before it enters the log, so that every release gives a command one result.
-fn without_leading_zeros(text: &str) -> Option<String> {
-    let (address, bits) = text.split_at(text.find('/').unwrap_or(text.len()));
-    let octets: Option<Vec<u8>> = address.split('.').map(|it| it.parse().ok()).collect();
-    let octets: [u8; 4] = octets?.try_into().ok()?;
-    Some(Ipv4Addr::from(octets).to_string() + bits)
+fn usual_network(text: &str) -> Option<String> {
+    let number = |part: &str| u8::try_from(part.parse::<i32>().ok()?).ok();
+    let (address, bits) = text.split_once('/').map_or((text, None), |(a, bits)| (a, Some(bits)));
+    let octets: Option<Vec<u8>> = address.split('.').map(number).collect();
+    let address = Ipv4Addr::from(<[u8; 4]>::try_from(octets?).ok()?);
+    Some(match bits {
+        Some(bits) => format!("{address}/{}", number(bits)?),
+        None => address.to_string(),
+    })
 }
 
 /// Parses an address, or a network such as `10.0.0.0/8`, into an address and its leading bits.

@@ -184,9 +184,11 @@ fn versions_skip_the_wildcard_once_all_members_do() {
 fn leading_zeros_in_an_address_are_decimal() {
     let client = Identity { address: Some([10, 8, 0, 1].into()), logins: Vec::new() };
     let list = |name| client.resolve(&[Acl { permissions: ALL, id: Id::new("ip", name) }]);
-    for name in ["010.008.000.001", "010.008.0.0/016"] {
+    for name in ["010.008.000.001", "010.008.0.0/016", "+10.8.-0.1", "1.2.3.4/-0"] {
         assert_eq!(client.check(&list(name).unwrap(), ALL), Ok(()));
     }
     assert_eq!(client.check(&list("012.8.0.1").unwrap(), ALL), Err(Error::NoAuth));
-    assert_eq!(list("010.8.0.256"), Err(Error::InvalidAcl));
+    for name in ["010.8.0.256", "10.8.0.-1", "10.8.1", "10.8.0.1/033", "10.8.0.1/"] {
+        assert_eq!(list(name), Err(Error::InvalidAcl), "{name}");
+    }
 }

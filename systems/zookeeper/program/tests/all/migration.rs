@@ -3,9 +3,12 @@
 
 use std::fs;
 
+use synod_zookeeper::wire::jute::Writer;
 use tempfile::TempDir;
+use zookeeper::acl::{ALL, Acl, Id};
 
-use crate::run;
+use crate::client::Client;
+use crate::{cluster, run};
 
 const SECOND: &str = "log.100000005";
 const THIRD: &str = "log.200000001";
@@ -69,4 +72,33 @@ fn a_snapshot_with_writes_that_no_log_has_is_refused() {
     fs::rename(path("snapshot.100000004"), path("snapshot.100000002")).unwrap();
     fs::write(path("log.100000003"), "").unwrap();
     expect(&files, &[], Err("before 0x100000004"));
+}
+
+#[test]
+fn an_imported_address_with_leading_zeros_is_decimal() {
+    // The snapshot has the root, and a znode for each list. The paths are their numbers.
+    let names = ["127.000.000.001", "0127.0.-0.+1/032", "0177.0.0.1"];
+    let mut bytes = Vec::from(*b"ZKSN");
+    let it = &mut Writer(&mut bytes);
+    it.int(2).long(-1).int(0).int(names.len() as i32);
+    for (number, name) in (1..).zip(names) {
+        it.long(number).acl(&[Acl { permissions: ALL, id: Id::Ip(name.into()) }]);
+    }
+    for (path, list) in [("", -1), ("/1", 1), ("/2", 2), ("/3", 3)] {
+        it.text(path).buffer(None).long(list);
+        it.long(0).long(0).long(0).long(0).int(0).int(0).int(0).long(0).long(0);
+    }
+    let checksum = adler2::adler32_slice(it.text("/").0);
+    it.long(checksum.into()).text("/");
+    let files = sample_without(&["log.100000001", SECOND, THIRD]);
+    fs::write(files.path().join("snapshot.100000004"), bytes).unwrap();
+    fs::write(files.path().join(SECOND), "").unwrap();
+
+    let cluster = cluster(1, &["--await-import"]);
+    let into = format!("--into={}", cluster.peer_endpoint(0));
+    let (code, text) = run(&["migrate", files.path().to_str().unwrap(), &into]);
+    assert_eq!(code, 0, "{text}");
+    let mut client = Client::new(&cluster.endpoint(0));
+    let results = ["/1", "/2", "/3"].map(|path| client.set(path, b""));
+    assert_eq!(results, [Ok(()), Ok(()), Err(-102)]);
 }
