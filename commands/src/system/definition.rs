@@ -4,6 +4,7 @@ use std::any::Any;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 use exhibit::Entry;
@@ -106,6 +107,12 @@ pub trait System: Args + 'static {
     /// Ends those faults.
     fn heal(folders: &[PathBuf]) {
         let _ = folders;
+    }
+
+    /// Returns the time for which a node waits for a silent peer, if that exceeds its election
+    /// timeout.
+    fn max_silence(&self) -> Duration {
+        Duration::ZERO
     }
 
     /// Returns how clients log in, if they must.

@@ -446,6 +446,7 @@ impl<S: System> Serve<S> {
         let mut config = Config::new(place.node, place.cluster, engine::<S>(), data, listen);
         config.has_workers = S::WORKER_ROLE.is_some();
         config.max_voters = self.flags.voters.voters;
+        config.max_silence = self.flags.system.max_silence();
         config.routes = self.route.iter().cloned().collect();
         config.peer_access = self.flags.security.secrets().peers.clone();
         config.checkpoint_bytes = self.checkpoint_bytes.unwrap_or(config.checkpoint_bytes);

@@ -54,6 +54,9 @@ pub struct Config {
     /// The timers of the protocol, if they are not the usual ones. The time limits for calls, for
     /// connections and for a stop follow from them.
     pub timing: Option<Timing>,
+    /// The time for which the process waits for a silent peer, if that exceeds the election
+    /// timeout. A stalled connection stays open for longer.
+    pub max_silence: Duration,
     /// Whether the system can have workers, which connect on demand.
     pub has_workers: bool,
     /// The most members that vote, unless all do.
@@ -83,6 +86,7 @@ impl Config {
             routes: BTreeMap::new(),
             checkpoint_bytes: DEFAULT_CHECKPOINT_BYTES,
             timing: None,
+            max_silence: Duration::ZERO,
             has_workers: false,
             max_voters: None,
             gate: None,

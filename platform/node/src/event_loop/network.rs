@@ -66,7 +66,8 @@ impl<C: Send + 'static, R: Send + 'static> Network<C, R> {
         peers.use_engine(config.engine);
         peers.use_access(config.peer_access.clone());
         // A long election timeout stands for a slow link.
-        peers.use_min_timeout(Duration::from_secs(1) + election_timeout.start);
+        let max_silence = election_timeout.start.max(config.max_silence);
+        peers.use_min_timeout(Duration::from_secs(1) + max_silence);
         if let Some(credentials) = &config.tls {
             peers.use_credentials(credentials.clone());
         }

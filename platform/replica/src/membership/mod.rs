@@ -30,6 +30,7 @@ use core::time::Duration;
 
 use model::order::Order;
 use model::{NodeId, NodeSet};
+use protocols_order::zab::Zab;
 use serde::{Deserialize, Serialize};
 use served::{Exit, Output};
 
@@ -117,6 +118,17 @@ struct Situation {
     settled_voters: Option<NodeSet>,
     /// The seats that configurations name, if this node leads and has caught up.
     named: Option<NodeSet>,
+}
+
+impl<M: Machine> Membership<Zab<Command<M::Command>>, M> {
+    /// Returns the same member with the limits of [`Zab::tolerate_silence`], unless both are zero.
+    #[must_use]
+    pub fn with_silence_limits(mut self, sync_limit: Duration, init_limit: Duration) -> Self {
+        if !sync_limit.is_zero() || !init_limit.is_zero() {
+            self.replica.tolerate_silence(sync_limit, init_limit);
+        }
+        self
+    }
 }
 
 impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {

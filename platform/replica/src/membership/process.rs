@@ -58,7 +58,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
         match input {
             Input::Call { id, call } => self.pass(Request::Execute { id, operation: call }, out),
             Input::Forget { before } => self.pass(Request::Forget { before }, out),
-            Input::Connection(Connection::Connected(members)) => self.reports.connected = members,
+            Input::Connection(Connection::Connected(members)) => {
+                self.with_replica(out, |replica, out| replica.note_connections(&members, out));
+                self.reports.connected = members;
+            }
             Input::Connection(_) if self.replica.is_distrusting() => {}
             Input::Connection(Connection::RemovedBy(by)) => self.reports.removed_by = Some(by),
             Input::Connection(Connection::Foreigner { cluster, member }) => {

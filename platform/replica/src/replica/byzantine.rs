@@ -68,7 +68,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     pub(super) fn claimed_time(&mut self, out: &Out<Self>) -> u64 {
         match &mut self.distrust {
             Some(it) => it.clock.read(out.now(), self.state.time, it.tolerance.clock_lead),
-            None => self.leadership.time(out.now()),
+            None => self.leadership.time(self.working_time(out.now())),
         }
     }
 

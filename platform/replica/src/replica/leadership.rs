@@ -7,7 +7,7 @@ use model::{Moment, NodeId};
 pub(super) struct Leadership {
     pub term: u64,
     pub leader: Option<NodeId>,
-    /// The moment at which this node has begun to lead, and the time of the log at that moment.
+    /// The working time at which this node has begun to lead, and the time of the log then.
     pub since: (Moment, u64),
     /// The last known leader and its term. It has received the pending requests, or the retry timer
     /// sends them again.

@@ -35,6 +35,7 @@ mod leadership;
 mod limits;
 mod mutant;
 mod ordering;
+mod patience;
 mod process;
 mod protocol;
 mod reads;
@@ -71,6 +72,7 @@ use distrust::Distrust;
 use identity::Introducing;
 use incarnation::Incarnation;
 use leadership::Leadership;
+use patience::PatientOrder;
 use reads::Reads;
 use state::State;
 use updates::Updates;
@@ -85,6 +87,8 @@ pub struct Replica<O: Order, M: Machine> {
     me: NodeId,
     limits: Limits,
     order: O,
+    /// `None` unless the order tolerates silent peers; see `patience.rs`.
+    patient: Option<PatientOrder<O>>,
     state: State<M>,
     /// Whether the machine reflects the log that this node had when it started. Before that, a
     /// local read would see an old state or none at all.
@@ -127,6 +131,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             me,
             limits,
             order,
+            patient: None,
             state: State::new(machine),
             has_state: false,
             execution: Execution::new(),

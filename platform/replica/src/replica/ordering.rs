@@ -60,7 +60,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     fn set_leader(&mut self, term: u64, leader: Option<NodeId>, out: &mut Out<Self>) {
         out.indicate(Indication::Leader { term, leader });
         if leader == Some(self.me) {
-            self.leadership.since = (out.now(), self.latest_time());
+            self.leadership.since = (self.working_time(out.now()), self.latest_time());
         }
         // An order with Byzantine nodes keeps the requests of this node for every leader.
         if self.leadership.change(term, leader) && !self.is_distrusting() {
@@ -129,7 +129,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             return;
         }
         let Some((at, body)) = self.state.machine.due() else { return };
-        let now = self.leadership.time(out.now());
+        let now = self.leadership.time(self.working_time(out.now()));
         if now >= at {
             let origin = Origin { node: self.me, incarnation: self.incarnation.number, number: 0 };
             if self.propose(Command { origin, time: 0, body }, out) {

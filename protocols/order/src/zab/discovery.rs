@@ -3,7 +3,7 @@
 
 use model::{NodeId, Out, Value};
 
-use super::{History, Leader, Mandate, Message, Mutant, Phase, Record, Role, Timer, Zab, Zxid};
+use super::{History, Leader, Mandate, Message, Mutant, Phase, Record, Role, Zab, Zxid};
 
 impl<V: Value> Zab<V> {
     /// Proposes an epoch after `accepted` and after this node's own (Zab, step l.1.1).
@@ -90,8 +90,8 @@ impl<V: Value> Zab<V> {
         let is_established = is_established || was_established;
         self.set_role(Role::Following { leader, is_established }, out);
         self.promise(epoch, Some(leader), out);
-        let timeout = self.setup.election_timeout.start;
-        out.set(Timer::Election, timeout..timeout);
+        self.note_contact(out.now());
+        self.await_leader(out);
     }
 
     /// Saves the promise to accept nothing of earlier epochs.

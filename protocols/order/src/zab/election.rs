@@ -41,13 +41,16 @@ impl<V: Value> Zab<V> {
     }
 
     pub(super) fn reset_election_timer(&self, out: &mut Out<Self>) {
-        out.set(Timer::Election, self.setup.election_timeout.clone());
+        out.set(Timer::Election, self.round_timeout());
     }
 
     /// Starts the next round after a timeout. A node that cannot lead waits for the votes of
     /// others.
     pub(super) fn start_round(&mut self, out: &mut Out<Self>) {
         let last = if let Role::Looking(election) = &self.role { election.round } else { 0 };
+        if last > 0 || self.leading().is_some() {
+            self.note_failed_round();
+        }
         self.look(out);
         if self.may_lead() {
             self.update_vote(self.me(), last.saturating_add(1), None, out);
@@ -105,6 +108,7 @@ impl<V: Value> Zab<V> {
         // A candidate with an earlier history could not count this node in discovery.
         let offered = offered.filter(|it| it.node != me && it.history >= self.promised_history());
         let own = Candidate { history: self.history(), node: me };
+        let timeout = self.round_timeout();
         let Role::Looking(election) = &mut self.role else { return false };
         if round < election.round {
             return false;
@@ -113,7 +117,7 @@ impl<V: Value> Zab<V> {
         if round > election.round {
             *election = Election { round, heard: NodeSet::from_iter([me]), ..Election::default() };
             if from != me {
-                out.set(Timer::Election, self.setup.election_timeout.clone());
+                out.set(Timer::Election, timeout);
             }
         }
         election.heard.insert(from);

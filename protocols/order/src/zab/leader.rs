@@ -108,20 +108,24 @@ impl<V: Value> Zab<V> {
         self.check_quorum(out);
     }
 
-    /// Steps down if no quorum has replied for an election timeout: another leader may have been
-    /// elected, and clients should find it.
+    /// Steps down if no quorum has replied in time: another leader may have been elected, and
+    /// clients should find it.
     fn check_quorum(&mut self, out: &mut Out<Self>) {
+        let timeout = self.quorum_timeout();
         let (members, me, setup) = (self.members(), self.me(), &self.setup);
         let Role::Leading(leader) = &mut self.role else { return };
         leader.heartbeats += 1;
-        if setup.heartbeat_interval * leader.heartbeats < setup.election_timeout.start {
+        let waited = setup.heartbeat_interval * leader.heartbeats;
+        if waited < setup.election_timeout.start {
             return;
         }
         // A successor that could not take over in this time never will.
-        (leader.heartbeats, leader.successor) = (0, None);
-        let mut contacts = core::mem::take(&mut leader.contacts);
-        contacts.insert(me);
-        if !members.has_quorum(contacts) {
+        leader.successor = None;
+        leader.contacts.insert(me);
+        if members.has_quorum(leader.contacts) {
+            leader.heartbeats = 0;
+            leader.contacts = NodeSet::EMPTY;
+        } else if waited >= timeout {
             self.look(out);
         }
     }

@@ -48,6 +48,7 @@
 //! - A node is its own peer: a leader promises and acknowledges by durable messages to itself.
 //! - Members change through a joint configuration (`members.rs`), and reads are linearizable
 //!   (`reads.rs`). The history is stored in the same [`Log`] as Raft's, with epochs as its terms.
+//! - One timeout detects all failures, unless a node has ZooKeeper's limits (`silence.rs`).
 
 mod broadcast;
 mod discovery;
@@ -64,6 +65,7 @@ mod progress;
 mod reads;
 mod repair;
 mod setup;
+mod silence;
 mod synchronisation;
 mod zxid;
 
@@ -80,6 +82,7 @@ use model::order::{Indication, Order, Request};
 use model::{NodeId, Out, Process, Value};
 pub use mutant::Mutant;
 pub use setup::Setup;
+use silence::Silence;
 pub use zxid::{Candidate, History, Zxid};
 
 use crate::raft::{Base, Log, Members};
@@ -106,6 +109,8 @@ pub struct Zab<V> {
     /// The last value of `commit` that was saved.
     saved_commit: u64,
     role: Role,
+    /// The limits for silent peers, if they differ from the election timeout.
+    silence: Option<Silence>,
 }
 
 /// The role of a node, with ZooKeeper's names.
@@ -231,6 +236,7 @@ impl<V: Value> Zab<V> {
             commit: 0,
             saved_commit: 0,
             role: Role::Looking(Election::default()),
+            silence: None,
         }
     }
 
@@ -246,6 +252,9 @@ impl<V: Value> Zab<V> {
     }
 
     fn handle(&mut self, from: NodeId, message: Message<V>, out: &mut Out<Self>) {
+        if matches!(message, Message::Vote { .. } | Message::FollowerInfo { .. }) {
+            self.note_voter(from, out);
+        }
         match message {
             // ZooKeeper's fast leader election.
             Message::Vote { round, candidate } => self.handle_vote(from, round, candidate, out),
@@ -315,8 +324,14 @@ impl<V: Value> Zab<V> {
         let (members, before) = (self.members(), (self.accepted_epoch, self.primary()));
         step(self, out);
         self.report_members(members, out);
+        if self.silence.is_some() && self.members() != members {
+            self.await_leader(out); // The change may remove the leader.
+        }
         let (term, leader) = (self.accepted_epoch, self.primary());
         if (term, leader) != before {
+            if leader.is_some() {
+                self.note_established();
+            }
             out.indicate(Indication::Leader { term, leader });
         }
     }
@@ -384,9 +399,9 @@ impl<V: Value> Zab<V> {
     }
 
     /// Returns everything but the setup, which is the same in all states of a run.
-    fn state(&self) -> ([u64; 4], Option<NodeId>, History, &Role, &Log<V>) {
+    fn state(&self) -> ([u64; 4], Option<NodeId>, History, &Role, &Log<V>, &Option<Silence>) {
         let numbers = [self.accepted_epoch, self.current_epoch, self.commit, self.saved_commit];
-        (numbers, self.promised_to, self.lost, &self.role, &self.log)
+        (numbers, self.promised_to, self.lost, &self.role, &self.log, &self.silence)
     }
 }
 

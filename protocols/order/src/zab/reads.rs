@@ -97,12 +97,16 @@ impl<V: Value> Zab<V> {
         let members = self.members();
         let Role::Leading(leader) = &mut self.role else { return };
         leader.contacts.insert(from);
+        let before = leader.reached(members, |progress| progress.round);
         if let Some(progress) = leader.followers.get_mut(&from) {
             progress.round = progress.round.max(round);
         }
         let confirmed = leader.reached(members, |progress| progress.round);
         if let Some(done) = leader.reads.confirming.take_if(|it| it.round <= confirmed) {
             self.permit_reads(done.slot, &done.reads, out);
+        }
+        if confirmed > before {
+            self.note_contact(out.now());
         }
     }
 
