@@ -220,7 +220,7 @@ impl Connection<'_> {
         mut logins: Logins<'_>,
         session: SessionId,
     ) {
-        while let Ok(frame) = frames.next().await
+        while let Ok(frame) = frames.next().await.inspect_err(|error| self.note_failed_read(error))
             && let Ok((mut header, body)) = wire::decode_request(frame)
         {
             let request = self.interpret(body, &mut header, &mut logins);
@@ -246,6 +246,13 @@ impl Connection<'_> {
         }
         while !self.window.borrow().is_empty() {
             self.has_room.notified().await;
+        }
+    }
+
+    /// Counts the connection as dropped, unless this node has refused its input.
+    fn note_failed_read(&self, error: &io::Error) {
+        if error.kind() != ErrorKind::InvalidData {
+            self.front.count(|it| it.dropped_connections += 1);
         }
     }
 

@@ -1,6 +1,7 @@
 //! The flags of a node.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use clap::value_parser;
 use zookeeper::server::Settings;
@@ -10,6 +11,10 @@ use crate::admin_tls::AdminTls;
 
 /// The sizes to which requests can be limited. A frame of the log has up to four times as much.
 pub const REQUEST_BYTES: std::ops::RangeInclusive<i64> = 1024..=16 << 20;
+
+/// The longest --sync-limit in milliseconds. It also delays the keepalive of TCP, for which Linux
+/// takes at most 32,767 s.
+pub const MAX_SYNC_LIMIT: u64 = 8 * 3_600_000;
 
 /// The four-letter words that a node answers.
 pub const WORDS: [&str; 18] = [
@@ -31,6 +36,14 @@ pub struct ZooKeeper {
     #[arg(long, value_name = "MS", default_value_t = Settings::default().max_timeout,
         value_parser = value_parser!(u32).range(1..=i32::MAX.into()))]
     pub max_session_timeout: u32,
+    /// How long a node waits for a silent leader or quorum while their connections are open.
+    /// ZooKeeper calls this syncLimit, and counts in ticks [default: the election timeout]
+    #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=MAX_SYNC_LIMIT))]
+    pub sync_limit: Option<u64>,
+    /// The same until a follower is synchronised with a new leader. ZooKeeper calls this initLimit
+    /// [default: as for --sync-limit]
+    #[arg(long, value_name = "MS", value_parser = value_parser!(u32).range(1..))]
+    pub init_limit: Option<u32>,
     /// Let every read see all writes that any client has seen. A read then needs a majority
     #[arg(long)]
     pub linearizable_reads: bool,
@@ -102,4 +115,13 @@ pub struct ZooKeeper {
     pub audit: bool,
     #[command(flatten)]
     pub access: Access,
+}
+
+impl ZooKeeper {
+    /// Returns the sync limit and the init limit. Zero stands for the election timeout.
+    pub fn silence_limits(&self) -> (Duration, Duration) {
+        let sync_limit = self.sync_limit.unwrap_or(0);
+        let init_limit = self.init_limit.map_or(sync_limit, u64::from);
+        (Duration::from_millis(sync_limit), Duration::from_millis(init_limit))
+    }
 }

@@ -9,19 +9,19 @@ use std::time::{Duration, Instant};
 
 use node::request_queue::{MAX_PENDING_BYTES, MAX_PENDING_REQUESTS, RequestError, lock};
 use node::{Config, Handle};
-use protocols_order::zab::Zab;
 use tokio::sync::Semaphore;
-use zookeeper::Server;
-use zookeeper::server::{Call, ConnectionId, Ordered, Overview, Reply};
+use zookeeper::server::{Call, ConnectionId, Overview, Reply};
 use zookeeper::server_list::ServerList;
 
 use crate::flags::ZooKeeper;
 use crate::launch::Launch;
+use crate::monitor::meter;
+use crate::monitor::metered::Metered;
 use crate::monitor::statistics::{Activity, Statistics};
 use crate::outbox::{Item, Outbox};
 
 /// The process that a node serves.
-pub type Process = Server<Zab<Ordered>>;
+pub type Process = Metered;
 
 /// The bytes of a request that count as one further request.
 pub const BYTES_PER_SHARE: usize = MAX_PENDING_BYTES / MAX_PENDING_REQUESTS;
@@ -49,6 +49,7 @@ pub struct Front {
     pub room: Arc<Semaphore>,
     pub started: Instant,
     pub statistics: Arc<Mutex<Statistics>>,
+    pub metering: Arc<meter::Shared>,
     /// The number that `stmk` sets and `gtmk` returns. It has no effect on the log.
     pub trace_mask: Arc<AtomicI64>,
     clients: Arc<Mutex<Clients>>,
@@ -84,7 +85,13 @@ impl Drop for Place<'_> {
 
 impl Front {
     /// Creates the front of a node, which then gets that node's notices.
-    pub fn new(node: Handle<Process>, config: Config, flags: ZooKeeper, client_port: u16) -> Front {
+    pub fn new(
+        node: Handle<Process>,
+        config: Config,
+        flags: ZooKeeper,
+        client_port: u16,
+        metering: Arc<meter::Shared>,
+    ) -> Front {
         let launch = Launch::of_this_process().map(Arc::new);
         let front = Front {
             node,
@@ -96,6 +103,7 @@ impl Front {
             room: Arc::new(Semaphore::new(SHARES)),
             started: Instant::now(),
             statistics: Arc::default(),
+            metering,
             trace_mask: Arc::new(FIRST_TRACE_MASK.into()),
             clients: Arc::default(),
         };

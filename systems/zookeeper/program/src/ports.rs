@@ -14,7 +14,7 @@ use tracing::{info, warn};
 
 use crate::access::Port;
 use crate::front::Front;
-use crate::monitor::{admin_server, checkpoints};
+use crate::monitor::{admin_server, checkpoints, meter};
 use crate::{connection, formats, upkeep};
 
 /// The clients of a further port that fit into 1,024 open files beside those of the main one.
@@ -98,7 +98,8 @@ async fn serve(listeners: Listeners, front: Arc<Front>) -> io::Result<std::conve
         upkeep::run(&front),
         formats::upgrade(&front),
         formats::follow(&front),
-        checkpoints::follow(&front)
+        checkpoints::follow(&front),
+        meter::time_syncs(&front)
     );
     std::future::pending().await
 }

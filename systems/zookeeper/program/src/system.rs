@@ -2,7 +2,8 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::time::Instant;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use commands::failure::Failure;
 use commands::system::{
@@ -24,6 +25,8 @@ use crate::access::Port;
 use crate::client::Session;
 use crate::flags::ZooKeeper;
 use crate::front::{Front, Process};
+use crate::monitor::meter::{self, Meter};
+use crate::monitor::metered::Metered;
 use crate::monitor::statistics::millis;
 use crate::{backup, browser, connection, migrate, peer_port, ports, reconfig, restart, survey};
 
@@ -33,6 +36,7 @@ pub struct Ensemble {
     flags: ZooKeeper,
     /// The time before the node began to read its log.
     created: Instant,
+    metering: Arc<meter::Shared>,
 }
 
 impl System for ZooKeeper {
@@ -58,6 +62,10 @@ impl System for ZooKeeper {
         self.access.load()
     }
 
+    fn max_silence(&self) -> Duration {
+        self.silence_limits().0
+    }
+
     fn logins(&self) -> Option<Logins> {
         self.access.logins()
     }
@@ -76,7 +84,12 @@ impl System for ZooKeeper {
             checks_formats: true,
             ..Settings::default()
         };
-        Ensemble { settings, flags: self.clone(), created: Instant::now() }
+        Ensemble {
+            settings,
+            flags: self.clone(),
+            created: Instant::now(),
+            metering: Arc::default(),
+        }
     }
 
     async fn serve(&self, stream: TcpStream, front: &Front) -> io::Result<()> {
@@ -133,7 +146,9 @@ impl Replication for Ensemble {
         // Slower timers mean longer elections, which connections should survive.
         let election = config.timing.map(|timing| timing.election_timeout().end);
         let patience = self.settings.patience.max(2 * election.unwrap_or_default());
-        let member = OverZab::<Database>::member(place, own, config);
+        let (sync_limit, init_limit) = self.flags.silence_limits();
+        let member = OverZab::<Database>::member(place, own, config)
+            .with_silence_limits(sync_limit, init_limit);
         let mut settings = Settings { patience, ..self.settings.clone() };
         let has_remote_clients = own
             .clients
@@ -143,17 +158,18 @@ impl Replication for Ensemble {
         if has_remote_clients && own.clients.iter().any(|address| is_loopback(address)) {
             settings.hides_client_addresses = true;
         }
-        Server::new(member, settings)
+        Metered::new(Server::new(member, settings), Meter::new(self.metering.clone()))
     }
 
     fn take_over(process: &mut Process, is_repeated: bool) -> Result<TakeoverReport, String> {
-        OverZab::<Database>::take_over(process.member_mut(), is_repeated)
+        OverZab::<Database>::take_over(process.server.member_mut(), is_repeated)
     }
 
     fn state(&self, node: Handle<Process>, own: &Member, config: &Config) -> Front {
         let clients = own.clients.first().and_then(|it| it.parse::<Address>().ok());
         let port = clients.expect("A node has a client address.").port;
-        let front = Front::new(node, config.clone(), self.flags.clone(), port);
+        let front =
+            Front::new(node, config.clone(), self.flags.clone(), port, self.metering.clone());
         front.count(|it| it.recovery_times.add(millis(self.created.elapsed())));
         restart::watch(&front);
         ports::start(&front);

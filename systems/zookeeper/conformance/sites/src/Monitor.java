@@ -35,11 +35,6 @@ final class Monitor {
               // These have a series for each follower, or for each top-level znode.
               ".*(_per_namespace|learner_handler_qp|_\\d+_ack_latency).*",
               "(metrics: |mntr: zk_|command monitor.)ack_latency.*",
-              // Synod does not measure these, so it omits them.
-              ".*(connection_drop|diff|snap|learner_\\w+_received|[. ](zk_)?revalidate)_count.*",
-              ".*(stale_sessions_expired|(follower|observer)_sync_time|startup_(snap|txns)_).*",
-              ".*(propagation|proposal|proposal_ack_creation|quorum_ack)_latency.*",
-              ".*sync_processor_batch_size.*",
               // The leader's schedule of expiries, and that of idle connections.
               "dump: (Session|Connections) Sets.*",
               "dump: (N expire at .*|\\tN)"));

@@ -112,6 +112,8 @@ pub enum Change {
     Freed(Ownership),
     /// Nodes may hold sessions from now on.
     Upgraded,
+    /// The session that has just ended has timed out.
+    Expired,
 }
 
 impl Display for Command {

@@ -1,10 +1,10 @@
 //! Sessions: they open, move between connections, are renewed, and end exactly once.
 //!
-//! A session ends at a time of the log, which stands still while no node leads and never runs
-//! faster than real time. A renewal moves that time to the timeout and a [`GRACE`] after it. For
-//! the length of the grace, the node can therefore answer requests without another renewal, and the
-//! session still outlives each of them by its timeout. A node that holds a session needs no further
-//! renewal in the log: see `holds.rs`.
+//! A session ends at a time of the log, which stands still while no leader hears a quorum, and
+//! never runs faster than real time. A renewal moves that time to the timeout and a [`GRACE`] after
+//! it. For the length of the grace, the node can therefore answer requests without another renewal,
+//! and the session still outlives each of them by its timeout. A node that holds a session needs no
+//! further renewal in the log: see `holds.rs`.
 
 use alloc::vec::Vec;
 
@@ -143,6 +143,7 @@ impl Database {
                         "A session expires once, and never early."
                     );
                     self.end_session(id, time);
+                    self.note(|| Change::Expired);
                 }
                 Ending::Znode(path) => {
                     _ = self.znode(&path).map(|it| self.unlink(&path, &it, time))

@@ -161,6 +161,9 @@ parameters! {
         max_timeout: u32 = Settings::default().max_timeout => [2_000],
         /// The bytes from which the database, with its journal, takes no further znodes and data.
         max_size: u64 = Settings::default().max_size => [u64::MAX, u64::MAX, u64::MAX, 8_000],
+        /// The time for which a node waits for a silent peer that is up, as with `syncLimit` and
+        /// `initLimit`. With 0, it waits for an election timeout.
+        sync_limit: Duration = Duration::ZERO => [Duration::from_millis(1_500)],
     }
 }
 
@@ -233,7 +236,9 @@ impl Exhibit for Server<Engine> {
         *machine.inner_mut() = Database::with_journal();
         let replica = Replica::with_limits(node, founders, order, machine, limits);
         let setup = Setup::founder(node, founders.iter().map(founder).collect());
-        Server::new(Membership::new(setup, replica), lab.own.settings()).with_mutant(lab.mutant)
+        let limit = lab.own.sync_limit;
+        let member = Membership::new(setup, replica).with_silence_limits(limit, limit);
+        Server::new(member, lab.own.settings()).with_mutant(lab.mutant)
     }
 
     fn with_clients(lab: Lab<Self>) -> AnySubject {

@@ -33,7 +33,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
         handshake.timeout = timeout;
         self.close(id, Reason::Left, out);
         let mut connection = Connection::new(call, identity, timeout, out.now());
-        connection.last_request = self.tracker.time(out.now());
+        connection.last_request = self.tracker_time(out.now());
         self.connections.insert(id, connection);
         if self.lacks_import() {
             return self.close(id, Reason::Behind, out);
@@ -85,12 +85,13 @@ impl<O: Order<Command = Ordered>> Server<O> {
         time_of_day: i64,
         out: &mut Out<Self>,
     ) {
+        let time = self.tracker_time(out.now());
         let Some(connection) = self.connections.get_mut(&id) else {
             let reply = Reply::Closed(id, Reason::Left);
             return out.indicate(Output::Reply { id: queued.call, reply });
         };
         if self.mutant != Some(Mutant::ForgetsRequests) {
-            connection.last_request = self.tracker.time(out.now());
+            connection.last_request = time;
         }
         if let Request::Transaction(transaction) = &mut queued.request {
             connection.time_of_day = time_of_day;

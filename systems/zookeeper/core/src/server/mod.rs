@@ -137,6 +137,7 @@ pub struct Server<O: Order<Command = Ordered>> {
     exported: Option<Database>,
     /// The latest format that each member has said it knows.
     formats: BTreeMap<NodeId, u64>,
+    expired_sessions: u64,
     mutant: Option<Mutant>,
 }
 
@@ -193,6 +194,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             checked_configuration: None,
             exported: None,
             formats: BTreeMap::new(),
+            expired_sessions: 0,
             mutant: None,
         }
     }
@@ -216,6 +218,11 @@ impl<O: Order<Command = Ordered>> Server<O> {
     /// Returns the database of this node.
     pub fn database(&self) -> &Database {
         self.member.machine().inner()
+    }
+
+    /// Returns the number of sessions that have expired while this node led, since its start.
+    pub fn expired_sessions(&self) -> u64 {
+        self.expired_sessions
     }
 
     /// Returns whether clients are refused because an import has not finished.

@@ -62,7 +62,8 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
             return;
         }
         if matches!(&message, Message::Forward(commands) if commands.is_empty()) {
-            return self.tracker.note_heartbeat(from, out.now());
+            let now = self.member.replica().working_time(out.now());
+            return self.tracker.note_heartbeat(from, now);
         }
         self.with_member(out, |member, out| member.message(from, message, out));
     }
@@ -246,6 +247,10 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 self.note_hold(owner, false, out.now());
                 return None;
             }
+            Change::Expired => {
+                self.expired_sessions += u64::from(self.leads());
+                return None;
+            }
             Change::Upgraded => {
                 self.note_upgrade();
                 return None;
@@ -277,7 +282,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             Output::Leader { term, leader } => {
                 self.elected_at = self.member.replica().order().last_slot();
                 self.abandon_plan(out);
-                self.tracker.note_leader(leader, out.now());
+                self.tracker.note_leader(leader, self.member.replica().working_time(out.now()));
                 self.note_leader(leader.is_some(), out);
                 Output::Leader { term, leader }
             }

@@ -28,7 +28,8 @@ const MAX_SILENCE: u64 = GRACE;
 /// The sessions that one command releases, so that it takes a few milliseconds.
 const RELEASED_AT_ONCE: usize = 1024;
 
-/// The state of a node about holds. Its times are milliseconds in which it has known a leader.
+/// The state of a node about holds. Its times are milliseconds in which it has known a leader, and
+/// its moments are [working times](replica::Replica::working_time).
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Tracker {
     /// A copy of [`Database::is_upgraded`](crate::Database::is_upgraded).
@@ -50,7 +51,7 @@ pub(super) struct Tracker {
 
 impl Tracker {
     /// Returns the time. Like that of the log, it stands still without a leader.
-    pub fn time(&self, now: Moment) -> u64 {
+    fn time(&self, now: Moment) -> u64 {
         let elapsed = self.leader.map_or(0, |(_, since)| now.0.saturating_sub(since.0));
         self.earlier_time + elapsed / 1_000_000
     }
@@ -85,10 +86,15 @@ impl Tracker {
 }
 
 impl<O: Order<Command = Ordered>> Server<O> {
+    /// Returns the time of the tracker at a moment of the node's clock.
+    pub(super) fn tracker_time(&self, now: Moment) -> u64 {
+        self.tracker.time(self.member.replica().working_time(now))
+    }
+
     /// Takes over the holds in a state that this node has recovered or received. They have no
     /// connections, and their last requests have arrived before now.
     pub(super) fn adopt_holds(&mut self, now: Moment) {
-        let time = self.tracker.time(now);
+        let time = self.tracker_time(now);
         let owners = self.database().held_by(self.member.id(), usize::MAX);
         self.tracker.ended.extend(owners.into_iter().map(|owner| (owner, time)));
         self.tracker.is_upgraded = self.database().is_upgraded();
@@ -105,23 +111,24 @@ impl<O: Order<Command = Ordered>> Server<O> {
 
     /// Notes that this node holds the session of a connection, or no longer does.
     pub(super) fn note_hold(&mut self, owner: Ownership, is_held: bool, now: Moment) {
+        let time = self.tracker_time(now);
         if let Some(id) = self.by_session.get(&owner.session)
             && let Some(connection) = self.connections.get_mut(id)
             && connection.state == State::Open(owner)
         {
             connection.is_held = is_held;
-            connection.last_request = self.tracker.time(now);
+            connection.last_request = time;
             if !connection.queue.is_empty() {
                 self.active.push(*id);
             }
         } else if is_held {
-            self.tracker.ended.push((owner, self.tracker.time(now)));
+            self.tracker.ended.push((owner, time));
         }
     }
 
     /// Releases the sessions whose connections have ended.
     pub(super) fn release_sessions(&mut self, out: &mut Out<Self>) {
-        let time = self.tracker.time(out.now());
+        let time = self.tracker_time(out.now());
         let Tracker { leader: Some(_), ended, releasing, .. } = &mut self.tracker else { return };
         if ended.is_empty() || !releasing.is_empty() {
             return;
@@ -152,7 +159,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
         if self.tracker.leader.is_none() {
             return;
         }
-        let time = self.tracker.time(out.now());
+        let time = self.tracker_time(out.now());
         let is_silent = |it: &Connection| {
             let silence = time.saturating_sub(it.last_request);
             it.is_held && silence > u64::from(it.timeout) && it.calls().next().is_none()

@@ -5,6 +5,7 @@ mod order;
 mod reconfig;
 mod server_list;
 mod sessions;
+mod silence;
 mod stepped;
 
 use exhibit::{Entry, Pinned, Settings};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use model::{Choices, Effect, Moment, NodeId, NodeSet, Out, Process, Random};
 use protocols_order::zab::{self, Zab};
 use replica::{Member, Membership, Replica, Setup};
-use served::{Input, Output};
+use served::{Connection, Input, Output};
 use zookeeper::server::{Call, Ordered, Reply, Settings};
 
 type Server = zookeeper::Server<Zab<Ordered>>;
@@ -19,9 +19,13 @@ pub struct Cluster {
     pub outputs: Vec<(NodeId, Output<Reply>)>,
     /// The node whose messages are dropped, in both directions.
     pub isolated: Option<NodeId>,
+    /// The node whose messages and timers wait.
+    pub paused: Option<NodeId>,
+    /// The time that a message takes to another node.
+    pub latency: Duration,
     /// The number of records that all nodes have saved.
     pub saved: usize,
-    messages: VecDeque<(NodeId, NodeId, <Server as Process>::Message)>,
+    messages: VecDeque<(Moment, NodeId, NodeId, <Server as Process>::Message)>,
     timers: BTreeMap<(NodeId, <Server as Process>::Timer), Moment>,
     now: Moment,
     last_call: u64,
@@ -36,23 +40,31 @@ fn member(node: NodeId) -> Member {
     }
 }
 
-fn server(setup: Setup, founders: NodeSet) -> Server {
+fn server(setup: Setup, founders: NodeSet, limit: Duration) -> Server {
     let timeout = Duration::from_millis(150)..Duration::from_millis(300);
     // Each command fills a message, so that a fault can separate any two.
     let order = Zab::new(zab::Setup::served(setup.me, founders, |_| 1 << 20, timeout));
     let replica = Replica::new(setup.me, founders, order);
     let settings = Settings { checks_formats: true, ..Settings::default() };
-    Server::new(Membership::new(setup, replica), settings)
+    Server::new(Membership::new(setup, replica).with_silence_limits(limit, limit), settings)
 }
 
 impl Cluster {
     pub fn new(size: usize) -> Cluster {
+        Cluster::with_limit(size, Duration::ZERO)
+    }
+
+    /// Returns a cluster whose nodes wait this long for silent peers.
+    pub fn with_limit(size: usize, limit: Duration) -> Cluster {
         let all = NodeSet::first(size);
-        let server = |node| server(Setup::founder(node, all.iter().map(member).collect()), all);
+        let server =
+            |node| server(Setup::founder(node, all.iter().map(member).collect()), all, limit);
         let mut cluster = Cluster {
             servers: all.iter().map(server).collect(),
             outputs: Vec::new(),
             isolated: None,
+            paused: None,
+            latency: Duration::ZERO,
             saved: 0,
             messages: VecDeque::new(),
             timers: BTreeMap::new(),
@@ -62,14 +74,29 @@ impl Cluster {
         for node in all.iter() {
             cluster.handle(node, Server::start);
         }
+        if !limit.is_zero() {
+            cluster.connect(all);
+        }
         cluster.settle();
         cluster
+    }
+
+    /// Tells these nodes that they are connected to each other, and to no further one.
+    pub fn connect(&mut self, nodes: NodeSet) {
+        for node in nodes.iter() {
+            let others = nodes.iter().filter(|other| *other != node).collect();
+            self.input(node, Input::Connection(Connection::Connected(others)));
+        }
     }
 
     /// Starts the server of the next member, which the others have added.
     pub fn start_next(&mut self) -> NodeId {
         let node = NodeId(self.servers.len() as u16);
-        self.servers.push(server(Setup::joiner(node, member(node), Vec::new()), NodeSet::EMPTY));
+        self.servers.push(server(
+            Setup::joiner(node, member(node), Vec::new()),
+            NodeSet::EMPTY,
+            Duration::ZERO,
+        ));
         self.handle(node, Server::start);
         node
     }
@@ -116,16 +143,25 @@ impl Cluster {
     }
 
     pub fn step(&mut self) {
-        if let Some((from, to, message)) = self.messages.pop_front() {
+        let is_awake = |node: NodeId| self.paused != Some(node);
+        let timers = self.timers.iter().filter(|((node, _), _)| is_awake(*node));
+        let timer = timers.map(|(key, due)| (*key, *due)).min_by_key(|(_, due)| *due);
+        let messages = self.messages.iter().enumerate().filter(|(_, it)| is_awake(it.2));
+        if let Some((index, arrival)) =
+            messages.map(|(index, it)| (index, it.0)).min_by_key(|it| it.1)
+            && timer.is_none_or(|(_, due)| arrival <= due.max(self.now))
+        {
+            let (_, from, to, message) = self.messages.remove(index).unwrap();
+            self.now = self.now.max(arrival);
             let is_cut = from != to && self.isolated.is_some_and(|it| it == from || it == to);
             if !is_cut && to.index() < self.servers.len() {
                 self.handle(to, |server, out| server.message(from, message, out));
             }
             return;
         }
-        let (&(node, timer), &due) = self.timers.iter().min_by_key(|(_, due)| **due).unwrap();
+        let ((node, timer), due) = timer.unwrap();
         self.timers.remove(&(node, timer));
-        self.now = due;
+        self.now = self.now.max(due);
         self.handle(node, |server, out| server.timer(timer, out));
     }
 
@@ -138,7 +174,8 @@ impl Cluster {
         for effect in out.drain() {
             match effect {
                 Effect::Send(to, message) | Effect::SendDurable(to, message) => {
-                    self.messages.push_back((node, to, message))
+                    let latency = if to == node { Duration::ZERO } else { self.latency };
+                    self.messages.push_back((self.now + latency, node, to, message));
                 }
                 Effect::Set(timer, range) => {
                     let stagger = (range.end - range.start) / (1 + u32::from(node.0));

@@ -4,7 +4,7 @@ use zookeeper::server_list::server_id;
 
 use super::Settings;
 use super::java::decides_access;
-use crate::flags::{REQUEST_BYTES, WORDS};
+use crate::flags::{MAX_SYNC_LIMIT, REQUEST_BYTES, WORDS};
 
 /// The settings that are the value of a flag.
 const VALUES: &[(&str, &str)] = &[
@@ -49,11 +49,6 @@ const ALWAYS: &[(&str, &str, &str)] = &[
 
 /// The settings that tune a part which Synod does not have, and what it does instead.
 const WITHOUT_EFFECT: &[(&[&str], &str)] = &[
-    (
-        &["initLimit", "syncLimit"],
-        "catching up has no time limit, and a silent leader is replaced after 0.2 s. On a slow \
-         network or a throttled CPU, raise --election-timeout",
-    ),
     (
         &[
             "snapCount",
@@ -108,9 +103,6 @@ impl Settings {
                 self.notes.push(format!("Synod needs no {}: {instead}.", given.join(" or ")));
             }
         }
-        if self.has_flag("election-timeout") && !self.has_flag("heartbeat-interval") {
-            self.add_heartbeat_interval();
-        }
         self.take_buffer();
         self.take_words();
         for unknown in self.take_all("") {
@@ -132,18 +124,11 @@ impl Settings {
         }
     }
 
-    /// Adds the usual interval, or a shorter one if five do not fit into the election timeout.
-    fn add_heartbeat_interval(&mut self) {
-        const USUAL_MILLIS: u64 = 50;
-        let timeout = self.flag_value("election-timeout").and_then(|it| it.parse::<u64>().ok());
-        self.flag("heartbeat-interval", USUAL_MILLIS.min(timeout.unwrap_or(u64::MAX) / 5));
-    }
-
     fn take_limits(&mut self) {
         let tick = self.number::<u32>("tickTime").unwrap_or(3_000);
         self.launch.tick_time = tick;
-        let limits = ["initLimit", "syncLimit"].into_iter().filter_map(|key| self.left.get(key));
-        self.launch.limits = limits.map(|it| (it.key.clone(), it.value.clone())).collect();
+        self.take_silence_limit("initLimit", "init-limit", u32::MAX.into());
+        self.take_silence_limit("syncLimit", "sync-limit", MAX_SYNC_LIMIT);
         for (key, flag, ticks) in [
             ("minSessionTimeout", "min-session-timeout", 2),
             ("maxSessionTimeout", "max-session-timeout", 20),
@@ -156,6 +141,25 @@ impl Settings {
             let limit = if limit == 0 { 1_000_000 } else { limit };
             self.flag("max-clients", limit);
             self.flag("max-further-clients", limit);
+        }
+    }
+
+    /// Takes a number of ticks for a flag with at most so many milliseconds. A standalone ZooKeeper
+    /// never uses the number, so an unusable one stops no node.
+    fn take_silence_limit(&mut self, key: &str, flag: &str, most: u64) {
+        let Some(value) = self.value(key) else { return };
+        let ticks = value.parse::<u32>().unwrap_or(0);
+        let limit = u64::from(ticks) * u64::from(self.launch.tick_time);
+        self.launch.limits.push((key.into(), value));
+        if self.has_flag(flag) {
+            self.notes.push(format!("{key} has no effect: --{flag} overrides it."));
+        } else if limit == 0 {
+            self.notes.push(format!("{key} has no effect: it and tickTime take a number above 0."));
+        } else {
+            self.flag(flag, limit.min(most));
+            if limit > most {
+                self.notes.push(format!("{key} is above Synod's limit, and counts as {most} ms."));
+            }
         }
     }
 

@@ -52,7 +52,7 @@ pub async fn count(overview: &Overview, front: &Front) -> [(&'static str, usize)
 /// Returns whether a member answers heartbeats. One that hangs keeps its connection.
 fn is_alive(follower: &Follower, front: &Front) -> bool {
     let status = front.node.status();
-    let limit = SILENCE.max(2 * front.config.election_timeout().end);
+    let limit = SILENCE.max(2 * front.config.election_timeout().end).max(front.config.max_silence);
     status.connected().contains(&follower.number)
         && status.contacts.silence(follower.number).is_some_and(|it| it.current < limit)
 }

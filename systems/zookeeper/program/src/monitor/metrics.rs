@@ -4,10 +4,12 @@ use std::fmt::Write;
 
 use node::Histogram;
 use node::metrics::Metrics;
+use node::request_queue::lock;
 use rustix::process::{Resource, getrlimit};
 use serde_json::{Value, json};
 use zookeeper::server::Mode;
 
+use super::meter::Readings;
 use super::statistics::{Distribution, Statistics, Summary, millis};
 use super::view::{VERSION, View};
 use super::{followers, unmeasured};
@@ -49,6 +51,8 @@ pub async fn measure(view: &View<'_>) -> Measurements {
     }
     all.extend(of_clients(&view.statistics));
     all.extend(of_replication(view));
+    let readings = lock(&view.front.metering.readings).clone();
+    all.extend(of_meter(readings));
     let without_samples = |names: &'static str, metric: fn() -> Metric| {
         names.split_whitespace().map(move |name| (name, metric()))
     };
@@ -225,6 +229,7 @@ fn of_clients(statistics: &Statistics) -> Measurements {
         ("connection_request_count", counter(statistics.handshakes)),
         ("connection_revalidate_count", counter(statistics.resumed_sessions)),
         ("connection_rejected", counter(statistics.rejected_connections)),
+        ("connection_drop_count", counter(statistics.dropped_connections)),
         ("sessionless_connections_expired", counter(statistics.connections_without_session)),
         ("cnxn_closed_without_zk_server_running", counter(statistics.early_connections)),
         ("insecure_admin_count", counter(statistics.plain_admin_connections)),
@@ -250,6 +255,30 @@ fn of_replication(view: &View<'_>) -> Measurements {
         // Both are the length of the log, whose growth is the rate of commits.
         ("commit_count", Metric::Counter(view.overview.committed)),
         ("proposal_count", Metric::Counter(view.overview.committed)),
+    ]
+}
+
+fn of_meter(readings: Readings) -> Measurements {
+    vec![
+        ("proposal_latency", Metric::Distribution(readings.proposal_latencies)),
+        ("proposal_ack_creation_latency", Metric::Distribution(readings.ack_latencies)),
+        ("quorum_ack_latency", Metric::Distribution(readings.quorum_latencies)),
+        ("commit_propagation_latency", Metric::Distribution(readings.commit_latencies)),
+        ("propagation_latency", Metric::Distribution(readings.apply_latencies)),
+        ("sync_processor_batch_size", Metric::Summary(readings.batch_sizes)),
+        ("learner_proposal_received_count", Metric::Counter(readings.received_proposals)),
+        ("learner_commit_received_count", Metric::Counter(readings.received_commits)),
+        ("diff_count", Metric::Counter(readings.diffs.count)),
+        ("snap_count", Metric::Counter(readings.snaps.count)),
+        ("inflight_diff_count", Metric::Summary(readings.diffs)),
+        ("inflight_snap_count", Metric::Summary(readings.snaps)),
+        ("follower_sync_time", Metric::Summary(readings.follower_sync_times)),
+        ("observer_sync_time", Metric::Summary(readings.observer_sync_times)),
+        ("revalidate_count", Metric::Counter(readings.revalidations)),
+        ("stale_sessions_expired", Metric::Counter(readings.expired_sessions)),
+        ("startup_snap_load_time", Metric::Summary(readings.state_load_times)),
+        ("startup_txns_load_time", Metric::Summary(readings.log_load_times)),
+        ("startup_txns_loaded", Metric::Summary(readings.loaded_entries)),
     ]
 }
 

@@ -5,6 +5,8 @@ pub mod admin_server;
 pub mod checkpoints;
 mod commands;
 mod followers;
+pub mod meter;
+pub mod metered;
 mod metrics;
 pub mod statistics;
 mod unmeasured;

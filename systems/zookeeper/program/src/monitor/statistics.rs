@@ -32,6 +32,8 @@ pub struct Statistics {
     pub handshakes: u64,
     pub resumed_sessions: u64,
     pub rejected_connections: u64,
+    /// The connections that their clients have left without closing the session.
+    pub dropped_connections: u64,
     /// The connections whose first frame has not arrived in time.
     pub connections_without_session: u64,
     pub large_requests: u64,
@@ -230,7 +232,7 @@ impl Summary {
 }
 
 impl Distribution {
-    fn add(&mut self, sample: f64) {
+    pub fn add(&mut self, sample: f64) {
         self.summary.add(sample);
         if self.recent.len() == RECENT_SAMPLES {
             self.recent.pop_front();

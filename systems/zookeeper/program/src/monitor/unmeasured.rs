@@ -1,15 +1,5 @@
 //! The metrics of Apache ZooKeeper 3.9 whose events never happen here, because a node lacks that
 //! stage or feature. Exporters and dashboards still look their names up.
-//!
-//! The events of the following ones do happen, but are not measured. A zero would be wrong, so they
-//! are omitted:
-//!
-//! `connection_drop_count`, `diff_count`, `snap_count`, `inflight_diff_count`,
-//! `inflight_snap_count`, `learner_commit_received_count`, `learner_proposal_received_count`,
-//! `revalidate_count`, `stale_sessions_expired`, `follower_sync_time`, `observer_sync_time`,
-//! `startup_snap_load_time`, `startup_txns_load_time`, `startup_txns_loaded`,
-//! `commit_propagation_latency`, `propagation_latency`, `proposal_latency`,
-//! `proposal_ack_creation_latency`, `quorum_ack_latency`, `sync_processor_batch_size`.
 
 /// The counters.
 pub const COUNTERS: &str = "\

@@ -40,7 +40,6 @@ fn settings_become_flags_however_the_file_was_saved() {
     ] {
         assert!(text.lines().any(|line| line == flag), "{flag} in {text}");
     }
-    assert!(text.contains("needs no initLimit"));
     assert!(text.contains("--hide-client-addresses") && !text.contains("--standalone"));
     let windows =
         |text: &str| plain(&format!("\u{feff}{}", text.replace('\n', " \r\n").replace('=', " = ")));
@@ -176,13 +175,24 @@ fn misspelled_lines_do_not_make_each_server_run_alone() {
 }
 
 #[test]
+fn the_limits_in_ticks_become_flags_in_milliseconds() {
+    for (line, part) in [
+        ("syncLimit=5", "--init-limit=20000\n--sync-limit=10000\n"),
+        ("syncLimit=99999", "counts as 28800000 ms"),
+        ("syncLimit=five", "syncLimit has no effect"),
+    ] {
+        let (code, text) = print(&format!("{line}\n{ENSEMBLE}"), "5", plain);
+        assert!(code == 0 && text.contains(part), "{line}: {text}");
+    }
+}
+
+#[test]
 fn an_election_timeout_needs_no_heartbeat_interval() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("zoo.cfg");
-    fs::write(&file, format!("clientPort=2181\ndataDir={}\n", folder.path().display())).unwrap();
-    for (timeout, interval) in [("2000", 50), ("200", 40)] {
-        let start = ["start", "--print", file.to_str().unwrap()];
-        let (_, text) = run(&[&start[..], &["--", "--election-timeout", timeout]].concat());
-        assert!(text.contains(&format!("--heartbeat-interval={interval}\n")), "{text}");
+    for timeout in ["--election-timeout=175", "--election-timeout=2000"] {
+        let (folder, port) = (tempfile::tempdir().unwrap(), free_ports(1));
+        let data = format!("--data={}", folder.path().display());
+        let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+        let words = ["serve", "--with-parent", &data, &listen, timeout].map(String::from);
+        Running::spawn(PROGRAM, &words).wait_for("ready to serve");
     }
 }

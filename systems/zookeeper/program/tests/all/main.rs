@@ -13,6 +13,7 @@ mod records;
 mod requests;
 mod rolling;
 mod scaling;
+mod silence;
 mod site;
 mod standalone;
 mod stored;

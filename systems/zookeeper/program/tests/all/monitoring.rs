@@ -1,6 +1,9 @@
 //! The words, the AdminServer, the metrics and the audit log. The conformance suite compares them
 //! with ZooKeeper's.
 
+use testkit::DEADLINE;
+use zookeeper::database::Handshake;
+
 use crate::client::{Client, EPHEMERAL, eventually, exchange};
 use crate::cluster;
 use crate::site::Site;
@@ -74,7 +77,7 @@ fn the_audit_log_has_each_write_and_no_password() {
 }
 
 #[test]
-fn mntr_counts_the_start_and_checkpoints_and_omits_what_is_not_measured() {
+fn mntr_counts_the_start_and_checkpoints() {
     let mut cluster = cluster(1, &[]);
     cluster.kill(0);
     cluster.restart_with(0, &["--checkpoint-bytes=100000".into()]).unwrap();
@@ -82,7 +85,6 @@ fn mntr_counts_the_start_and_checkpoints_and_omits_what_is_not_measured() {
     let mut client = Client::new(&cluster.endpoint(0));
     let text = mntr();
     assert!(text.contains("zk_cnt_dbinittime\t1\n") && text.contains("zk_cnt_snapshottime\t0\n"));
-    assert!(!text.contains("stale_sessions_expired"), "{text}");
     if cluster.data().metadata().unwrap().created().is_ok() {
         client.create("/a", b"", 0).unwrap();
         eventually(|| {
@@ -90,4 +92,62 @@ fn mntr_counts_the_start_and_checkpoints_and_omits_what_is_not_measured() {
             (!mntr().contains("zk_cnt_snapshottime\t0\n")).then_some(())
         });
     }
+}
+
+/// Waits until each of these metrics of a server has reached a value.
+fn wait_for_metrics(site: &Site, id: u16, least: u64, names: &str) {
+    for name in names.split_whitespace() {
+        testkit::wait_for(name, || (site.metric(id, name) >= least).then_some(()));
+    }
+}
+
+#[test]
+fn mntr_measures_writes_sessions_and_members_that_catch_up() {
+    const OBSERVER: u16 = 3;
+    let mut site = Site::new();
+    let observer = site.lines(&[OBSERVER]).replace(';', ":observer;");
+    let settings = format!("{}{observer}minSessionTimeout=100\n", site.lines(&[1, 2]));
+    site.start(1, &settings);
+    site.start(2, &settings);
+    let leads = |id: &u16| site.ask(*id, "srvr").contains("Mode: leader");
+    let leader = eventually(|| [1, 2].into_iter().find(leads));
+    let follower = 3 - leader;
+    let mut client = site.client(follower);
+    client.create("/a", b"", 0).unwrap();
+    for _ in 0..9 {
+        client.set("/a", b"").unwrap();
+    }
+    let everywhere = "cnt_proposal_ack_creation_latency cnt_propagation_latency \
+        sum_sync_processor_batch_size";
+    wait_for_metrics(&site, leader, 10, &format!("{everywhere} cnt_quorum_ack_latency"));
+    let received = "cnt_proposal_latency cnt_commit_propagation_latency \
+        learner_proposal_received_count learner_commit_received_count";
+    wait_for_metrics(&site, follower, 10, &format!("{everywhere} {received}"));
+    assert_eq!(site.metric(follower, "cnt_quorum_ack_latency"), 0);
+    assert!(site.metric(follower, "max_propagation_latency") < DEADLINE.as_millis() as u64);
+    wait_for_metrics(&site, follower, 1, "cnt_follower_sync_time");
+    wait_for_metrics(&site, leader, 1, "diff_count max_inflight_diff_count");
+    for name in ["snap_count", "revalidate_count", "stale_sessions_expired"] {
+        assert_eq!(site.metric(leader, name), 0, "{name}");
+    }
+
+    let short = Handshake { timeout: 100, ..site.client(leader).handshake };
+    drop(Client::resume(&site.address(follower, 0), &short));
+    wait_for_metrics(&site, leader, 1, "revalidate_count stale_sessions_expired");
+    wait_for_metrics(&site, follower, 1, "connection_drop_count");
+
+    // The leader keeps at most 8 MiB of its log for others.
+    for _ in 0..12 {
+        client.set("/a", &vec![0; 1_000_000]).unwrap();
+    }
+    site.start(OBSERVER, &settings);
+    wait_for_metrics(&site, OBSERVER, 1, "cnt_observer_sync_time");
+    wait_for_metrics(&site, leader, 1, "snap_count max_inflight_snap_count");
+
+    let diffs = site.metric(leader, "diff_count");
+    site.start(OBSERVER, &settings);
+    wait_for_metrics(&site, leader, diffs + 1, "diff_count");
+    wait_for_metrics(&site, OBSERVER, 1, "cnt_startup_snap_load_time cnt_startup_txns_load_time");
+    site.start(follower, &settings);
+    wait_for_metrics(&site, follower, 22, "sum_startup_txns_loaded");
 }

@@ -48,6 +48,11 @@ impl Site {
 
     /// Starts or restarts a server with these settings.
     pub fn start(&mut self, id: u16, settings: &str) {
+        self.start_with(id, settings, &SLOW_TIMERS);
+    }
+
+    /// Starts or restarts a server with these settings, and these further flags of `serve`.
+    pub fn start_with(&mut self, id: u16, settings: &str, flags: &[&str]) {
         self.stop(id);
         let data = self.data(id);
         let file = data.join("zoo.cfg");
@@ -56,7 +61,7 @@ impl Site {
         let usual = "admin.enableServer=false\n4lw.commands.whitelist=*";
         fs::write(&file, format!("{usual}\ndataDir={}\n{settings}", data.display())).unwrap();
         let words = ["start", file.to_str().unwrap(), "--", "--with-parent"];
-        let words = Vec::from_iter(words.into_iter().chain(SLOW_TIMERS).map(String::from));
+        let words = Vec::from_iter(words.iter().chain(flags).map(|word| word.to_string()));
         self.servers[usize::from(id - 1)] = Some(Running::spawn(PROGRAM, &words));
     }
 
@@ -92,6 +97,14 @@ impl Site {
             _ = stream.write_all(word.as_bytes()).and_then(|()| stream.read_to_string(&mut text));
         }
         text
+    }
+
+    /// Returns a whole number in `mntr`, once the server serves.
+    pub fn metric(&self, id: u16, name: &str) -> u64 {
+        let text = eventually(|| Some(self.ask(id, "mntr")).filter(|it| it.starts_with("zk_")));
+        let start = format!("zk_{name}\t");
+        let value = text.lines().find_map(|line| line.strip_prefix(&start));
+        value.unwrap_or_else(|| panic!("No {name} in {text}")).parse().unwrap()
     }
 
     /// Waits until a server knows exactly these voters.

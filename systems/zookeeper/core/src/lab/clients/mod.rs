@@ -82,11 +82,13 @@ impl Workload<Input<Call>, Indication> for ConfiguredClients {
         plan: &Plan,
         _: DrawRequest<'a, Input<Call>>,
     ) -> Box<dyn Clients<Input<Call>, Indication> + 'a> {
+        let tuning = self.tuning.clone().map(|it| drawn(it, plan));
         Box::new(Run {
             seed: plan.seed,
             settle: plan.settle,
             mutant: self.mutant,
-            settings: self.tuning.clone().map(|it| drawn(it, plan).settings()),
+            settings: tuning.as_ref().map(Tuning::settings),
+            reports_connections: tuning.is_some_and(|it| !it.sync_limit.is_zero()),
             writes_huge_data: Random::child(plan.seed, "huge").chance(1, 24),
             window: WINDOWS
                 [Random::child(plan.seed, "window").below(WINDOWS.len() as u64) as usize],
@@ -154,6 +156,9 @@ struct Run {
     settle: u64,
     mutant: Option<Mutant>,
     settings: Option<Settings>,
+    /// Whether the nodes wait longer for connected peers, and those that they take for such.
+    reports_connections: bool,
+    connected: NodeSet,
     window: u32,
     steps_to_upgrade: u64,
     has_asked_for_upgrade: bool,
@@ -196,6 +201,18 @@ impl Run {
         self.last_id += 1;
         self.queue.push_back((node, Input::Call { id: self.last_id, call: call(self.last_id) }));
         self.last_id
+    }
+
+    /// Tells these nodes that they are connected. As with TCP, a crash closes a connection at once,
+    /// and a partition does not.
+    fn report_connections(&mut self, nodes: NodeSet) {
+        if !self.reports_connections || std::mem::replace(&mut self.connected, nodes) == nodes {
+            return;
+        }
+        for node in nodes.iter() {
+            let others = nodes.iter().filter(|other| *other != node).collect();
+            self.queue.push_back((node, Input::Connection(Connection::Connected(others))));
+        }
     }
 
     fn send(&mut self, client: usize, request: Request) {
@@ -442,6 +459,7 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Input<Call>)> {
+        self.report_connections(up);
         // A removed server is stopped once it has responded to the `reconfig` of its own client.
         let is_carrying = |node| self.clients.iter().any(|it| it.reconfigures_at(node));
         self.up =
@@ -513,6 +531,7 @@ impl Clients<Input<Call>, Indication> for Run {
                 });
             }
             InterfaceEvent::Crash(node) => {
+                self.report_connections(self.connected.iter().filter(|it| *it != node).collect());
                 self.stopped.remove(node);
                 self.queue.retain(|(to, ..)| *to != node);
                 let is_there =
