@@ -4,10 +4,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
+use crate::install;
 use crate::java::Project;
 use crate::process::Run;
 use crate::system::{Check, SuiteOptions};
-use crate::workspace::{cargo, kept_folder};
+use crate::systems::spanner;
+use crate::workspace::{cargo, folder_of, in_root, kept_folder};
 
 use super::ensemble::Ensemble;
 
@@ -15,8 +17,10 @@ const CLIENTS: Project = Project("systems/zookeeper/conformance/clients");
 const APPLICATIONS: Project = Project("systems/zookeeper/conformance/applications");
 const SITES: Project = Project("systems/zookeeper/conformance/sites");
 
+const PATRONI: &str = "4.1.5";
+
 /// The parts of the suite.
-const PARTS: [&str; 5] = ["differential", "sites", "curator", "kafka", "rust"];
+const PARTS: [&str; 6] = ["differential", "sites", "curator", "kafka", "patroni", "rust"];
 
 /// The checks that CI runs.
 pub const CHECKS: &[Check] = &[
@@ -49,6 +53,7 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
         "sites" => run(&[SITES, CLIENTS], "Sites", program, "official confluent strimzi pravega"),
         "curator" => run(&[APPLICATIONS, CLIENTS], "Recipes", program, ""),
         "kafka" => run(&[APPLICATIONS, CLIENTS], "Kafka", program, ""),
+        "patroni" => patroni(program),
         _ => {
             let ensemble = Ensemble::start(program, false, 3, None)?;
             cargo("run --locked --manifest-path systems/zookeeper/conformance/rust/Cargo.toml")
@@ -63,6 +68,20 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
 /// Returns the directory with Apache's server.
 pub fn libraries() -> Result<PathBuf> {
     CLIENTS.libraries()
+}
+
+/// Lets Patroni run two servers of PostgreSQL, while the leader of the ensemble is killed.
+fn patroni(program: &Path) -> Result<()> {
+    let python = install::python_with("patroni[zookeeper,psycopg2-binary]", PATRONI)?;
+    let postgres = (spanner::SYSTEM.peer)()?;
+    let ensemble = Ensemble::start(program, false, 3, None)?;
+    let folder = tempfile::tempdir()?;
+    in_root(python, "systems/zookeeper/conformance/applications/with_patroni.py")
+        .arg(ensemble.addresses(0))
+        .arg(ensemble.nodes[ensemble.leader()?].child.id().to_string())
+        .args([folder_of(&postgres), folder.path()])
+        .arg(ports::reserve(4).to_string())
+        .run()
 }
 
 /// Runs a class with the sources of these projects, and with the libraries of the first one.
