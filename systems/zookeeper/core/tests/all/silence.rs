@@ -71,6 +71,7 @@ fn a_leader_without_a_quorum_steps_down_after_the_limit_or_with_its_connections(
 fn a_leader_whose_connections_close_is_replaced_at_once() {
     let (mut cluster, leader) = patient_cluster();
     cluster.paused = Some(leader);
+    cluster.run_for(SECOND);
     cluster.connect(others(leader));
     cluster.run_for(SECOND / 20);
     assert_ne!(cluster.leader(), leader);

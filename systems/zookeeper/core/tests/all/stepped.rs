@@ -28,6 +28,8 @@ pub struct Cluster {
     messages: VecDeque<(Moment, NodeId, NodeId, <Server as Process>::Message)>,
     timers: BTreeMap<(NodeId, <Server as Process>::Timer), Moment>,
     now: Moment,
+    /// The moment after which no timer fires.
+    horizon: Option<Moment>,
     last_call: u64,
 }
 
@@ -69,6 +71,7 @@ impl Cluster {
             messages: VecDeque::new(),
             timers: BTreeMap::new(),
             now: Moment::ZERO,
+            horizon: None,
             last_call: 0,
         };
         for node in all.iter() {
@@ -129,7 +132,10 @@ impl Cluster {
 
     pub fn run_for(&mut self, time: Duration) {
         let end = self.now + time;
+        // While the leader is paused, the next timer may be far beyond the end.
+        self.horizon = self.paused.is_some().then_some(end);
         self.run_until(|cluster| (cluster.now >= end).then_some(()));
+        self.horizon = None;
     }
 
     pub fn run_until<T>(&mut self, mut look: impl FnMut(&mut Cluster) -> Option<T>) -> T {
@@ -160,6 +166,10 @@ impl Cluster {
             return;
         }
         let ((node, timer), due) = timer.unwrap();
+        if let Some(horizon) = self.horizon.filter(|horizon| *horizon < due) {
+            self.now = horizon;
+            return;
+        }
         self.timers.remove(&(node, timer));
         self.now = self.now.max(due);
         self.handle(node, |server, out| server.timer(timer, out));

@@ -2,9 +2,8 @@
 //! with ZooKeeper's.
 
 use testkit::DEADLINE;
-use zookeeper::database::Handshake;
 
-use crate::client::{Client, EPHEMERAL, eventually, exchange};
+use crate::client::{Client, EPHEMERAL, eventually, exchange, new_session};
 use crate::cluster;
 use crate::site::Site;
 
@@ -131,8 +130,8 @@ fn mntr_measures_writes_sessions_and_members_that_catch_up() {
         assert_eq!(site.metric(leader, name), 0, "{name}");
     }
 
-    let short = Handshake { timeout: 100, ..site.client(leader).handshake };
-    drop(Client::resume(&site.address(follower, 0), &short));
+    drop(Client::resume(&site.address(follower, 0), &site.client(leader).handshake));
+    drop(Client::resume(&site.address(leader, 0), &new_session(100)));
     wait_for_metrics(&site, leader, 1, "revalidate_count stale_sessions_expired");
     wait_for_metrics(&site, follower, 1, "connection_drop_count");
 
