@@ -37,7 +37,7 @@ class Member:
             "zookeeper": {"hosts": ENSEMBLE.split(",")},
             "restapi": {"listen": self.api, "connect_address": self.api},
             "watchdog": {"mode": "off"},
-            "log": {"level": "ERROR"},
+            "log": {"level": "CRITICAL"},
             "bootstrap": {"dcs": {"loop_wait": 1}, "initdb": ["no-sync", {"auth": "trust"}]},
             "postgresql": {
                 "listen": address,
