@@ -167,9 +167,13 @@ impl Agent {
         &self.shared
     }
 
-    /// Returns whether a name is that of an agent which has not left.
+    /// Returns whether a name is that of an agent which has neither left nor been removed.
     pub fn is_agent(&self, name: &str) -> bool {
-        (self.gossip.find(name).is_some() || self.catalog().has_agent(name)) && !self.has_left(name)
+        let member = self.gossip.find(name);
+        // Gossip remembers a failed agent after an operator has removed its keys.
+        let is_member =
+            member.is_some_and(|(_, state)| state.is_live() || self.guards.contains_key(name));
+        (is_member || self.catalog().has_agent(name)) && !self.has_left(name)
     }
 
     /// Prepares a new session, and checks what this agent knows of its node's checks.
@@ -481,16 +485,17 @@ impl Agent {
                 self.lost.remove(&(agent, id));
                 continue;
             }
-            if self.departed.remove(&agent) != has_left {
+            let is_removed = revision == 0;
+            if self.departed.remove(&agent) != has_left || is_removed {
                 notify(Output::Changed(None));
             }
             if has_left {
                 self.departed.insert(agent.clone());
             }
-            if revision > 0 {
-                self.guards.insert(agent, revision);
-            } else {
+            if is_removed {
                 self.guards.remove(&agent);
+            } else {
+                self.guards.insert(agent, revision);
             }
         }
     }

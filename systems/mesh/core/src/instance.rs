@@ -78,7 +78,7 @@ pub struct Check {
     pub health: Health,
     /// The reason for the result. If it changes alone, other agents see that with a delay.
     pub output: String,
-    /// A time of day by which its time to live is over, in nanoseconds since 1970.
+    /// A time of day at or before the end of its time to live, in nanoseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Moment>,
     /// Whether a client has added it to an instance from a file. It then outlasts a reload.

@@ -4,8 +4,9 @@
 //! a probe that confirms a result waits for no write, and causes few:
 //!
 //! - A new output is written after the update interval.
-//! - The stored deadline of a time to live is never before the true one. While reports are
-//!   frequent, it is moved ahead by the update interval. An agent that leaves stores the true one.
+//! - The stored deadline of a time to live follows the true one in steps of the update interval,
+//!   and is never after it. So a crash may end a time to live early, but does not lengthen it. An
+//!   agent that leaves stores the true deadline.
 //!
 //! A deadline is a time of day, because no other clock outlasts the agent. It is read only after a
 //! restart. A wrong clock then ends a time to live early, or lets it run in full once more.
@@ -65,6 +66,9 @@ struct RunningCheck {
     streak: u32,
     /// The true end of its time to live.
     deadline: Option<Moment>,
+    /// The time by which a crash may have shortened its time to live, until the next report. Its
+    /// instance is deregistered that much later, because the next report may not be due yet.
+    lost_time: Duration,
     /// The output that the store has.
     stored_output: String,
 }
@@ -176,8 +180,13 @@ impl Registry {
     }
 
     /// Replaces the instances that files define.
-    pub fn load(&mut self, files: Vec<Instance>, out: &mut Out<Agent>) {
+    pub fn load(&mut self, mut files: Vec<Instance>, out: &mut Out<Agent>) {
         self.has_news = true;
+        // This instance has the revisions of the node, which must not go back. So it stays, empty.
+        let has_node = self.catalog.get(&self.me, CONFIGURED_NODE).is_some();
+        if has_node && files.iter().all(|it| it.id != CONFIGURED_NODE) {
+            files.push(Instance::node(true));
+        }
         let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
         let own = self.catalog.with_node(&self.me);
         let gone = own.filter(|it| it.is_from_file && !ids.contains(&it.id));
@@ -395,15 +404,25 @@ impl Registry {
                 self.last_number -= 1;
             }
         }
-        for Check { definition, health, .. } in new.iter().filter(|it| lacks(&old, it)) {
+        for Check { definition, health, expires, .. } in new.iter().filter(|it| lacks(&old, it)) {
             self.last_number += 1;
-            let (number, check) = (self.last_number, definition.id.clone());
-            self.numbers.insert(check.clone(), number);
-            let (streak, deadline, stored_output) = Default::default();
-            let running =
-                RunningCheck { instance: id.into(), check, streak, deadline, stored_output };
+            let number = self.last_number;
+            let lost_time = match definition.kind {
+                // Only a check from the store has a deadline before it starts.
+                Kind::Ttl(time) if expires.is_some() => time.min(self.update_interval),
+                _ => Duration::ZERO,
+            };
+            let running = RunningCheck {
+                instance: id.into(),
+                check: definition.id.clone(),
+                streak: 0,
+                deadline: None,
+                lost_time,
+                stored_output: String::new(),
+            };
+            self.numbers.insert(definition.id.clone(), number);
             self.running.insert(number, running);
-            watch_for_expiry(number, definition, *health, out);
+            watch_for_expiry(number, definition, *health, lost_time, out);
             match definition.kind {
                 Kind::Ttl(time) => self.start_ttl(number, time, out),
                 _ => self.run_check(number, out),
@@ -432,13 +451,17 @@ impl Registry {
     fn move_deadline(&mut self, number: u64, deadline: Moment, health: Health) {
         let running = self.running.get_mut(&number).expect("Only a running check takes reports.");
         let check = running.find(&mut self.catalog, &self.me);
-        let previous = running.deadline.replace(deadline);
-        let is_frequent = previous.is_some_and(|it| deadline - it < self.update_interval);
+        running.deadline = Some(deadline);
+        running.lost_time = Duration::ZERO;
         if check.health != health {
+            // The new result is written anyway.
             check.expires = Some(deadline);
-        } else if check.expires < Some(deadline) {
-            let lead = if is_frequent { self.update_interval } else { Duration::ZERO };
-            check.expires = Some(deadline + lead);
+            return;
+        }
+        // The stored deadline is the later one if the clock has been set back.
+        let is_close = |stored| stored <= deadline && deadline - stored < self.update_interval;
+        if !check.expires.is_some_and(is_close) {
+            check.expires = Some(deadline);
             self.publisher.refresh(&running.instance);
         }
     }
@@ -469,7 +492,7 @@ impl Registry {
             check.health = health;
             check.revisions.modified = 0;
             self.has_news = true;
-            watch_for_expiry(number, &check.definition, health, out);
+            watch_for_expiry(number, &check.definition, health, running.lost_time, out);
             out.indicate(Output::Checked(running.check.clone(), health, check.output.clone()));
             let instance = self.catalog.get(&self.me, &running.instance);
             let instance = instance.expect("A check stops with its instance.");
@@ -529,10 +552,16 @@ fn has_same_source(one: &Kind, other: &Kind) -> bool {
     }
 }
 
-fn watch_for_expiry(number: u64, check: &CheckDefinition, health: Health, out: &mut Out<Agent>) {
+fn watch_for_expiry(
+    number: u64,
+    check: &CheckDefinition,
+    health: Health,
+    lost_time: Duration,
+    out: &mut Out<Agent>,
+) {
     match check.deregister_after {
         Some(time) if health == Health::Critical => {
-            let time = time.max(MIN_CRITICAL);
+            let time = time.max(MIN_CRITICAL) + lost_time;
             out.set(Timer::Deregister(number), time..time);
         }
         Some(_) => out.cancel(Timer::Deregister(number)),

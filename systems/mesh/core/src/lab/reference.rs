@@ -2,16 +2,19 @@
 //! agent.
 //!
 //! The agent must reply as the reference does, and show the same checks after every change. A time
-//! to live must not end early, unless a restart has left only the time of day to measure it. After
-//! a restart, each job is as the last acknowledged command has left it, or as it has been since.
+//! to live must not end early, except after a restart. A restart finds each job as the last
+//! acknowledged command has left it, or as it has been since. It never lengthens a time to live,
+//! as the time of day measures it.
 
 use std::collections::BTreeMap;
 use std::prelude::rust_2024::*;
+use std::time::Duration;
 use std::{format, vec};
 
 use model::Moment;
 
-use super::jobs::{Checks, Edit, JOBS, Jobs, SHORT, Status, describe};
+use super::interface::Clocks;
+use super::jobs::{Checks, Deadlines, Edit, JOBS, Jobs, SHORT, Status, describe};
 use crate::{Health, Reply};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -20,6 +23,9 @@ pub(super) struct Reference {
     /// When the time to live of each check has last begun, by the agent's clock. A short one from
     /// before a restart is missing.
     began: BTreeMap<String, Moment>,
+    /// The latest time of day until which each check may pass, for each time to live that it has
+    /// had. A restart may bring an earlier definition back.
+    deadlines: BTreeMap<(String, Duration), Moment>,
     /// The number of commands and expiries so far.
     step: u64,
     /// The versions of each job that the store may have, each with the step that has made it.
@@ -45,9 +51,9 @@ enum Effect {
 }
 
 impl Reference {
-    pub fn execute(&mut self, call: u16, edit: &Edit, now: Moment) {
+    pub fn execute(&mut self, call: u16, edit: &Edit, clocks: Clocks) {
         self.step += 1;
-        let effect = self.apply(edit, now);
+        let effect = self.apply(edit, clocks);
         if let Effect::Done(job) = &effect {
             self.add_version(job);
         }
@@ -123,10 +129,32 @@ impl Reference {
         Ok(())
     }
 
-    fn apply(&mut self, edit: &Edit, now: Moment) -> Effect {
+    /// Checks that a restart lets no check pass for longer than its time to live.
+    pub fn check_deadlines(
+        &self,
+        jobs: &Jobs,
+        found: &Deadlines,
+        time_of_day: Moment,
+    ) -> Result<(), String> {
+        for (check, status) in jobs.values().flatten() {
+            if let Some(ttl) = status.ttl
+                && let Some(&latest) = self.deadlines.get(&(check.clone(), ttl))
+                && status.health != Health::Critical
+            {
+                let end = found[check].max(time_of_day);
+                if end > latest {
+                    let excess = end - latest;
+                    return Err(format!("restarts with {check} {status}, for {excess:?} too long"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, edit: &Edit, clocks: Clocks) -> Effect {
         match edit {
             Edit::Register { job, checks, keeps_checks } => {
-                self.register(job, checks, *keeps_checks, now)
+                self.register(job, checks, *keeps_checks, clocks)
             }
             Edit::AddCheck { job, .. } | Edit::Deregister { job }
                 if !self.jobs.contains_key(job) =>
@@ -134,7 +162,7 @@ impl Reference {
                 Effect::NoJob(job.clone())
             }
             Edit::AddCheck { job, check, status } => {
-                self.register(job, &[(check.clone(), *status)].into(), true, now)
+                self.register(job, &[(check.clone(), *status)].into(), true, clocks)
             }
             Edit::Deregister { job } => {
                 self.jobs.remove(job);
@@ -151,19 +179,18 @@ impl Reference {
             Edit::Report { check, health } => {
                 for (job, checks) in &mut self.jobs {
                     let Some(status) = checks.get_mut(check) else { continue };
-                    if status.ttl.is_none() {
-                        return Effect::Invalid;
-                    }
+                    let Some(ttl) = status.ttl else { return Effect::Invalid };
                     status.health = *health;
-                    self.began.insert(check.clone(), now);
-                    return Effect::Done(job.clone());
+                    let effect = Effect::Done(job.clone());
+                    self.begin(check, ttl, clocks);
+                    return effect;
                 }
                 Effect::Unheard
             }
         }
     }
 
-    fn register(&mut self, job: &str, new: &Checks, keeps_checks: bool, now: Moment) -> Effect {
+    fn register(&mut self, job: &str, new: &Checks, keeps_checks: bool, clocks: Clocks) -> Effect {
         let mut others = self.jobs.iter().filter(|(other, _)| *other != job);
         if others.any(|(_, checks)| new.keys().any(|check| checks.contains_key(check))) {
             return Effect::Invalid;
@@ -172,13 +199,22 @@ impl Reference {
         // Only an operator ends maintenance.
         checks.retain(|check, it| keeps_checks || it.ttl.is_none() || new.contains_key(check));
         for (check, status) in new {
-            if checks.get(check).is_none_or(|old| old.ttl != status.ttl) {
-                self.began.insert(check.clone(), now);
-            }
+            let checks = self.jobs.get_mut(job).expect("The job was just added.");
+            let is_new = checks.get(check).is_none_or(|old| old.ttl != status.ttl);
             // A check that is registered again keeps its result.
             checks.entry(check.clone()).or_insert(*status).ttl = status.ttl;
+            if is_new && let Some(ttl) = status.ttl {
+                self.begin(check, ttl, clocks);
+            }
         }
         Effect::Done(job.into())
+    }
+
+    /// Starts the time to live of a check.
+    fn begin(&mut self, check: &str, ttl: Duration, clocks: Clocks) {
+        self.began.insert(check.into(), clocks.now);
+        let deadline = self.deadlines.entry((check.into(), ttl)).or_insert(Moment::ZERO);
+        *deadline = (clocks.time_of_day + ttl).max(*deadline);
     }
 
     fn add_version(&mut self, job: &str) {

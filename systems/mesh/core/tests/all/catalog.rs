@@ -1,11 +1,11 @@
 //! The answers about the instances of other agents.
 
 use mesh::dns::{Transport, Zone};
-use mesh::gossip::{Entry, State};
-use mesh::{Change, Input, StoreResponse, Timer};
+use mesh::gossip::{Accusation, Entry, Message, State};
+use mesh::{Change, Input, Output, StoreResponse, Timer};
 use protocols_detector::swim;
 
-use crate::support::{Driven, instance, member};
+use crate::support::{Driven, address, instance, member};
 
 const NOERROR: u8 = 0;
 const SERVFAIL: u8 = 2;
@@ -97,6 +97,20 @@ fn instances_that_the_store_has_lost_stay_until_their_agent_has_had_time_to_writ
         pass_periods(&mut driven, 30);
         assert_eq!(driven.agent.locate("web").count(), usize::from(is_written));
     }
+}
+
+#[test]
+fn a_failed_agent_is_no_node_once_an_operator_has_removed_it() {
+    let mut driven = with_remote_instance();
+    hear(&mut driven, "other", 1, State::Alive);
+    let verdict = Accusation { name: "other".into(), incarnation: 1, from: "third".into() };
+    driven.input(Input::Packet(address(3), vec![Message::Dead(verdict)]));
+    assert_eq!(driven.agent.gossip().find("other").unwrap().1, State::Failed);
+    assert!(driven.agent.is_agent("other"));
+    let removals = vec![change("", 0), Change { instance: None, ..change("x", 10) }];
+    let outputs = driven.input(Input::Store(StoreResponse::Changes(10, removals)));
+    assert!(!driven.agent.is_agent("other"));
+    assert!(outputs.contains(&Output::Changed(None)));
 }
 
 #[test]

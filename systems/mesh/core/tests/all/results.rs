@@ -13,7 +13,11 @@ const TTL: Duration = Duration::from_secs(10);
 
 /// Returns an agent with one check, which has begun to pass at the time 0.
 fn passing() -> Driven {
-    let check = Check::new(CheckDefinition::new("c".into(), Kind::Ttl(TTL)), Passing);
+    with_check(CheckDefinition::new("c".into(), Kind::Ttl(TTL)))
+}
+
+fn with_check(definition: CheckDefinition) -> Driven {
+    let check = Check::new(definition, Passing);
     let mut driven = Driven::started(&[]);
     driven.register(Instance { checks: vec![check], ..instance("a", "", 80) });
     driven
@@ -59,20 +63,59 @@ fn a_time_to_live_goes_on_while_its_agent_is_down() {
 }
 
 #[test]
+fn a_crash_never_lengthens_a_time_to_live_and_shortens_it_by_less_than_the_update_interval() {
+    for ttl in [10, 400, 3600] {
+        for pause in [1, 9, 299, 300].into_iter().filter(|pause| *pause < ttl) {
+            let kind = Kind::Ttl(Duration::from_secs(ttl));
+            let mut driven = with_check(CheckDefinition::new("c".into(), kind));
+            for second in (pause..=700).step_by(pause as usize) {
+                driven.now = at(second);
+                driven.call(report(Passing, ""));
+                let left = time_left(&restart(&driven, second + 1)).unwrap_or(0);
+                assert!(left < ttl && ttl <= left + 300, "{left} of {ttl} s are left at {second}");
+            }
+        }
+    }
+}
+
+#[test]
 fn frequent_reports_cause_few_writes_and_a_departure_stores_the_exact_deadline() {
     let mut driven = passing();
     let mut writes = 0;
-    for second in 1..=600 {
+    for second in 1..=650 {
         let before = driven.written.clone();
         driven.now = at(second);
         assert_eq!(driven.call(report(Passing, "")), Reply::Done);
         writes += usize::from(driven.written != before);
-        assert_eq!(time_left(&restart(&driven, second + 9)).map(|it| it > 0), Some(true));
-        assert_eq!(time_left(&restart(&driven, second + 310)), None);
     }
     assert_eq!(writes, 2);
     driven.input(Input::Leave);
-    assert_eq!(time_left(&restart(&driven, 607)), Some(3));
+    assert_eq!(time_left(&restart(&driven, 657)), Some(3));
+}
+
+#[test]
+fn a_report_after_the_clock_was_set_back_shortens_the_stored_deadline() {
+    let mut driven = passing();
+    for second in [1000, 500] {
+        driven.now = at(second);
+        driven.call(report(Passing, ""));
+    }
+    assert_eq!(time_left(&restart(&driven, 504)), Some(6));
+}
+
+#[test]
+fn a_time_to_live_that_a_crash_has_shortened_removes_no_instance_early() {
+    let usual = CheckDefinition::new("c".into(), Kind::Ttl(Duration::from_secs(240)));
+    let deregister_after = Some(Duration::from_secs(60));
+    let mut driven = with_check(CheckDefinition { deregister_after, ..usual });
+    driven.now = at(230);
+    driven.call(report(Passing, ""));
+    let mut driven = restart(&driven, 240);
+    assert_eq!(time_left(&driven), None);
+    assert!(240 + driven.timers[&Timer::Deregister(1)].as_secs() >= 230 + 240 + 60);
+    driven.call(report(Passing, ""));
+    driven.fire(Timer::Check(1));
+    assert_eq!(driven.timers[&Timer::Deregister(1)].as_secs(), 60);
 }
 
 #[test]

@@ -34,7 +34,7 @@ impl<'a> Excerpt<'a> {
             node.revisions = Revisions::default().or(FIRST_REVISION);
             node.checks.push(liveness(agent.liveness(name)));
             for part in agent.catalog().of_node(name) {
-                if !part.meta.is_empty() {
+                if part.is_from_file {
                     node.meta.extend(part.meta.clone());
                     node.revisions.modified = part.revisions.modified;
                 }
