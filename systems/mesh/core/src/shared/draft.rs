@@ -13,9 +13,10 @@ use super::rows::{Call, Condition, Key, Row, Select, Span, Value, Write};
 /// The revision of a row that the draft itself has written.
 pub(super) const PENDING: u64 = u64::MAX;
 
-/// The maximum number of conditions of a commit. The store allows 128 less the size of the parts
-/// into which the writes are split, so this leaves room for 112 parts of 16 writes.
-const MAX_CONDITIONS: usize = 112;
+/// The most rows of trees that get conditions of their own in one commit, and the most bytes of
+/// their keys. They leave room in the store's limits for the largest transaction.
+const MAX_TREE_ROWS: usize = 256;
+const MAX_TREE_BYTES: usize = 160 << 10;
 
 /// Some rows of the store at one revision.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -32,6 +33,9 @@ pub(super) struct Draft<'a> {
     conditions: BTreeSet<Condition>,
     puts: BTreeMap<String, (Value, Option<u64>)>,
     deletes: BTreeSet<Span>,
+    /// The number of rows in the trees that it has read, and the bytes of their keys.
+    tree_rows: usize,
+    tree_bytes: usize,
 }
 
 impl<'a> Draft<'a> {
@@ -42,21 +46,39 @@ impl<'a> Draft<'a> {
             conditions: BTreeSet::new(),
             puts: BTreeMap::new(),
             deletes: BTreeSet::new(),
+            tree_rows: 0,
+            tree_bytes: 0,
         }
     }
 
     /// Returns a row. The commit fails if it has changed.
     pub fn get(&mut self, key: Key) -> Option<Row> {
-        let text = key.text();
-        let revision = self.snapshot.rows.get(&text).map_or(0, |row| row.revision);
-        self.conditions.insert(Condition::Revision(text, revision));
+        self.forbid_change(key.text());
         self.peek(Select::all(key.alone())).pop()
     }
 
     /// Returns rows. The commit fails if one is added or changed, but not if one is deleted.
     pub fn scan(&mut self, select: Select) -> Vec<Row> {
-        self.forbid_puts(select.span.clone());
+        self.conditions.insert(Condition::NoneAfter(select.span.clone(), self.snapshot.revision));
         self.peek(select)
+    }
+
+    /// Returns the entries with a prefix. The commit fails if one is added, changed or deleted.
+    ///
+    /// No condition on a span notices a deletion, so each entry gets its own. If there are too
+    /// many, the commit fails after the deletion of any entry instead.
+    pub fn get_tree(&mut self, prefix: &str) -> Vec<Row> {
+        let rows = self.scan(Select::all(Key::Entry(prefix).tree()));
+        self.tree_rows += rows.len();
+        self.tree_bytes += rows.iter().map(|row| row.key.len()).sum::<usize>();
+        if self.tree_rows > MAX_TREE_ROWS || self.tree_bytes > MAX_TREE_BYTES {
+            self.get(Key::Deletion);
+        } else {
+            for row in &rows {
+                self.forbid_change(row.key.clone());
+            }
+        }
+        rows
     }
 
     /// Returns rows in the order of their keys, and adds no condition.
@@ -79,49 +101,6 @@ impl<'a> Draft<'a> {
             found.insert(key, Row { key: key.clone(), revision: PENDING, value: value.clone() });
         }
         found.into_values().collect()
-    }
-
-    /// Makes the commit fail if a row of the span has been written since the snapshot.
-    pub fn forbid_puts(&mut self, span: Span) {
-        self.conditions.insert(Condition::NoneAfter(span, self.snapshot.revision));
-    }
-
-    /// Replaces the conditions on entries by fewer and stricter ones, if there are too many.
-    ///
-    /// An entry is unchanged if no row of a span around it has been written since the snapshot, and
-    /// no entry at all has been deleted. The keys that are most alike share a span.
-    pub fn limit_conditions(&mut self) {
-        if self.conditions.len() <= MAX_CONDITIONS {
-            return;
-        }
-        let entries = Key::Entry("").tree();
-        let mut spans = BTreeSet::new();
-        let mut needs_deletion = false;
-        for condition in core::mem::take(&mut self.conditions) {
-            match condition {
-                Condition::Revision(key, revision) if entries.contains(&key) => {
-                    needs_deletion |= revision > 0;
-                    spans.insert(Span::single(&key));
-                }
-                Condition::NoneAfter(span, _) if span.start.starts_with(&entries.start) => {
-                    spans.insert(span);
-                }
-                other => _ = self.conditions.insert(other),
-            }
-        }
-        if needs_deletion {
-            self.get(Key::Deletion);
-        }
-        let mut spans = unite(&spans);
-        while spans.len() + self.conditions.len() > MAX_CONDITIONS {
-            let closest = (1..spans.len()).max_by_key(|at| likeness(&spans[at - 1], &spans[*at]));
-            let at = closest.expect("The limit of sessions leaves room for spans.");
-            let next = spans.remove(at);
-            spans[at - 1].end = next.end;
-        }
-        for span in spans {
-            self.forbid_puts(span);
-        }
     }
 
     pub fn put(&mut self, key: Key, value: Value) {
@@ -163,6 +142,12 @@ impl<'a> Draft<'a> {
         }
         Some(Call::Commit(self.conditions.into_iter().collect(), writes))
     }
+
+    /// Makes the commit fail unless a row is as in the snapshot.
+    fn forbid_change(&mut self, key: String) {
+        let revision = self.snapshot.rows.get(&key).map_or(0, |row| row.revision);
+        self.conditions.insert(Condition::Revision(key, revision));
+    }
 }
 
 /// Returns spans with the same keys that do not overlap, in order.
@@ -176,9 +161,4 @@ fn unite(spans: &BTreeSet<Span>) -> Vec<Span> {
         }
     }
     united
-}
-
-/// Returns the length of the prefix that all keys between two spans have.
-fn likeness(first: &Span, second: &Span) -> usize {
-    first.end.iter().zip(&second.start).take_while(|(one, other)| one == other).count()
 }

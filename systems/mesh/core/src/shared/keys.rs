@@ -21,12 +21,8 @@ pub const MAX_OPERATIONS: usize = 128;
 const MAX_KEY: usize = 2048;
 
 /// The maximum length of all keys of a transaction in bytes. A commit names each up to six times,
-/// so with 512 KiB of values it stays below the store's limit of 1.5 MiB.
+/// so with 512 KiB of values and 160 KiB for trees it stays below the store's limit of 1.5 MiB.
 const MAX_KEYS: usize = 128 << 10;
-
-/// The maximum number of sessions in which a transaction takes locks. Each needs a condition of its
-/// own, and a commit has room for fewer than [`MAX_OPERATIONS`].
-const MAX_SESSIONS: usize = 64;
 
 /// The stored part of an entry.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -180,9 +176,7 @@ pub(super) fn delays(
         if !matches!(operation.verb, Verb::Lock(_)) {
             continue;
         }
-        // One condition serves all locks, because a commit may have only 128.
-        draft.forbid_puts(Key::Delay("").tree());
-        let row = draft.peek(Select::all(Key::Delay(&operation.key).alone())).pop();
+        let row = draft.get(Key::Delay(&operation.key));
         if let Some(Row { revision, value: Value::Delay(length), .. }) = row
             && !elapsed.contains(&revision)
         {
@@ -195,12 +189,8 @@ pub(super) fn delays(
 /// Returns the failures that need no look at an entry. `delayed` are the places of delayed locks.
 pub(super) fn screen(operations: &[KeyOperation], delayed: &[usize]) -> Vec<Failure> {
     let mut failures = Vec::new();
-    let mut sessions = BTreeSet::new();
     let mut bytes = 0;
     for (index, KeyOperation { verb, key, .. }) in operations.iter().enumerate() {
-        if let Verb::Lock(session) = verb {
-            sessions.insert(session);
-        }
         bytes += key.len();
         let Objection(why, is_invalid) = if key.is_empty() && *verb != Verb::DeleteTree {
             Objection("Must provide key".into(), true)
@@ -208,8 +198,6 @@ pub(super) fn screen(operations: &[KeyOperation], delayed: &[usize]) -> Vec<Fail
             Objection(format!("a key has at most {MAX_KEY} bytes"), true)
         } else if bytes > MAX_KEYS {
             Objection(format!("the keys of a transaction have at most {MAX_KEYS} bytes"), true)
-        } else if sessions.len() > MAX_SESSIONS {
-            Objection(format!("a transaction locks in at most {MAX_SESSIONS} sessions"), true)
         } else if delayed.contains(&index) {
             format!("failed to lock key {key:?} due to lock delay").into()
         } else {
@@ -235,7 +223,6 @@ pub(super) fn transact(
         }
     }
     if failures.is_empty() {
-        draft.limit_conditions();
         return Ok(results);
     }
     draft.roll_back();
@@ -272,11 +259,7 @@ fn apply(
 ) -> Result<Vec<Entry>, Objection> {
     let key = &operation.key;
     match &operation.verb {
-        Verb::GetTree => {
-            draft.get(Key::Deletion);
-            let rows = draft.scan(Select::all(Key::Entry(key).tree()));
-            Ok(rows.into_iter().filter_map(Entry::from_row).collect())
-        }
+        Verb::GetTree => Ok(draft.get_tree(key).into_iter().filter_map(Entry::from_row).collect()),
         Verb::DeleteTree => {
             draft.delete(Key::Entry(key).tree());
             draft.put(Key::Deletion, Value::Mark);

@@ -178,7 +178,8 @@ impl<'a> Key<'a> {
 
     /// Returns the span of this key alone.
     pub fn alone(self) -> Span {
-        Span::single(&self.text())
+        let key = self.text();
+        Span { end: [key.as_bytes(), &[0]].concat(), start: key.into() }
     }
 
     /// Returns the span of all keys that begin with this one.
@@ -191,11 +192,6 @@ impl Span {
     /// Returns the span of all keys with a prefix. UTF-8 has no byte 255.
     pub fn prefix(prefix: &str) -> Span {
         Span { start: prefix.into(), end: [prefix.as_bytes(), &[u8::MAX]].concat() }
-    }
-
-    /// Returns the span of one key.
-    pub(super) fn single(key: &str) -> Span {
-        Span { start: key.into(), end: [key.as_bytes(), &[0]].concat() }
     }
 
     /// Returns whether it has a key.

@@ -90,11 +90,7 @@ fn the_largest_transactions_fit_into_a_commit_of_the_store() {
     let below = (0..64).map(|key| step("set", format!("{deep}{key}")));
     let locks = (0..128).map(|key| {
         let mut lock = step("lock", format!("lock/{key}"));
-        if key < 64 {
-            lock["KV"]["Session"] = agent.session(json!({ "Checks": [] })).into();
-        } else {
-            lock["KV"]["Verb"] = "set".into();
-        }
+        lock["KV"]["Session"] = agent.session(json!({ "Checks": [] })).into();
         lock
     });
     let long = |verb| Value::from_iter((0..128).map(|key| step(verb, format!("{key:01024}"))));
@@ -103,8 +99,67 @@ fn the_largest_transactions_fit_into_a_commit_of_the_store() {
         assert_eq!(status, 200, "{answer}");
     }
     assert_eq!(agent.get("kv/?keys").as_array().unwrap().len(), 64 + 128);
+    // These locks name each key most often, and the tree adds the most conditions.
+    let session = agent.session(json!({ "Checks": [] }));
+    let clear = [step("get-tree", "0".into()), step("delete-tree", "1".into())];
+    let locks = (0..126).map(|key| {
+        let mut lock = step("lock", format!("1{key:01023}"));
+        lock["KV"]["Session"] = session.as_str().into();
+        lock["KV"]["Value"] = "A".repeat(2900).into();
+        lock
+    });
+    for steps in [long("set"), clear.into_iter().chain(locks).collect()] {
+        let (status, answer) = agent.ask("PUT txn", steps);
+        assert_eq!(status, 200, "{answer}");
+    }
     let too_many = Value::from_iter((0..129).map(|key| step("set", key.to_string())));
     assert_eq!(agent.ask("PUT txn", too_many).0, 413);
+}
+
+#[test]
+fn of_two_large_transactions_that_create_the_same_key_one_has_no_effect() {
+    let store = store();
+    let agents = ["a", "b"].map(|name| Agent::start(&store, name, ""));
+    for round in 0..8 {
+        let steps = |side: usize| {
+            let own = (0..126).map(|key| ("set", format!("{round}/{side}/{key}")));
+            // The deletion takes two writes, so the commit needs nested transactions.
+            let last = [("delete-tree", "none/".into()), ("cas", format!("{round}/winner"))];
+            let all = own.chain(last);
+            Value::from_iter(all.map(|(verb, key)| json!({ "KV": { "Verb": verb, "Key": key } })))
+        };
+        // Both are sent before either is answered, so both usually read that the key is missing.
+        let streams = [0, 1].map(|side| {
+            let body = steps(side).to_string();
+            let request = format!("PUT /v1/txn HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
+            let mut stream = TcpStream::connect(("127.0.0.1", agents[side].port)).unwrap();
+            stream.write_all(format!("{request}\r\n{body}").as_bytes()).unwrap();
+            stream
+        });
+        let answers = streams.map(|stream| std::io::read_to_string(stream).unwrap());
+        if answers.iter().any(|it| it.contains("has not answered")) {
+            continue; // An overloaded store leaves the outcome open.
+        }
+        let mut statuses = answers.each_ref().map(|it| &it[9..12]);
+        statuses.sort_unstable();
+        assert_eq!(statuses, ["200", "409"], "{answers:?}");
+        assert_eq!(agents[0].get(&format!("kv/{round}/?keys")).as_array().unwrap().len(), 127);
+    }
+}
+
+#[test]
+fn the_index_of_a_node_grows_when_its_labels_are_removed() {
+    let store = store();
+    let b = Agent::start(&store, "b", "");
+    let indexes = ["--node-meta=rack:r1", "", "", "--node-meta=rack:r2"].map(|labels| {
+        let a = Agent::start(&store, "a", &format!("{} {labels}", b.join()));
+        let node = a.get("catalog/node/a")["Node"].take();
+        assert_eq!(node["Meta"] == json!({}), labels.is_empty());
+        wait_for("the same node", || (b.get("catalog/node/a")["Node"] == node).then_some(()));
+        node["ModifyIndex"].as_u64().unwrap()
+    });
+    let [labelled, bare, unchanged, relabelled] = indexes;
+    assert!(labelled < bare && bare == unchanged && bare < relabelled, "{indexes:?}");
 }
 
 #[test]

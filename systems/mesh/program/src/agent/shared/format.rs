@@ -23,9 +23,15 @@ const FIRST_FORMAT: u64 = 1;
 /// The operations that the store allows in a transaction.
 const MAX_OPERATIONS: usize = 128;
 
-/// The parts into which a larger one is split. Each may have as many operations as the parts or the
-/// conditions of its parent leave: eight parts hold 960, and 128 locks need fewer than 400.
-const MAX_PARTS: usize = 8;
+/// The parts into which a larger one is split. The largest commit has fewer than 650 conditions and
+/// 400 writes, which fill ten.
+const MAX_PARTS: usize = 16;
+
+/// The conditions or operations of a part. The store subtracts those of its parent from the limit.
+const PART: usize = MAX_OPERATIONS - MAX_PARTS;
+
+/// The store's error for a read at a revision that it has not reached.
+const FUTURE_REVISION: &str = "required revision is a future revision";
 
 /// The beginning of all keys.
 pub struct Layout(pub String);
@@ -55,9 +61,15 @@ impl Layout {
                 ..Default::default()
             })
         });
-        transaction(Vec::new(), ranges.collect())
+        let ranges = Vec::from_iter(ranges);
+        if ranges.len() <= MAX_OPERATIONS {
+            return transaction(Vec::new(), ranges);
+        }
+        transaction(Vec::new(), split(&ranges).collect())
     }
 
+    /// Returns the transaction of a commit. A large one reports a conflict as an error, which
+    /// [`is_conflict`] recognises.
     pub fn commit(&self, conditions: &[Condition], writes: Vec<Write>) -> pb::TxnRequest {
         let requests = writes.into_iter().map(|write| match write {
             Write::Put(key, value, lease) => Request::RequestPut(pb::PutRequest {
@@ -75,7 +87,13 @@ impl Layout {
                 })
             }
         });
-        transaction(conditions.iter().map(|it| self.compare(it)).collect(), requests.collect())
+        let requests = Vec::from_iter(requests);
+        let compares = Vec::from_iter(conditions.iter().map(|it| self.compare(it)));
+        if compares.len().max(requests.len()) <= MAX_OPERATIONS {
+            return transaction(compares, requests);
+        }
+        let assertions = compares.chunks(PART).map(|part| self.assertion(part));
+        transaction(Vec::new(), assertions.chain(split(&requests)).collect())
     }
 
     /// Returns the rows that a transaction has read.
@@ -109,6 +127,19 @@ impl Layout {
         [self.0.as_bytes(), own].concat().into()
     }
 
+    /// Returns a nested transaction that aborts its parent unless all comparisons hold.
+    ///
+    /// The comparisons of a part only choose its own branch. But the store checks the chosen
+    /// operations of all parts before it writes, and refuses all if one reads a future revision.
+    fn assertion(&self, compares: &[pb::Compare]) -> Request {
+        let abort = pb::RangeRequest { key: self.key(b""), revision: i64::MAX, ..<_>::default() };
+        Request::RequestTxn(pb::TxnRequest {
+            compare: compares.into(),
+            success: Vec::new(),
+            failure: vec![pb::RequestOp { request: Some(Request::RequestRange(abort)) }],
+        })
+    }
+
     fn compare(&self, condition: &Condition) -> pb::Compare {
         let ((key, range_end), result, revision) = match condition {
             Condition::Revision(key, revision) => {
@@ -124,6 +155,11 @@ impl Layout {
             target_union: Some(TargetUnion::ModRevision(revision as i64)),
         }
     }
+}
+
+/// Returns whether a commit has failed, without any effect, because a condition does not hold.
+pub fn is_conflict(why: &str) -> bool {
+    why.contains(FUTURE_REVISION)
 }
 
 /// Reads a value of the shared state.
@@ -155,12 +191,12 @@ fn encode(mut value: Value) -> Vec<u8> {
     [&line.expect("A row is valid JSON.")[..], b"\n", &tail].concat()
 }
 
-fn transaction(compare: Vec<pb::Compare>, mut requests: Vec<Request>) -> pb::TxnRequest {
-    if requests.len() > MAX_OPERATIONS {
-        let nest = |part: &[Request]| Request::RequestTxn(transaction(Vec::new(), part.into()));
-        let room = MAX_OPERATIONS.saturating_sub(compare.len().max(MAX_PARTS)).max(1);
-        requests = requests.chunks(room).map(nest).collect();
-    }
+/// Groups operations into nested transactions.
+fn split(requests: &[Request]) -> impl Iterator<Item = Request> {
+    requests.chunks(PART).map(|part| Request::RequestTxn(transaction(Vec::new(), part.into())))
+}
+
+fn transaction(compare: Vec<pb::Compare>, requests: Vec<Request>) -> pb::TxnRequest {
     let success = requests.into_iter().map(|it| pb::RequestOp { request: Some(it) }).collect();
     pb::TxnRequest { compare, success, failure: Vec::new() }
 }

@@ -12,7 +12,7 @@ use prost::Message;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep_until};
 
-use super::format::Layout;
+use super::format::{Layout, is_conflict};
 use crate::agent::follower::Follower;
 use crate::agent::store::{LONG_TIMEOUT, Store, TIMEOUT, limit};
 
@@ -144,9 +144,14 @@ impl Pool {
             }
             Call::Commit(conditions, writes) => {
                 let request = self.layout.commit(&conditions, writes);
-                let response = self.request(turn, ("KV", "Txn"), request, COMMIT_TIMEOUT).await?;
-                let revision = revision(&response);
-                if response.succeeded { Answer::Committed(revision) } else { Answer::Conflict }
+                let result = self.request(turn, ("KV", "Txn"), request, COMMIT_TIMEOUT).await;
+                match result {
+                    Ok(response @ pb::TxnResponse { succeeded: true, .. }) => {
+                        Answer::Committed(revision(&response))
+                    }
+                    Err(why) if !is_conflict(&why) => return Err(why),
+                    Ok(_) | Err(_) => Answer::Conflict,
+                }
             }
             Call::Grant(time) => {
                 let request =
