@@ -15,6 +15,8 @@ pub const SYSTEM: System = System {
         discovery::clients::CLIENTS,
         discovery::consul::CONSUL,
         discovery::serf::SERF,
+        discovery::template::TEMPLATE,
+        discovery::patroni::PATRONI,
         discovery::clients::CHAOS,
         proxy::checks::CURL,
     ],

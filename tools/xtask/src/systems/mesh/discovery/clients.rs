@@ -42,10 +42,8 @@ fn find_services(program: &Path) -> Result<()> {
     let mut mesh = Mesh::start(command(program, "up"), folder.path())?;
     let port = mesh.port;
     for number in 1..=20 {
-        let mut register = curl(port, "/v1/agent/service/register")?;
         let body = format!(r#"{{"Name": "many", "ID": "{number}", "Port": {number}}}"#);
-        register.args(["-X", "PUT", "-d", &body]);
-        mesh.expect(register, "")?;
+        mesh.change("PUT", "agent/service/register", &body)?;
     }
     for (words, expected) in QUERIES {
         mesh.expect(ask(port + 23, words), expected)?;

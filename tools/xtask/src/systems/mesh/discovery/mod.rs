@@ -3,7 +3,9 @@
 pub mod bench;
 pub mod clients;
 pub mod consul;
+pub mod patroni;
 pub mod serf;
+pub mod template;
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -38,6 +40,13 @@ impl Mesh {
             mesh.expect(curl(port + 10 * agent + 2, "/readyz")?, "ok")?;
         }
         Ok(mesh)
+    }
+
+    /// Sends a change to the first agent until that succeeds. The path is below `/v1/`.
+    fn change(&mut self, method: &str, path: &str, body: &str) -> Result<()> {
+        let mut request = curl(self.port, &format!("/v1/{path}"))?;
+        request.args(["-X", method, "-d", body]);
+        self.expect(request, "").map(drop)
     }
 
     /// Repeats a command until its output has a text, and returns that output.
