@@ -88,8 +88,8 @@ impl Grant {
         Ok(Grant { body, encoded_body, items, presented, service, issuer, opened, delegated: None })
     }
 
-    pub fn read(&self) -> Step {
-        let client = self.opened.as_ref().map(|(ticket, _)| stored_name(&ticket.client));
+    pub fn read(&self, kdc: &Kdc) -> Step {
+        let client = self.opened.as_ref().and_then(|(ticket, _)| client_record(kdc, ticket));
         get([self.issuer.clone(), stored_name(&self.service), client.unwrap_or_default()])
     }
 
@@ -120,10 +120,9 @@ impl Grant {
                 check_renewable(&self.presented.ticket, &issuer)?;
             }
             self.opened = Some((open(kdc, &self.presented.ticket, &self.issuer, &issuer)?, issuer));
-            return Ok(self.read());
+            return Ok(self.read(kdc));
         };
         let accepted = self.authenticate(kdc, request, ticket)?;
-        let client = if accepted.ticket.realm == kdc.realm { client } else { None };
         let mut order = self.admit_client(kdc, accepted, &issuer, client.as_ref(), now)?;
         self.admit_service(kdc, request, &mut order, &issuer, service)?;
         let deputy = Deputy {
@@ -131,7 +130,7 @@ impl Grant {
             items: &self.items,
             accepted: &order.accepted,
             name: &stored_name(&order.basis.client),
-            record: client.as_ref(),
+            record: if order.basis.realm == kdc.realm { client.as_ref() } else { None },
             account: &order.client,
         };
         let Some(user) = deputy.check(kdc, &stored_name(&self.service), now)? else {
@@ -188,7 +187,8 @@ impl Grant {
         require(is_right, code::MODIFIED, "the authenticator belongs to another request")
     }
 
-    /// Checks that the client may still get tickets, or that its realm may vouch for it.
+    /// Checks that the client may still get tickets, or that its realm may vouch for it. `record`
+    /// is the [`client_record`].
     fn admit_client(
         &self,
         kdc: &Kdc,
@@ -214,6 +214,11 @@ impl Grant {
             client = kdc.account(&claimed.name, record)?.1;
             standing::check_client(&client, now)?;
             identity = Some(claimed);
+        } else {
+            let text = "the trust through which the ticket's client has come has been removed";
+            let removed = || Refusal::new(code::TGT_REVOKED, text);
+            let (name, record) = trust::entrance(kdc, &basis).zip(record).ok_or_else(removed)?;
+            standing::check_service(&kdc.account(&name, record)?.1, now)?;
         }
         let service = Account::default();
         Ok(Order { accepted, basis, identity, client, service, keys: Vec::new(), version: None })
@@ -323,6 +328,16 @@ pub fn grants_tickets(kdc: &Kdc, ticket: &Ticket) -> bool {
 pub fn issuer_of(kdc: &Kdc, ticket: &Ticket) -> String {
     let name = stored_name(&ticket.service);
     if ticket.realm == kdc.realm { name } else { format!("{name}@{}", ticket.realm) }
+}
+
+/// Returns the name of the record that says whether a ticket's client gets further ones: its own,
+/// or for a client of another realm that of its trust.
+fn client_record(kdc: &Kdc, ticket: &TicketContent) -> Option<String> {
+    if ticket.realm == kdc.realm {
+        Some(stored_name(&ticket.client))
+    } else {
+        trust::entrance(kdc, ticket)
+    }
 }
 
 /// Decrypts a ticket with the key of a principal.

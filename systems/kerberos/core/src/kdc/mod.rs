@@ -286,7 +286,7 @@ impl Kdc {
         request.event.action = if body.options.has(flag::RENEW) { "renew" } else { "ticket" };
         request.event.subject = body.service.as_ref().map(|it| display_name(it, &self.realm));
         let grant = Grant::new(self, message, body)?;
-        let step = grant.read();
+        let step = grant.read(self);
         *stage = Stage::Grant(grant);
         Ok(step)
     }

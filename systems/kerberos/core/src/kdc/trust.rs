@@ -52,8 +52,19 @@ pub fn admit(kdc: &Kdc, issuer: &str, ticket: &mut TicketContent) -> Result<(), 
         let text = format!("{stranger} cannot vouch for {}: see --trust-path", ticket.realm);
         return Err(Refusal::new(code::PATH_NOT_ACCEPTED, text));
     }
+    // A renewal looks for the trust at the end of the path.
+    if !path.is_empty() {
+        path.retain(|realm| realm != issuer);
+        path.push(issuer.into());
+    }
     ticket.transited = Typed { kind: TRANSITED, value: path.join(",").into_bytes().into() };
     Ok(())
+}
+
+/// Returns the name of the trust through which the client of an [admitted](admit) ticket has come.
+pub fn entrance(kdc: &Kdc, ticket: &TicketContent) -> Option<String> {
+    let last = decode(&ticket.transited)?.pop();
+    Some(format!("{}@{}", kdc.ticket_service, last.as_ref().unwrap_or(&ticket.realm)))
 }
 
 /// Returns the realms of a path. A name that ends with a dot continues with the one before it.

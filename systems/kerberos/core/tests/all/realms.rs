@@ -42,6 +42,8 @@ fn ask_from(site: &mut Site, realm: &str, path: &str, service: &str, bits: u32) 
     let ticket =
         rewritten(&own.ticket, realm::key("bob"), realm::key("krbtgt/LAB@CORP.COM"), |it| {
             it.realm = realm.into();
+            it.flags.0 |= RENEWABLE;
+            it.renew_until = Some(it.end);
             it.transited.value = Bytes::copy_from_slice(path.as_bytes());
             let pac = vec![Typed { kind: 128, value: "groups".into() }];
             it.authorization = Some(vec![Typed { kind: 1, value: pac.encode().into() }]);
@@ -78,6 +80,35 @@ fn another_realm_vouches_only_for_its_own_clients_and_those_behind_it() {
     assert_eq!(ask_from(site, "CORP.COM", "", TICKETS, RENEW).err(), Some(code::NOT_US));
     let name = "krbtgt/LAB@CORP.COM";
     assert_eq!(site.log_in(name, name, TICKETS).err(), Some(code::C_PRINCIPAL_UNKNOWN));
+}
+
+#[test]
+fn the_tickets_of_another_realms_clients_are_renewed_only_while_it_is_trusted() {
+    let trust = "krbtgt/LAB@CORP.COM";
+    for (realm, path) in [
+        ("CORP.COM", ""),
+        ("EU.CORP.COM", ""),
+        // These paths end with another trust than the one that they have used.
+        ("CORP.COM", "COM"),
+        ("EU.CORP.COM", "CORP.COM,COM"),
+    ] {
+        let site = &mut Site::new();
+        for name in [trust, "krbtgt/LAB@COM", "web"] {
+            site.add(name);
+        }
+        let ticket = ask_from(site, realm, path, "web", RENEWABLE).unwrap();
+        let renew = |site: &mut Site| {
+            let mut client = realm::client("alice");
+            let body = RequestBody { options: Flags(RENEW), ..client.body("web") };
+            client.realm = realm.into();
+            site.fetch(&client.ask(&body, &ticket, after(0))).err()
+        };
+        assert_eq!(renew(site), None, "{realm} {path}");
+        site.modify(trust, |it| it.added_attributes = DISALLOW_ALL_TIX);
+        assert_eq!(renew(site), Some(code::S_PRINCIPAL_UNKNOWN), "{realm} {path}");
+        site.administer(Request::Remove(trust.into())).unwrap();
+        assert_eq!(renew(site), Some(code::TGT_REVOKED), "{realm} {path}");
+    }
 }
 
 /// Sends a request of the service `web`, with further items.
