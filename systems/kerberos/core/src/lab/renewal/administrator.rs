@@ -63,6 +63,11 @@ impl Administrator {
             Task::Guess => return self.guess(),
             Task::Unlock => Request::Unlock(Account::Alice.principal().into()),
             Task::Set(account, status) => Request::Modify(account.principal().into(), set(status)),
+            Task::AllowDelegation(is_allowed) => {
+                let list = if is_allowed { vec![Account::Db.principal().into()] } else { vec![] };
+                let change = Modification { delegates_to: Some(list), ..Modification::default() };
+                Request::Modify(Account::Web.principal().into(), change)
+            }
             Task::Backup => Request::Backup(String::new()),
             Task::Restore => Request::Restore(self.backup.clone()),
             Task::Kadmin(account, call) => {

@@ -9,12 +9,14 @@ use simulator::{Scale, SystemModel};
 
 use super::administrator::Administrator;
 use super::front::Front;
-use super::interface::{Account, Action, Call, Message, Request, Secret, Status, Task, Wish};
+use super::interface::{
+    Account, Action, Call, Holder, Message, Request, Secret, Status, Task, Ticket, Wish,
+};
 use super::monitor::Answers;
 use super::{DATABASE, Mutant, Node};
 use crate::database::{Command, Outcome, Reply};
 
-/// Alice presents one of this many of her newest tickets.
+/// A client presents one of this many of the newest tickets.
 const AGES: u64 = 4;
 
 impl Protocol for Node {
@@ -23,11 +25,22 @@ impl Protocol for Node {
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
             name: "a ticket is renewed",
-            seen: |_, node| has_fetched(node, |it| matches!(it, Action::Renew { .. })),
+            seen: |_, node| matches!(newest(node), Some((Action::Renew { .. }, _))),
         },
         Mark {
             name: "a postdated ticket is validated",
-            seen: |_, node| has_fetched(node, |it| matches!(it, Action::Validate { .. })),
+            seen: |_, node| matches!(newest(node), Some((Action::Validate { .. }, _))),
+        },
+        Mark {
+            name: "a client of another realm renews a ticket",
+            seen: |_, node| match newest(node) {
+                Some((Action::Renew { .. }, ticket)) => ticket.holder == Holder::Carol,
+                _ => false,
+            },
+        },
+        Mark {
+            name: "a service acts for its client",
+            seen: |_, node| matches!(newest(node), Some((Action::Delegate { .. }, _))),
         },
         Mark {
             name: "a node reads no client for a ticket",
@@ -128,19 +141,19 @@ impl Exhibit for Node {
 
     /// Requests follow each other within a few milliseconds, so that some overlap.
     fn scale() -> Scale {
-        Scale { faults: 400 * MILLIS, settle: 10 * SECONDS, operations: 120, max_faults: 3 }
+        Scale { faults: 400 * MILLIS, settle: 10 * SECONDS, operations: 160, max_faults: 3 }
     }
 }
 
-fn has_fetched(node: &Node, is_wanted: fn(Action) -> bool) -> bool {
-    let Node::Front(front) = node else { return false };
-    front.tickets.last().is_some_and(|it| is_wanted(it.action))
+fn newest(node: &Node) -> Option<(Action, Ticket)> {
+    let Node::Front(front) = node else { return None };
+    front.clients.newest()
 }
 
 /// Adds more often than it removes, so that Alice and her service usually exist.
 fn draw_task(random: &mut Random) -> Task {
     let account = draw_account(random);
-    match random.below(32) {
+    match random.below(40) {
         0..3 => Task::Add(Account::Alice, draw_secret(random)),
         3..5 => Task::Add(Account::Web, draw_secret(random)),
         5..8 => Task::SetKey(account, draw_secret(random)),
@@ -160,26 +173,43 @@ fn draw_task(random: &mut Random) -> Task {
         28 if random.chance(1, 2) => Task::Kadmin(account, Call::Delete),
         28 => Task::Kadmin(account, Call::PurgeKeys),
         29 => Task::Kadmin(account, Call::RenameAway),
-        _ => Task::Kadmin(account, Call::RenameBack),
+        30..32 => Task::Kadmin(account, Call::RenameBack),
+        32..36 => Task::AllowDelegation(random.chance(2, 3)),
+        _ => draw_change_of_trust(random),
+    }
+}
+
+fn draw_change_of_trust(random: &mut Random) -> Task {
+    match random.below(10) {
+        0..3 => Task::Add(Account::Trust, draw_secret(random)),
+        3..5 => Task::Remove(Account::Trust),
+        5 => Task::SetKey(Account::Trust, draw_secret(random)),
+        6 => Task::Set(Account::Trust, Status::Disabled),
+        7 => Task::Set(Account::Trust, Status::Expiring),
+        _ => Task::Set(Account::Trust, Status::Open),
     }
 }
 
 fn draw_action(random: &mut Random) -> Action {
     let wish = Wish { is_renewable: random.chance(3, 4), is_postdated: random.chance(1, 3) };
     let age = random.below(AGES) as u8;
-    match random.below(27) / 2 {
+    match random.below(37) / 2 {
         0..2 => Action::Login { service: Account::Tickets, secret: draw_secret(random), wish },
         2 => Action::Login { service: Account::Web, secret: draw_secret(random), wish },
         3..5 => Action::Ask { age, wish },
         5..8 => Action::Renew { age },
         8..10 => Action::Validate { age },
         10..13 => Action::Edit(draw_account(random)),
+        13 => Action::Visit { secret: draw_secret(random), wish },
+        14..16 => Action::ServiceLogin(draw_secret(random)),
+        16..18 => Action::Delegate { age },
         _ => Action::Rotate,
     }
 }
 
 fn draw_account(random: &mut Random) -> Account {
-    Account::ALL[random.below(Account::ALL.len() as u64) as usize]
+    const ACCOUNTS: [Account; 3] = [Account::Alice, Account::Web, Account::Tickets];
+    ACCOUNTS[random.below(ACCOUNTS.len() as u64) as usize]
 }
 
 /// Prefers the usual key, so that most logins succeed.

@@ -25,9 +25,21 @@ pub const DELAY: i64 = 4 * PACE;
 /// The seconds after the start at which an expiring account ends: within a run.
 pub const EXPIRY: i64 = 60 * PACE;
 
+/// The options of a ticket that is neither renewable nor postdated.
+pub const PLAIN: Wish = Wish { is_renewable: false, is_postdated: false };
+
+/// The realm of Carol.
+pub const OTHER_REALM: &str = "CORP.COM";
+
 named! {
-    /// A user with a password, a service with random keys, and the ticket-granting service.
-    pub enum Account { Alice, Web, Tickets, }
+    /// A user with a password, a service with random keys, the ticket-granting service, the trust
+    /// from [`OTHER_REALM`], and a service that never changes.
+    pub enum Account { Alice, Web, Tickets, Trust, Db, }
+}
+
+named! {
+    /// The client of a ticket. Carol has no account here.
+    pub enum Holder { Alice, Web, Carol, }
 }
 
 named! {
@@ -55,6 +67,8 @@ pub enum Task {
     /// Disables an account, lets it expire at [`EXPIRY`], or opens it again.
     Set(Account, Status),
     Kadmin(Account, Call),
+    /// Sets whether [`Account::Web`] may act for its clients at [`Account::Db`].
+    AllowDelegation(bool),
 }
 
 /// A call of `kadmin`.
@@ -77,7 +91,7 @@ pub struct Wish {
     pub is_postdated: bool,
 }
 
-/// What Alice asks of a node. `age` chooses among her tickets there: 0 is the newest that suits.
+/// What a client asks of a node. `age` chooses among the tickets there: 0 is the newest that suits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Action {
     Login {
@@ -96,6 +110,18 @@ pub enum Action {
     Validate {
         age: u8,
     },
+    /// Carol presents a ticket that her realm has issued in this key, for one to [`Account::Web`].
+    Visit {
+        secret: Secret,
+        wish: Wish,
+    },
+    /// [`Account::Web`] fetches a ticket-granting ticket of its own.
+    ServiceLogin(Secret),
+    /// [`Account::Web`] presents its newest one, and the ticket of one of its clients, for a ticket
+    /// to [`Account::Db`].
+    Delegate {
+        age: u8,
+    },
     /// Bob changes a setting that no ticket shows, with `kadmin` if the request's id is odd.
     /// Nothing else may change with it.
     Edit(Account),
@@ -111,8 +137,9 @@ pub enum Request {
 }
 
 /// A ticket as its service reads it. Times are seconds since the start.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Ticket {
+    pub holder: Holder,
     pub service: Account,
     /// The key that opens it, and the version that it names.
     pub key: (Secret, i64),
@@ -122,6 +149,15 @@ pub struct Ticket {
     pub is_invalid: bool,
 }
 
+/// The ids of the requests that have fetched the tickets in a request.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+pub struct Presented {
+    /// The ticket of the sender.
+    pub own: Option<u64>,
+    /// The ticket of the client for whom it acts.
+    pub evidence: Option<u64>,
+}
+
 /// The end of the request with this id.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Indication {
@@ -129,13 +165,12 @@ pub enum Indication {
         id: u64,
         is_done: bool,
     },
-    /// `presented` is the id of the request that has fetched the presented ticket.
     Answered {
         id: u64,
-        presented: Option<u64>,
+        presented: Presented,
         issued: Option<Ticket>,
     },
-    /// The request has no answer: Alice has no ticket to present, or it asks for none.
+    /// The request has no answer: the client has no ticket to present, or it asks for none.
     Skipped {
         id: u64,
     },
@@ -161,6 +196,8 @@ impl Account {
             Account::Alice => "alice",
             Account::Web => "web",
             Account::Tickets => TICKETS,
+            Account::Trust => "krbtgt/LAB@CORP.COM",
+            Account::Db => "db",
         }
     }
 
@@ -197,6 +234,7 @@ impl Display for Task {
             Task::Restore => f.write_str("restore"),
             Task::Set(account, status) => write!(f, "set {account} {status}"),
             Task::Kadmin(account, call) => write!(f, "kadmin {account} {call}"),
+            Task::AllowDelegation(is_allowed) => write!(f, "allow-delegation {is_allowed}"),
         }
     }
 }
@@ -221,6 +259,9 @@ impl Display for Action {
             Action::Ask { age, wish } => write!(f, "ask {age}{wish}"),
             Action::Renew { age } => write!(f, "renew {age}"),
             Action::Validate { age } => write!(f, "validate {age}"),
+            Action::Visit { secret, wish } => write!(f, "visit {secret}{wish}"),
+            Action::ServiceLogin(secret) => write!(f, "service-login {secret}"),
+            Action::Delegate { age } => write!(f, "delegate {age}"),
             Action::Edit(account) => write!(f, "edit {account}"),
             Action::Rotate => f.write_str("rotate"),
         }
@@ -241,8 +282,8 @@ impl Display for Wish {
 
 impl Display for Ticket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Ticket { service, key: (secret, version), start, end, .. } = self;
-        write!(f, "{service} {secret} v{version} {start}..{end}")?;
+        let Ticket { holder, service, key: (secret, version), start, end, .. } = self;
+        write!(f, "{holder} to {service} {secret} v{version} {start}..{end}")?;
         if let Some(last) = self.renew_until {
             write!(f, "..{last}")?;
         }
@@ -264,7 +305,8 @@ impl Display for Indication {
                     Some(ticket) => write!(f, "#{id} {ticket}")?,
                     None => write!(f, "#{id} refused")?,
                 }
-                presented.iter().try_for_each(|earlier| write!(f, " for #{earlier}"))
+                let mut all = presented.own.iter().chain(&presented.evidence);
+                all.try_for_each(|earlier| write!(f, " for #{earlier}"))
             }
         }
     }

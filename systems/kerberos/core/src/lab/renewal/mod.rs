@@ -3,6 +3,9 @@
 //! their accounts. He uses this program's protocol and that of `kadmin`, which also renames. The
 //! nodes meanwhile edit the same records in both protocols, and change the master key.
 //!
+//! Carol comes from another realm, while the administrator changes the trust. The service `web`
+//! acts for Alice at `db`, while he grants and withdraws that right.
+//!
 //! n0 stands for the replicated database. Every other node is the [`Kdc`] that is served. Each
 //! answer must be that of a reference, with the same key, times and validity.
 //!
@@ -11,6 +14,7 @@
 mod administrator;
 mod calls;
 mod chore;
+mod clients;
 mod exhibit;
 mod front;
 mod interface;
@@ -33,6 +37,10 @@ named! {
         IgnoresRemovals,
         /// A node writes a record although it may have changed since the read.
         WritesBlindly,
+        /// A node falls back on its copy of a trust that the database no longer has.
+        KeepsTrusts,
+        /// A node keeps the record of a service that has delegated, until its keys change.
+        KeepsDelegations,
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{NodeId, NodeSet};
 use monitors::Monitor;
 
-use super::interface::{Action, Indication, Request, Ticket, time};
-use super::reference::Accounts;
+use super::interface::{Action, Indication, Presented, Request, Ticket, time};
+use super::reference::{Accounts, Issued};
 
 /// Checks that the reference gives each answer at some moment between the request and the answer.
 /// Only tasks change the accounts, and each does so at once, so that is linearizability.
@@ -18,9 +18,9 @@ pub struct Answers {
     tasks: BTreeMap<u64, bool>,
     /// Each open request, with every state of the accounts since it began.
     open: BTreeMap<u64, (Action, Vec<Accounts>)>,
-    /// The ticket of each request, and the Alices who may have fetched it. A login that overlaps
-    /// a removal has several.
-    tickets: BTreeMap<u64, (Ticket, BTreeSet<u64>)>,
+    /// The ticket of each request, in each way in which it may have been issued. A login that
+    /// overlaps a removal has several.
+    tickets: BTreeMap<u64, BTreeSet<Issued>>,
 }
 
 impl Monitor<Request, Indication> for Answers {
@@ -65,32 +65,45 @@ impl Answers {
     fn compare(
         &mut self,
         id: u64,
-        presented: Option<u64>,
+        presented: Presented,
         issued: Option<Ticket>,
     ) -> Result<(), String> {
         let (action, states) = self.open.remove(&id).ok_or("no second response")?;
-        let candidates = match presented.and_then(|earlier| self.tickets.get(&earlier)) {
-            Some((ticket, holders)) => holders.iter().map(|&it| Some((*ticket, it))).collect(),
-            None => vec![None],
-        };
-        let mut holders = BTreeSet::new();
-        let mut is_explained = false;
-        let mut expected = None;
-        for accounts in &states {
-            for &candidate in &candidates {
-                expected = accounts.answer(action, candidate, time(id));
-                if expected == issued {
-                    is_explained = true;
-                    holders.extend(accounts.alice());
+        let mut answers = self.possible_answers(action, &states, presented, time(id));
+        let last = answers.last().copied().flatten();
+        answers.retain(|answer| answer.map(|it| it.ticket) == issued);
+        if answers.is_empty() {
+            return Err(last.map_or("a refusal".into(), |it| it.ticket.to_string()));
+        }
+        if issued.is_some() {
+            self.tickets.insert(id, answers.into_iter().flatten().collect());
+        }
+        Ok(())
+    }
+
+    fn possible_answers(
+        &self,
+        action: Action,
+        states: &[Accounts],
+        presented: Presented,
+        now: i64,
+    ) -> Vec<Option<Issued>> {
+        let ways = |id: Option<u64>| id.into_iter().flat_map(|id| &self.tickets[&id]);
+        let mut answers = Vec::new();
+        for (index, accounts) in states.iter().enumerate() {
+            if presented.own.is_none() {
+                answers.push(accounts.answer(action, None, now));
+            }
+            for &own in ways(presented.own) {
+                if presented.evidence.is_none() {
+                    answers.push(accounts.answer(action, Some(own), now));
+                }
+                for &evidence in ways(presented.evidence) {
+                    let later = states[index..].iter();
+                    answers.extend(later.map(|it| accounts.delegate(it, own, evidence, now)));
                 }
             }
         }
-        if !is_explained {
-            return Err(expected.map_or("a refusal".into(), |ticket| ticket.to_string()));
-        }
-        if let Some(ticket) = issued {
-            self.tickets.insert(id, (ticket, holders));
-        }
-        Ok(())
+        answers
     }
 }

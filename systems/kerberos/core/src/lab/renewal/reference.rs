@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use model::Named;
 
 use super::interface::{
-    Account, Action, Call, DELAY, EXPIRY, LIFE, RENEWABLE_LIFE, Secret, Status, Task, Ticket, Wish,
+    Account, Action, Call, DELAY, EXPIRY, Holder, LIFE, PLAIN, RENEWABLE_LIFE, Secret, Status,
+    Task, Ticket, Wish,
 };
 use crate::database::MAX_SKEW;
 
@@ -26,6 +27,17 @@ struct Record {
     previous_key: Option<(Secret, i64)>,
     is_locked: bool,
     status: Status,
+    may_delegate: bool,
+}
+
+/// A ticket, with the circumstances of its issue that its service cannot see.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct Issued {
+    pub ticket: Ticket,
+    /// The origin of its holder's account. Carol has none.
+    origin: Option<u64>,
+    /// Whether its service can use it to act for its holder.
+    is_evidence: bool,
 }
 
 impl Default for Accounts {
@@ -64,6 +76,10 @@ impl Accounts {
                 Some(record) => record.status = status,
                 None => return false,
             },
+            Task::AllowDelegation(is_allowed) => match self.named.get_mut(&Account::Web) {
+                Some(web) => web.may_delegate = is_allowed,
+                None => return false,
+            },
             Task::Backup => *backup = Some(self.clone()),
             Task::Restore => {
                 let Some(saved) = backup else { return false };
@@ -96,67 +112,132 @@ impl Accounts {
         }
     }
 
-    /// Returns the id of the request that has added today's Alice.
-    pub fn alice(&self) -> Option<u64> {
-        self.named.get(&Account::Alice).map(|it| it.origin)
+    /// Returns the ticket that a client gets, if any. [`delegate`](Accounts::delegate) answers
+    /// [`Action::Delegate`].
+    pub fn answer(&self, action: Action, presented: Option<Issued>, now: i64) -> Option<Issued> {
+        match action {
+            Action::Login { service, secret, wish } => {
+                let alice = self.open(Account::Alice, now)?;
+                let is_proved = !alice.is_locked && alice.key.0 == secret;
+                is_proved.then(|| self.new_ticket(Holder::Alice, service, wish, now))?
+            }
+            Action::ServiceLogin(secret) => {
+                let is_proved = self.open(Account::Web, now)?.key.0 == secret;
+                is_proved.then(|| self.new_ticket(Holder::Web, Account::Tickets, PLAIN, now))?
+            }
+            Action::Visit { secret, wish } => {
+                // Two realms number the versions of their key independently.
+                let trust = self.open(Account::Trust, now)?;
+                let mut keys = [Some(trust.key), trust.previous_key].into_iter().flatten();
+                let is_proved = keys.any(|(known, _)| known == secret);
+                is_proved.then(|| self.new_ticket(Holder::Carol, Account::Web, wish, now))?
+            }
+            _ => self.exchange(action, presented?, now),
+        }
     }
 
-    /// Returns the ticket that Alice gets, if any. A presented ticket comes with the
-    /// [`alice`](Accounts::alice) who has fetched it.
-    pub fn answer(
+    /// Returns the ticket that [`Account::Web`] gets for its client, if any. A node learns the
+    /// client's name from the service's record, so it reads the client in a `later` state.
+    pub fn delegate(
         &self,
-        action: Action,
-        presented: Option<(Ticket, u64)>,
+        later: &Accounts,
+        own: Issued,
+        evidence: Issued,
         now: i64,
-    ) -> Option<Ticket> {
-        let alice = self.named.get(&Account::Alice).filter(|it| it.is_open(now))?;
-        if let Action::Login { service, secret, wish } = action {
-            if alice.is_locked || alice.key.0 != secret {
-                return None;
-            }
-            return self.new_ticket(service, wish, now);
-        }
-        let (old, holder) = presented?;
-        let issuer = self.named.get(&old.service)?;
-        let is_previous = old.service == Account::Tickets && issuer.previous_key == Some(old.key);
-        if holder != alice.origin || (old.key != issuer.key && !is_previous) || now >= old.end {
+    ) -> Option<Issued> {
+        let web = self.named.get(&Account::Web)?;
+        let may_ask = self.accepts(own, now) && own.ticket.has_begun(now) && web.may_delegate;
+        let is_proof = evidence.is_evidence
+            && evidence.ticket.has_begun(now)
+            && web.has_had(evidence.ticket.key);
+        if !may_ask || !is_proof || !later.admits_holder(evidence, now) {
             return None;
         }
-        let is_valid = !old.is_invalid && old.start <= now + MAX_SKEW;
-        if !matches!(action, Action::Ask { .. }) && !issuer.is_open(now) {
+        let mut new = later.new_ticket(evidence.ticket.holder, Account::Db, PLAIN, now)?;
+        new.ticket.end = new.ticket.end.min(own.ticket.end).min(evidence.ticket.end);
+        (now < new.ticket.end).then_some(new)
+    }
+
+    fn exchange(&self, action: Action, presented: Issued, now: i64) -> Option<Issued> {
+        if !self.accepts(presented, now) {
             return None;
         }
-        match action {
+        let old = presented.ticket;
+        let ticket = match action {
             // RFC 4120, 2.2 and 2.4.
             Action::Validate { .. } if old.is_invalid && old.start <= now => {
-                Some(Ticket { key: issuer.key, is_invalid: false, ..old })
+                Ticket { key: self.open(old.service, now)?.key, is_invalid: false, ..old }
             }
             // RFC 4120, 2.3 and 3.3.3.
-            Action::Renew { .. } if is_valid => {
+            Action::Renew { .. } if old.has_begun(now) => {
                 let end = old.renew_until?.min(now + old.end - old.start);
-                (now < end).then_some(Ticket { key: issuer.key, start: now, end, ..old })
+                Ticket { key: self.open(old.service, now)?.key, start: now, end, ..old }
             }
-            Action::Ask { wish, .. } if is_valid => {
-                let new = self.new_ticket(Account::Web, wish, now)?;
-                let end = new.end.min(old.end);
-                let renew_until = new.renew_until.min(old.renew_until);
-                (new.start < end).then_some(Ticket { end, renew_until, ..new })
+            Action::Ask { wish, .. } if old.has_begun(now) => {
+                let mut new = self.new_ticket(old.holder, Account::Web, wish, now)?;
+                new.ticket.end = new.ticket.end.min(old.end);
+                new.ticket.renew_until = new.ticket.renew_until.min(old.renew_until);
+                return (new.ticket.start < new.ticket.end).then_some(new);
             }
-            _ => None,
-        }
+            _ => return None,
+        };
+        // Its service could have forged the old ticket, so the new one is no evidence.
+        (now < ticket.end).then_some(Issued { ticket, is_evidence: false, ..presented })
+    }
+
+    /// Returns whether a ticket's key is known, it has not ended, and its holder may get another.
+    fn accepts(&self, presented: Issued, now: i64) -> bool {
+        let Ticket { service, key, end, .. } = presented.ticket;
+        let opens = |it: &Record| it.key == key || service == Account::Tickets && it.has_had(key);
+        self.named.get(&service).is_some_and(opens)
+            && now < end
+            && self.admits_holder(presented, now)
+    }
+
+    fn admits_holder(&self, presented: Issued, now: i64) -> bool {
+        let record = self.open(presented.ticket.holder.account(), now);
+        record.is_some_and(|it| presented.origin.is_none_or(|origin| origin == it.origin))
+    }
+
+    fn open(&self, account: Account, now: i64) -> Option<&Record> {
+        self.named.get(&account).filter(|it| it.is_open(now))
     }
 
     /// Returns the longest ticket that the policy allows.
-    fn new_ticket(&self, service: Account, wish: Wish, now: i64) -> Option<Ticket> {
+    fn new_ticket(&self, holder: Holder, service: Account, wish: Wish, now: i64) -> Option<Issued> {
+        let record = self.open(service, now)?;
         let start = if wish.is_postdated { now + DELAY } else { now };
-        Some(Ticket {
+        let ticket = Ticket {
+            holder,
             service,
-            key: self.named.get(&service).filter(|it| it.is_open(now))?.key,
+            key: record.key,
             start,
             end: start + LIFE,
             renew_until: wish.is_renewable.then_some(start + RENEWABLE_LIFE),
             is_invalid: wish.is_postdated,
-        })
+        };
+        if holder == Holder::Carol {
+            return Some(Issued { ticket, origin: None, is_evidence: false });
+        }
+        let origin = Some(self.named.get(&holder.account())?.origin);
+        Some(Issued { ticket, origin, is_evidence: record.may_delegate })
+    }
+}
+
+impl Holder {
+    /// Returns the account that decides whether it gets tickets.
+    fn account(self) -> Account {
+        match self {
+            Holder::Alice => Account::Alice,
+            Holder::Web => Account::Web,
+            Holder::Carol => Account::Trust,
+        }
+    }
+}
+
+impl Ticket {
+    fn has_begun(&self, now: i64) -> bool {
+        !self.is_invalid && self.start <= now + MAX_SKEW
     }
 }
 
@@ -168,7 +249,12 @@ impl Record {
             previous_key: None,
             is_locked: false,
             status: Status::Open,
+            may_delegate: false,
         }
+    }
+
+    fn has_had(&self, key: (Secret, i64)) -> bool {
+        self.key == key || self.previous_key == Some(key)
     }
 
     fn is_open(&self, now: i64) -> bool {
