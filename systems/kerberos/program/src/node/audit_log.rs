@@ -65,6 +65,11 @@ impl AuditLog {
         })
     }
 
+    /// Returns whether the last write to one of its files has failed.
+    pub fn is_failing(&self) -> bool {
+        self.all.is_failing || self.changes.is_failing
+    }
+
     /// Appends an event. A full disk loses it, because logins must go on.
     pub fn write(&mut self, event: &Event) {
         let line = Line {

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use commands::system::ReplicatedState;
@@ -12,9 +12,10 @@ use kerberos::audit::Event;
 use kerberos::database::{Command, Database, Query};
 use kerberos::kdc::kadmin::Connection;
 use kerberos::kdc::{Arrival, Derivation, Input, Kdc, Step};
+use model::NodeId;
 use net::Reloading;
 use node::request_queue::lock;
-use node::{Config, Gate};
+use node::{Config, Gate, Histogram};
 use replica::Operation;
 use tokio::sync::{Semaphore, SetOnce};
 use tokio::time::timeout;
@@ -31,7 +32,10 @@ const MAX_DERIVATIONS: usize = 128;
 
 /// A running node.
 pub struct Centre {
+    pub me: NodeId,
     pub realm: String,
+    /// The latencies of the requests of clients. Each takes any number of calls of the database.
+    pub durations: Arc<Histogram>,
     /// The file through which a test moves the clock.
     gate: Option<Arc<Gate>>,
     pub database: ReplicatedState<Database>,
@@ -65,7 +69,9 @@ impl Centre {
         kdc.set_dictionary(files.dictionary.lines().map(str::trim));
         kdc.set_trust_paths(settings.trust_paths.clone());
         Ok(Centre {
+            me: config.me,
             realm: settings.realm.clone(),
+            durations: Arc::default(),
             gate: config.gate.clone(),
             database,
             is_founded: SetOnce::new(),
@@ -89,8 +95,14 @@ impl Centre {
         time
     }
 
+    /// Returns whether the audit log loses its entries.
+    pub fn is_audit_failing(&self) -> bool {
+        lock(&self.audit_log).is_failing()
+    }
+
     /// Returns the response to a request, if it gets one.
     pub async fn respond(&self, request: Bytes, arrival: Arrival) -> Option<Vec<u8>> {
+        let began = Instant::now();
         self.apply_acl();
         let (mut exchange, mut step) = self.kdc().begin(request, arrival);
         loop {
@@ -98,6 +110,9 @@ impl Centre {
                 ControlFlow::Continue(input) => step = self.kdc().advance(&mut exchange, input),
                 ControlFlow::Break(response) => {
                     self.audit(exchange.event());
+                    if response.is_some() {
+                        self.durations.add(began.elapsed());
+                    }
                     return response;
                 }
             }
@@ -106,6 +121,7 @@ impl Centre {
 
     /// Returns the reply to a message of `kadmin`, unless its connection must end.
     pub async fn call(&self, client: &mut Connection, message: Bytes, now: i64) -> Option<Vec<u8>> {
+        let began = Instant::now();
         self.acl.iter().for_each(|acl| acl.file.refresh());
         self.apply_acl();
         let mut step = client.begin(&self.kdc(), message, now);
@@ -114,6 +130,9 @@ impl Centre {
                 ControlFlow::Continue(input) => step = client.advance(&self.kdc(), input),
                 ControlFlow::Break(reply) => {
                     self.audit(client.event());
+                    if reply.is_some() {
+                        self.durations.add(began.elapsed());
+                    }
                     return reply;
                 }
             }

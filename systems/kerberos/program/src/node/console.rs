@@ -1,14 +1,17 @@
-//! The figures of the console, and its page with the principals. That needs the console's password.
+//! The figures and the troubles that the console shows, and its page with the principals. That
+//! needs the console's password.
 
 use std::sync::Arc;
 
 use kerberos::MasterKey;
+use kerberos::account::Record;
+use kerberos::account::attribute::REQUIRES_HW_AUTH;
 use kerberos::database::{Query, Reply};
 use kerberos::password_policy::PasswordPolicy;
-use kerberos::principal::{Principal, is_built_in};
+use kerberos::principal::{Principal, is_built_in, ticket_service};
 use node::admin::Measure::Replicated;
 use node::admin::console::{escape, table};
-use node::admin::{Page, Profile};
+use node::admin::{Finding, Inspection, Page, Profile, Severity};
 use replica::Operation;
 
 use super::centre::Centre;
@@ -20,7 +23,7 @@ const SHOWN: usize = 100;
 
 pub const PROFILE: Profile = Profile::new(
     &[
-        ("Principals", Replicated("kerberos_principals")),
+        ("Principals and policies", Replicated("kerberos_principals")),
         ("Logins", Replicated("kerberos_logins")),
         ("Wrong passwords", Replicated("kerberos_wrong_passwords")),
         ("Lockouts", Replicated("kerberos_lockouts")),
@@ -29,11 +32,47 @@ pub const PROFILE: Profile = Profile::new(
     &[],
 );
 
+/// Returns the search for the problems that a healthy database does not rule out.
+pub fn inspection(centre: Arc<Centre>, settings: &Settings) -> Inspection {
+    let masters = master_keys(settings);
+    Box::new(move || {
+        let (centre, masters) = (centre.clone(), masters.clone());
+        Box::pin(async move {
+            let mut findings = Vec::from_iter(closed_realm(&centre, &masters).await);
+            if centre.is_audit_failing() {
+                let summary = format!("{} cannot write its audit log.", centre.me);
+                let advice = "It serves on, and records nothing. The log has the reason:";
+                let command = "journalctl -u synod-kerberos -g 'has a gap'";
+                findings.push(Finding::new(Severity::Warning, summary).suggest(advice, command));
+            }
+            findings
+        })
+    })
+}
+
+/// Reports a ticket-granting service that is disabled or has expired.
+async fn closed_realm(centre: &Centre, masters: &[MasterKey]) -> Option<Finding> {
+    if !centre.is_founded.initialized() {
+        return None;
+    }
+    let name = ticket_service(&centre.realm);
+    let read = Operation::LocalRead(Query::Get(vec![name.clone()]));
+    let Ok(Reply::Principals(mut found)) = centre.database.execute(read).await else { return None };
+    let account = open(masters, &name, &found.pop()??)?.account;
+    let (state, flag) = if account.is_disabled() {
+        ("is disabled", "--disabled false")
+    } else if account.is_expired(centre.clock().seconds) {
+        ("has expired", "--expires never")
+    } else {
+        return None;
+    };
+    let finding = Finding::new(Severity::Critical, format!("{name} {state}, so kinit fails."));
+    Some(finding.suggest("As an administrator:", format!("synod-kerberos modify {name} {flag}")))
+}
+
 /// Returns the page. Its query has the name of the `first` principal to list.
 pub fn page(centre: Arc<Centre>, settings: &Settings) -> Page {
-    let files = &settings.files;
-    let masters: Arc<[MasterKey]> =
-        [&files.master].into_iter().chain(&files.next_master).cloned().collect();
+    let masters = master_keys(settings);
     let render = move |query: &str| {
         let mut parameters = form_urlencoded::parse(query.as_bytes());
         let first = parameters.find(|(key, _)| key == "first").unwrap_or_default().1.into_owned();
@@ -41,6 +80,14 @@ pub fn page(centre: Arc<Centre>, settings: &Settings) -> Page {
         Box::pin(async move { html(&centre, &masters, &first).await }) as _
     };
     Page { name: "principals", render: Box::new(render) }
+}
+
+fn master_keys(Settings { files, .. }: &Settings) -> Arc<[MasterKey]> {
+    [&files.master].into_iter().chain(&files.next_master).cloned().collect()
+}
+
+fn open(masters: &[MasterKey], name: &str, principal: &Principal) -> Option<Record> {
+    masters.iter().find_map(|master| master.open_record(name, principal))
 }
 
 async fn html(centre: &Centre, masters: &[MasterKey], first: &str) -> String {
@@ -84,12 +131,15 @@ async fn read(centre: &Centre, first: &str) -> Option<Vec<(String, Principal)>> 
 }
 
 fn row(name: &str, principal: &Principal, masters: &[MasterKey], now: i64) -> Vec<String> {
-    let record = masters.iter().find_map(|master| master.open_record(name, principal));
+    let record = open(masters, name, principal);
+    let lacks_keys = record.as_ref().is_some_and(|record| record.keys.is_empty());
     let account = record.map(|record| record.account);
     let (tone, state) = match &account {
         None => ("critical", "under another master key"),
         Some(account) if account.is_disabled() => ("notice", "disabled"),
         Some(account) if account.is_expired(now) => ("notice", "expired"),
+        Some(_) if lacks_keys => ("warning", "has no keys"),
+        Some(account) if account.has(REQUIRES_HW_AUTH) => ("warning", "needs a hardware token"),
         Some(_) if principal.is_locked(now) => ("warning", "locked"),
         Some(account) if account.needs_new_password(now) => ("warning", "needs a new password"),
         Some(_) => ("passing", "active"),
@@ -101,11 +151,18 @@ fn row(name: &str, principal: &Principal, masters: &[MasterKey], now: i64) -> Ve
         ("admin", principal.rights.is_admin),
         ("login-only", principal.rights.is_login_only),
     ];
+    let keys = if lacks_keys {
+        "none"
+    } else if principal.has_password {
+        "password"
+    } else {
+        "random"
+    };
     vec![
         escape(name),
         format!("<span class='state {tone}'>{state}</span>"),
         failures.to_string(),
-        if principal.has_password { "password" } else { "random" }.into(),
+        keys.into(),
         principal.version.to_string(),
         if account.expires == 0 { "never".into() } else { dates::format(account.expires.into()) },
         escape(&account.policy.unwrap_or_default()),

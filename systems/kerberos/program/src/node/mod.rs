@@ -90,6 +90,16 @@ impl System for Kerberos {
         Some(console::page(centre.clone(), &self.settings()))
     }
 
+    fn extend_console(
+        &self,
+        content: &mut node::admin::Content,
+        _: &upgrade::Node,
+        centre: &Arc<Centre>,
+    ) {
+        content.durations = Some(centre.durations.clone());
+        content.inspect = Some(console::inspection(centre.clone(), &self.settings()));
+    }
+
     fn refusal(reason: &str) -> Vec<u8> {
         frame(&error_message("", Refusal::new(code::SVC_UNAVAILABLE, reason), now(), None))
     }

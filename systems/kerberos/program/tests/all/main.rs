@@ -2,6 +2,7 @@
 
 mod cluster;
 mod commands;
+mod console;
 mod keytabs;
 mod stored;
 mod support;
