@@ -7,7 +7,7 @@ use gfs_names::inodes::sharing::Summary;
 use nfs::exports::{Exports, Options};
 use node::admin::Measure::Sum;
 use node::admin::console::{escape, table};
-use node::admin::{Alert, Page, Profile, Severity};
+use node::admin::{Alert, Page, Profile, Severity, SurveyCache, Window};
 
 use crate::driver::Driver;
 use crate::holders;
@@ -40,12 +40,15 @@ pub fn exports_page(driver: Arc<Driver>) -> Page {
 }
 
 /// Returns the page with the clients of all gateways. GFS logs each listing as a change, so the
-/// overview must not show it.
+/// overview must not show it, and all browsers share one.
 pub fn clients_page(driver: Arc<Driver>) -> Page {
+    let last = Arc::new(SurveyCache::default());
     let render = move |_: &str| {
-        let driver = driver.clone();
-        let listing = tokio::task::spawn_blocking(move || clients(&driver));
-        Box::pin(async move { listing.await.unwrap_or_default() }) as _
+        let (driver, last) = (driver.clone(), last.clone());
+        let listing = async move {
+            tokio::task::spawn_blocking(move || clients(&driver)).await.unwrap_or_default()
+        };
+        Box::pin(async move { last.get_or_run(Window::from_query(""), listing).await }) as _
     };
     Page { name: "clients", render: Box::new(render) }
 }

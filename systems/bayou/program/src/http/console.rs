@@ -93,7 +93,7 @@ fn unreached_peers(folder: &Folder, status: &api::Status) -> Vec<Finding> {
     if status.tentative > 0 && !peers.is_empty() && peers.values().all(Option::is_some) {
         let summary = "This replica reaches none of its peers, so its writes stay tentative.";
         let advice = "Reads and writes go on. Until a peer has the writes, this may be their only \
-            copy. Start the peers, or repair the network.";
+            copy. The next lines say why each peer has failed.";
         findings.push(Finding::new(Warning, summary).advise(advice));
     }
     for (url, error) in peers {
