@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use super::realm::{ENCTYPES, Realm, SERVICE, refuses, shows};
-use super::{services, site};
+use super::{logins, services, site};
 use crate::install;
 use crate::process::{Run, command};
 use crate::system::Check;
@@ -36,6 +36,8 @@ pub const CHECKS: &[Check] = &[
         about: "psql to Spanner, and curl to WebHDFS",
         run: services::log_in,
     },
+    Check { name: "openssh", about: "ssh logs in to sshd with GSS-API", run: logins::openssh },
+    Check { name: "postgres", about: "psql logs in to PostgreSQL", run: logins::postgres },
     Check { name: "chaos", about: "real processes under faults, while keys change", run: chaos },
 ];
 

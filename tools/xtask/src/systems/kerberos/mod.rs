@@ -3,6 +3,7 @@
 mod bench;
 mod checks;
 mod differential;
+mod logins;
 mod realm;
 mod services;
 mod site;

@@ -42,15 +42,19 @@ pub fn mit_server(name: &str) -> Result<PathBuf> {
 fn mit_servers() -> Result<PathBuf> {
     // This package brings the libraries of MIT.
     install::debian("kadmin", "krb5-user")?;
-    let folder = kept_folder("mit-servers")?;
+    unpack("mit-servers", "krb5-kdc krb5-admin-server libverto1 libverto-libev1 libev4")
+}
+
+/// Unpacks packages of Debian into a kept directory, and returns that. It has a link `libraries`.
+pub fn unpack(name: &str, packages: &str) -> Result<PathBuf> {
+    let folder = kept_folder(name)?;
     if !folder.join("libraries").exists() {
         let unpack = r#"set -e
             apt-get -qq download $0 || { apt-get -qq update; apt-get -qq download $0; }
             for package in *.deb; do dpkg -x "$package" .; done
             ln -s usr/lib/*-linux-gnu* libraries"#;
-        let packages = "krb5-kdc krb5-admin-server libverto1 libverto-libev1 libev4";
         let unpacked = command("sh", "-c").args([unpack, packages]).current_dir(&folder).read();
-        unpacked.context("cannot unpack MIT's servers, which need Debian")?;
+        unpacked.with_context(|| format!("cannot unpack {packages}, which needs Debian"))?;
     }
     Ok(folder)
 }
