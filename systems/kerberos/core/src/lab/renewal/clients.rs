@@ -34,8 +34,8 @@ struct Held {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Attempt {
     pub request: TicketRequest,
-    pub action: Action,
     pub presented: Presented,
+    action: Action,
     service: Account,
 }
 
@@ -92,9 +92,9 @@ impl Clients {
         Some(ticket)
     }
 
-    /// Returns the newest ticket, with the action that has fetched it.
-    pub fn newest(&self) -> Option<(Action, Ticket)> {
-        self.0.last().map(|it| (it.action, it.ticket))
+    /// Returns the action that has fetched the newest ticket.
+    pub fn newest(&self) -> Option<Action> {
+        self.0.last().map(|it| it.action)
     }
 
     fn choose(&self, age: u8, suits: impl Fn(&Held) -> bool) -> Option<&Held> {

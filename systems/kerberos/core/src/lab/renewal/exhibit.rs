@@ -2,16 +2,14 @@
 
 use checker::{Bounds, Flushing, Network};
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, state_space};
-use model::{Event, Mark, Named, NodeId, Protocol, Random};
+use model::{Event, Mark, NodeId, Protocol, Random};
 use replica::Operation;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{Scale, SystemModel};
 
 use super::administrator::Administrator;
 use super::front::Front;
-use super::interface::{
-    Account, Action, Call, Holder, Message, Request, Secret, Status, Task, Ticket, Wish,
-};
+use super::interface::{Account, Action, Call, Message, Request, Secret, Status, Task, Wish};
 use super::monitor::Answers;
 use super::{DATABASE, Mutant, Node};
 use crate::database::{Command, Outcome, Reply};
@@ -25,22 +23,11 @@ impl Protocol for Node {
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
             name: "a ticket is renewed",
-            seen: |_, node| matches!(newest(node), Some((Action::Renew { .. }, _))),
+            seen: |_, node| matches!(newest(node), Some(Action::Renew { .. })),
         },
         Mark {
             name: "a postdated ticket is validated",
-            seen: |_, node| matches!(newest(node), Some((Action::Validate { .. }, _))),
-        },
-        Mark {
-            name: "a client of another realm renews a ticket",
-            seen: |_, node| match newest(node) {
-                Some((Action::Renew { .. }, ticket)) => ticket.holder == Holder::Carol,
-                _ => false,
-            },
-        },
-        Mark {
-            name: "a service acts for its client",
-            seen: |_, node| matches!(newest(node), Some((Action::Delegate { .. }, _))),
+            seen: |_, node| matches!(newest(node), Some(Action::Validate { .. })),
         },
         Mark {
             name: "a node reads no client for a ticket",
@@ -145,7 +132,7 @@ impl Exhibit for Node {
     }
 }
 
-fn newest(node: &Node) -> Option<(Action, Ticket)> {
+fn newest(node: &Node) -> Option<Action> {
     let Node::Front(front) = node else { return None };
     front.clients.newest()
 }

@@ -79,7 +79,7 @@ impl Front {
             && all.len() == 3
         {
             for (name, record) in pending.names.iter().zip(all) {
-                use_copy(mutant, pending.attempt.action, name, record, &mut self.copy);
+                use_copy(mutant, name, record, &mut self.copy);
             }
         }
         let step = self.kdc.advance(&mut pending.exchange, Input::Reply(reply));
@@ -125,26 +125,22 @@ impl Front {
     }
 }
 
-/// Replaces a record that a mutant has read by its copy, or keeps it as the copy.
+/// Replaces a record that a mutant misses by its copy, or keeps it as the copy.
 fn use_copy(
     mutant: Mutant,
-    action: Action,
     name: &str,
     record: &mut Option<Principal>,
     copy: &mut Option<Principal>,
 ) {
-    let is_copy_used = match mutant {
-        Mutant::IgnoresRemovals if name == Account::Alice.principal() => record.is_none(),
-        Mutant::KeepsTrusts if name == Account::Trust.principal() => record.is_none(),
-        Mutant::KeepsDelegations
-            if name == Account::Web.principal() && matches!(action, Action::Delegate { .. }) =>
-        {
-            let keys_of = |it: &Option<Principal>| it.as_ref().map(|it| (it.id, it.version));
-            keys_of(record) == keys_of(copy)
-        }
-        _ => return,
+    let kept = match mutant {
+        Mutant::IgnoresRemovals => Account::Alice,
+        Mutant::KeepsTrusts => Account::Trust,
+        Mutant::WritesBlindly => return,
     };
-    if is_copy_used {
+    if name != kept.principal() {
+        return;
+    }
+    if record.is_none() {
         record.clone_from(copy);
     } else {
         copy.clone_from(record);

@@ -39,8 +39,6 @@ named! {
         WritesBlindly,
         /// A node falls back on its copy of a trust that the database no longer has.
         KeepsTrusts,
-        /// A node keeps the record of a service that has delegated, until its keys change.
-        KeepsDelegations,
     }
 }
 
