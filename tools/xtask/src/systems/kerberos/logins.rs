@@ -17,8 +17,8 @@ use crate::install;
 use crate::process::{Run, command};
 use crate::systems::spanner;
 
-/// The user and the group `nobody`.
-const NOBODY: u32 = 65_534;
+/// The user and the group `daemon`. `sshd` refuses `nobody`, whose account systemd reports locked.
+const DAEMON: u32 = 1;
 
 /// The client's settings. It starts `sshd` as inetd would, so that no port is open.
 const SSH_CONFIG: &str = "\
@@ -30,7 +30,7 @@ UserKnownHostsFile /dev/null
 GlobalKnownHostsFile /dev/null
 ";
 
-/// The server's settings. The shell of `nobody` runs no command, so the session is one of SFTP.
+/// The server's settings. The shell of `daemon` runs no command, so the session is one of SFTP.
 const SSHD_CONFIG: &str = "\
 GSSAPIAuthentication yes
 GSSAPIKeyExchange yes
@@ -60,7 +60,7 @@ pub fn openssh(program: &Path) -> Result<()> {
     let user = machine.command(Path::new("id"), "-un").read()?;
     let user = user.trim();
     machine.enrol(realm, SERVICE, &[user, "stranger"])?;
-    // The kept directory may be closed to `nobody`.
+    // The kept directory may be closed to `daemon`.
     fs::copy(packages.join("usr/sbin/sshd"), folder.join("sshd"))?;
     fs::copy(packages.join("libraries/libwrap.so.0"), folder.join("libwrap.so.0"))?;
     fs::write(folder.join("ssh_config"), SSH_CONFIG)?;
@@ -153,7 +153,7 @@ impl Machine {
         command.env("KRB5CCNAME", format!("FILE:{path}/cache"));
         command.env("KRB5_KTNAME", format!("FILE:{path}/keytab")).env("LD_LIBRARY_PATH", folder);
         if getuid().is_root() {
-            command.uid(NOBODY).gid(NOBODY);
+            command.uid(DAEMON).gid(DAEMON);
         }
         command
     }
@@ -162,7 +162,7 @@ impl Machine {
 /// Gives a file to the user of [`Machine::command`].
 fn hand_over(path: &Path) -> Result<()> {
     if getuid().is_root() {
-        std::os::unix::fs::chown(path, Some(NOBODY), Some(NOBODY))?;
+        std::os::unix::fs::chown(path, Some(DAEMON), Some(DAEMON))?;
     }
     Ok(())
 }
