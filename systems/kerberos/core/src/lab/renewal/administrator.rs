@@ -43,7 +43,9 @@ impl Administrator {
         let ticket = login.finish(&response, None).expect("Bob knows his password.");
         let kadmin = Kadmin::connect(&mut centre, "bob", &ticket, 0).expect("Bob has a ticket.");
         let guesser = realm::client("alice");
-        Administrator { centre, bob, ticket, kadmin, guesser, backup: Bytes::new() }
+        let mut new = Administrator { centre, bob, ticket, kadmin, guesser, backup: Bytes::new() };
+        assert!(new.perform(Task::AllowDelegation(true)), "Bob is an administrator.");
+        new
     }
 
     /// Carries out a task. Returns whether the KDC has accepted it.
@@ -63,6 +65,11 @@ impl Administrator {
             Task::Guess => return self.guess(),
             Task::Unlock => Request::Unlock(Account::Alice.principal().into()),
             Task::Set(account, status) => Request::Modify(account.principal().into(), set(status)),
+            Task::AllowDelegation(is_allowed) => {
+                let list = if is_allowed { vec![Account::Db.principal().into()] } else { vec![] };
+                let change = Modification { delegates_to: Some(list), ..Modification::default() };
+                Request::Modify(Account::Web.principal().into(), change)
+            }
             Task::Backup => Request::Backup(String::new()),
             Task::Restore => Request::Restore(self.backup.clone()),
             Task::Kadmin(account, call) => {
