@@ -43,7 +43,9 @@ impl Administrator {
         let ticket = login.finish(&response, None).expect("Bob knows his password.");
         let kadmin = Kadmin::connect(&mut centre, "bob", &ticket, 0).expect("Bob has a ticket.");
         let guesser = realm::client("alice");
-        Administrator { centre, bob, ticket, kadmin, guesser, backup: Bytes::new() }
+        let mut new = Administrator { centre, bob, ticket, kadmin, guesser, backup: Bytes::new() };
+        assert!(new.perform(Task::AllowDelegation(true)), "Bob is an administrator.");
+        new
     }
 
     /// Carries out a task. Returns whether the KDC has accepted it.

@@ -35,7 +35,7 @@ struct Held {
 pub struct Attempt {
     pub request: TicketRequest,
     pub presented: Presented,
-    action: Action,
+    pub action: Action,
     service: Account,
 }
 

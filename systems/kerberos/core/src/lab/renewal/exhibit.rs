@@ -9,7 +9,9 @@ use simulator::{Scale, SystemModel};
 
 use super::administrator::Administrator;
 use super::front::Front;
-use super::interface::{Account, Action, Call, Message, Request, Secret, Status, Task, Wish};
+use super::interface::{
+    Account, Action, Call, Message, PLAIN, Request, Secret, Status, Task, Wish,
+};
 use super::monitor::Answers;
 use super::{DATABASE, Mutant, Node};
 use crate::database::{Command, Outcome, Reply};
@@ -28,6 +30,10 @@ impl Protocol for Node {
         Mark {
             name: "a postdated ticket is validated",
             seen: |_, node| matches!(newest(node), Some(Action::Validate { .. })),
+        },
+        Mark {
+            name: "a service acts for its client",
+            seen: |_, node| matches!(newest(node), Some(Action::Delegate { .. })),
         },
         Mark {
             name: "a node reads no client for a ticket",
@@ -79,7 +85,7 @@ impl Exhibit for Node {
         states: &[state_space!(nodes = 2, states = 205)],
         runs: &[("*", 200)],
         sizes: &[3],
-        sound: 10,
+        sound: 30,
         ..Pinned::USUAL
     };
 
@@ -161,7 +167,7 @@ fn draw_task(random: &mut Random) -> Task {
         28 => Task::Kadmin(account, Call::PurgeKeys),
         29 => Task::Kadmin(account, Call::RenameAway),
         30..32 => Task::Kadmin(account, Call::RenameBack),
-        32..36 => Task::AllowDelegation(random.chance(2, 3)),
+        32..36 => Task::AllowDelegation(random.chance(1, 2)),
         _ => draw_change_of_trust(random),
     }
 }
@@ -180,16 +186,17 @@ fn draw_change_of_trust(random: &mut Random) -> Task {
 fn draw_action(random: &mut Random) -> Action {
     let wish = Wish { is_renewable: random.chance(3, 4), is_postdated: random.chance(1, 3) };
     let age = random.below(AGES) as u8;
-    match random.below(37) / 2 {
+    match random.below(45) / 2 {
         0..2 => Action::Login { service: Account::Tickets, secret: draw_secret(random), wish },
         2 => Action::Login { service: Account::Web, secret: draw_secret(random), wish },
         3..5 => Action::Ask { age, wish },
         5..8 => Action::Renew { age },
         8..10 => Action::Validate { age },
         10..13 => Action::Edit(draw_account(random)),
-        13 => Action::Visit { secret: draw_secret(random), wish },
-        14..16 => Action::ServiceLogin(draw_secret(random)),
-        16..18 => Action::Delegate { age },
+        13..15 => Action::Visit { secret: draw_secret(random), wish },
+        15..18 => Action::ServiceLogin(draw_secret(random)),
+        18 => Action::Login { service: Account::Web, secret: Secret::Usual, wish: PLAIN },
+        19..22 => Action::Delegate { age },
         _ => Action::Rotate,
     }
 }

@@ -73,13 +73,11 @@ impl Front {
             return self.take_chore(id, next, out);
         }
         let Some(pending) = self.open.get_mut(&id) else { return };
-        // Only a request with a ticket reads three records.
         if let Some(mutant) = self.mutant
             && let Reply::Principals(all) = &mut reply
-            && all.len() == 3
         {
             for (name, record) in pending.names.iter().zip(all) {
-                use_copy(mutant, name, record, &mut self.copy);
+                use_copy(mutant, pending.attempt.action, name, record, &mut self.copy);
             }
         }
         let step = self.kdc.advance(&mut pending.exchange, Input::Reply(reply));
@@ -125,24 +123,32 @@ impl Front {
     }
 }
 
-/// Replaces a record that a mutant misses by its copy, or keeps it as the copy.
+/// Replaces a record that a mutant has read by its copy, or keeps it as the copy.
 fn use_copy(
     mutant: Mutant,
+    action: Action,
     name: &str,
     record: &mut Option<Principal>,
     copy: &mut Option<Principal>,
 ) {
-    let kept = match mutant {
-        Mutant::IgnoresRemovals => Account::Alice,
-        Mutant::KeepsTrusts => Account::Trust,
+    let keys_of = |it: &Option<Principal>| it.as_ref().map(|it| (it.id, it.version));
+    let (kept, is_replaced, is_used) = match mutant {
+        Mutant::IgnoresRemovals => {
+            (Account::Alice, record.is_some(), !matches!(action, Action::Login { .. }))
+        }
+        Mutant::KeepsTrusts => (Account::Trust, record.is_some(), true),
+        Mutant::KeepsDelegations => {
+            let has_new_keys = keys_of(record) != keys_of(copy);
+            (Account::Web, has_new_keys, matches!(action, Action::Delegate { .. }))
+        }
         Mutant::WritesBlindly => return,
     };
     if name != kept.principal() {
         return;
     }
-    if record.is_none() {
-        record.clone_from(copy);
-    } else {
+    if is_replaced {
         copy.clone_from(record);
+    } else if is_used {
+        record.clone_from(copy);
     }
 }

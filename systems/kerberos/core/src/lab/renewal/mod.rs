@@ -39,6 +39,8 @@ named! {
         WritesBlindly,
         /// A node falls back on its copy of a trust that the database no longer has.
         KeepsTrusts,
+        /// A node decides on delegation by its copy of the service, until that has new keys.
+        KeepsDelegations,
     }
 }
 

@@ -43,7 +43,9 @@ pub struct Issued {
 impl Default for Accounts {
     fn default() -> Accounts {
         let named = Account::ALL.iter().map(|&it| (it, Record::new(0, Secret::Usual))).collect();
-        Accounts { named, renamed: BTreeMap::new() }
+        let mut accounts = Accounts { named, renamed: BTreeMap::new() };
+        accounts.perform(0, Task::AllowDelegation(true), &mut None);
+        accounts
     }
 }
 
