@@ -398,16 +398,16 @@ impl<V: Value> Zab<V> {
         self.leave_if_removed(out);
     }
 
-    /// Returns everything but the setup, which is the same in all states of a run.
-    fn state(&self) -> ([u64; 4], Option<NodeId>, History, &Role, &Log<V>, &Option<Silence>) {
+    /// Returns the state of the protocol. The setup is the same in all states of a run.
+    fn state(&self) -> ([u64; 4], Option<NodeId>, History, &Role, &Log<V>) {
         let numbers = [self.accepted_epoch, self.current_epoch, self.commit, self.saved_commit];
-        (numbers, self.promised_to, self.lost, &self.role, &self.log, &self.silence)
+        (numbers, self.promised_to, self.lost, &self.role, &self.log)
     }
 }
 
 impl<V: Value> PartialEq for Zab<V> {
     fn eq(&self, other: &Self) -> bool {
-        self.state() == other.state()
+        self.state() == other.state() && self.silence == other.silence
     }
 }
 
@@ -416,5 +416,6 @@ impl<V: Value> Eq for Zab<V> {}
 impl<V: Value> Hash for Zab<V> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.state().hash(hasher);
+        self.silence.hash(hasher);
     }
 }

@@ -37,7 +37,7 @@ pub struct Named {
 /// The flags that choose new keys.
 #[derive(Args)]
 struct Secret {
-    /// The password. Without one, the keys are random, and `keytab` exports them
+    /// The password [default: random keys, which `keytab` exports]
     #[arg(long, allow_hyphen_values = true)]
     password: Option<String>,
     /// Read the password from the first line of this file, or with - from standard input. Other

@@ -95,10 +95,10 @@ pub struct Serve {
     /// This agent's place in --members
     #[arg(long, hide = true, requires = "members")]
     node: Option<u16>,
-    /// The number that `up` has for its folder. An agent has no use for it
+    /// The number that `up` has for its directory. An agent has no use for it
     #[arg(long, hide = true, requires = "members")]
     cluster: Option<String>,
-    /// A folder whose subfolder `services` counts as --services
+    /// A directory whose subdirectory `services` counts as --services
     #[arg(long, hide = true, requires = "members")]
     data: Option<PathBuf>,
     /// Stop when standard input ends, because the parent process has exited
