@@ -35,6 +35,8 @@ fn follow_changes(program: &Path) -> Result<()> {
     std::fs::write(folder.path().join("source"), SOURCE)?;
     let words = format!("-consul-addr=127.0.0.1:{} -template=source:rendered", mesh.port + 10);
     let mut renderer = command(renderer, &words);
+    // By default it ignores SIGTERM.
+    renderer.arg("-kill-signal=SIGTERM");
     // It would otherwise take the addresses and tokens of Vault and Nomad from its user.
     renderer.env_clear().env("HOME", folder.path()).current_dir(folder.path());
     let mut renderer = renderer.start()?;
