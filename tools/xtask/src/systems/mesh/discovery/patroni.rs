@@ -11,12 +11,12 @@ use super::{Mesh, curl};
 use crate::install;
 use crate::process::{Background, Run, command};
 use crate::system::Check;
-use crate::workspace::kept_folder;
+use crate::systems::spanner;
+use crate::workspace::{folder_of, kept_folder};
 
 const VERSION: &str = "4.1.5";
 
-/// Debian's programs, which every user can run.
-const POSTGRES: &str = "/usr/lib/postgresql/15/bin";
+/// Debian's program, which every user can run.
 const PYTHON: &str = "/usr/bin/python3";
 
 /// The user and the group `nobody`. PostgreSQL refuses to run as root.
@@ -29,7 +29,6 @@ pub const PATRONI: Check = Check {
 };
 
 fn run_with_log(program: &Path) -> Result<()> {
-    install::debian(&format!("{POSTGRES}/postgres"), "postgresql-15")?;
     let folder = tempfile::tempdir()?;
     // The kept directory is in a home, which another user may be unable to read.
     command("cp", "-R").arg(install_patroni()?).arg(folder.path().join("library")).read()?;
@@ -62,7 +61,8 @@ fn fail_over(program: &Path, folder: &Path) -> Result<()> {
 /// Starts Patroni with the agent at a port.
 fn start_member(folder: &Path, name: &str, agent: u16) -> Result<Background> {
     let file = folder.join(format!("{name}.yaml"));
-    fs::write(&file, settings(folder, name, agent).to_string())?;
+    let postgres = (spanner::SYSTEM.peer)()?;
+    fs::write(&file, settings(folder, name, agent, &postgres).to_string())?;
     let log = File::options().create(true).append(true).open(folder.join("log"))?;
     let mut patroni = command(PYTHON, "-m patroni");
     patroni.arg(file).current_dir(folder).stdout(log.try_clone()?).stderr(log);
@@ -74,7 +74,7 @@ fn start_member(folder: &Path, name: &str, agent: u16) -> Result<Background> {
 }
 
 /// Returns the settings of a member. JSON is valid YAML.
-fn settings(folder: &Path, name: &str, agent: u16) -> Value {
+fn settings(folder: &Path, name: &str, agent: u16, postgres: &Path) -> Value {
     let port = ports::reserve(2);
     let [api, database, agent] = [port, port + 1, agent].map(|it| format!("127.0.0.1:{it}"));
     json!({
@@ -83,7 +83,7 @@ fn settings(folder: &Path, name: &str, agent: u16) -> Value {
         "restapi": { "listen": api, "connect_address": api },
         "bootstrap": { "dcs": { "loop_wait": 1 }, "initdb": ["no-sync", { "auth": "trust" }] },
         "postgresql": {
-            "listen": database, "connect_address": database, "bin_dir": POSTGRES,
+            "listen": database, "connect_address": database, "bin_dir": folder_of(postgres),
             "data_dir": folder.join(name), "pgpass": folder.join(format!("{name}.pgpass")),
             "parameters": { "unix_socket_directories": folder, "fsync": "off" },
             "basebackup": ["no-sync", { "checkpoint": "fast" }],
