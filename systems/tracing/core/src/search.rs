@@ -147,10 +147,15 @@ impl Page {
 
     fn join_parts(&mut self, answers: &[Answer]) {
         let traces = core::mem::take(&mut self.unjoined);
+        let is_whole = answers.iter().all(|answer| !answer.is_cut);
         for (trace, export) in otlp::split(&traces, answers.iter().map(|it| &it.bytes[..])) {
             // Of the finished spans, only this one is sure to be a candidate. It stands for all
             // that match, also if a part has changed it so that it does not match itself.
-            let finished = self.anchors.remove(&trace);
+            let finished = self.anchors.get(&trace).copied();
+            // An answer that is cut may lack that span, and so cannot rule it out.
+            if is_whole {
+                self.anchors.remove(&trace);
+            }
             for nominee in self.filter.confirm(&Trace::assemble(&[&export], false, None)) {
                 let key = match finished {
                     Some(key) if !nominee.marks.is_part => key,

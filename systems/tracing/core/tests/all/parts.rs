@@ -7,7 +7,7 @@ use dapper::batch::Batch;
 use dapper::draft::{Draft, export};
 use dapper::fan_out::Answers;
 use dapper::filter::{Attribute, Filter};
-use dapper::limits::MAX_RESULTS;
+use dapper::limits::{MAX_RESULTS, MAX_SPAN_BYTES, MAX_TRACE_BYTES};
 use dapper::operations::Listing;
 use dapper::otlp::Span;
 use dapper::question::{Operation, Question, Rank};
@@ -166,6 +166,26 @@ fn a_search_finds_the_traces_whose_joined_spans_match_each_on_one_page() {
         expected.dedup();
         assert_eq!(cluster.search(&filter, 1 + bits % 5), expected, "{filter:?}");
     }
+}
+
+#[test]
+fn a_late_tag_does_not_hide_a_trace_that_is_too_large_to_join() {
+    let root =
+        Draft { trace: 1, id: 1, service: "a", name: "job", times: (1, 9), ..Draft::default() };
+    let text = "a".repeat(MAX_SPAN_BYTES / 2);
+    let attributes = [("k", text.as_str())];
+    let step = |id| Draft { id, parent: 1, name: "step", attributes: &attributes, ..root };
+    let last_id = (MAX_TRACE_BYTES / text.len()) as u64 + 2;
+    let mut late = Draft { trace: 1, id: 2, attributes: &TAGS[0], ..Draft::default() };
+    late.marks.is_part = true;
+    let mut cluster = Cluster::new();
+    cluster.add(0, &[root]);
+    for id in 2..=last_id {
+        cluster.add(0, &[step(id)]);
+    }
+    cluster.add(0, &[late]);
+    let filter = Filter { name: Some("job".into()), ..Filter::ANY };
+    assert_eq!(cluster.search(&filter, 1), [TraceId(1)]);
 }
 
 #[test]
