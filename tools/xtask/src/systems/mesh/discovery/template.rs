@@ -14,7 +14,7 @@ use crate::workspace::kept_folder;
 const VERSION: &str = "v0.41.1";
 
 pub const TEMPLATE: Check = Check {
-    name: "consul-template",
+    name: "template",
     about: "consul-template follows instances, their health, nodes and keys",
     run: follow_changes,
 };
