@@ -10,32 +10,24 @@ use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::header::{CONNECTION, CONTENT_LENGTH, HeaderValue};
-use hyper::http::request::Parts;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::upgrade::OnUpgrade;
-use hyper::{Method, Request, Response, StatusCode, Version};
+use hyper::{Request, Response, StatusCode, Version};
 use hyper_util::rt::TokioIo;
-use mesh_policy::Outcome;
 use tokio::io::AsyncReadExt;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use crate::download::ResponseBody;
-use crate::exchange::Exchange;
 use crate::half_close::{HalfClose, Tracked};
-use crate::headers::{self, CALLER, Head, UNSENT};
 use crate::incoming::CheckedBody;
-use crate::interim::{Interims, Sink};
-use crate::problem::Problem;
-use crate::routing::{Session, Table};
+use crate::interim::Interims;
+use crate::request::{answer, begin};
+use crate::routing::Session;
 use crate::socket::Socket;
 use crate::splice::{Splice, Spliced};
-use crate::streams::{self, Responder};
 use crate::target::Targets;
-use crate::tunnel::Upgrade;
-use crate::upload::Upload;
-use crate::{MAX_HEAD, WINDOW, lock, trace};
+use crate::{MAX_HEAD, WINDOW, headers, lock, streams};
 
 /// The time in which the head of the next request must arrive. It is longer than clients keep idle
 /// connections (90 s in Go), so they close first.
@@ -44,15 +36,8 @@ const HEAD_TIMEOUT: Duration = Duration::from_secs(120);
 /// How a client of HTTP/2 begins (RFC 9113, 3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// The sender of a request.
-#[derive(Clone, Copy)]
-pub enum Client<'a> {
-    Http1(&'a Http1Client),
-    Http2(&'a Responder),
-}
-
 /// A connection of HTTP/1.1, with the links to its socket.
-pub struct Http1Client {
+struct Http1Client {
     session: Arc<Session>,
     targets: Arc<Mutex<Targets>>,
     half_close: HalfClose,
@@ -146,7 +131,10 @@ impl Http1Client {
         let mut response = {
             let (request, body) = request.into_parts();
             let body = CheckedBody::new(body, version);
-            let mut exchange = begin(&self.session, &table, request, body, Client::Http1(&self));
+            let original = lock(&self.targets).next_original();
+            // RFC 9110, 15.2: a client of HTTP/1.0 gets no interim responses.
+            let interims = (version != Version::HTTP_10).then(|| self.interims.sink());
+            let mut exchange = begin(&self.session, &table, request, body, original, interims);
             answer(&self.session, &mut exchange).await
         };
         self.interims.finish().await;
@@ -181,66 +169,6 @@ impl Http1Client {
             };
         }
     }
-}
-
-/// Checks a request, and translates it for its route.
-pub fn begin<'a>(
-    session: &Arc<Session>,
-    table: &'a Table,
-    mut request: Parts,
-    body: CheckedBody,
-    client: Client<'_>,
-) -> Result<Exchange<'a>, Problem> {
-    let original = match client {
-        Client::Http1(client) => lock(&client.targets).next_original(),
-        Client::Http2(_) => None,
-    };
-    let host = headers::check(&request)?;
-    let route = table.route(host.as_ref())?;
-    headers::count_hop(&mut request);
-    let upgrade = request.extensions.remove::<OnUpgrade>();
-    let is_connect = request.method == Method::CONNECT;
-    let upgrade = upgrade.map(|client| Upgrade { client, session: session.clone(), is_connect });
-    let upload = Upload::of(body, route.settings.retry_buffer);
-    let mut head = Head::new(request, host, upload.as_ref(), &route.settings)?;
-    if let Some(original) = original {
-        head.restore_target(&original)?;
-    }
-    if let Some(name) = &session.caller {
-        head.headers.insert(CALLER, name.clone());
-    }
-    let interims = match client {
-        // RFC 9110, 15.2: a client of HTTP/1.0 gets no interim responses.
-        Client::Http1(_) if head.version == Version::HTTP_10 => None,
-        Client::Http1(client) => Some(client.interims.sink()),
-        Client::Http2(responder) => Some(Sink::Http2(responder.clone())),
-    };
-    let span = trace::request(&route.settings, &head, session.caller.as_ref());
-    Ok(Exchange { route, head, upload, upgrade, interims, span })
-}
-
-/// Returns the response of the service, or else one of the proxy.
-pub async fn answer(
-    session: &Session,
-    exchange: &mut Result<Exchange<'_>, Problem>,
-) -> Response<ResponseBody> {
-    let exchange = match exchange {
-        Ok(exchange) => exchange,
-        Err(problem) => return problem.response(None),
-    };
-    let began = Instant::now();
-    let route = exchange.route;
-    let response = exchange.run().await.unwrap_or_else(|problem| {
-        route.report(problem.error, &problem.why);
-        trace::fail(&mut exchange.span, &problem);
-        let mut response = problem.response(Some(&route.settings.service));
-        if session.caller.is_some() && problem.outcome == Some(Outcome::Unsent) {
-            response.headers_mut().insert(UNSENT, HeaderValue::from_static("1"));
-        }
-        response
-    });
-    route.metrics.count_response(response.status(), began.elapsed());
-    response
 }
 
 /// Returns whether a client speaks HTTP/2, and leaves its input unread.

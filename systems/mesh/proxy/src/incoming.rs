@@ -12,7 +12,7 @@ use hyper::body::{Body, Frame, Incoming, SizeHint};
 use hyper::header::CONTENT_LENGTH;
 use hyper::{HeaderMap, StatusCode, Version};
 
-use crate::streams::Responder;
+use crate::responder::Responder;
 use crate::{BoxError, headers};
 
 type Piece = Option<Result<Frame<Bytes>, BoxError>>;

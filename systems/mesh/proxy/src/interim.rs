@@ -12,7 +12,7 @@ use hyper::header::CONTENT_LENGTH;
 use hyper::{HeaderMap, StatusCode};
 
 use crate::headers::remove_hop_by_hop;
-use crate::streams::Responder;
+use crate::responder::Responder;
 use crate::{MAX_HEAD, lock};
 
 /// The link between the attempts for one client of HTTP/1.1 and its socket.

@@ -8,7 +8,8 @@
 //! | `port`, `socket` | accepts connections, with TLS, and tells the versions of HTTP apart |
 //! | `routing` | the routes of a port, which can change, and who may call them |
 //! | `client` | the requests of one connection of HTTP |
-//! | `streams` | the streams of a client of HTTP/2 |
+//! | `streams`, `responder` | the streams of a client of HTTP/2, and their interim responses |
+//! | `request` | checks a request of either version, and answers it |
 //! | `half_close` | tells a client that has closed its half from one that has left |
 //! | `headers` | what an intermediary removes, adds and refuses (RFC 9110 and 9112) |
 //! | `exchange` | the attempts of one request |
@@ -36,6 +37,8 @@ mod pool;
 mod port;
 mod problem;
 mod relay;
+mod request;
+mod responder;
 mod route;
 mod routing;
 mod socket;

@@ -6,8 +6,8 @@ use std::error::Error;
 use std::future::poll_fn;
 use std::iter::successors;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
-use std::task::{Context, Poll, Waker};
+use std::sync::Arc;
+use std::task::Poll;
 use std::time::SystemTime;
 
 use bytes::Bytes;
@@ -16,15 +16,17 @@ use h2::{Reason, RecvStream, SendStream};
 use hyper::body::Body;
 use hyper::header::{CONNECTION, CONTENT_LENGTH, DATE, HeaderValue, UPGRADE};
 use hyper::http::response::Parts;
-use hyper::{HeaderMap, Request, Response, StatusCode};
+use hyper::{Request, Response, StatusCode};
 use tokio::sync::{Semaphore, oneshot};
 
-use crate::client::{Client, answer, begin};
 use crate::download::ResponseBody;
 use crate::incoming::CheckedBody;
+use crate::interim::Sink;
+use crate::request::{answer, begin};
+use crate::responder::Responder;
 use crate::routing::Session;
 use crate::socket::Socket;
-use crate::{BoxError, CONNECTION_WINDOW, MAX_HEAD, WINDOW, headers, lock};
+use crate::{BoxError, CONNECTION_WINDOW, MAX_HEAD, WINDOW, headers};
 
 /// The most streams on one connection: the default bulkhead.
 const MAX_STREAMS: u32 = 1024;
@@ -32,22 +34,6 @@ const MAX_STREAMS: u32 = 1024;
 /// The most of them that are forwarded and have no response yet. Further ones wait, so that one
 /// client's burst takes only a quarter of that bulkhead.
 const MAX_UNANSWERED: usize = 256;
-
-/// The bytes that a field counts beside its name and its value (RFC 9113, 6.5.2).
-const FIELD_OVERHEAD: usize = 32;
-
-/// The way to the client for the heads of one stream. It closes with the final one.
-#[derive(Clone)]
-pub struct Responder(Arc<Mutex<Option<Unanswered>>>);
-
-struct Unanswered {
-    stream: SendResponse<Bytes>,
-    /// The bytes of its interim responses. `h2` queues them without a limit while the client does
-    /// not read, so those beyond [`MAX_HEAD`] are dropped.
-    interim_bytes: usize,
-    /// The task of the stream, which a reset must wake.
-    task: Waker,
-}
 
 /// Serves a connection to its end. After `closing`, it takes no new streams.
 pub async fn serve(session: Arc<Session>, socket: Socket, mut closing: oneshot::Receiver<()>) {
@@ -73,43 +59,6 @@ pub async fn serve(session: Arc<Session>, socket: Socket, mut closing: oneshot::
     }
 }
 
-impl Responder {
-    fn new(stream: SendResponse<Bytes>) -> Responder {
-        let unanswered = Unanswered { stream, interim_bytes: 0, task: Waker::noop().clone() };
-        Responder(Arc::new(Mutex::new(Some(unanswered))))
-    }
-
-    /// Sends an interim response, unless the final one has left or the stream has been reset.
-    pub fn send_interim(&self, status: StatusCode, headers: HeaderMap) {
-        let Some(unanswered) = &mut *lock(&self.0) else { return };
-        // `h2` would write the head even after its own reset.
-        if unanswered.stream.poll_reset(&mut Context::from_waker(&unanswered.task)).is_ready() {
-            return;
-        }
-        let sizes = headers.iter().map(|(name, value)| name.as_str().len() + value.len());
-        unanswered.interim_bytes += sizes.sum::<usize>() + FIELD_OVERHEAD * (headers.len() + 1);
-        // A stream has at most one 100, and its client may wait for that.
-        if unanswered.interim_bytes > MAX_HEAD && status != StatusCode::CONTINUE {
-            return;
-        }
-        let mut response = Response::new(());
-        *response.status_mut() = status;
-        *response.headers_mut() = headers;
-        // The task of the stream notices if the client has left.
-        _ = unanswered.stream.send_informational(response);
-    }
-
-    fn poll_reset(&self, cx: &mut Context<'_>) -> Poll<()> {
-        let Some(unanswered) = &mut *lock(&self.0) else { return Poll::Ready(()) };
-        unanswered.task.clone_from(cx.waker());
-        unanswered.stream.poll_reset(cx).map(drop)
-    }
-
-    fn close(&self) -> SendResponse<Bytes> {
-        lock(&self.0).take().expect("Only the task of the stream closes it, once.").stream
-    }
-}
-
 /// Forwards one request and its response. A reset by the client cancels both.
 async fn serve_stream(
     session: Arc<Session>,
@@ -124,7 +73,8 @@ async fn serve_stream(
     let answering = async {
         let _turn = turns.acquire().await;
         let table = session.table();
-        let mut exchange = begin(&session, &table, request, body, Client::Http2(&responder));
+        let interims = Some(Sink::Http2(responder.clone()));
+        let mut exchange = begin(&session, &table, request, body, None, interims);
         answer(&session, &mut exchange).await
     };
     let response = tokio::select! {
