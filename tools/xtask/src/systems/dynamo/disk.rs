@@ -55,7 +55,7 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
     for (point, wanted) in [("a tenth of the data", keys / 10), ("all data", keys)] {
         let (rate, errors) = load(&cluster, &options("set"), wanted)?;
         samples.add(name, point, "writes/s", rate);
-        samples.add_detail(name, point, "failed batches", errors as f64);
+        samples.add(name, point, "failed batches", errors as f64);
         samples.add(name, point, "peak MiB of a node in the load", cluster.take_peak_mib()?);
         if round.size.includes("idle checkpoint") {
             let (bytes, seconds) = idle_checkpoint(&cluster)?;
