@@ -105,10 +105,11 @@ impl Setup {
         let state = &replication.state(handle.clone(), own, config);
         let mut serving = std::pin::pin!(serve_clients(system, client_port, &handle, state));
         let console = Admin::new(description, handle.clone(), self.content(system, &handle, state));
-        let answering = answer_questions(system, config, &handle, state, &moves, &console);
+        let answering =
+            node::housekeeping(answer_questions(system, config, &handle, state, &moves, &console));
         let ended = tokio::select! {
             ended = node.run() => ended,
-            never = moves.search() => match never {},
+            never = node::housekeeping(moves.search()) => match never {},
             never = &mut serving => match never {},
             never = answering => match never {},
             never = console.clone().serve(admin_port) => match never {},

@@ -19,8 +19,7 @@ use super::workers::execute;
 /// The time between two looks at the numbers of workers.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The time after which the list is read although those numbers are the same. Each read counts as a
-/// request in the charts.
+/// The time after which the list is read although those numbers are the same.
 const MAX_AGE: Duration = Duration::from_secs(20);
 
 /// The time for which a worker is missed. One that was removed looks the same as a dead one.
@@ -45,7 +44,7 @@ where
     P: Send + 'static,
 {
     let workers = Arc::new(Mutex::new(Workers::default()));
-    tokio::spawn(follow::<M, P>(node.clone(), workers.clone()));
+    tokio::spawn(node::housekeeping(follow::<M, P>(node.clone(), workers.clone())));
     let shared = workers.clone();
     console.workers = Some(Box::new(move || lock(&shared).members()));
     // Otherwise a dead worker stays registered, so one that has left was removed.

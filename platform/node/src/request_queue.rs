@@ -14,6 +14,7 @@ use spans::Context;
 use tokio::sync::{Notify, SetOnce, oneshot};
 
 use crate::histogram::Histogram;
+use crate::housekeeping::is_housekeeping;
 use crate::long_commands::{LongCommands, Observation};
 use crate::traces::TracedCall;
 
@@ -134,6 +135,8 @@ struct Pending<R> {
     first: u64,
     count: usize,
     bytes: usize,
+    /// The number of all requests of clients so far.
+    from_clients: u64,
     /// The number of the next request at each of the last checks for timeouts, oldest first. This
     /// tells the age of requests without reading the clock for each.
     checks: VecDeque<u64>,
@@ -144,12 +147,13 @@ struct PendingRequest<R> {
     bytes: usize,
     submitted: Instant,
     deadline: Option<Instant>,
+    /// Whether it is no [housekeeping](crate::housekeeping()).
+    is_from_client: bool,
 }
 
 impl<O, R> RequestQueue<O, R> {
     /// Creates a queue that wakes the event loop through `waker`.
     pub fn new(waker: mio::Waker) -> RequestQueue<O, R> {
-        let (requests, checks) = (VecDeque::new(), VecDeque::new());
         RequestQueue {
             queued: Mutex::new(Queued {
                 requests: Vec::new(),
@@ -161,7 +165,14 @@ impl<O, R> RequestQueue<O, R> {
             has_requests: Notify::new(),
             has_responses: Notify::new(),
             waker,
-            pending: Mutex::new(Pending { requests, first: 1, count: 0, bytes: 0, checks }),
+            pending: Mutex::new(Pending {
+                requests: VecDeque::new(),
+                first: 1,
+                count: 0,
+                bytes: 0,
+                from_clients: 0,
+                checks: VecDeque::new(),
+            }),
             listener: Mutex::new(None),
             contexts: Mutex::default(),
             is_shared_work: OnceLock::new(),
@@ -259,7 +270,9 @@ impl<O, R> RequestQueue<O, R> {
             return respond(Err(RequestError::Overloaded));
         }
         let submitted = Instant::now();
-        let number = pending.push(PendingRequest { respond, bytes, submitted, deadline });
+        let is_from_client = !is_housekeeping();
+        let number =
+            pending.push(PendingRequest { respond, bytes, submitted, deadline, is_from_client });
         let must_wake = {
             // The other lock is still held, so the numbers in the queue ascend.
             let mut queued = lock(&self.queued);
@@ -332,18 +345,17 @@ impl<O, R> RequestQueue<O, R> {
         lock(&self.pending).count as u64
     }
 
-    /// Returns the number of requests that were accepted.
+    /// Returns the number of clients' requests that were accepted.
     pub fn submitted(&self) -> u64 {
-        let pending = lock(&self.pending);
-        pending.first - 1 + pending.requests.len() as u64
+        lock(&self.pending).from_clients
     }
 
-    /// Returns the number of requests that got no response in time.
+    /// Returns the number of clients' requests that got no response in time.
     pub fn failed(&self) -> u64 {
         self.failed.load(Ordering::Relaxed)
     }
 
-    /// Returns the latencies of requests. A front end adds those that it answers by itself.
+    /// Returns the latencies of clients' requests. A front end adds those that it answers itself.
     pub fn durations(&self) -> &Arc<Histogram> {
         &self.durations
     }
@@ -433,7 +445,7 @@ impl<O, R> RequestQueue<O, R> {
             let expired = lock(&self.pending).take_expired(self.timeout_checks);
             if let Some((first, expired)) = expired {
                 self.first_pending.store(first, Ordering::Release);
-                let count = expired.iter().flatten().count() as u64;
+                let count = expired.iter().flatten().filter(|it| it.is_from_client).count() as u64;
                 self.failed.fetch_add(count, Ordering::Relaxed);
                 fail(expired, RequestError::TimedOut);
             }
@@ -461,7 +473,9 @@ impl<O, R> RequestQueue<O, R> {
         }
         let request = lock(&self.pending).take(number);
         if let Some(request) = request {
-            self.durations.add(now - request.submitted);
+            if request.is_from_client {
+                self.durations.add(now - request.submitted);
+            }
             (request.respond)(response);
         }
     }
@@ -483,6 +497,7 @@ impl<R> Pending<R> {
         let number = self.next();
         self.count += 1;
         self.bytes += request.bytes;
+        self.from_clients += u64::from(request.is_from_client);
         self.requests.push_back(Some(request));
         number
     }

@@ -10,6 +10,7 @@
 mod backups;
 mod cluster;
 mod collector;
+mod console;
 mod event;
 mod http;
 mod installation;
@@ -21,6 +22,7 @@ pub use backups::{back_up_directory, check_kept_backups};
 pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
 pub use collector::Collector;
+pub use console::check_counts_only_clients;
 pub use event::{Event, Source};
 pub use http::request_json;
 pub use installation::Installation;

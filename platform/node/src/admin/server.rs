@@ -25,6 +25,7 @@ use super::responses::{health, probe, refuse_method, response};
 use super::snapshot::{Description, MemberState, Snapshot, millis};
 use super::{console, metrics, survey};
 use crate::handle::Handle;
+use crate::housekeeping::housekeeping;
 use crate::peers::{MAX_QUESTION, Question};
 use crate::request_queue::lock;
 
@@ -66,7 +67,7 @@ impl<P: Served + Send> Admin<P> {
         let accept = Server::admin().serve(port, move |request, connection| {
             let admin = shared.clone();
             let (head, _) = request.into_parts();
-            async move { admin.respond(&head, connection.remote()).await }
+            housekeeping(async move { admin.respond(&head, connection.remote()).await })
         });
         tokio::select! {
             never = accept => never,

@@ -150,8 +150,8 @@ impl Replication for Tuning {
     fn state(&self, node: Handle<Process>, _: &Member, config: &Config) -> FileSystem {
         let reserve = self.settings(None).reserve;
         let files = FileSystem::start(node, config, &self.disks, reserve);
-        tokio::spawn(files.clone().upgrade());
-        tokio::spawn(files.clone().watch_room(reserve));
+        tokio::spawn(node::housekeeping(files.clone().upgrade()));
+        tokio::spawn(node::housekeeping(files.clone().watch_room(reserve)));
         files
     }
 

@@ -91,6 +91,18 @@ async fn until(mut is_done: impl AsyncFnMut() -> bool) {
 }
 
 #[tokio::test]
+async fn housekeeping_is_no_request() {
+    let data = tempdir().unwrap();
+    let config = config(0, data.path());
+    let node = Running::start(&config).await;
+    let queue = node.handle.queue();
+    node::housekeeping_now(|| queue.submit(Call::Add(config.me, 1), 0, drop));
+    assert_eq!(node::housekeeping(node.add(config.me, 2)).await, 3);
+    assert_eq!(node.add(config.me, 4).await, 7);
+    assert_eq!((queue.submitted(), queue.durations().totals().0), (1, 1));
+}
+
+#[tokio::test]
 async fn a_node_replies_reports_and_remembers() {
     let data = tempdir().unwrap();
     let config = config(300, data.path());

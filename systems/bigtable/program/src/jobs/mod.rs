@@ -292,7 +292,7 @@ impl Shared {
             self.warn(why);
         }
         // The port for clients leaves room in the queue, and its thread may be busy.
-        self.node.queue().submit(Call::Finished(id, result), 0, drop);
+        node::housekeeping_now(|| self.node.queue().submit(Call::Finished(id, result), 0, drop));
         self.node.queue().wake();
     }
 

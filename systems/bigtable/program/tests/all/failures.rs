@@ -200,3 +200,9 @@ fn a_copy_of_the_only_server_answers_nothing_until_its_original_has_gone() {
     successor.write(&values(1, 2));
     successor.expect(&values(10, 2));
 }
+
+#[test]
+fn a_node_without_clients_counts_no_requests() {
+    let cluster = Cluster::prepared(PROGRAM, 1, &[LONG_LEASE], |_| {});
+    testkit::check_counts_only_clients(&cluster, "tablets");
+}

@@ -38,13 +38,13 @@ impl Upgrade {
     ) -> Arc<Upgrade> {
         let upgrade = Arc::new(Upgrade { volume, node, config, is_done: false.into() });
         let own = upgrade.clone();
-        tokio::spawn(async move {
+        tokio::spawn(node::housekeeping(async move {
             own.node.ready().await;
             while own.attempt().await != Ok(true) {
                 tokio::time::sleep(INTERVAL).await;
             }
             tracing::info!(event = "format", "the volume has format {FORMAT}");
-        });
+        }));
         upgrade
     }
 

@@ -229,3 +229,8 @@ fn the_rest_of_a_pipeline_does_not_overtake_the_next_write_of_a_client_that_has_
     while first.receive() != "closed" {}
     assert_eq!(second.ask("mget other shared"), "[first later]");
 }
+
+#[test]
+fn a_node_without_clients_counts_no_requests() {
+    testkit::check_counts_only_clients(&Cluster::new(PROGRAM, 1), "ring");
+}

@@ -336,7 +336,9 @@ impl Pending {
 fn report(node: &Handle<Process>, call: &Call) {
     loop {
         let (sender, refusal) = mpsc::channel();
-        node.queue().submit(call.clone(), 0, move |reply| _ = sender.send(reply.err()));
+        node::housekeeping_now(|| {
+            node.queue().submit(call.clone(), 0, move |reply| _ = sender.send(reply.err()));
+        });
         node.queue().wake();
         if refusal.try_recv() != Ok(Some(RequestError::Overloaded)) {
             return;

@@ -137,3 +137,8 @@ fn the_sample_of_format_8_is_served_with_its_worker() {
     worker.wait_for("ready to serve");
     assert_eq!(replicas(&connect(&address), "/greeting", 2), [b"hello world"; 2]);
 }
+
+#[test]
+fn a_node_without_clients_counts_no_requests() {
+    testkit::check_counts_only_clients(&testkit::Cluster::new(PROGRAM, 1), "files");
+}

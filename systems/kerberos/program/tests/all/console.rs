@@ -1,4 +1,4 @@
-//! What the console says about a realm whose nodes all run.
+//! Tests the console's findings and charts.
 
 use serde_json::Value;
 use testkit::{Cluster, request_json, wait_for};

@@ -70,13 +70,16 @@ impl Replication for Masters {
         let list_nodes: ListNodes = {
             let node = node.clone();
             let runtime = runtime.clone();
-            Box::new(move || runtime.block_on(client_addresses(&node)))
+            Box::new(move || runtime.block_on(node::housekeeping(client_addresses(&node))))
         };
         let master: MasterCall = Arc::new(move |operation| {
             if matches!(operation, Operation::Update(Command::Submit(_)))
                 && let Err(why) = node.status().health().check_room()
             {
                 return Ok(Reply::Refused(why.to_string()));
+            }
+            if is_from_worker(&operation) {
+                return runtime.block_on(node::housekeeping(execute(&node, operation)));
             }
             runtime.block_on(execute(&node, operation))
         });
@@ -90,6 +93,13 @@ impl Replication for Masters {
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
         answer_with_workers::<Master, _>(question, config, node).await
+    }
+}
+
+fn is_from_worker(operation: &Operation<Command, Query>) -> bool {
+    match operation {
+        Operation::Update(command) => matches!(command, Command::Heartbeat(_)),
+        Operation::Read(query) | Operation::LocalRead(query) => matches!(query, Query::HasNews(..)),
     }
 }
 

@@ -243,3 +243,8 @@ fn jobs_and_the_shuffle_work_over_tls_with_the_token_of_up() {
     assert_eq!(sorted_lines(&folder.read("out")), counts);
     assert!(job["counters"]["Scheduling"]["Lost attempts"].is_null(), "{job}");
 }
+
+#[test]
+fn a_node_without_clients_counts_no_requests() {
+    testkit::check_counts_only_clients(&Cluster::new(PROGRAM, 1), "jobs");
+}

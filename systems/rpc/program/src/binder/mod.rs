@@ -123,7 +123,7 @@ impl Replication for WithDatagrams {
         let state = Raft::default().state(handle.clone(), own, config);
         let node = Arc::new(Node { state, host, listen, locks: changes::Locks::default() });
         tokio::spawn(datagrams::serve(socket, node.clone()));
-        tokio::spawn(upgrade::run(node.clone(), handle, config.clone()));
+        tokio::spawn(node::housekeeping(upgrade::run(node.clone(), handle, config.clone())));
         ipv6_loopback::serve(&node);
         #[cfg(unix)]
         unix_socket::serve(&node);

@@ -85,7 +85,7 @@ impl Accounts {
             has_read: SetOnce::new(),
             turn: tokio::sync::Mutex::new(Turn { copy, login_read: None }),
         });
-        tokio::spawn(accounts.clone().follow(copied));
+        tokio::spawn(node::housekeeping(accounts.clone().follow(copied)));
         accounts
     }
 

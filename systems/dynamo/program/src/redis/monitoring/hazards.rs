@@ -22,7 +22,7 @@ impl Hazards {
     pub fn count(&self, hazard: Hazard, node: &Handle<RingNode>) {
         let mut uses = lock(&self.0);
         if uses.is_empty() {
-            tokio::spawn(report(self.0.clone(), node.clone()));
+            tokio::spawn(node::housekeeping(report(self.0.clone(), node.clone())));
         }
         *uses.entry(hazard).or_default() += 1;
     }

@@ -1,0 +1,21 @@
+//! Marks the calls that a node makes for itself or for its console. They pass through the same
+//! queue as the requests of clients, but appear in no count or latency of requests.
+
+tokio::task_local! {
+    static HOUSEKEEPING: ();
+}
+
+/// Runs work whose calls are no requests of clients. Tasks that it spawns are not included.
+pub async fn housekeeping<T>(work: impl Future<Output = T>) -> T {
+    HOUSEKEEPING.scope((), work).await
+}
+
+/// Runs a function whose calls are no requests of clients.
+pub fn housekeeping_now<T>(work: impl FnOnce() -> T) -> T {
+    HOUSEKEEPING.sync_scope((), work)
+}
+
+/// Returns whether the caller runs inside one of the two.
+pub(crate) fn is_housekeeping() -> bool {
+    HOUSEKEEPING.try_with(|()| ()).is_ok()
+}
