@@ -17,7 +17,7 @@ use crate::flags::ZooKeeper;
 use crate::launch::Launch;
 use crate::monitor::meter;
 use crate::monitor::metered::Metered;
-use crate::monitor::statistics::{Activity, Statistics};
+use crate::monitor::statistics::{Activity, Statistics, Summary};
 use crate::outbox::{Item, Outbox};
 
 /// The process that a node serves.
@@ -134,10 +134,21 @@ impl Front {
 
     /// Describes the node, unless it is stopping or overloaded.
     pub async fn inspect(&self) -> Option<Box<Overview>> {
-        match self.node.call(Call::Inspect(false), 0).await {
-            Ok(Reply::Overview(overview)) => Some(overview),
+        match self.ask(Call::Inspect(false)).await? {
+            Reply::Overview(overview) => Some(overview),
             _ => None,
         }
+    }
+
+    /// Returns the reply to a call for monitoring, unless the node is stopping or overloaded.
+    pub async fn ask(&self, call: Call) -> Option<Reply> {
+        node::housekeeping(self.node.call(call, 0)).await.ok()
+    }
+
+    /// Resets the numbers that `srvr` shows.
+    pub fn reset_statistics(&self) {
+        lock(&self.statistics).reset();
+        lock(&self.metering.readings).proposal_sizes = Summary::default();
     }
 
     /// Changes the statistics.

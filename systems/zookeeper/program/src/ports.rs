@@ -94,13 +94,16 @@ async fn serve(listeners: Listeners, front: Arc<Front>) -> io::Result<std::conve
         let port = LimitedPort::from_std(listener, MAX_CONNECTIONS)?;
         spawn_local(admin_server::serve_metrics(port, front.clone()));
     }
-    tokio::join!(
-        upkeep::run(&front),
-        formats::upgrade(&front),
-        formats::follow(&front),
-        checkpoints::follow(&front),
-        meter::time_syncs(&front)
-    );
+    let chores = async {
+        tokio::join!(
+            upkeep::run(&front),
+            formats::upgrade(&front),
+            formats::follow(&front),
+            checkpoints::follow(&front),
+            meter::time_syncs(&front)
+        )
+    };
+    node::housekeeping(chores).await;
     std::future::pending().await
 }
 

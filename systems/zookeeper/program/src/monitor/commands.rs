@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
-use node::request_queue::lock;
 use serde_json::{Map, Value, json};
 use zookeeper::server::{Call, Mode, SessionSummary};
 
@@ -141,7 +140,7 @@ async fn describe(name: &str, front: &Front) -> Option<Value> {
             json!({})
         }
         "stat_reset" => {
-            lock(&front.statistics).reset();
+            front.reset_statistics();
             json!({})
         }
         _ => unreachable!("`run` has taken the command {name}."),
@@ -197,7 +196,7 @@ fn server_stats(view: &View<'_>) -> Value {
         "node_count": view.node_count(),
     });
     if view.mode == Mode::Leader {
-        body["proposal_stats"] = sizes(Summary::default());
+        body["proposal_stats"] = sizes(view.proposal_sizes());
     }
     body
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use zookeeper::server::{Call, Follower, Overview, Reply};
+use zookeeper::server::{Follower, Overview};
 
 use crate::front::Front;
 
@@ -30,10 +30,8 @@ pub async fn count(overview: &Overview, front: &Front) -> [(&'static str, usize)
             break;
         }
         tokio::time::sleep(CHECK_INTERVAL).await;
-        match front.node.call(Call::Inspect(false), 0).await {
-            Ok(Reply::Overview(later)) => followers = later.followers,
-            _ => break,
-        }
+        let Some(later) = front.inspect().await else { break };
+        followers = later.followers;
     }
     let synced = |has_role: fn(&Follower) -> bool| {
         followers.iter().filter(|it| is_synced(it) && has_role(it)).count()

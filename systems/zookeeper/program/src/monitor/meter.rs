@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use model::order::Order;
 use model::{NodeId, Process};
 use node::request_queue::lock;
+use postcard::ser_flavors::Size;
 use protocols_order::raft::{Content, Entry};
 use protocols_order::zab::{self, Zab};
 use replica::{Message, Operation, Record, ReplicatedCommand, ReplicatedQuery, seat};
@@ -42,6 +43,8 @@ pub struct Readings {
     /// The ages at which they were durable here, and applied here.
     pub ack_latencies: Distribution,
     pub apply_latencies: Distribution,
+    /// The encoded sizes of the entries that this node has proposed as a leader.
+    pub proposal_sizes: Summary,
     /// The number of entries in each sync of the log.
     pub batch_sizes: Summary,
     /// The entries that this node has stored as a follower, and has seen committed as one.
@@ -178,8 +181,12 @@ impl Meter {
         let sample = last_write(after, entries);
         self.uncommitted.extend(sample);
         self.unsynced.push_back((entries.len(), sample.map(|it| it.time)));
-        if !leads(server) {
-            let mut readings = self.readings();
+        let mut readings = self.readings();
+        if leads(server) {
+            for entry in entries {
+                readings.proposal_sizes.add(encoded_size(entry) as f64);
+            }
+        } else {
             readings.received_proposals += entries.len() as u64;
             if let Some(sample) = sample {
                 readings.proposal_latencies.add(age(sample.time));
@@ -338,6 +345,10 @@ fn last_write(after: u64, entries: &[Entry<Ordered>]) -> Option<Sample> {
         let sample = Sample { slot: after + 1 + index as u64, time: batch.time_of_day };
         (!batch.transactions.is_empty()).then_some(sample)
     })
+}
+
+fn encoded_size(entry: &Entry<Ordered>) -> usize {
+    postcard::serialize_with_flavor(entry, Size::default()).expect("An entry has an encoding.")
 }
 
 fn resumes_session(command: &Ordered) -> bool {

@@ -34,7 +34,7 @@ pub async fn measure(view: &View<'_>) -> Measurements {
     let mut all = states(view);
     all.extend(gauges(view).into_iter().map(|(name, value)| (name, Metric::Gauge(value))));
     if view.mode == Mode::Leader {
-        let [last, min, max] = Summary::default().sizes();
+        let [last, min, max] = view.proposal_sizes().sizes();
         let elected = view.front.node.status().elections().last().map(|it| it.at);
         let uptime = elected.and_then(|at| at.elapsed().ok()).unwrap_or_default();
         let mut own = vec![

@@ -12,7 +12,7 @@ use zookeeper::server::{Call, ConnectionSummary, Mode, Overview, Reply, SessionS
 use zookeeper::server_list::server_id;
 
 use super::checkpoints;
-use super::statistics::{Activity, Statistics};
+use super::statistics::{Activity, Statistics, Summary};
 use crate::front::Front;
 
 /// The version of the protocol, by which clients choose their features, and that of Synod.
@@ -56,8 +56,8 @@ impl<'a> View<'a> {
         if !front.node.status().is_ready() {
             return None;
         }
-        let reply = front.node.call(Call::Inspect(lists_connections), 0).await;
-        let Ok(Reply::Overview(overview)) = reply else { return None };
+        let reply = front.ask(Call::Inspect(lists_connections)).await?;
+        let Reply::Overview(overview) = reply else { return None };
         let mode = match overview.mode? {
             // The file has `standaloneEnabled=false`, or servers that have not joined yet.
             Mode::Standalone if front.launch.is_some() && !front.flags.standalone => Mode::Leader,
@@ -73,6 +73,11 @@ impl<'a> View<'a> {
         self.overview.totals.znodes + 1
     }
 
+    /// Returns the sizes of the entries that this node has proposed as a leader.
+    pub fn proposal_sizes(&self) -> Summary {
+        lock(&self.front.metering.readings).proposal_sizes
+    }
+
     /// Returns the connections, if the view lists them.
     pub fn clients(&self) -> impl Iterator<Item = Client<'_>> {
         self.overview.connections.iter().filter_map(|summary| {
@@ -84,8 +89,8 @@ impl<'a> View<'a> {
 
     /// Returns the reply to a call that lists sessions, unless the node is stopping or overloaded.
     pub async fn sessions(&self, call: Call) -> Option<Vec<SessionSummary>> {
-        match self.front.node.call(call, 0).await {
-            Ok(Reply::Sessions(sessions)) => Some(sessions),
+        match self.front.ask(call).await? {
+            Reply::Sessions(sessions) => Some(sessions),
             _ => None,
         }
     }

@@ -3,11 +3,9 @@
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
 
-use node::request_queue::lock;
 use zookeeper::server::{Call, Mode, SessionSummary};
 
 use super::metrics;
-use super::statistics::Summary;
 use super::view::{Client, NOT_SERVING, USUAL_BACKLOG, VERSION, View, by_path, environment};
 use crate::flags::WORDS;
 use crate::front::Front;
@@ -74,7 +72,7 @@ async fn describe(word: &str, front: &Front) -> Option<String> {
             "Connection stats reset.\n".into()
         }
         "srst" => {
-            lock(&front.statistics).reset();
+            front.reset_statistics();
             "Server stats reset.\n".into()
         }
         // A node keeps no digests of its tree, like a ZooKeeper with `digest.enabled=false`.
@@ -110,7 +108,7 @@ fn summary(view: &View<'_>) -> String {
     _ = writeln!(text, "Zxid: {:#x}\nMode: {}", view.overview.totals.zxid, view.mode);
     _ = writeln!(text, "Node count: {}", view.node_count());
     if view.mode == Mode::Leader {
-        let [last, min, max] = Summary::default().sizes();
+        let [last, min, max] = view.proposal_sizes().sizes();
         _ = writeln!(text, "Proposal sizes last/min/max: {last}/{min}/{max}");
     }
     text

@@ -139,6 +139,12 @@ fn mntr_measures_writes_sessions_and_members_that_catch_up() {
     for _ in 0..12 {
         client.set("/a", &vec![0; 1_000_000]).unwrap();
     }
+    let largest = site.metric(leader, "max_proposal_size");
+    assert!((1_000_000..1_001_000).contains(&largest), "{largest}");
+    assert!(site.metric(leader, "min_proposal_size") < 100);
+    assert!(site.ask(leader, "srvr").contains(&format!("/{largest}\n")));
+    site.ask(leader, "srst");
+    assert!(!site.ask(leader, "srvr").contains(&format!("/{largest}\n")));
     site.start(OBSERVER, &settings);
     wait_for_metrics(&site, OBSERVER, 1, "cnt_observer_sync_time");
     wait_for_metrics(&site, leader, 1, "snap_count max_inflight_snap_count");

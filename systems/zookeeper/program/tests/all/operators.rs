@@ -168,3 +168,8 @@ fn a_backup_restores_into_a_new_cluster_and_a_damaged_one_does_not() {
     }
     assert_eq!(restored.create("/job-", b"", 2).unwrap(), "/job-0000000003");
 }
+
+#[test]
+fn a_node_without_clients_counts_no_requests() {
+    testkit::check_counts_only_clients(&Cluster::new(PROGRAM, 1), "znodes");
+}
