@@ -10,10 +10,6 @@ use crate::question::{Answer, Question, Rank};
 use crate::search::Page;
 use crate::{Mutant, TraceId};
 
-/// The warning for a search that has reached the limit of its scan.
-const UNORDERED: &str = "Too many spans have arrived out of order, so newer traces may be \
-    missing. Narrow the search by service or name.";
-
 /// The answers to one question.
 ///
 /// Invariant: each collector that was asked has one answer or one failure.
@@ -45,8 +41,8 @@ pub struct Search {
     phase: Phase,
     /// The answers to the last question, with the failures and the damage of all earlier ones.
     latest: Option<Answers>,
-    /// Whether a collector has left out candidates.
-    is_unordered: bool,
+    /// The limits that the choice of the traces has reached.
+    warnings: Vec<String>,
     mutant: Option<Mutant>,
 }
 
@@ -127,7 +123,7 @@ impl Search {
     /// Begins a page of at most `limit` traces below a rank.
     pub fn new(filter: Filter, below: Rank, limit: usize, mutant: Option<Mutant>) -> Search {
         let phase = Phase::Choosing(Page::new(filter, below, limit).with_mutant(mutant).into());
-        Search { phase, latest: None, is_unordered: false, mutant }
+        Search { phase, latest: None, warnings: Vec::new(), mutant }
     }
 
     /// Returns the next question, unless the search is finished.
@@ -157,8 +153,8 @@ impl Search {
         match &mut self.phase {
             Phase::Choosing(page) => {
                 page.receive(&all.answers);
-                self.is_unordered |= all.answers.iter().any(|answer| answer.is_cut);
                 if page.question().is_none() {
+                    self.warnings = page.warnings();
                     let (traces, next) = page.clone().finish();
                     self.phase = Phase::Outlining { traces, next };
                 }
@@ -178,9 +174,7 @@ impl Search {
             panic!("A search ends with its outlines.");
         };
         let mut warnings = all.warnings("Some traces have more spans than are counted here.");
-        if self.is_unordered {
-            warnings.push(UNORDERED.into());
-        }
+        warnings.extend(self.warnings);
         Results { answers: all.answers, next, warnings }
     }
 }

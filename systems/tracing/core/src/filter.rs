@@ -4,8 +4,8 @@
 //! search for those, so these fields also match under the names of their tags.
 //!
 //! All conditions apply to the joined span, of which no collector may have all parts. So a
-//! collector *nominates* each report that matches alone, and each part that may make its span
-//! match. The reader joins the parts, and decides.
+//! collector *nominates* each report that matches alone, and each that may match once it is joined.
+//! The reader joins the parts, and decides.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -17,7 +17,7 @@ use crate::index::{Extent, Key};
 use crate::limits::MAX_PART_LEAD;
 use crate::otlp::{Origin, Span, UNKNOWN_SERVICE, Value, attributes, spans};
 use crate::schema::{KINDS, STATUS_CODES};
-use crate::trace::Trace;
+use crate::trace::{Node, Trace};
 use crate::wire::{last, repeated};
 
 /// The conditions on a span.
@@ -72,45 +72,96 @@ impl Filter {
         if is_in_range && [service, name, error].into_iter().flatten().all(&may_have) {
             return true;
         }
-        let may_have_part = may_have(Key::PART)
-            && (service.is_none_or(&may_have) || may_have(Key::service(UNKNOWN_SERVICE)));
+        let may_have_part = self.may_have_own_part(&may_have);
         let may_supply =
             !self.attributes.is_empty() || [name, error].into_iter().flatten().any(&may_have);
         may_have_part && (is_in_range || may_supply && self.earliest_part() <= starts.1)
+    }
+
+    /// Returns whether spans with these keys may have a part of a span of its service.
+    fn may_have_own_part(&self, may_have: impl Fn(Key) -> bool) -> bool {
+        let has_service = |name: &String| may_have(Key::service(name.as_bytes()));
+        may_have(Key::PART)
+            && (self.service.as_ref().is_none_or(has_service)
+                || may_have(Key::service(UNKNOWN_SERVICE)))
+    }
+
+    /// Returns whether it has a condition that a later part can decide.
+    pub(crate) fn depends_on_parts(&self) -> bool {
+        self.name.is_some() || self.only_errors || !self.attributes.is_empty()
+    }
+
+    /// Returns the filter with only the conditions that no part changes.
+    pub(crate) fn relaxed(&self) -> Filter {
+        Filter { service: self.service.clone(), starts: self.starts, ..Filter::ANY }
+    }
+
+    /// Returns whether spans with these keys may have [amendments](crate::amendments).
+    pub(crate) fn may_be_amended(&self, may_have: impl Fn(Key) -> bool) -> bool {
+        let may_rename = |name: &String| {
+            may_have(Key::name(name.as_bytes())) || may_have(Key::service(UNKNOWN_SERVICE))
+        };
+        self.may_have_own_part(&may_have)
+            && (!self.attributes.is_empty()
+                || self.name.as_ref().is_some_and(may_rename)
+                || self.only_errors && may_have(Key::ERROR))
+    }
+
+    /// Returns whether a part with this origin may belong to a span of its service.
+    pub(crate) fn admits_part_from(&self, origin: &Origin) -> bool {
+        origin.service == UNKNOWN_SERVICE
+            || self.service.as_ref().is_none_or(|name| name.as_bytes() == origin.service)
+    }
+
+    /// Returns whether a part has the name, the error or a tag that it asks for.
+    pub(crate) fn is_supplied_by(&self, part: &Span) -> bool {
+        self.name.as_ref().is_some_and(|name| name.as_bytes() == part.name)
+            || self.only_errors && part.is_error()
+            || self.attributes.iter().any(|attribute| attribute.is_of_span(part))
+    }
+
+    /// Returns whether a part may replace what makes its span match. Only a part without a service
+    /// renames a span.
+    pub(crate) fn may_be_contradicted_by(&self, origin: &Origin, part: &Span) -> bool {
+        let is_other = |name: &String| !part.name.is_empty() && name.as_bytes() != part.name;
+        origin.service == UNKNOWN_SERVICE && self.name.as_ref().is_some_and(is_other)
+            || self.attributes.iter().any(|attribute| attribute.may_be_replaced_by(part))
     }
 
     /// Returns the parts in an export that may make their spans match, each with its index there.
     pub(crate) fn select_parts<'a>(&self, export: &'a [u8]) -> Vec<(u64, Span<'a>)> {
         let mut selected = Vec::new();
         for (index, (origin, span)) in (0..).zip(spans(export)) {
-            let is_other =
-                |name: &String| ![name.as_bytes(), UNKNOWN_SERVICE].contains(&origin.service);
             let span = Span::of(span);
-            if !self.service.as_ref().is_some_and(is_other) && self.may_complete_match(&span) {
+            if self.admits_part_from(&origin) && self.may_complete_match(&span) {
                 selected.push((index, span));
             }
         }
         selected
     }
 
-    /// Returns the first nominee of each matching span in a whole trace, with that span's parent.
-    pub(crate) fn confirm<'a>(&self, trace: &Trace<'a>) -> Vec<Span<'a>> {
-        let mut confirmed = Vec::new();
-        for node in &trace.nodes {
+    /// Returns the joined spans of a trace that match.
+    pub(crate) fn confirm<'a, 'b>(&self, trace: &'b Trace<'a>) -> Vec<&'b Node<'a>> {
+        let is_match = |node: &&Node| {
             let origin = Origin { scope: node.scope, ..trace.resources[node.resource] };
-            let Some(left) = self.left_to_spans(&origin) else { continue };
-            if !self.matches(&Span::of(&node.message()), &left) {
-                continue;
-            }
-            let first = Span::of(node.span.bytes);
-            let nominee = if self.matches(&first, &left) || self.may_complete_match(&first) {
-                Some(first)
-            } else {
-                node.parts.iter().map(|it| Span::of(it)).find(|it| self.may_complete_match(it))
-            };
-            confirmed.extend(nominee.map(|span| Span { parent: node.span.parent, ..span }));
+            self.accepts(&origin, &Span::of(&node.message()))
+        };
+        trace.nodes.iter().filter(is_match).collect()
+    }
+
+    /// Returns the first report of a matching span that a collector nominates without amendments.
+    pub(crate) fn find_nominee<'a>(&self, trace: &Trace, node: &Node<'a>) -> Option<Span<'a>> {
+        let origin = Origin { scope: node.scope, ..trace.resources[node.resource] };
+        let first = Span::of(node.span.bytes);
+        if self.accepts(&origin, &first) || self.may_complete_match(&first) {
+            return Some(first);
         }
-        confirmed
+        node.parts.iter().map(|it| Span::of(it)).find(|it| self.may_complete_match(it))
+    }
+
+    /// Returns whether a span of this origin meets all conditions.
+    pub(crate) fn accepts(&self, origin: &Origin, span: &Span) -> bool {
+        self.left_to_spans(origin).is_some_and(|left| self.matches(span, &left))
     }
 
     /// Returns whether a span is a part that may make its joined span match. An unfinished span
@@ -120,14 +171,11 @@ impl Filter {
             return false;
         }
         let is_in_range = (self.starts.0..=self.starts.1).contains(&span.start);
-        is_in_range && self.duration.0 > 0
-            || self.name.as_ref().is_some_and(|name| name.as_bytes() == span.name)
-            || self.only_errors && span.is_error()
-            || self.attributes.iter().any(|attribute| attribute.is_of_span(span))
+        is_in_range && self.duration.0 > 0 || self.is_supplied_by(span)
     }
 
-    /// Returns the earliest time of a part whose span may start in the range. There is no latest.
-    fn earliest_part(&self) -> u64 {
+    /// Returns the earliest time of a part that a collector nominates. There is no latest.
+    pub(crate) fn earliest_part(&self) -> u64 {
         self.starts.0.saturating_sub(MAX_PART_LEAD)
     }
 
@@ -195,6 +243,17 @@ impl Attribute {
             _ => false,
         };
         is_field || self.is_in(span.bytes, 9) || events().any(|event| self.is_in(event, 3))
+    }
+
+    /// Returns whether a part sets it to another value.
+    fn may_be_replaced_by(&self, part: &Span) -> bool {
+        let has_field = match self.key.as_str() {
+            "error" | "otel.status_code" | "otel.status_description" => !part.status.is_empty(),
+            "span.kind" => part.kind != 0,
+            _ => false,
+        };
+        let has_key = attributes(part.bytes, 9).any(|(key, _)| key == self.key.as_bytes());
+        (has_field || has_key) && !self.is_of_span(part)
     }
 
     fn is_field(&self, message: &[u8], number: u32) -> bool {

@@ -70,7 +70,9 @@ pub(crate) struct Extent {
     /// The first and the last start of a span.
     pub starts: (u64, u64),
     /// The keys that have changed the filter.
-    keys: usize,
+    keys: u32,
+    /// Whether it has [`Key::PART`]. The filter would also say so in some stores without parts.
+    pub has_parts: bool,
     filter: [u64; FILTER_BITS / 64],
 }
 
@@ -161,19 +163,26 @@ impl Segment {
         let has_room = self.extents.last().is_some_and(|last| {
             last.offset + last.length == offset
                 && last.length < EXTENT_BYTES
-                && last.keys + summary.keys.len() <= EXTENT_KEYS
+                && last.keys as usize + summary.keys.len() <= EXTENT_KEYS
         });
         if !has_room {
-            let (starts, filter) = (summary.starts, [0; _]);
-            self.extents.push(Arc::new(Extent { offset, length: 0, starts, keys: 0, filter }));
+            self.extents.push(Arc::new(Extent {
+                offset,
+                length: 0,
+                starts: summary.starts,
+                keys: 0,
+                has_parts: false,
+                filter: [0; _],
+            }));
             self.totals.memory += size_of::<Extent>() as u64;
         }
         let extent = Arc::make_mut(self.extents.last_mut().expect("There is an extent with room."));
         extent.length += length;
+        extent.has_parts |= summary.has(Key::PART);
         let (first, last) = extent.starts;
         extent.starts = (first.min(summary.starts.0), last.max(summary.starts.1));
         for &key in &summary.keys {
-            extent.keys += usize::from(!extent.may_have(Key(key)));
+            extent.keys += u32::from(!extent.may_have(Key(key)));
             Key(key).probes().into_iter().for_each(|(word, mask)| extent.filter[word] |= mask);
         }
         for service in &summary.services {
@@ -190,5 +199,15 @@ impl Segment {
 impl Extent {
     pub fn may_have(&self, key: Key) -> bool {
         key.probes().iter().all(|(word, mask)| self.filter[*word] & mask != 0)
+    }
+
+    pub fn may_have_any(&self, keys: &BTreeSet<Key>) -> bool {
+        keys.iter().any(|key| self.may_have(*key))
+    }
+}
+
+impl Summary {
+    pub(crate) fn has(&self, key: Key) -> bool {
+        self.keys.binary_search(&key.0).is_ok()
     }
 }

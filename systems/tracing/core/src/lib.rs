@@ -14,8 +14,8 @@
 //! | [`question`], [`filter`] | what one collector answers |
 //! | [`fan_out`] | the answers of all, and their warnings |
 //! | [`trace`], [`critical_path`] | the tree of one trace |
-//! | [`search`] | the traces of one page of a search |
-//! | [`operations`] | the operations of a service |
+//! | [`search`], [`amendments`] | the traces of one page of a search |
+//! | [`operations`], [`mapping`] | the questions for a service's operations, and for a map |
 //! | [`overview`] | the results of a search, and the map of services |
 //!
 //! Invariants: the index has only what is durable, and no input makes this crate panic.
@@ -24,6 +24,7 @@
 
 extern crate alloc;
 
+pub mod amendments;
 pub mod batch;
 pub mod block;
 mod clocks;
@@ -37,6 +38,7 @@ pub mod index;
 #[cfg(feature = "lab")]
 pub mod lab;
 pub mod limits;
+pub mod mapping;
 mod mutant;
 pub mod operations;
 pub mod otlp;

@@ -36,9 +36,12 @@ pub const MAX_OUTLINE_NAME_BYTES: usize = 200;
 /// The traces in one page of a search.
 pub const MAX_RESULTS: usize = 1_000;
 
-/// The nanoseconds by which a part may precede its span, and still be found by a search for that
-/// span's time: an hour. Only clocks that differ cause this. Without a limit, each search for
-/// recent spans would read all parts.
+/// The [amendments](crate::amendments) that a collector lists for a search. Each takes 29 bytes, so
+/// those of 65 collectors make a question of 19 MB.
+pub(crate) const MAX_AMENDMENTS: usize = 10_000;
+
+/// The nanoseconds by which a part may precede the range of a search that lacks the amendments: an
+/// hour. Without a limit, such a search for recent spans would join all parts.
 pub(crate) const MAX_PART_LEAD: u64 = 3_600 * 1_000_000_000;
 
 /// The services that a collector lists.

@@ -99,10 +99,16 @@ pub fn summarize(outlines: Vec<Outline>) -> Vec<Found> {
 
 impl ServiceMap {
     /// Returns the map of the answers to [`Question::Calls`](crate::question::Question::Calls).
+    /// A [`Mapping`](crate::mapping::Mapping) also joins the parts that those answers lack.
     pub fn of(outlines: Vec<Outline>) -> ServiceMap {
+        ServiceMap::within(outlines, (0, u64::MAX))
+    }
+
+    /// Returns the map of the joined spans that start in a range.
+    pub(crate) fn within(outlines: Vec<Outline>, starts: (u64, u64)) -> ServiceMap {
         let mut map = ServiceMap::default();
         let mut outlines = distinct(outlines);
-        outlines.retain(|outline| !is_stray_part(outline));
+        outlines.retain(|it| (starts.0..=starts.1).contains(&it.start) && !is_stray_part(it));
         outlines.chunk_by(|a, b| a.trace == b.trace).for_each(|it| map.add_trace(it));
         map.inferred.retain(|name, _| !map.services.contains_key(name));
         let all = map.services.values_mut().chain(map.calls.values_mut());
@@ -163,7 +169,7 @@ fn distinct(mut outlines: Vec<Outline>) -> Vec<Outline> {
     outlines
 }
 
-/// Returns whether an outline only adds to a span that starts outside the range of a map.
+/// Returns whether an outline only adds to a span that is missing.
 fn is_stray_part(outline: &Outline) -> bool {
     let is_late_tag = outline.marks.is_untimed && outline.name.is_empty();
     outline.marks.is_part && (is_late_tag || outline.service.as_bytes() == UNKNOWN_SERVICE)

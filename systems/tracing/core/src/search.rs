@@ -7,25 +7,47 @@
 //! between the two questions gives its trace a rank that nobody has named, which counts as well.
 //!
 //! If a candidate's trace has [parts](crate::filter) of spans, the round asks a third time, for the
-//! whole trace, and joins them. A trace can only have a rank that a collector names. So a span that
-//! matches only because of a late part ranks by the time of that part.
+//! whole trace, and joins them. A trace can only have a rank that a collector names, so the first
+//! question also gathers the [amendments](crate::amendments). For the same reason, a finished span
+//! that was reported without a parent ranks as a root, even if a part names one.
+//!
+//! A collector may have too many amendments to list, or be of release 10 or earlier. A later part
+//! then stands in for its span, and gives the trace its own time as the rank. The page warns if
+//! that has moved one of its traces.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Mutant;
+use crate::amendments::Amendments;
 use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::limits::MAX_RESULTS;
-use crate::otlp;
-use crate::question::{Answer, Question, Rank, anchor_key};
-use crate::trace::Trace;
+use crate::otlp::{self, Span};
+use crate::question::{Answer, Question, Rank, anchor_key, is_surely_whole};
+use crate::trace::{Node, Trace};
 
 /// The rounds after which a page ends early. They examine at least 10,000 candidates.
 const MAX_ROUNDS: usize = 16;
 
 /// The factor by which the candidates grow from one round to the next.
 const GROWTH: usize = 4;
+
+/// The times that a page asks again for traces that were too large to arrive together. Each may
+/// add two answers of 64 MiB from a collector.
+const MAX_SPLITS: usize = 8;
+
+const UNORDERED: &str = "Too many spans have arrived out of order, so newer traces may be \
+    missing. Narrow the search by service or name.";
+const MISPLACED: &str = "Some traces may be on the wrong page, because they are paged by the time \
+    of a late part. A collector has too many parts to examine, or needs an upgrade.";
+const SKIPS_EARLY_PARTS: &str = "A collector has too many parts of Zipkin's spans to examine, so \
+    the search misses what only a part has that is dated more than an hour before its range.";
+
+/// The [`anchor_key`] of a span.
+type Anchor = (bool, u64);
 
 /// A page that is being filled.
 ///
@@ -46,15 +68,47 @@ pub struct Page {
     /// The rank down to which they are complete, unless there are no others.
     horizon: Option<Rank>,
     /// The least [`anchor_key`] so far of each of their traces.
-    anchors: BTreeMap<TraceId, (bool, u64)>,
-    /// Those traces that wait for all their spans, so that their parts can be joined.
-    unjoined: Vec<TraceId>,
+    anchors: BTreeMap<TraceId, Anchor>,
+    /// Those traces that wait for all their spans, in groups. The last group is asked for next.
+    unjoined: Vec<Vec<TraceId>>,
+    splits_left: usize,
+    ranking: Ranking,
+    flaws: Flaws,
     mutant: Option<Mutant>,
+}
+
+/// How a trace ranks whose spans have parts.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+enum Ranking {
+    /// The collectors have yet to list their amendments.
+    Undecided,
+    /// It ranks as if its spans had been reported whole.
+    Exact(Amendments),
+    /// It ranks by the reports that collectors nominate without amendments.
+    ByNominee,
+}
+
+/// The limits that a page has reached.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Flaws {
+    /// Whether a collector has left out candidates.
+    is_unordered: bool,
+    /// Whether a collector has too many amendments to list them.
+    has_too_many_parts: bool,
+    /// The traces that rank by another time than their anchor's.
+    misplaced: BTreeSet<TraceId>,
+    /// The traces that were judged by only some of their spans.
+    too_large: BTreeSet<TraceId>,
 }
 
 impl Page {
     /// Begins a page of at most `limit` traces below a rank.
     pub fn new(filter: Filter, below: Rank, limit: usize) -> Page {
+        let ranking = if filter.depends_on_parts() {
+            Ranking::Undecided
+        } else {
+            Ranking::Exact(Amendments::default())
+        };
         Page {
             filter,
             limit,
@@ -67,6 +121,9 @@ impl Page {
             horizon: None,
             anchors: BTreeMap::new(),
             unjoined: Vec::new(),
+            splits_left: MAX_SPLITS,
+            ranking,
+            flaws: Flaws::default(),
             mutant: None,
         }
     }
@@ -77,8 +134,8 @@ impl Page {
 
     /// Returns the next question for all collectors, unless the page is finished.
     pub fn question(&self) -> Option<Question> {
-        if !self.unjoined.is_empty() {
-            return Some(Question::Traces(self.unjoined.clone()));
+        if let Some(traces) = self.unjoined.last() {
+            return Some(Question::Traces(traces.clone()));
         }
         if !self.candidates.is_empty() {
             let traces = self.candidates.iter().map(|rank| rank.trace);
@@ -87,19 +144,33 @@ impl Page {
         if self.rounds_left == 0 {
             return None;
         }
-        Some(Question::Candidates(self.filter.clone(), self.next?, self.batch))
+        let filter = self.filter.clone();
+        let below = self.next?;
+        Some(match &self.ranking {
+            Ranking::Undecided => Question::CandidatesAndAmendments(filter, below, self.batch),
+            Ranking::Exact(amendments) if !amendments.is_empty() => {
+                Question::AmendedCandidates(filter, below, self.batch, amendments.clone())
+            }
+            _ => Question::Candidates(filter, below, self.batch),
+        })
     }
 
     /// Takes the answers to that question.
     pub fn receive(&mut self, answers: &[Answer]) {
+        if self.ranking == Ranking::Undecided {
+            self.merge_amendments(answers);
+            if matches!(&self.ranking, Ranking::Exact(amendments) if !amendments.is_empty()) {
+                // These candidates were chosen without the amendments.
+                return;
+            }
+        }
         if self.candidates.is_empty() {
             self.merge_candidates(answers);
             return;
         }
-        if self.unjoined.is_empty() {
-            self.merge_anchors(answers);
-        } else {
-            self.join_parts(answers);
+        match self.unjoined.pop() {
+            None => self.merge_anchors(answers),
+            Some(traces) => self.join_parts(&traces, answers),
         }
         if self.unjoined.is_empty() {
             self.confirm_candidates();
@@ -111,7 +182,51 @@ impl Page {
         (self.traces, self.next)
     }
 
+    /// Returns a warning for each limit that it has reached.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let Flaws { is_unordered, has_too_many_parts, misplaced, too_large } = &self.flaws;
+        let mut warnings = Vec::new();
+        if *is_unordered {
+            warnings.push(UNORDERED.into());
+        }
+        if self.traces.iter().any(|trace| misplaced.contains(trace)) {
+            warnings.push(MISPLACED.into());
+        }
+        if *has_too_many_parts && self.filter.earliest_part() > 0 {
+            warnings.push(SKIPS_EARLY_PARTS.into());
+        }
+        if let Some(trace) = too_large.first() {
+            let others = match too_large.len() - 1 {
+                0 => String::new(),
+                count => format!(" The same holds for {count} more."),
+            };
+            warnings.push(format!(
+                "The trace {trace} has too many spans to join their parts in this search, so it \
+                may be missing or wrongly listed.{others}"
+            ));
+        }
+        warnings
+    }
+
+    fn merge_amendments(&mut self, answers: &[Answer]) {
+        let mut all = Amendments::default();
+        let mut is_complete = true;
+        for answer in answers {
+            match postcard::from_bytes(&answer.bytes) {
+                Ok(Some(own)) => all.append(own),
+                Ok(None) => {
+                    self.flaws.has_too_many_parts = true;
+                    is_complete = false;
+                }
+                // An earlier release has answered the fallback.
+                Err(_) => is_complete = false,
+            }
+        }
+        self.ranking = if is_complete { Ranking::Exact(all) } else { Ranking::ByNominee };
+    }
+
     fn merge_candidates(&mut self, answers: &[Answer]) {
+        self.flaws.is_unordered |= answers.iter().any(|answer| answer.is_cut);
         self.horizon = answers.iter().filter_map(|answer| answer.next).map(Rank::unpack).max();
         let matches = answers.iter().flat_map(|answer| &answer.matches);
         let ranks = BTreeSet::from_iter(matches.map(|it| Rank::new(it.start, it.trace)));
@@ -142,31 +257,65 @@ impl Page {
                 self.add_anchor(span.trace, anchor_key(span.parent, span.start));
             }
         }
-        self.unjoined = unjoined.into_iter().collect();
-    }
-
-    fn join_parts(&mut self, answers: &[Answer]) {
-        let traces = core::mem::take(&mut self.unjoined);
-        let is_whole = answers.iter().all(|answer| !answer.is_cut);
-        for (trace, export) in otlp::split(&traces, answers.iter().map(|it| &it.bytes[..])) {
-            // Of the finished spans, only this one is sure to be a candidate. It stands for all
-            // that match, also if a part has changed it so that it does not match itself.
-            let finished = self.anchors.get(&trace).copied();
-            // An answer that is cut may lack that span, and so cannot rule it out.
-            if is_whole {
-                self.anchors.remove(&trace);
-            }
-            for nominee in self.filter.confirm(&Trace::assemble(&[&export], false, None)) {
-                let key = match finished {
-                    Some(key) if !nominee.marks.is_part => key,
-                    _ => anchor_key(SpanId::of(nominee.parent), nominee.start),
-                };
-                self.add_anchor(trace, key);
-            }
+        if !unjoined.is_empty() {
+            self.unjoined.push(unjoined.into_iter().collect());
         }
     }
 
-    fn add_anchor(&mut self, trace: TraceId, key: (bool, u64)) {
+    /// Finds the anchors of traces in their spans. Those that a limit may have cut are asked for
+    /// again in smaller groups, so that a rank does not depend on the other candidates.
+    fn join_parts(&mut self, traces: &[TraceId], answers: &[Answer]) {
+        let is_cut = answers.iter().any(|answer| answer.is_cut);
+        let may_split = traces.len() > 1 && self.splits_left > 0;
+        let mut large = Vec::new();
+        for (trace, export) in otlp::split(traces, answers.iter().map(|it| &it.bytes[..])) {
+            let is_whole = !is_cut || is_surely_whole(&export, traces.len());
+            if !is_whole && may_split {
+                large.push(trace);
+                continue;
+            }
+            let anchor = self.find_anchor(trace, &Trace::assemble(&[&export], false, None));
+            if is_whole {
+                self.anchors.remove(&trace);
+            } else {
+                // A cut answer cannot rule out the anchor that a collector has named.
+                self.flaws.too_large.insert(trace);
+            }
+            if let Some(anchor) = anchor {
+                self.add_anchor(trace, anchor);
+            }
+        }
+        if !large.is_empty() {
+            self.splits_left -= 1;
+            self.unjoined.extend(large.chunks(large.len().div_ceil(2)).map(Vec::from));
+        }
+    }
+
+    /// Returns the anchor of a joined trace, if it matches.
+    fn find_anchor(&mut self, id: TraceId, trace: &Trace) -> Option<Anchor> {
+        let nodes = self.filter.confirm(trace);
+        let exact = nodes.iter().map(|node| key_of(node)).min()?;
+        if self.ranking != Ranking::ByNominee {
+            return Some(exact);
+        }
+        // Of the finished spans, only this one is sure to be a candidate. It stands for all that
+        // match, also if a part has changed it so that it does not match itself.
+        let finished = self.anchors.get(&id).copied();
+        let keys = nodes.iter().filter_map(|node| {
+            let nominee = self.filter.find_nominee(trace, node)?;
+            Some(match finished {
+                Some(key) if !nominee.marks.is_part => key,
+                _ => anchor_key(SpanId::of(node.span.parent), nominee.start),
+            })
+        });
+        let nominated = keys.min()?;
+        if nominated.1 != exact.1 {
+            self.flaws.misplaced.insert(id);
+        }
+        Some(nominated)
+    }
+
+    fn add_anchor(&mut self, trace: TraceId, key: Anchor) {
         let least = self.anchors.entry(trace).or_insert(key);
         *least = key.min(*least);
     }
@@ -192,4 +341,11 @@ impl Page {
         }
         self.next = self.horizon;
     }
+}
+
+/// Returns the [`anchor_key`] of a joined span.
+fn key_of(node: &Node) -> Anchor {
+    let first = Span::of(node.span.bytes);
+    let parent = if first.marks.is_part { node.reported_parent() } else { first.parent };
+    anchor_key(SpanId::of(parent), first.start)
 }

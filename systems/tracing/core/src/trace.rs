@@ -66,6 +66,12 @@ impl<'a> Node<'a> {
         parts::encode(&self.span, &self.parts).into()
     }
 
+    /// Returns the ID of its parent as its reports have it, even if the tree shows it as the root.
+    pub(crate) fn reported_parent(&self) -> &'a [u8] {
+        let first = Span::of(self.span.bytes).parent;
+        if SpanId::of(first) == SpanId(0) { self.span.parent } else { first }
+    }
+
     /// Returns its start on the clock of its root.
     pub fn start(&self) -> u64 {
         (i128::from(self.span.start) + self.shift).clamp(0, u64::MAX.into()) as u64

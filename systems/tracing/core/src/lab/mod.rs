@@ -1,6 +1,7 @@
 //! Tracing in the lab: services that call each other in a chain, and collectors with real stores.
 
 mod collector;
+mod costs;
 mod interface;
 mod monitor;
 mod node;
@@ -8,6 +9,7 @@ mod reader;
 mod service;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
 };
@@ -120,5 +122,11 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { faults: 3_000_000_000, operations: 120, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[2, 3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

@@ -1,5 +1,6 @@
 //! What one collector answers from its own segments. A reader combines the answers of all.
 
+mod joining;
 mod scan;
 
 use alloc::collections::BTreeSet;
@@ -10,10 +11,13 @@ use alloc::vec::Vec;
 use files::{Error, Files};
 use serde::{Deserialize, Serialize};
 
+use crate::amendments::Amendments;
 use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::index::Index;
-use crate::otlp::Marks;
+use crate::limits::MAX_OUTLINE_NAME_BYTES;
+use crate::otlp::{Marks, Span};
+pub(crate) use scan::is_surely_whole;
 
 /// A question to a collector. All are answered from the newest spans to the oldest.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -44,9 +48,20 @@ pub enum Question {
     Operations(String),
     /// Asks as [`Question::Recent`] does. A span that names its callee also gets a child of that
     /// service with the ID 0, which stands for the span that the callee may not send.
+    /// [`Answer::next`] is set if the collector may have parts outside the range.
     Calls((u64, u64)),
     /// Asks as [`Question::Operations`] does, but skips these traces.
     OperationsOutside(String, Vec<TraceId>),
+    /// Asks as [`Question::Candidates`] does, and for the filter's amendments in [`Answer::bytes`].
+    CandidatesAndAmendments(Filter, Rank, usize),
+    /// Asks as [`Question::Candidates`] does, but for the ranks that the amendments of all
+    /// collectors may give, in place of the times of later parts.
+    AmendedCandidates(Filter, Rank, usize, Amendments),
+    /// Asks for the outlines of the parts of these traces that lie outside a range.
+    PartsOutside((u64, u64), BTreeSet<TraceId>),
+    /// Asks for the reports with these IDs or those of their other halves, as one export in
+    /// [`Answer::bytes`]. A limit leaves out those that are farthest from the range.
+    Reports((u64, u64), BTreeSet<(TraceId, SpanId)>),
 }
 
 /// The name and the kind of some spans.
@@ -119,6 +134,45 @@ pub struct Outline {
     /// Its marks. They travel in [`Answer::bytes`], which earlier releases ignore beside outlines.
     #[serde(skip)]
     pub marks: Marks,
+}
+
+/// Makes outlines that share their texts.
+#[derive(Default)]
+pub(crate) struct Outliner {
+    texts: BTreeSet<Arc<str>>,
+}
+
+impl Outliner {
+    pub fn outline(&mut self, service: &[u8], span: &Span) -> Outline {
+        Outline {
+            trace: span.trace,
+            id: span.id,
+            parent: SpanId::of(span.parent),
+            start: span.start,
+            duration: span.duration(),
+            service: self.intern(service),
+            name: self.intern(&span.name[..span.name.len().min(MAX_OUTLINE_NAME_BYTES)]),
+            is_error: span.is_error(),
+            marks: span.marks,
+        }
+    }
+
+    /// Returns the child that stands for the callee of a span, if it names one.
+    pub fn outline_callee(&mut self, span: &Span) -> Option<Outline> {
+        let name = span.callee()?;
+        let call = self.outline(&name[..name.len().min(MAX_OUTLINE_NAME_BYTES)], span);
+        Some(Outline { id: SpanId(0), parent: span.id, ..call })
+    }
+
+    fn intern(&mut self, bytes: &[u8]) -> Arc<str> {
+        let text = String::from_utf8_lossy(bytes);
+        if let Some(known) = self.texts.get(&*text) {
+            return known.clone();
+        }
+        let text = Arc::<str>::from(text);
+        self.texts.insert(text.clone());
+        text
+    }
 }
 
 impl Answer {
@@ -194,6 +248,16 @@ impl Question {
         match self {
             Question::Calls(starts) => Some(Question::Recent(*starts)),
             Question::OperationsOutside(service, _) => Some(Question::Operations(service.clone())),
+            Question::CandidatesAndAmendments(filter, below, limit)
+            | Question::AmendedCandidates(filter, below, limit, _) => {
+                Some(Question::Candidates(filter.clone(), *below, *limit))
+            }
+            // It has no question for those parts, so the fallback asks for nothing.
+            Question::PartsOutside(..) => Some(Question::Outlines(Vec::new())),
+            Question::Reports(_, ids) => {
+                let traces = BTreeSet::from_iter(ids.iter().map(|(trace, _)| *trace));
+                Some(Question::Traces(traces.into_iter().collect()))
+            }
             _ => None,
         }
     }

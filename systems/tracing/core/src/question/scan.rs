@@ -1,20 +1,19 @@
 //! Reads the blocks that a question needs, as far as the index and the limits allow.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use files::{Error, Files};
 
-use super::{Answer, Match, Outline, Position, Question, Rank, anchor_key};
+use super::{Answer, Match, Outliner, Position, Question, Rank, anchor_key};
+use crate::amendments::Amendments;
 use crate::block::{self, Stored};
 use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::index::{Extent, Index, Key};
 use crate::limits::{
-    BACKUP_PART_BYTES, MAX_OUTLINE_NAME_BYTES, MAX_OUTLINES, MAX_RESULTS, MAX_SCAN_BYTES,
-    MAX_SERVICES, MAX_TRACE_BYTES, MAX_TRACE_SPANS,
+    BACKUP_PART_BYTES, MAX_OUTLINES, MAX_RESULTS, MAX_SCAN_BYTES, MAX_SERVICES, MAX_TRACE_BYTES,
+    MAX_TRACE_SPANS,
 };
 use crate::operations;
 use crate::otlp::{self, Encoder, Origin, Span, UNKNOWN_SERVICE};
@@ -22,20 +21,32 @@ use crate::store::file_name;
 
 pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<Answer, Error> {
     let answer = Answer { damaged: index.totals().damaged, ..Answer::default() };
-    let mut scan = Scan { index, files, answer, texts: BTreeSet::new() };
+    let mut scan = Scan { index, files, answer, outliner: Outliner::default() };
     match question {
         Question::Spans(trace) => scan.spans(&[*trace])?,
         Question::Traces(traces) => scan.spans(&traces[..traces.len().min(MAX_RESULTS)])?,
         Question::Operations(service) => scan.operations(service, &[])?,
         Question::OperationsOutside(service, traces) => scan.operations(service, traces)?,
-        Question::Calls(starts) => scan.recent(*starts, true)?,
+        Question::Calls(starts) => {
+            scan.recent(*starts, true)?;
+            scan.answer.next = scan.find_parts_outside(*starts);
+        }
+        Question::PartsOutside(starts, traces) => scan.parts_outside(*starts, traces)?,
+        Question::Reports(starts, ids) => scan.reports(*starts, ids)?,
         Question::Matches(filter, before, limit) => scan.matches(filter, *before, *limit)?,
         Question::Outlines(traces) => scan.outlines(&traces[..traces.len().min(MAX_RESULTS)])?,
         Question::Recent(starts) => scan.recent(*starts, false)?,
         Question::Services => scan.services(),
         Question::Blocks(before) => scan.blocks(*before)?,
         Question::Candidates(filter, below, limit) => {
-            scan.candidates(filter, *below, (*limit).clamp(1, MAX_RESULTS))?
+            scan.candidates(&Nomination::new(filter, None), *below, *limit)?
+        }
+        Question::CandidatesAndAmendments(filter, below, limit) => {
+            scan.candidates(&Nomination::new(filter, None), *below, *limit)?;
+            scan.amendments(filter)?;
+        }
+        Question::AmendedCandidates(filter, below, limit, amendments) => {
+            scan.candidates(&Nomination::new(filter, Some(amendments)), *below, *limit)?
         }
         Question::Anchors(filter, traces) => {
             scan.anchors(filter, &traces[..traces.len().min(MAX_RESULTS)])?
@@ -45,29 +56,80 @@ pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<
     Ok(scan.answer)
 }
 
-struct Scan<'a, F> {
-    index: &'a Index,
+/// Returns whether the export of a trace is within its share of the answers about this many traces,
+/// so that no limit can have cut it.
+pub fn is_surely_whole(export: &[u8], traces: usize) -> bool {
+    Size { spans: otlp::spans(export).count(), bytes: export.len() }.is_below_share(2 * traces)
+}
+
+pub struct Scan<'a, F> {
+    pub index: &'a Index,
     files: &'a F,
-    answer: Answer,
-    /// The texts of the outlines, each once.
-    texts: BTreeSet<Arc<str>>,
+    pub answer: Answer,
+    outliner: Outliner,
+}
+
+/// The rule by which a collector nominates reports as candidates.
+struct Nomination<'a> {
+    filter: &'a Filter,
+    /// Without them, a later part stands in for its span.
+    amendments: Option<&'a Amendments>,
+    relaxed: Filter,
+    /// The keys of the traces in which a report may count that does not match alone.
+    keys: BTreeSet<Key>,
+}
+
+impl<'a> Nomination<'a> {
+    fn new(filter: &'a Filter, amendments: Option<&'a Amendments>) -> Nomination<'a> {
+        let keys = amendments.map(Amendments::keys).unwrap_or_default();
+        Nomination { filter, amendments, relaxed: filter.relaxed(), keys }
+    }
+
+    /// Returns the filter whose keys and range each extent with a nominee has.
+    fn widest(&self) -> &Filter {
+        if self.amendments.is_some() { &self.relaxed } else { self.filter }
+    }
+
+    /// Returns whether an extent that passes the widest filter must be read.
+    fn wants_extent(&self, extent: &Extent) -> bool {
+        self.amendments.is_none()
+            || self.filter.may_match(extent)
+            || extent.may_have_any(&self.keys)
+    }
+
+    fn wants_block(&self, block: &Stored) -> bool {
+        let passes =
+            |it: &Filter| it.may_be_among(block.summary.starts, |key| block.summary.has(key));
+        passes(self.widest()) && (passes(self.filter) || has_any(block, &self.keys))
+    }
+
+    /// Returns the nominees in the export of a block, each with its index there.
+    fn select<'b>(&self, block: &Stored, export: &'b [u8]) -> Vec<(u64, Span<'b>)> {
+        let mut nominees = match self.amendments {
+            Some(amendments) => amendments.nominate(self.filter, export),
+            None if has_parts(block) => self.filter.select_parts(export),
+            None => Vec::new(),
+        };
+        nominees.extend(anchors_in(export, self.filter).into_iter().map(|(at, _, it)| (at, it)));
+        nominees
+    }
 }
 
 /// The amount of some spans.
 #[derive(Default)]
-struct Size {
+pub struct Size {
     spans: usize,
     bytes: usize,
 }
 
 impl Size {
-    fn add(&mut self, bytes: usize) {
+    pub fn add(&mut self, bytes: usize) {
         self.spans += 1;
         self.bytes += bytes;
     }
 
     /// Returns whether it is below one of this many equal parts of an answer's limit.
-    fn is_below_share(&self, parts: usize) -> bool {
+    pub fn is_below_share(&self, parts: usize) -> bool {
         self.spans < MAX_TRACE_SPANS / parts && self.bytes < MAX_TRACE_BYTES / parts
     }
 }
@@ -124,7 +186,8 @@ impl<F: Files> Scan<'_, F> {
     }
 
     /// Reads extents in the order of their last starts, until none can have a higher rank.
-    fn candidates(&mut self, filter: &Filter, below: Rank, limit: usize) -> Result<(), Error> {
+    fn candidates(&mut self, rule: &Nomination, below: Rank, limit: usize) -> Result<(), Error> {
+        let limit = limit.clamp(1, MAX_RESULTS);
         let mut best = BTreeMap::<Rank, Match>::new();
         let floor = |best: &BTreeMap<Rank, Match>| {
             if best.len() < limit { None } else { best.keys().next().copied() }
@@ -132,11 +195,14 @@ impl<F: Files> Scan<'_, F> {
         // The bytes read to find enough candidates, and then to rule out better ones.
         let mut searched = 0;
         let mut verified = 0;
-        for (segment, extent) in by_last_start(self.index, filter, below) {
+        for (segment, extent) in by_last_start(self.index, rule.widest(), below) {
             let ceiling = Rank::new(extent.starts.1.saturating_add(1), TraceId(0));
             let lowest = floor(&best);
             if lowest.is_some_and(|lowest| extent.starts.1 < lowest.start) {
                 break;
+            }
+            if !rule.wants_extent(extent) {
+                continue;
             }
             if verified >= MAX_SCAN_BYTES {
                 self.answer.is_cut = true;
@@ -152,14 +218,11 @@ impl<F: Files> Scan<'_, F> {
                 let (first, last) = block.summary.starts;
                 let is_too_old = floor(&best).is_some_and(|lowest| last < lowest.start);
                 let mut export = Vec::new();
-                if first <= below.start && !is_too_old {
-                    export = scan.open_if_matching(block, filter, &[]);
+                if first <= below.start && !is_too_old && rule.wants_block(block) {
+                    export = scan.open(block, &[]);
                 }
                 bytes += export.len().max(block.bytes.len());
-                let anchors = anchors_in(&export, filter).into_iter().map(|(at, _, it)| (at, it));
-                let parts =
-                    if has_parts(block) { filter.select_parts(&export) } else { Vec::new() };
-                for (at, Span { trace, start, .. }) in anchors.chain(parts) {
+                for (at, Span { trace, start, .. }) in rule.select(block, &export) {
                     let rank = Rank::new(start, trace);
                     if rank < below {
                         let position = Position(segment, block.place.offset, at);
@@ -206,7 +269,7 @@ impl<F: Files> Scan<'_, F> {
                 let key = anchor_key(SpanId::of(span.parent), span.start);
                 if traces.contains(&span.trace) && least.get(&group).is_none_or(|it| key < *it) {
                     least.insert(group, key);
-                    anchors.insert(group, scan.outline(&origin, &span));
+                    anchors.insert(group, scan.outliner.outline(origin.service, &span));
                 }
             }
             for (part, _, _) in parts_in(block, &export) {
@@ -254,10 +317,8 @@ impl<F: Files> Scan<'_, F> {
             let spans = otlp::spans(&export).map(|(origin, span)| (origin, Span::of(span)));
             for (origin, span) in spans.filter(|(_, span)| filter.matches(span, &[])) {
                 scan.add_outline(&origin, &span);
-                if adds_callees && let Some(name) = span.callee() {
-                    let service = &name[..name.len().min(MAX_OUTLINE_NAME_BYTES)];
-                    let call = scan.outline(&Origin { service, ..origin }, &span);
-                    scan.answer.outlines.push(Outline { id: SpanId(0), parent: span.id, ..call });
+                if adds_callees {
+                    scan.answer.outlines.extend(scan.outliner.outline_callee(&span));
                 }
             }
             true
@@ -323,7 +384,7 @@ impl<F: Files> Scan<'_, F> {
     }
 
     /// Passes the blocks of the wanted extents to `take`, the newest first, until it returns false.
-    fn visit(
+    pub fn visit(
         &mut self,
         before: Position,
         is_wanted: impl Fn(&Extent) -> bool,
@@ -346,7 +407,7 @@ impl<F: Files> Scan<'_, F> {
     }
 
     /// Does the same for one extent. Returns whether `take` wants more.
-    fn visit_extent(
+    pub fn visit_extent(
         &mut self,
         segment: u64,
         extent: &Extent,
@@ -364,9 +425,8 @@ impl<F: Files> Scan<'_, F> {
     }
 
     /// Returns the export in a block. It is empty if there are keys, and the block has none.
-    fn open(&mut self, block: &Stored, keys: &[Key]) -> Vec<u8> {
-        let has = |key: &Key| block.summary.keys.binary_search(&key.0).is_ok();
-        if !keys.is_empty() && !keys.iter().any(has) {
+    pub fn open(&mut self, block: &Stored, keys: &[Key]) -> Vec<u8> {
+        if !keys.is_empty() && !keys.iter().any(|key| block.summary.has(*key)) {
             return Vec::new();
         }
         block.export().unwrap_or_else(|| {
@@ -377,33 +437,16 @@ impl<F: Files> Scan<'_, F> {
 
     /// Does the same, unless the summary of the block rules a match out.
     fn open_if_matching(&mut self, block: &Stored, filter: &Filter, keys: &[Key]) -> Vec<u8> {
-        let has = |key: Key| block.summary.keys.binary_search(&key.0).is_ok();
-        if filter.may_be_among(block.summary.starts, has) {
+        if filter.may_be_among(block.summary.starts, |key| block.summary.has(key)) {
             self.open(block, keys)
         } else {
             Vec::new()
         }
     }
 
-    fn add_outline(&mut self, origin: &Origin, span: &Span) {
-        let outline = self.outline(origin, span);
+    pub fn add_outline(&mut self, origin: &Origin, span: &Span) {
+        let outline = self.outliner.outline(origin.service, span);
         self.answer.outlines.push(outline);
-    }
-
-    fn outline(&mut self, origin: &Origin, span: &Span) -> Outline {
-        let name = &span.name[..span.name.len().min(MAX_OUTLINE_NAME_BYTES)];
-        let [service, name] = [origin.service, name].map(|bytes| {
-            let text = String::from_utf8_lossy(bytes);
-            self.texts.get(&*text).cloned().unwrap_or_else(|| {
-                let text = Arc::<str>::from(text);
-                self.texts.insert(text.clone());
-                text
-            })
-        });
-        let Span { trace, id, start, marks, .. } = *span;
-        let (parent, duration, is_error) =
-            (SpanId::of(span.parent), span.duration(), span.is_error());
-        Outline { trace, id, parent, start, duration, service, name, is_error, marks }
     }
 }
 
@@ -432,12 +475,16 @@ fn anchors_in<'a>(export: &'a [u8], filter: &Filter) -> Vec<(u64, Origin<'a>, Sp
     spans
 }
 
-fn has_parts(block: &Stored) -> bool {
-    block.summary.keys.binary_search(&Key::PART.0).is_ok()
+pub fn has_parts(block: &Stored) -> bool {
+    block.summary.has(Key::PART)
+}
+
+pub fn has_any(block: &Stored, keys: &BTreeSet<Key>) -> bool {
+    !keys.is_empty() && block.summary.keys.iter().any(|key| keys.contains(&Key(*key)))
 }
 
 /// Returns the parts in the export of a block, each with its place and its origin.
-fn parts_in<'a>(block: &Stored, export: &'a [u8]) -> Vec<(Match, Origin<'a>, Span<'a>)> {
+pub fn parts_in<'a>(block: &Stored, export: &'a [u8]) -> Vec<(Match, Origin<'a>, Span<'a>)> {
     let mut parts = Vec::new();
     if !has_parts(block) {
         return parts;

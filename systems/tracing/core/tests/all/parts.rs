@@ -1,62 +1,99 @@
-//! Searches and lists of operations over spans that have been split into parts at random.
+//! Searches, maps and lists of operations over spans that have been split into parts at random.
 
 use std::collections::BTreeSet;
 
-use dapper::TraceId;
 use dapper::batch::Batch;
 use dapper::draft::{Draft, export};
-use dapper::fan_out::Answers;
+use dapper::fan_out::{Answers, Search};
 use dapper::filter::{Attribute, Filter};
 use dapper::limits::{MAX_RESULTS, MAX_SPAN_BYTES, MAX_TRACE_BYTES};
+use dapper::mapping::Mapping;
 use dapper::operations::Listing;
 use dapper::otlp::Span;
+use dapper::overview::ServiceMap;
 use dapper::question::{Operation, Question, Rank};
-use dapper::search::Page;
 use dapper::store::{Bounds, Store};
 use files::MemoryFiles;
 use model::Random;
 
-const TAGS: [[(&str, &str); 1]; 2] = [[("k", "0")], [("k", "1")]];
+const TAGS: [[(&str, &str); 2]; 2] =
+    [[("k", "0"), ("peer.service", "db")], [("k", "1"), ("peer.service", "cache")]];
 
-struct Cluster([(Store, MemoryFiles); 2]);
+/// The unit of random times. It is long, so that parts are often hours from their spans.
+const TICK: u64 = 600 * 1_000_000_000;
+
+struct Cluster {
+    collectors: [(Store, MemoryFiles); 2],
+    /// Whether the first collector knows only the questions of release 10.
+    is_mixed: bool,
+}
 
 impl Cluster {
     fn new() -> Cluster {
-        Cluster([(); 2].map(|()| {
+        let collectors = [(); 2].map(|()| {
             let mut files = MemoryFiles::new(512, &Default::default());
             let bounds = Bounds { segment_bytes: 2_000, ..Bounds::for_disk(64 << 20) };
             (Store::open(&mut files, bounds, None).unwrap(), files)
-        }))
+        });
+        Cluster { collectors, is_mixed: false }
+    }
+
+    /// Returns collectors that have these spans, each as one report.
+    fn of_whole(spans: &[Draft]) -> Cluster {
+        let mut cluster = Cluster::new();
+        cluster.add(0, spans);
+        cluster
     }
 
     fn add(&mut self, collector: usize, drafts: &[Draft]) {
-        let (store, files) = &mut self.0[collector];
+        let (store, files) = &mut self.collectors[collector];
         store.append(files, &Batch::of(&export(drafts)).unwrap().blocks).unwrap();
     }
 
     fn ask(&self, question: &Question) -> Answers {
         let mut all = Answers::default();
-        for (at, (store, files)) in self.0.iter().enumerate() {
-            all.record(at.to_string(), Ok(question.answer(store.index(), files).unwrap()));
+        for (at, (store, files)) in self.collectors.iter().enumerate() {
+            let is_earlier = self.is_mixed && at == 0;
+            let question = match question {
+                Question::Calls(_) => question.clone(),
+                _ if is_earlier => question.fallback().unwrap_or_else(|| question.clone()),
+                _ => question.clone(),
+            };
+            let mut answer = question.answer(store.index(), files).unwrap();
+            if is_earlier && matches!(question, Question::Calls(_)) {
+                answer.next = None;
+            }
+            all.record(at.to_string(), Ok(answer));
         }
         all
     }
 
-    /// Returns the traces on all pages, sorted by ID.
-    fn search(&self, filter: &Filter, limit: usize) -> Vec<TraceId> {
-        let mut found = Vec::new();
+    /// Returns the pages that are not empty, each sorted by ID, and the warnings of all.
+    fn search(&self, filter: &Filter, limit: usize) -> (Vec<Vec<u128>>, BTreeSet<String>) {
+        let mut pages = Vec::new();
+        let mut warnings = BTreeSet::new();
         let mut cursor = Some(Rank::TOP);
         while let Some(below) = cursor {
-            let mut page = Page::new(filter.clone(), below, limit);
-            while let Some(question) = page.question() {
-                page.receive(&self.ask(&question).answers);
+            let mut search = Search::new(filter.clone(), below, limit, None);
+            while let Some(question) = search.question() {
+                search.receive(self.ask(&question));
             }
-            let (traces, next) = page.finish();
-            found.extend(traces);
-            cursor = next;
+            let results = search.finish();
+            let outlines = results.answers.iter().flat_map(|answer| &answer.outlines);
+            pages.push(Vec::from_iter(BTreeSet::from_iter(outlines.map(|it| it.trace.0))));
+            warnings.extend(results.warnings);
+            cursor = results.next;
         }
-        found.sort();
-        found
+        pages.retain(|page| !page.is_empty());
+        (pages, warnings)
+    }
+
+    fn map(&self, starts: (u64, u64)) -> (ServiceMap, Vec<String>) {
+        let mut mapping = Mapping::new(starts);
+        while let Some(question) = mapping.question() {
+            mapping.receive(self.ask(&question));
+        }
+        mapping.finish()
     }
 
     fn list_operations(&self, service: &str) -> (BTreeSet<Operation>, Vec<String>) {
@@ -77,7 +114,7 @@ fn draw_span(random: &mut Random, trace: u128, id: u64) -> Draft<'static> {
         service: ["a", "b"][random.below(2) as usize],
         name: ["x", "y"][random.below(2) as usize],
         kind: Span::SERVER + random.below(2),
-        times: (start, start + 1 + random.below(9)),
+        times: (start * TICK, (start + 1 + random.below(9)) * TICK),
         is_error: random.chance(1, 3),
         attributes: &TAGS[random.below(2) as usize],
         ..Draft::default()
@@ -98,8 +135,8 @@ fn split(random: &mut Random, span: Draft<'static>) -> Vec<Draft<'static>> {
         last.times = (span.times.1, span.times.1);
     } else {
         // The collector's clock may be behind that of the tracer.
-        let arrival = random.below(200);
-        last.marks.is_untimed = true;
+        let arrival = random.below(200) * TICK;
+        last.marks.is_untimed = random.chance(1, 2);
         last.times = (arrival, arrival);
     }
     if random.chance(1, 2) {
@@ -109,7 +146,7 @@ fn split(random: &mut Random, span: Draft<'static>) -> Vec<Draft<'static>> {
         last.service = span.service;
     }
     if random.chance(1, 2) {
-        first.attributes = &TAGS[random.below(2) as usize];
+        first.attributes = [&TAGS[0][..], &TAGS[1], &[]][random.below(3) as usize];
         last.attributes = span.attributes;
     }
     if random.chance(1, 2) {
@@ -133,59 +170,159 @@ fn draw_cluster(random: &mut Random) -> (Vec<Draft<'static>>, Cluster) {
     (spans, cluster)
 }
 
-#[test]
-fn a_search_finds_the_traces_whose_joined_spans_match_each_on_one_page() {
-    let (spans, cluster) = draw_cluster(&mut Random::new(1));
-    for bits in 0..128 {
-        let has = |bit: u32| bits >> bit & 1 == 1;
-        let tag =
-            |key: &str, text: &str| Attribute { key: key.into(), text: text.into(), double: None };
-        let attributes = [has(2).then(|| tag("k", "1")), has(3).then(|| tag("error", "false"))];
-        let filter = Filter {
-            service: has(0).then(|| "a".into()),
-            name: has(1).then(|| "x".into()),
-            attributes: attributes.into_iter().flatten().collect(),
-            only_errors: has(4),
-            duration: if has(5) { (3, 7) } else { Filter::ANY.duration },
-            starts: if has(6) { (30, 60) } else { Filter::ANY.starts },
-        };
-        let matching = spans.iter().filter(|span| {
-            let (start, end) = span.times;
-            let facts = [
-                span.service == "a",
-                span.name == "x",
-                span.attributes == TAGS[1],
-                !span.is_error,
-                span.is_error,
-                (3..=7).contains(&(end - start)),
-                (30..=60).contains(&start),
-            ];
-            (0..).zip(facts).all(|(bit, is_true)| is_true || !has(bit))
-        });
-        let mut expected = Vec::from_iter(matching.map(|span| TraceId(span.trace)));
-        expected.dedup();
-        assert_eq!(cluster.search(&filter, 1 + bits % 5), expected, "{filter:?}");
+fn tag(key: &str, text: &str) -> Attribute {
+    Attribute { key: key.into(), text: text.into(), double: None }
+}
+
+/// Returns the filter that has the conditions which seven bits choose.
+fn choose_filter(bits: usize) -> Filter {
+    let has = |bit: u32| bits >> bit & 1 == 1;
+    let attributes = [has(2).then(|| tag("k", "1")), has(3).then(|| tag("error", "false"))];
+    Filter {
+        service: has(0).then(|| "a".into()),
+        name: has(1).then(|| "x".into()),
+        attributes: attributes.into_iter().flatten().collect(),
+        only_errors: has(4),
+        duration: if has(5) { (3 * TICK, 7 * TICK) } else { Filter::ANY.duration },
+        starts: if has(6) { (30 * TICK, 60 * TICK) } else { Filter::ANY.starts },
     }
 }
 
+/// Returns a root that lasts one tick, and a late tag for it.
+fn tag_late(trace: u128, start: u64, arrival: u64) -> [Draft<'static>; 2] {
+    let times = (start, start + TICK);
+    let root = Draft { trace, id: 1, service: "a", name: "job", times, ..Draft::default() };
+    let mut late = Draft { name: "", times: (arrival, arrival), attributes: &TAGS[1], ..root };
+    late.marks.is_part = true;
+    [root, late]
+}
+
+#[track_caller]
+fn expect_warning(warnings: impl IntoIterator<Item = String>, text: &str) {
+    let warnings = Vec::from_iter(warnings);
+    assert!(matches!(&warnings[..], [only] if only.contains(text)), "{warnings:?}");
+}
+
 #[test]
-fn a_late_tag_does_not_hide_a_trace_that_is_too_large_to_join() {
-    let root =
-        Draft { trace: 1, id: 1, service: "a", name: "job", times: (1, 9), ..Draft::default() };
+fn a_search_has_the_pages_that_whole_spans_would_give() {
+    let clusters = [1, 2, 3].map(|seed| {
+        let (spans, split) = draw_cluster(&mut Random::new(seed));
+        (Cluster::of_whole(&spans), split)
+    });
+    let mut found = 0;
+    for bits in 0..128 {
+        let (whole, split) = &clusters[bits % 3];
+        let filter = choose_filter(bits);
+        let expected = whole.search(&filter, 1 + bits % 5);
+        assert_eq!(split.search(&filter, 1 + bits % 5), expected, "{filter:?}");
+        found += expected.0.concat().len();
+    }
+    assert!(found > 500, "{found}");
+}
+
+#[test]
+fn a_search_finds_a_tag_that_is_dated_long_before_its_range() {
+    let mut cluster = Cluster::new();
+    let [root, late] = tag_late(1, 1_000 * TICK, TICK);
+    cluster.add(0, &[root]);
+    cluster.add(1, &[late]);
+    let starts = (999 * TICK, u64::MAX);
+    let filter = Filter { attributes: vec![tag("k", "1")], starts, ..Filter::ANY };
+    assert_eq!(cluster.search(&filter, 1), (vec![vec![1]], BTreeSet::new()));
+}
+
+#[test]
+fn a_search_among_too_many_parts_warns_of_what_it_may_get_wrong() {
+    let mut cluster = Cluster::new();
+    cluster.add(
+        0,
+        &[tag_late(1, 100 * TICK, 300 * TICK), tag_late(2, 200 * TICK, 201 * TICK)].concat(),
+    );
+    let [_, late] = tag_late(3, 0, 0);
+    cluster.add(1, &Vec::from_iter((1..=10_001).map(|id| Draft { id, service: "", ..late })));
+    let filter =
+        Filter { service: Some("a".into()), attributes: vec![tag("k", "1")], ..Filter::ANY };
+    let (pages, warnings) = cluster.search(&filter, 1);
+    assert_eq!(pages, [[1], [2]]);
+    expect_warning(warnings, "on the wrong page");
+    let (pages, warnings) = cluster.search(&Filter { starts: (900 * TICK, u64::MAX), ..filter }, 1);
+    assert!(pages.is_empty());
+    expect_warning(warnings, "more than an hour before");
+}
+
+#[test]
+fn a_trace_that_is_too_large_to_join_is_found_and_named_and_disturbs_no_other() {
+    let [root, late] = tag_late(1, TICK, TICK);
     let text = "a".repeat(MAX_SPAN_BYTES / 2);
     let attributes = [("k", text.as_str())];
     let step = |id| Draft { id, parent: 1, name: "step", attributes: &attributes, ..root };
     let last_id = (MAX_TRACE_BYTES / text.len()) as u64 + 2;
-    let mut late = Draft { trace: 1, id: 2, attributes: &TAGS[0], ..Draft::default() };
-    late.marks.is_part = true;
     let mut cluster = Cluster::new();
     cluster.add(0, &[root]);
     for id in 2..=last_id {
         cluster.add(0, &[step(id)]);
     }
-    cluster.add(0, &[late]);
-    let filter = Filter { name: Some("job".into()), ..Filter::ANY };
-    assert_eq!(cluster.search(&filter, 1), [TraceId(1)]);
+    cluster.add(0, &[Draft { id: 2, ..late }]);
+    let renamed = Draft { trace: 2, service: "", name: "other", ..late };
+    cluster.add(0, &[Draft { trace: 2, ..root }, renamed]);
+    let (pages, warnings) = cluster.search(&Filter { name: Some("job".into()), ..Filter::ANY }, 2);
+    assert_eq!(pages, [[1]]);
+    expect_warning(warnings, "00000000000000000000000000000001 has too many spans to join");
+}
+
+#[test]
+fn a_map_is_the_one_that_whole_spans_would_give() {
+    for seed in 1..=10 {
+        let mut random = Random::new(seed);
+        let (spans, split) = draw_cluster(&mut random);
+        let whole = Cluster::of_whole(&spans);
+        let since = random.below(60) * TICK;
+        let until = since + (10 + random.below(40)) * TICK;
+        for starts in [(since, until), (since, u64::MAX), (0, until), (0, u64::MAX)] {
+            let expected = whole.map(starts);
+            assert!(!expected.0.services.is_empty());
+            assert_eq!(split.map(starts), expected, "seed {seed}, {starts:?}");
+        }
+    }
+}
+
+#[test]
+fn a_map_warns_if_it_cannot_join_all_parts() {
+    let [root, late] = tag_late(1, TICK, 9 * TICK);
+    let text = "a".repeat(MAX_SPAN_BYTES / 2);
+    let mut cluster = Cluster::new();
+    cluster.add(0, &[root]);
+    for _ in 0..=MAX_TRACE_BYTES / text.len() {
+        cluster.add(0, &[Draft { attributes: &[("k", &text)], ..late }]);
+    }
+    let (map, warnings) = cluster.map((0, 2 * TICK));
+    assert_eq!(map.services["a"].durations, [TICK]);
+    expect_warning(warnings, "parts to join");
+}
+
+#[test]
+fn with_a_collector_of_release_10_each_trace_is_on_one_page_and_a_moved_one_causes_a_warning() {
+    let (spans, mut split) = draw_cluster(&mut Random::new(4));
+    split.is_mixed = true;
+    let whole = Cluster::of_whole(&spans);
+    let mut moved = 0;
+    for bits in 0..32 {
+        let filter = choose_filter(bits);
+        let (expected, _) = whole.search(&filter, 4);
+        let (pages, warnings) = split.search(&filter, 4);
+        if pages != expected {
+            expect_warning(warnings, "on the wrong page");
+            moved += 1;
+        }
+        let [found, expected] = [pages, expected].map(|pages| {
+            let mut traces = pages.concat();
+            traces.sort();
+            traces
+        });
+        assert_eq!(found, expected, "{filter:?}");
+    }
+    assert!(moved > 0);
+    assert_eq!(split.map(Filter::ANY.starts), whole.map(Filter::ANY.starts));
 }
 
 #[test]

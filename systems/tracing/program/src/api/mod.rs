@@ -9,9 +9,9 @@ mod trace;
 
 use std::collections::BTreeSet;
 
-use dapper::fan_out::Answers;
+use dapper::mapping::Mapping;
 use dapper::operations::Listing;
-use dapper::overview::{ServiceMap, Traffic};
+use dapper::overview::Traffic;
 use dapper::question::{Operation, Question};
 use hyper::StatusCode;
 use serde_json::{Value, json};
@@ -130,8 +130,8 @@ impl Reader<'_> {
             "/api/map" => {
                 let starts = parameters.starts()?;
                 parameters.finish()?;
-                let answers = self.cluster.ask(|_| Some(Question::Calls(starts))).await?;
-                self.workers.run(|| map(answers)).await
+                let mapping = self.gather_map(starts).await?;
+                self.workers.run(|| map(mapping)).await
             }
             "/api/backup" => {
                 let cursor = parameters.take("next", Cursor::parse)?.unwrap_or_default();
@@ -163,6 +163,20 @@ impl Reader<'_> {
             listing = self.workers.run(receive).await?;
         }
         Ok(listing.finish())
+    }
+
+    /// Asks all questions for the map of a range of starts.
+    async fn gather_map(&self, starts: (u64, u64)) -> Result<Mapping> {
+        let mut mapping = Mapping::new(starts);
+        while let Some(question) = mapping.question() {
+            let all = self.cluster.ask(|name| mapping.asks(name).then(|| question.clone())).await?;
+            let receive = move || {
+                mapping.receive(all);
+                mapping
+            };
+            mapping = self.workers.run(receive).await?;
+        }
+        Ok(mapping)
     }
 
     /// Returns a line with the cursor of the next part, which is empty at the end, and then blocks.
@@ -200,14 +214,8 @@ fn page() -> Document {
     Document::new("text/html; charset=utf-8", node::admin::console::page(html, script))
 }
 
-/// Returns the map in the answers to [`Question::Calls`], and the warnings.
-fn combine_map(all: Answers) -> (ServiceMap, Vec<String>) {
-    let warnings = all.warnings("The map has only the newest 200,000 spans of each collector.");
-    (ServiceMap::of(all.answers.into_iter().flat_map(|it| it.outlines).collect()), warnings)
-}
-
-fn map(all: Answers) -> Document {
-    let (map, warnings) = combine_map(all);
+fn map(mapping: Mapping) -> Document {
+    let (map, warnings) = mapping.finish();
     let describe = |traffic: &Traffic, mut json: Value| {
         (json["spans"], json["errors"]) = (traffic.durations.len().into(), traffic.errors.into());
         (json["p50_ns"], json["p99_ns"]) = [50, 99].map(|it| traffic.percentile(it).into()).into();

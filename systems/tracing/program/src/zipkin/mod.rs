@@ -111,7 +111,7 @@ impl Span {
         }
         Content::Bytes(self.name.as_bytes()).put(5, &mut out);
         Content::Varint(self.kind).put(6, &mut out);
-        // A late tag gets the time of its arrival, so that a search for its span reaches it.
+        // A late tag gets the time of its arrival, which is usually near that of its span.
         let start = self.start().unwrap_or_else(|| now() / 1_000);
         nanos(start).put(7, &mut out);
         nanos(start.saturating_add_signed(self.duration)).put(8, &mut out);

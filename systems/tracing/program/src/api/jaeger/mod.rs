@@ -14,13 +14,13 @@ use std::collections::BTreeSet;
 
 use dapper::TraceId;
 use dapper::overview::ServiceMap;
-use dapper::question::{Operation, Question};
+use dapper::question::Operation;
 use dapper::schema::KINDS;
 use hyper::StatusCode;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
-use super::{Document, MAX_RESPONSE_BYTES, Parameters, Reader, combine_map};
+use super::{Document, MAX_RESPONSE_BYTES, Parameters, Reader};
 use crate::http::export::JSON;
 use crate::refusal::{Refusal, Result};
 use fetch::Traces;
@@ -164,13 +164,13 @@ impl Reader<'_> {
         starts: (u64, u64),
         render: impl FnOnce(ServiceMap, Vec<String>) -> Document + Send + 'static,
     ) -> Result<Document> {
-        let all = self.cluster.ask(|_| Some(Question::Calls(starts))).await?;
+        let mapping = self.gather_map(starts).await?;
         // Grafana shows no warning beside a graph.
-        if let Some(why) = all.failures.first() {
+        if let Some(why) = mapping.failure() {
             return Err(Refusal::unavailable(why));
         }
         let combine = move || {
-            let (map, warnings) = combine_map(all);
+            let (map, warnings) = mapping.finish();
             render(map, warnings)
         };
         self.workers.run(combine).await
