@@ -13,17 +13,20 @@ use super::rows::{Call, Condition, Key, Row, Select, Span, Value, Write};
 /// The revision of a row that the draft itself has written.
 pub(super) const PENDING: u64 = u64::MAX;
 
-/// The most rows of trees that get conditions of their own in one commit, and the most bytes of
-/// their keys. They leave room in the store's limits for the largest transaction.
-const MAX_TREE_ROWS: usize = 256;
-const MAX_TREE_BYTES: usize = 160 << 10;
-
 /// Some rows of the store at one revision.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Snapshot {
     pub revision: u64,
     pub selects: BTreeSet<Select>,
     pub rows: BTreeMap<String, Row>,
+}
+
+impl Snapshot {
+    /// Replaces the rows of some spans with those of a later read.
+    pub fn refresh(&mut self, selects: &[Select], rows: Vec<Row>) {
+        self.rows.retain(|key, _| selects.iter().all(|select| !select.span.contains(key)));
+        self.rows.extend(rows.into_iter().map(|row| (row.key.clone(), row)));
+    }
 }
 
 /// Invariant: a key in `puts` was put after every deletion that covers it.
@@ -33,9 +36,8 @@ pub(super) struct Draft<'a> {
     conditions: BTreeSet<Condition>,
     puts: BTreeMap<String, (Value, Option<u64>)>,
     deletes: BTreeSet<Span>,
-    /// The number of rows in the trees that it has read, and the bytes of their keys.
-    tree_rows: usize,
-    tree_bytes: usize,
+    /// The trees that the commit reads again.
+    trees: BTreeSet<Select>,
 }
 
 impl<'a> Draft<'a> {
@@ -46,14 +48,15 @@ impl<'a> Draft<'a> {
             conditions: BTreeSet::new(),
             puts: BTreeMap::new(),
             deletes: BTreeSet::new(),
-            tree_rows: 0,
-            tree_bytes: 0,
+            trees: BTreeSet::new(),
         }
     }
 
     /// Returns a row. The commit fails if it has changed.
     pub fn get(&mut self, key: Key) -> Option<Row> {
-        self.forbid_change(key.text());
+        let text = key.text();
+        let revision = self.snapshot.rows.get(&text).map_or(0, |row| row.revision);
+        self.conditions.insert(Condition::Revision(text, revision));
         self.peek(Select::all(key.alone())).pop()
     }
 
@@ -63,22 +66,14 @@ impl<'a> Draft<'a> {
         self.peek(select)
     }
 
-    /// Returns the entries with a prefix. The commit fails if one is added, changed or deleted.
+    /// Returns the entries with a prefix, for a reply. No write may depend on them.
     ///
-    /// No condition on a span notices a deletion, so each entry gets its own. If there are too
-    /// many, the commit fails after the deletion of any entry instead.
+    /// No condition on a span notices a deletion, and one for each entry would not fit into a
+    /// commit. So the commit reads the tree again, and the caller takes its reply from those rows.
     pub fn get_tree(&mut self, prefix: &str) -> Vec<Row> {
-        let rows = self.scan(Select::all(Key::Entry(prefix).tree()));
-        self.tree_rows += rows.len();
-        self.tree_bytes += rows.iter().map(|row| row.key.len()).sum::<usize>();
-        if self.tree_rows > MAX_TREE_ROWS || self.tree_bytes > MAX_TREE_BYTES {
-            self.get(Key::Deletion);
-        } else {
-            for row in &rows {
-                self.forbid_change(row.key.clone());
-            }
-        }
-        rows
+        let select = Select::all(Key::Entry(prefix).tree());
+        self.trees.insert(select.clone());
+        self.peek(select)
     }
 
     /// Returns rows in the order of their keys, and adds no condition.
@@ -140,13 +135,11 @@ impl<'a> Draft<'a> {
         if writes.is_empty() {
             return None;
         }
-        Some(Call::Commit(self.conditions.into_iter().collect(), writes))
-    }
-
-    /// Makes the commit fail unless a row is as in the snapshot.
-    fn forbid_change(&mut self, key: String) {
-        let revision = self.snapshot.rows.get(&key).map_or(0, |row| row.revision);
-        self.conditions.insert(Condition::Revision(key, revision));
+        let conditions = self.conditions.into_iter().collect();
+        if self.trees.is_empty() {
+            return Some(Call::Commit(conditions, writes));
+        }
+        Some(Call::ReadAndCommit(self.trees.into_iter().collect(), conditions, writes))
     }
 }
 

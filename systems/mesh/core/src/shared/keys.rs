@@ -21,7 +21,7 @@ pub const MAX_OPERATIONS: usize = 128;
 const MAX_KEY: usize = 2048;
 
 /// The maximum length of all keys of a transaction in bytes. A commit names each up to six times,
-/// so with 512 KiB of values and 160 KiB for trees it stays below the store's limit of 1.5 MiB.
+/// so with 512 KiB of values it stays below the store's limit of 1.5 MiB.
 const MAX_KEYS: usize = 128 << 10;
 
 /// The stored part of an entry.

@@ -35,6 +35,8 @@ const CONFLICT_PAUSE: Duration = Duration::from_millis(1);
 /// over before a chore could lift it.
 const SHORT_DELAY: Duration = Duration::from_millis(50);
 
+const WRONG_ANSWER: &str = "the store has sent an answer of the wrong kind";
+
 /// A request for the shared state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
@@ -129,6 +131,8 @@ pub struct Operation {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Decision {
     Reply(Reply),
+    /// Replies from this snapshot, with these trees as the commit has read them.
+    ReplyWithTrees(Snapshot, Vec<Select>),
     /// Decides again after this pause.
     Repeat(Duration),
     /// Gets a lease for the new session, and decides again.
@@ -180,6 +184,16 @@ impl Operation {
                 }
                 self.read(CONFLICT_PAUSE * (self.conflicts - 1))
             }
+            (Some(Decision::ReplyWithTrees(mut snapshot, trees)), Answer::Rows(revision, rows)) => {
+                if let Some(why) = find_unreadable(&rows) {
+                    return Step::Fail(format!("the change has taken effect, but {why}"));
+                }
+                // The conditions have held, so every operation but `get-tree` has the same result.
+                snapshot.refresh(&trees, rows);
+                let decision = self.decide(&mut Draft::new(&snapshot));
+                self.revision = revision;
+                self.follow(decision)
+            }
             (Some(decision), Answer::Committed(revision)) => {
                 self.revision = revision;
                 self.follow(decision)
@@ -196,7 +210,7 @@ impl Operation {
             (Some(Decision::Renew(..)), Answer::NoLease) => {
                 Step::Reply(self.revision, Reply::Session(None))
             }
-            _ => Step::Fail("the store has sent an answer of the wrong kind".into()),
+            _ => Step::Fail(WRONG_ANSWER.into()),
         }
     }
 
@@ -218,10 +232,8 @@ impl Operation {
     }
 
     fn evaluate(&mut self, revision: u64, rows: Vec<Row>) -> Step {
-        for row in &rows {
-            if let Value::Unreadable(why) = &row.value {
-                return Step::Fail(why.clone());
-            }
+        if let Some(why) = find_unreadable(&rows) {
+            return Step::Fail(why.into());
         }
         self.revision = revision;
         let rows = rows.into_iter().map(|row| (row.key.clone(), row)).collect();
@@ -233,12 +245,15 @@ impl Operation {
             return self.read(Duration::ZERO);
         }
         let Some(mut commit) = draft.finish() else { return self.follow(decision) };
-        if let (Call::Commit(conditions, _), Some(Mutant::NoConditions)) =
-            (&mut commit, self.mutant)
+        if self.mutant == Some(Mutant::NoConditions)
+            && let Call::Commit(conditions, _) | Call::ReadAndCommit(_, conditions, _) = &mut commit
         {
             conditions.clear();
         }
-        self.decision = Some(decision);
+        self.decision = Some(match &commit {
+            Call::ReadAndCommit(trees, ..) => Decision::ReplyWithTrees(snapshot, trees.clone()),
+            _ => decision,
+        });
         Step::Call(Duration::ZERO, commit)
     }
 
@@ -251,6 +266,7 @@ impl Operation {
                 }
                 return Step::Reply(self.revision, reply);
             }
+            Decision::ReplyWithTrees(..) => return Step::Fail(WRONG_ANSWER.into()),
             Decision::Finish => return Step::Reply(self.revision, Reply::Done),
             Decision::Repeat(pause) => return self.restart(pause),
             Decision::Grant(time) => (Call::Grant(time), decision),
@@ -298,6 +314,14 @@ impl Operation {
         }
         lease.map_or(Decision::Reply(Reply::Done), Decision::Revoke)
     }
+}
+
+/// Returns why one of the rows cannot be read.
+fn find_unreadable(rows: &[Row]) -> Option<&str> {
+    rows.iter().find_map(|row| match &row.value {
+        Value::Unreadable(why) => Some(why.as_str()),
+        _ => None,
+    })
 }
 
 fn transact(

@@ -125,6 +125,9 @@ pub enum Call {
     Renew(u64),
     /// Ends a lease.
     Revoke(u64),
+    /// Reads rows and then applies all writes, in one step, if all conditions hold. Its answer is
+    /// [`Answer::Rows`] with the revision of the commit.
+    ReadAndCommit(Vec<Select>, Vec<Condition>, Vec<Write>),
 }
 
 /// The answer to a [`Call`].
@@ -185,6 +188,14 @@ impl<'a> Key<'a> {
     /// Returns the span of all keys that begin with this one.
     pub fn tree(self) -> Span {
         Span::prefix(&self.text())
+    }
+}
+
+impl Call {
+    /// Returns whether it writes rows.
+    #[cfg(feature = "lab")]
+    pub(crate) fn is_commit(&self) -> bool {
+        matches!(self, Call::Commit(..) | Call::ReadAndCommit(..))
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mesh::shared::{Answer, Call, Condition, Content, KeyOperation, MAX_OPERATIONS, Operation};
-use mesh::shared::{Reply, Request, Row, Step, Value, Verb};
+use mesh::shared::{Reply, Request, Row, Select, Step, Value, Verb};
 
 /// The revision at which the transactions read. All rows are older.
 const SNAPSHOT: u64 = 9;
@@ -13,14 +13,18 @@ fn operation(verb: Verb, key: String) -> KeyOperation {
     KeyOperation { verb, key, value: Bytes::from_static(b"new"), flags: 0 }
 }
 
-/// Returns the step after all reads of a transaction, in a store with these rows.
-fn decide(operations: Vec<KeyOperation>, rows: &[Row]) -> Step {
+/// Returns a transaction and its step after all reads, in a store with these rows.
+fn decide(operations: Vec<KeyOperation>, rows: &[Row]) -> (Operation, Step) {
     let (mut operation, mut step) = Operation::begin(Request::Transact(operations), None);
     while let Step::Call(_, Call::Read { selects, .. }) = &step {
-        let read = rows.iter().filter(|row| selects.iter().any(|it| it.span.contains(&row.key)));
-        step = operation.advance(Answer::Rows(SNAPSHOT, read.cloned().collect()));
+        step = operation.advance(Answer::Rows(SNAPSHOT, read(selects, rows)));
     }
-    step
+    (operation, step)
+}
+
+fn read(selects: &[Select], rows: &[Row]) -> Vec<Row> {
+    let found = rows.iter().filter(|row| selects.iter().any(|it| it.span.contains(&row.key)));
+    found.cloned().collect()
 }
 
 fn entry(key: &str, revision: u64) -> Row {
@@ -39,7 +43,7 @@ struct Commit {
 
 impl Commit {
     fn new(operations: Vec<KeyOperation>, rows: Vec<Row>) -> Commit {
-        let Step::Call(_, Call::Commit(conditions, _)) = decide(operations, &rows) else {
+        let (_, Step::Call(_, Call::Commit(conditions, _))) = decide(operations, &rows) else {
             panic!("there is no commit");
         };
         Commit { rows, conditions }
@@ -84,15 +88,28 @@ fn the_largest_transaction_conflicts_only_with_changes_of_its_own_keys() {
 }
 
 #[test]
-fn a_transaction_that_reads_a_tree_conflicts_with_other_deletions_only_if_the_tree_is_large() {
-    for (count, length, is_small) in [(256, 1, true), (257, 1, false), (82, 2000, false)] {
-        let keys = Vec::from_iter((0..count).map(|it| format!("app/{it:0length$}")));
-        let operations = [(Verb::GetTree, "app/"), (Verb::Set, "sum")];
+fn a_write_conflicts_with_no_change_of_a_tree_and_returns_the_tree_as_of_its_commit() {
+    for count in [3, 257, 5000] {
+        let mut rows = Vec::from_iter((0..count).map(|it| entry(&format!("app/{it}"), 3)));
+        let operations = [(Verb::Set, "app/own"), (Verb::GetTree, "app/"), (Verb::Delete, "app/1")];
         let operations = operations.map(|(verb, key)| operation(verb, key.into()));
-        let commit = Commit::new(operations.into(), keys.iter().map(|it| entry(it, 3)).collect());
-        assert_eq!(commit.survives_deletion("other"), is_small, "{count} keys");
-        assert!(!commit.survives_deletion(&keys[count - 1]));
-        assert!(!commit.survives_write(&keys[0]) && !commit.survives_write("app/new"));
+        let (mut operation, step) = decide(operations.into(), &rows);
+        let Step::Call(_, Call::ReadAndCommit(selects, conditions, _)) = step else {
+            panic!("the commit reads no tree");
+        };
+        let commit = Commit { rows: rows.clone(), conditions };
+        assert!(commit.survives_deletion("other") && commit.survives_deletion("app/0"));
+        assert!(commit.survives_write("app/2") && commit.survives_write("app/new"));
+        assert!(!commit.survives_write("app/own") && !commit.survives_deletion("app/1"));
+
+        // Another client replaces `app/0` with `app/new` before the commit.
+        rows[0] = entry("app/new", SNAPSHOT + 1);
+        let step = operation.advance(Answer::Rows(SNAPSHOT + 2, read(&selects, &rows)));
+        let Step::Reply(_, Reply::Results(results)) = step else { panic!("{step:?}") };
+        let found = Vec::from_iter(results.iter().map(|it| (it.key.as_str(), it.modified)));
+        let own = ("app/own", SNAPSHOT + 2);
+        assert_eq!(found[..2], [own, ("app/1", 3)]);
+        assert_eq!(found[count..], [("app/new", SNAPSHOT + 1), own]);
     }
 }
 
@@ -112,7 +129,7 @@ fn a_lock_conflicts_only_with_the_lock_delay_of_its_own_key() {
 #[test]
 fn a_transaction_that_no_commit_can_hold_is_refused() {
     let long = (0..65).map(|it| operation(Verb::Set, format!("{it:02048}")));
-    let Step::Reply(_, Reply::Failed(failures)) = decide(long.collect(), &[]) else {
+    let Step::Reply(_, Reply::Failed(failures)) = decide(long.collect(), &[]).1 else {
         panic!("the keys are too long");
     };
     assert!(failures[0].index == 64 && failures[0].why.contains("131072 bytes"), "{failures:?}");

@@ -170,7 +170,9 @@ impl Display for Message {
             Message::Push(list) => write!(f, "Push {} members", list.len()),
             Message::Pull(list) => write!(f, "Pull {} members", list.len()),
             Message::Call(_, origin, Call::Read { .. }) => write!(f, "Read for {origin:?}"),
-            Message::Call(_, origin, Call::Commit(..)) => write!(f, "Commit for {origin:?}"),
+            Message::Call(_, origin, call) if call.is_commit() => {
+                write!(f, "Commit for {origin:?}")
+            }
             Message::Call(_, _, call) => write!(f, "{call:?}"),
             Message::Answer(_, Answer::Rows(at, rows)) => write!(f, "{} rows at {at}", rows.len()),
             Message::Answer(_, answer) => write!(f, "{answer:?}"),

@@ -62,9 +62,9 @@ impl Store {
     /// Every response waits for the disk, as one of the real store waits for its commit.
     pub fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Node>) {
         match message {
-            Message::Call(id, _, Call::Commit(..)) if self.seen.contains(&(from, id)) => {}
+            Message::Call(id, _, call) if call.is_commit() && self.seen.contains(&(from, id)) => {}
             Message::Call(id, origin, call) => {
-                if matches!(call, Call::Commit(..)) {
+                if call.is_commit() {
                     self.save(Record::Seen(from, id), out);
                 }
                 let answer = self.answer(origin, call, out);
@@ -116,6 +116,13 @@ impl Store {
             }
             Call::Commit(conditions, writes) => {
                 return self.commit(origin, &conditions, writes, out);
+            }
+            Call::ReadAndCommit(selects, conditions, writes) => {
+                let rows = selects.iter().flat_map(|select| self.select(select)).collect();
+                return match self.commit(origin, &conditions, writes, out) {
+                    Answer::Committed(revision) => Answer::Rows(revision, rows),
+                    failure => failure,
+                };
             }
             Call::Revoke(lease) => {
                 out.cancel(Timer::Lease(lease));

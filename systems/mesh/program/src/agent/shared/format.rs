@@ -23,8 +23,8 @@ const FIRST_FORMAT: u64 = 1;
 /// The operations that the store allows in a transaction.
 const MAX_OPERATIONS: usize = 128;
 
-/// The parts into which a larger one is split. The largest commit has fewer than 650 conditions and
-/// 400 writes, which fill ten.
+/// The parts into which a larger one is split. The largest commit has fewer than 400 conditions and
+/// 400 reads and writes, which fill eight.
 const MAX_PARTS: usize = 16;
 
 /// The conditions or operations of a part. The store subtracts those of its parent from the limit.
@@ -50,28 +50,23 @@ impl Layout {
     }
 
     pub fn read(&self, selects: &[Select], is_stale: bool) -> pb::TxnRequest {
-        let ranges = selects.iter().map(|Select { span, limit, has_values }| {
-            let (key, range_end) = self.range(span);
-            Request::RequestRange(pb::RangeRequest {
-                key,
-                range_end,
-                limit: limit.unwrap_or(0) as i64,
-                keys_only: !has_values,
-                serializable: is_stale,
-                ..Default::default()
-            })
-        });
-        let ranges = Vec::from_iter(ranges);
+        let ranges = Vec::from_iter(selects.iter().map(|select| self.select(select, is_stale)));
         if ranges.len() <= MAX_OPERATIONS {
             return transaction(Vec::new(), ranges);
         }
         transaction(Vec::new(), split(&ranges).collect())
     }
 
-    /// Returns the transaction of a commit. A large one reports a conflict as an error, which
-    /// [`is_conflict`] recognises.
-    pub fn commit(&self, conditions: &[Condition], writes: Vec<Write>) -> pb::TxnRequest {
-        let requests = writes.into_iter().map(|write| match write {
+    /// Returns the transaction of a commit, which reads `selects` before it writes. A large one
+    /// reports a conflict as an error, which [`is_conflict`] recognises.
+    pub fn commit(
+        &self,
+        selects: &[Select],
+        conditions: &[Condition],
+        writes: Vec<Write>,
+    ) -> pb::TxnRequest {
+        let reads = selects.iter().map(|select| self.select(select, false));
+        let writes = writes.into_iter().map(|write| match write {
             Write::Put(key, value, lease) => Request::RequestPut(pb::PutRequest {
                 key: self.key(key.as_bytes()),
                 value: encode(value).into(),
@@ -87,7 +82,7 @@ impl Layout {
                 })
             }
         });
-        let requests = Vec::from_iter(requests);
+        let requests = Vec::from_iter(reads.chain(writes));
         let compares = Vec::from_iter(conditions.iter().map(|it| self.compare(it)));
         if compares.len().max(requests.len()) <= MAX_OPERATIONS {
             return transaction(compares, requests);
@@ -125,6 +120,18 @@ impl Layout {
 
     fn key(&self, own: &[u8]) -> Bytes {
         [self.0.as_bytes(), own].concat().into()
+    }
+
+    fn select(&self, Select { span, limit, has_values }: &Select, is_stale: bool) -> Request {
+        let (key, range_end) = self.range(span);
+        Request::RequestRange(pb::RangeRequest {
+            key,
+            range_end,
+            limit: limit.unwrap_or(0) as i64,
+            keys_only: !has_values,
+            serializable: is_stale,
+            ..Default::default()
+        })
     }
 
     /// Returns a nested transaction that aborts its parent unless all comparisons hold.

@@ -143,14 +143,15 @@ impl Pool {
                 Answer::Rows(revision(&response), self.layout.rows(response))
             }
             Call::Commit(conditions, writes) => {
-                let request = self.layout.commit(&conditions, writes);
-                let result = self.request(turn, ("KV", "Txn"), request, COMMIT_TIMEOUT).await;
-                match result {
-                    Ok(response @ pb::TxnResponse { succeeded: true, .. }) => {
-                        Answer::Committed(revision(&response))
-                    }
-                    Err(why) if !is_conflict(&why) => return Err(why),
-                    Ok(_) | Err(_) => Answer::Conflict,
+                match self.commit(turn, self.layout.commit(&[], &conditions, writes)).await? {
+                    Some(response) => Answer::Committed(revision(&response)),
+                    None => Answer::Conflict,
+                }
+            }
+            Call::ReadAndCommit(selects, conditions, writes) => {
+                match self.commit(turn, self.layout.commit(&selects, &conditions, writes)).await? {
+                    Some(response) => Answer::Rows(revision(&response), self.layout.rows(response)),
+                    None => Answer::Conflict,
                 }
             }
             Call::Grant(time) => {
@@ -173,6 +174,19 @@ impl Pool {
                 Answer::NoLease
             }
         })
+    }
+
+    /// Sends a commit, and returns its response unless a condition does not hold.
+    async fn commit(
+        &self,
+        turn: &Turn,
+        request: pb::TxnRequest,
+    ) -> Result<Option<pb::TxnResponse>, String> {
+        match self.request(turn, ("KV", "Txn"), request, COMMIT_TIMEOUT).await {
+            Ok(response @ pb::TxnResponse { succeeded: true, .. }) => Ok(Some(response)),
+            Err(why) if !is_conflict(&why) => Err(why),
+            Ok(_) | Err(_) => Ok(None),
+        }
     }
 
     async fn request<R: Message + Default>(
