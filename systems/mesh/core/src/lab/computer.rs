@@ -15,7 +15,7 @@ use crate::gossip::Member;
 use crate::{Agent, Check, CheckDefinition, Command, Health, Input, Instance, Kind, Mutant};
 use crate::{Output, Settings, StoreResponse, Target};
 
-const PERIOD: Duration = Duration::from_millis(20);
+pub(super) const PERIOD: Duration = Duration::from_millis(20);
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 const UPDATE_INTERVAL: Duration = Duration::from_millis(300);
 

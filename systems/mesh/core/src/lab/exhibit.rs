@@ -4,6 +4,7 @@ use std::prelude::rust_2024::*;
 use std::{format, vec};
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Exhibit, Family, Lab, Open, Pinned, Sketch, parameters, shortest, state_space,
 };
@@ -16,7 +17,7 @@ use super::interface::Request;
 use super::jobs::Edit;
 use super::monitor::Guarantees;
 use super::store::{NODES, Store};
-use super::{Node, STORE, checks};
+use super::{Node, STORE, checks, costs};
 
 parameters! {
     /// The requests of an exploration. They all go to n1, and name one instance.
@@ -126,6 +127,11 @@ impl Exhibit for Node {
         marks_from: 4,
         ..Pinned::USUAL
     };
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
+    }
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         match node {

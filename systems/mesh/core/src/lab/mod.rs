@@ -7,6 +7,7 @@
 
 mod checks;
 mod computer;
+mod costs;
 mod exhibit;
 mod interface;
 mod jobs;

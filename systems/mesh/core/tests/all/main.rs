@@ -2,6 +2,7 @@
 
 mod catalog;
 mod checks;
+mod costs;
 mod dns;
 mod gossip;
 mod results;

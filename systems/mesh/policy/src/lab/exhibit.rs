@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use checker::{Bounds, Flushing, Network};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Exhibit, Family, Lab, Open, Pinned, Sketch, parameters, shortest, state_space,
 };
@@ -14,7 +15,7 @@ use super::connections::Pools;
 use super::front::Front;
 use super::interface::{FRONT, Request, Service};
 use super::monitor::Guarantees;
-use super::{BEHAVIOURS, Node, checks};
+use super::{BEHAVIOURS, Node, OUTAGE, checks, costs};
 use crate::Policy;
 
 parameters! {
@@ -36,6 +37,8 @@ parameters! {
         fail_fast: bool = true => [false],
         /// Whether attempts reuse connections, which instances close after 2 s of idle time.
         pools: bool = false => [true],
+        /// Whether instances fail every request, whatever `behaviours` says.
+        outage: bool = false,
     }
 }
 
@@ -140,9 +143,14 @@ impl Exhibit for Node {
         sound: 30,
         ..Pinned::USUAL
     };
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
+    }
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Settings { bulkhead, failures, pause, retries, reserve, behaviours, fail_fast, pools } =
+        let Settings { bulkhead, failures, pause, retries, reserve, fail_fast, pools, .. } =
             lab.own;
         let policy = Policy {
             timeout: Duration::from_millis(100),
@@ -161,7 +169,9 @@ impl Exhibit for Node {
         if pools && let Some(front) = &mut front {
             front.pools = Some(Pools::new(lab.mutant));
         }
-        Node { front, behaviours: behaviours.into() }
+        let behaviours =
+            if lab.own.outage { OUTAGE } else { &BEHAVIOURS[..lab.own.behaviours.into()] };
+        Node { front, behaviours }
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {

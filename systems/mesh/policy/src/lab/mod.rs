@@ -7,6 +7,7 @@
 
 mod checks;
 mod connections;
+mod costs;
 mod exhibit;
 mod front;
 mod interface;
@@ -26,13 +27,16 @@ pub const SIDECAR: Entry = exhibit::<Node>();
 const BEHAVIOURS: [Outcome; 4] =
     [Outcome::Success, Outcome::Unavailable, Outcome::Unsent, Outcome::Stale];
 
+/// The only behaviour during an outage.
+const OUTAGE: &[Outcome] = &[Outcome::Unavailable];
+
 /// A node of the exhibit.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Node {
     /// Only n0 has it. An instance has no state.
     front: Option<Front>,
-    /// How many of the [`BEHAVIOURS`] an instance shows.
-    behaviours: u32,
+    /// The behaviours that an instance shows.
+    behaviours: &'static [Outcome],
 }
 
 impl Process for Node {
@@ -57,7 +61,7 @@ impl Process for Node {
                 out.send(from, Message::Reply { id, attempt, outcome: Outcome::Stale });
             }
             (Message::Call { id, attempt, is_idempotent, .. }, None) => {
-                let outcome = BEHAVIOURS[out.choose(self.behaviours) as usize];
+                let outcome = self.behaviours[out.choose(self.behaviours.len() as u32) as usize];
                 if outcome != Outcome::Unsent && !is_idempotent {
                     out.indicate(Indication::Executed(id));
                 }

@@ -1,6 +1,7 @@
 //! Tests of the proxy's decisions. They form one program, which is linked once.
 
 mod access;
+mod costs;
 mod rules;
 mod upstream;
 

@@ -4,6 +4,7 @@ use std::format;
 use std::prelude::rust_2024::*;
 use std::time::Duration;
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone};
 use model::{Event, Mark, Moment, NodeId, Protocol, Random};
 use simulator::timed::SECONDS;
@@ -12,7 +13,7 @@ use simulator::{Scale, SystemModel};
 use super::interface::{Action, Isolation, Message, Origin, Request, Verb};
 use super::machine::Machine;
 use super::monitor::Guarantees;
-use super::{CHECK, Node};
+use super::{CHECK, Node, costs};
 use crate::lab::STORE;
 use crate::shared::{Answer, Key, LIVENESS, Mutant, Session, Value};
 
@@ -98,6 +99,11 @@ impl Exhibit for Node {
     const PINNED: Pinned =
         Pinned { runs: &[("*", 200)], sizes: &[4], sound: 20, marks_from: 4, ..Pinned::USUAL };
     const EXPLORED: bool = false;
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
+    }
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Node {
         match node {

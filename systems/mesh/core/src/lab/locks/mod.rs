@@ -3,6 +3,7 @@
 //! n0 is the store, and every other node runs an [`Agent`](crate::Agent) with one check of its
 //! node. Clients create, renew and destroy sessions, compete for a few keys, and fail that check.
 
+mod costs;
 mod exhibit;
 mod interface;
 mod machine;
