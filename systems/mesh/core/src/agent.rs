@@ -12,9 +12,10 @@ use protocols_detector::swim;
 
 use crate::catalog::Catalog;
 use crate::gossip::{Entry, Gossip, Member, State};
-use crate::instance::{Health, Instance};
+use crate::instance::{CONFIGURED_NODE, Health, Instance, Revisions};
 use crate::interface::{Change, Input, Mutant, Output, Reply, StoreRequest, StoreResponse, Timer};
 use crate::registry::Registry;
+use crate::revisions::Creations;
 use crate::shared::{LIVENESS, Reaper, Replica, Session, Update};
 
 /// The periods that a live agent has to write the instances again that the store has lost: 12 s by
@@ -48,6 +49,7 @@ pub struct Agent {
     has_catalog: bool,
     /// The revision of each other agent's guard.
     guards: BTreeMap<String, u64>,
+    creations: Creations,
     /// The agents whose guards say that they have left.
     departed: BTreeSet<String>,
     /// The agent and the ID of each instance that the store has lost, with the periods for which it
@@ -134,11 +136,12 @@ impl Agent {
     pub fn new(settings: Settings, mutant: Option<Mutant>) -> Agent {
         Agent {
             mutant,
-            registry: Registry::new(settings.me.name.clone(), settings.update_interval, mutant),
+            registry: Registry::new(&settings.me, settings.update_interval, mutant),
             gossip: Gossip::new(settings),
             files: Some(Vec::new()),
             has_catalog: false,
             guards: BTreeMap::new(),
+            creations: Creations::default(),
             departed: BTreeSet::new(),
             lost: BTreeMap::new(),
             store_problems: [None, None],
@@ -174,6 +177,12 @@ impl Agent {
         let is_member =
             member.is_some_and(|(_, state)| state.is_live() || self.guards.contains_key(name));
         (is_member || self.catalog().has_agent(name)) && !self.has_left(name)
+    }
+
+    /// Returns the revisions of an agent's node. They never go back, even if it is removed and
+    /// returns. That of its last change is 0 until the store has confirmed it.
+    pub fn node_revisions(&self, agent: &str) -> Revisions {
+        self.creations.of_node(agent, self.catalog().get(agent, CONFIGURED_NODE))
     }
 
     /// Prepares a new session, and checks what this agent knows of its node's checks.
@@ -382,7 +391,8 @@ impl Agent {
 
     fn leave(&mut self, out: &mut Out<Self>) {
         let owns_keys = self.files.is_none() && self.gossip.obstacle().is_none();
-        if owns_keys && (self.catalog().has_agent(self.name()) || self.unpublished() > 0) {
+        let has_instances = self.catalog().with_node(self.name()).next().is_some();
+        if owns_keys && (has_instances || self.unpublished() > 0) {
             self.registry.leave();
         }
         self.gossip.leave(out);
@@ -403,14 +413,15 @@ impl Agent {
 
     /// Replaces the instances of all other agents. If the guard of a live one has gone back, the
     /// store has lost data, and that agent is about to write its instances again.
-    fn install_snapshot(&mut self, changes: Vec<Change>) {
+    fn install_snapshot(&mut self, revision: u64, changes: Vec<Change>) {
         let old = self.registry.catalog.clone();
         if self.mutant != Some(Mutant::MergesSnapshot) {
             self.registry.catalog.keep_only(&self.gossip.me().name);
         }
         let old_guards = core::mem::take(&mut self.guards);
         self.departed.clear();
-        self.apply(changes, |_| {});
+        self.creations = Creations::at(revision);
+        self.apply(revision, changes, |_| {});
         for agent in old.agents() {
             let is_live = self.gossip.last_state(agent).is_some_and(State::is_live);
             let will_repair = is_live && self.guards.get(agent) < old_guards.get(agent);
@@ -453,7 +464,7 @@ impl Agent {
                 self.note_problem(0, why, out);
             }
             StoreResponse::Snapshot(revision, changes) => {
-                self.install_snapshot(changes);
+                self.install_snapshot(revision, changes);
                 // The store may have been replaced while the agent could not follow it.
                 if core::mem::replace(&mut self.has_catalog, true) {
                     self.registry.publisher.observe(u64::MAX);
@@ -463,7 +474,7 @@ impl Agent {
                 out.indicate(Output::Store(StoreRequest::Follow(Some(revision))));
             }
             StoreResponse::Changes(revision, changes) => {
-                self.apply(changes, |news| out.indicate(news));
+                self.apply(revision, changes, |news| out.indicate(news));
                 out.indicate(Output::Store(StoreRequest::Follow(Some(revision))));
             }
             StoreResponse::Interrupted(why) => {
@@ -473,9 +484,16 @@ impl Agent {
         }
     }
 
-    /// Applies changes. `notify` gets the news of the answers that may differ.
-    fn apply(&mut self, changes: Vec<Change>, mut notify: impl FnMut(Output)) {
-        for Change { agent, id, instance, revision, has_left } in changes {
+    /// Applies the changes up to a revision. `notify` gets the news of the answers that may differ.
+    fn apply(&mut self, reached: u64, changes: Vec<Change>, mut notify: impl FnMut(Output)) {
+        for Change { agent, id, instance, revision, has_left, created } in changes {
+            let is_removed = revision == 0;
+            if is_removed {
+                self.creations.remove(&agent, reached);
+                notify(Output::Changed(None));
+            } else if id.is_empty() && self.creations.add(&agent, created) {
+                notify(Output::Changed(None));
+            }
             if agent == self.name() {
                 self.registry.publisher.observe(revision);
                 continue;
@@ -485,8 +503,7 @@ impl Agent {
                 self.lost.remove(&(agent, id));
                 continue;
             }
-            let is_removed = revision == 0;
-            if self.departed.remove(&agent) != has_left || is_removed {
+            if self.departed.remove(&agent) != has_left {
                 notify(Output::Changed(None));
             }
             if has_left {

@@ -23,9 +23,9 @@ impl Catalog {
         self.services.keys().skip(self.services.contains_key("").into()).map(String::as_str)
     }
 
-    /// Iterates over the agents that have instances.
+    /// Iterates over the agents that have instances, or checks or metadata of their nodes.
     pub fn agents(&self) -> impl Iterator<Item = &str> {
-        self.agents.keys().map(String::as_str)
+        self.agents.keys().map(String::as_str).filter(|agent| self.has_agent(agent))
     }
 
     /// Iterates over the instances of a service, each with its agent.
@@ -55,9 +55,12 @@ impl Catalog {
         self.agents.get(agent).map_or(0, BTreeMap::len) - self.of_node(agent).count()
     }
 
-    /// Returns whether an agent has an instance, or one that stands for its node.
+    /// Returns whether an agent has an instance, or checks or metadata of its node. An address
+    /// alone does not count, so that a node with nothing else ends with its membership.
     pub(crate) fn has_agent(&self, agent: &str) -> bool {
-        self.agents.contains_key(agent)
+        let Some(ids) = self.agents.get(agent) else { return false };
+        let is_bare = |node: &Instance| node.meta.is_empty() && node.checks.is_empty();
+        ids.len() > 1 || !self.get(agent, CONFIGURED_NODE).is_some_and(is_bare)
     }
 
     /// Returns one instance.

@@ -26,7 +26,7 @@ const MAX_NODE_CHECKS: usize = 48;
 /// It belongs to no service, and no other instance can have such an ID.
 pub const NODE: &str = "\u{1}node";
 
-/// The ID of the instance that holds the node's metadata, and the checks that files define for it.
+/// The ID of the instance that holds the node's address and metadata, and its checks from files.
 pub(crate) const CONFIGURED_NODE: &str = "\u{1}configured";
 
 /// The maximum length of an ID in bytes. The ID of a check usually contains that of its instance.

@@ -151,6 +151,9 @@ pub struct Change {
     pub revision: u64,
     /// Whether the key is a guard with the mark of an agent that has left.
     pub has_left: bool,
+    /// The revision that has created the key, unless it was removed.
+    #[serde(default)]
+    pub created: u64,
 }
 
 /// The timers of an agent.

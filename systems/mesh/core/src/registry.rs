@@ -13,7 +13,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -21,6 +21,7 @@ use model::{Moment, Out};
 
 use crate::agent::Agent;
 use crate::catalog::Catalog;
+use crate::gossip::Member;
 use crate::instance::{CONFIGURED_NODE, Check, CheckDefinition, Health, Instance, Kind, NODE};
 use crate::interface::{Command, Mutant, Output, Reply, Timer};
 use crate::publisher::Publisher;
@@ -44,6 +45,8 @@ const MIN_CRITICAL: Duration = Duration::from_secs(60);
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Registry {
     me: String,
+    /// The IP address of the agent.
+    host: String,
     mutant: Option<Mutant>,
     pub catalog: Catalog,
     pub publisher: Publisher,
@@ -74,11 +77,12 @@ struct RunningCheck {
 }
 
 impl Registry {
-    pub fn new(me: String, update_interval: Duration, mutant: Option<Mutant>) -> Registry {
+    pub fn new(me: &Member, update_interval: Duration, mutant: Option<Mutant>) -> Registry {
         let (catalog, publisher) = (Catalog::default(), Publisher::new(mutant));
         let (numbers, running) = Default::default();
         Registry {
-            me,
+            me: me.name.clone(),
+            host: me.host().to_string(),
             mutant,
             catalog,
             publisher,
@@ -186,6 +190,9 @@ impl Registry {
         let has_node = self.catalog.get(&self.me, CONFIGURED_NODE).is_some();
         if has_node && files.iter().all(|it| it.id != CONFIGURED_NODE) {
             files.push(Instance::node(true));
+        }
+        if let Some(node) = files.iter_mut().find(|it| it.id == CONFIGURED_NODE) {
+            node.address.clone_from(&self.host);
         }
         let ids = BTreeSet::from_iter(files.iter().map(|it| &it.id));
         let own = self.catalog.with_node(&self.me);

@@ -8,10 +8,54 @@
 //!
 //! An agent's own instances are ahead of the store. Until it has confirmed a change, that agent
 //! answers with [`Agent::next_revision`](crate::Agent::next_revision) instead.
+//!
+//! An agent's node is created with its guard, which only a removal deletes. Its last change is that
+//! of the instance with its address and its labels.
 
+use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::instance::{Check, Instance, Kind, Revisions};
+
+/// The revisions that have created the nodes of agents.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct Creations {
+    by_agent: BTreeMap<String, u64>,
+    /// The revision of the last snapshot or removal. It stands in for a guard that gossip is ahead
+    /// of: it is after every index of an earlier node with that name, and before the new guard.
+    floor: u64,
+}
+
+impl Creations {
+    /// Returns those of a snapshot at this revision, before its guards are added.
+    pub fn at(revision: u64) -> Creations {
+        Creations { by_agent: BTreeMap::new(), floor: revision }
+    }
+
+    /// Notes the revision that has created a guard. Returns whether that is news.
+    pub fn add(&mut self, agent: &str, created: u64) -> bool {
+        self.by_agent.insert(agent.into(), created) != Some(created)
+    }
+
+    /// Notes that a guard is removed, once the copy has reached this revision.
+    pub fn remove(&mut self, agent: &str, reached: u64) {
+        self.by_agent.remove(agent);
+        self.floor = reached;
+    }
+
+    /// Returns the revisions of an agent's node, given the instance with its address and labels.
+    pub fn of_node(&self, agent: &str, configured: Option<&Instance>) -> Revisions {
+        let created = self.by_agent.get(agent).copied().unwrap_or(self.floor).max(1);
+        let modified = match configured.map(|instance| instance.revisions.modified) {
+            Some(0) => 0,
+            // A live agent that was removed writes its instances again with their old revisions.
+            Some(modified) => modified.max(created),
+            None => created,
+        };
+        Revisions { created, modified }
+    }
+}
 
 impl Revisions {
     /// Returns them with this revision in the place of 0.

@@ -91,7 +91,13 @@ impl Store {
         }
         let revision = self.revision() + 1;
         for (id, value) in writes {
-            let pair = Pair { agent: agent.clone(), id, revision, value };
+            let last = self.log.iter().rfind(|it| it.agent == agent && it.id == id);
+            let created = match last {
+                _ if value == Value::Removed => 0,
+                Some(last) if last.value != Value::Removed => last.created,
+                _ => revision,
+            };
+            let pair = Pair { agent: agent.clone(), id, revision, value, created };
             out.save(Record::Pair(pair.clone()));
             self.log.push(pair);
         }

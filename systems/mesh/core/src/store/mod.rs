@@ -55,6 +55,9 @@ pub struct Pair {
     pub revision: u64,
     /// Its value.
     pub value: Value,
+    /// The revision that has created the key, unless it is removed.
+    #[serde(default)]
+    pub created: u64,
 }
 
 /// The value of a key.
@@ -95,13 +98,13 @@ impl Transaction {
 impl Pair {
     /// Returns it as a change. An unreadable instance counts as removed.
     fn into_change(self) -> Change {
-        let Pair { agent, id, mut revision, value } = self;
+        let Pair { agent, id, mut revision, value, created } = self;
         if id.is_empty() && value == Value::Removed {
             revision = 0;
         }
         let has_left = value == Value::Guard(true);
         let instance =
             if let Value::Instance(it) = value { Some(it.settled(revision)) } else { None };
-        Change { agent, id, instance, revision, has_left }
+        Change { agent, id, instance, revision, has_left, created }
     }
 }

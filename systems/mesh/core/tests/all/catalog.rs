@@ -2,7 +2,7 @@
 
 use mesh::dns::{Transport, Zone};
 use mesh::gossip::{Accusation, Entry, Message, State};
-use mesh::{Change, Input, Output, StoreResponse, Timer};
+use mesh::{Change, Input, Instance, Output, StoreResponse, Timer};
 use protocols_detector::swim;
 
 use crate::support::{Driven, address, instance, member};
@@ -14,7 +14,7 @@ const NXDOMAIN: u8 = 3;
 /// Returns a change of the agent `other`. An empty ID stands for its guard.
 fn change(id: &str, revision: u64) -> Change {
     let instance = (!id.is_empty()).then(|| instance(id, "", 80));
-    Change { agent: "other".into(), id: id.into(), instance, revision, has_left: false }
+    Change { agent: "other".into(), id: id.into(), instance, revision, has_left: false, created: 9 }
 }
 
 fn with_remote_instance() -> Driven {
@@ -111,6 +111,54 @@ fn a_failed_agent_is_no_node_once_an_operator_has_removed_it() {
     let outputs = driven.input(Input::Store(StoreResponse::Changes(10, removals)));
     assert!(!driven.agent.is_agent("other"));
     assert!(outputs.contains(&Output::Changed(None)));
+}
+
+/// Returns the `CreateIndex` and the `ModifyIndex` of an agent's node.
+fn indexes(driven: &Driven, agent: &str) -> (u64, u64) {
+    let revisions = driven.agent.node_revisions(agent);
+    (revisions.created, revisions.modified)
+}
+
+#[test]
+fn the_indexes_of_a_node_only_grow_through_its_removal_and_return() {
+    let mut driven = with_remote_instance();
+    let mut apply = |revision, changes| {
+        let outputs = driven.input(Input::Store(StoreResponse::Changes(revision, changes)));
+        (indexes(&driven, "other"), outputs.contains(&Output::Changed(None)))
+    };
+    let mut labelled = Instance::node(true);
+    labelled.meta.insert("rack".into(), "r1".into());
+    labelled.revisions = labelled.revisions.or(12);
+    let id = labelled.id.clone();
+    let labels = Change { instance: Some(labelled), ..change(&id, 12) };
+    assert_eq!(apply(11, vec![change("", 11)]), ((9, 9), false));
+    assert_eq!(apply(12, vec![change("", 12), labels.clone()]), ((9, 12), true));
+    // Gossip may announce the return before the store does.
+    let removals = vec![change("", 0), Change { instance: None, ..change(&id, 15) }];
+    assert_eq!(apply(15, removals), ((15, 15), true));
+    let guard = Change { created: 20, ..change("", 20) };
+    assert_eq!(apply(20, vec![guard.clone()]), ((20, 20), true));
+    // An agent that has never stopped writes its instances with their old revisions.
+    assert_eq!(apply(21, vec![labels]), ((20, 20), true));
+    for (snapshot, expected) in [(vec![guard], 20), (vec![], 30)] {
+        driven.input(Input::Store(StoreResponse::Snapshot(30, snapshot)));
+        assert_eq!(indexes(&driven, "other"), (expected, expected));
+    }
+}
+
+#[test]
+fn a_restart_changes_the_index_of_a_node_only_at_a_new_address() {
+    for (host, has_moved) in [("10.0.0.1", false), ("10.0.0.9", true)] {
+        let mut stored = Instance { address: host.into(), ..Instance::node(true) };
+        stored.revisions = stored.revisions.or(5);
+        let mut driven = Driven::new(&[]);
+        driven.stored.push(stored);
+        driven.revision = 5;
+        driven.start();
+        let (_, modified) = indexes(&driven, "me");
+        assert!(if has_moved { modified > 5 } else { modified == 5 }, "{modified} at {host}");
+        assert_eq!(driven.agent.catalog().agents().count(), 0, "an address is no instance");
+    }
 }
 
 #[test]

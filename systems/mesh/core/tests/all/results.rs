@@ -151,7 +151,7 @@ fn an_index_does_not_go_back_when_another_agent_writes_before_the_confirmation()
     driven.input(Input::Call(1, report(Critical, "")));
     let (own, revision) = (driven.revision, driven.revision + 1);
     let (agent, id) = ("other".into(), String::new());
-    let guard = Change { agent, id, instance: None, revision, has_left: false };
+    let guard = Change { agent, id, instance: None, revision, has_left: false, created: revision };
     driven.input(Input::Store(StoreResponse::Changes(revision, vec![guard])));
     let shown = index(&driven);
     driven.input(Input::Store(StoreResponse::Written(own)));

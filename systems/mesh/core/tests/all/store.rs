@@ -23,7 +23,7 @@ fn a_removal_whose_response_was_lost_is_a_success_and_one_after_a_return_is_none
 #[test]
 fn an_unreadable_instance_fails_its_own_agent_and_is_skipped_by_others() {
     let value = Value::Unreadable("format 2".into());
-    let pair = Pair { agent: "a".into(), id: "web".into(), revision: 3, value };
+    let pair = Pair { agent: "a".into(), id: "web".into(), revision: 3, value, created: 3 };
     let [claim, read] = [StoreRequest::Claim, StoreRequest::Follow(None)].map(|request| {
         let mut client = Client::new("a".into(), 3, None);
         client.begin(request);

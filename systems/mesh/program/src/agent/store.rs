@@ -246,7 +246,9 @@ impl Store {
         if warns && let Value::Unreadable(why) = &value {
             tracing::warn!(event = "store", "{why}");
         }
-        Pair { agent: agent.into(), id: id.into(), revision: pair.mod_revision as u64, value }
+        let revision = pair.mod_revision as u64;
+        let created = pair.create_revision as u64;
+        Pair { agent: agent.into(), id: id.into(), revision, value, created }
     }
 }
 

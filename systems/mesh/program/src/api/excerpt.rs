@@ -10,7 +10,7 @@ use mesh::shared::{LIVENESS, Node};
 use mesh::{Agent, Check, CheckDefinition, Health, Instance, Kind, Revisions, Target};
 use serde_json::{Value, json};
 
-/// The index of what gossip decides, which no revision of the store has changed.
+/// The index of a part whose revision is unknown.
 const FIRST_REVISION: u64 = 1;
 
 /// A node with some of its instances.
@@ -31,12 +31,14 @@ impl<'a> Excerpt<'a> {
         let node = external.cloned().unwrap_or_else(|| {
             let address = agent.gossip().find(name).map(|(member, _)| member.host().to_string());
             let mut node = Node { address: address.unwrap_or_default(), ..Node::default() };
-            node.revisions = Revisions::default().or(FIRST_REVISION);
-            node.checks.push(liveness(agent.liveness(name)));
+            node.revisions = agent.node_revisions(name);
+            node.checks.push(liveness(agent.liveness(name), node.revisions.created));
             for part in agent.catalog().of_node(name) {
                 if part.is_from_file {
                     node.meta.extend(part.meta.clone());
-                    node.revisions.modified = part.revisions.modified;
+                    if node.address.is_empty() {
+                        node.address.clone_from(&part.address);
+                    }
                 }
                 node.checks.extend(part.checks.iter().cloned());
             }
@@ -50,7 +52,7 @@ impl<'a> Excerpt<'a> {
     /// Returns an excerpt whose JSON has every field, for [`Filter`](super::filter::Filter).
     pub fn sample() -> Excerpt<'static> {
         let map = BTreeMap::from([("*".to_string(), String::new())]);
-        let checks = vec![liveness(Health::Passing)];
+        let checks = vec![liveness(Health::Passing, FIRST_REVISION)];
         let instance = Instance {
             meta: map.clone(),
             tagged_addresses: BTreeMap::from([("*".into(), Default::default())]),
@@ -154,13 +156,14 @@ impl<'a> Excerpt<'a> {
     }
 }
 
-fn liveness(health: Health) -> Check {
+/// Returns what gossip says about a node as a check. No revision changes it after its creation.
+fn liveness(health: Health, created: u64) -> Check {
     let output = match health {
         Health::Passing => "Agent alive and reachable",
         _ => "Agent not live or unreachable",
     };
     let usual = CheckDefinition::new(LIVENESS.into(), Kind::Ttl(Duration::ZERO));
     let definition = CheckDefinition { name: "Serf Health Status".into(), ..usual };
-    let revisions = Revisions::default().or(FIRST_REVISION);
+    let revisions = Revisions::default().or(created);
     Check { output: output.into(), revisions, ..Check::new(definition, health) }
 }

@@ -65,9 +65,8 @@ impl Sources {
             owner.checks.push(check);
             owner.validate().map_err(fail)?;
         }
-        if node != Instance::node(true) {
-            instances.push(node);
-        }
+        // Even an empty one is stored, because the agent adds its address.
+        instances.push(node);
         Ok(instances)
     }
 }

@@ -1,6 +1,7 @@
 //! Keys, sessions, external nodes and checks of nodes, with agents as processes and a real store.
 
-use std::io::Write;
+use std::collections::VecDeque;
+use std::io::{ErrorKind, Write};
 use std::net::TcpStream;
 
 use serde_json::{Value, json};
@@ -21,6 +22,15 @@ impl Agent {
 
     fn get(&self, path: &str) -> Value {
         self.ask(&format!("GET {path}"), "").1
+    }
+
+    /// Sends a transaction, and returns the connection on which its response will come.
+    fn begin_transaction(&self, steps: &Value) -> TcpStream {
+        let body = steps.to_string();
+        let request = format!("PUT /v1/txn HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
+        let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
+        stream.write_all(format!("{request}\r\n{body}").as_bytes()).unwrap();
+        stream
     }
 
     fn session(&self, definition: Value) -> String {
@@ -99,7 +109,7 @@ fn the_largest_transactions_fit_into_a_commit_of_the_store() {
         assert_eq!(status, 200, "{answer}");
     }
     assert_eq!(agent.get("kv/?keys").as_array().unwrap().len(), 64 + 128);
-    // These locks name each key most often, and the tree adds the most conditions.
+    // These locks name each key most often, and the commit also reads a tree.
     let session = agent.session(json!({ "Checks": [] }));
     let clear = [step("get-tree", "0".into()), step("delete-tree", "1".into())];
     let locks = (0..126).map(|key| {
@@ -129,13 +139,7 @@ fn of_two_large_transactions_that_create_the_same_key_one_has_no_effect() {
             Value::from_iter(all.map(|(verb, key)| json!({ "KV": { "Verb": verb, "Key": key } })))
         };
         // Both are sent before either is answered, so both usually read that the key is missing.
-        let streams = [0, 1].map(|side| {
-            let body = steps(side).to_string();
-            let request = format!("PUT /v1/txn HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
-            let mut stream = TcpStream::connect(("127.0.0.1", agents[side].port)).unwrap();
-            stream.write_all(format!("{request}\r\n{body}").as_bytes()).unwrap();
-            stream
-        });
+        let streams = [0, 1].map(|side| agents[side].begin_transaction(&steps(side)));
         let answers = streams.map(|stream| std::io::read_to_string(stream).unwrap());
         if answers.iter().any(|it| it.contains("has not answered")) {
             continue; // An overloaded store leaves the outcome open.
@@ -148,14 +152,71 @@ fn of_two_large_transactions_that_create_the_same_key_one_has_no_effect() {
 }
 
 #[test]
+fn a_write_with_a_large_tree_succeeds_while_others_keep_deleting() {
+    let store = store();
+    let [agent, other] = ["a", "b"].map(|name| Agent::start(&store, name, ""));
+    let step = |verb: &str, key: &str| json!({ "KV": { "Verb": verb, "Key": key } });
+    for part in 0..10 {
+        let steps = (0..100).map(|key| step("set", &format!("app/{part}{key:02}")));
+        assert_eq!(agent.ask("PUT txn", Value::from_iter(steps)).0, 200);
+    }
+    let steps = [step("delete", "app/000"), step("get-tree", "app/"), step("delete", "app/001")];
+    let stream = agent.begin_transaction(&json!(steps));
+    stream.set_nonblocking(true).unwrap();
+    // Deletions are always in flight, so some land between the read and the commit.
+    let delete = || other.begin_transaction(&json!([step("delete-tree", "other/")]));
+    let mut deletions = VecDeque::from_iter((0..4).map(|_| delete()));
+    while stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
+        std::io::read_to_string(deletions.pop_front().unwrap()).unwrap();
+        deletions.push_back(delete());
+    }
+    stream.set_nonblocking(false).unwrap();
+    let answer = std::io::read_to_string(stream).unwrap();
+    if answer.contains("has not answered") {
+        return; // An overloaded store leaves the outcome open.
+    }
+    assert_eq!(&answer[9..12], "200", "{answer}");
+    let (_, body) = answer.split_once("\r\n\r\n").unwrap();
+    let results = serde_json::from_str::<Value>(body).unwrap()["Results"].take();
+    assert_eq!(results.as_array().unwrap().len(), 999);
+    assert_eq!(results[0]["KV"]["Key"], "app/001");
+}
+
+/// Returns the node `a` once the store has confirmed it, and so both agents agree.
+fn agreed_node(a: &Agent, b: &Agent) -> Value {
+    wait_for("the same node", || {
+        let [own, other] = [a, b].map(|it| it.get("catalog/node/a?consistent")["Node"].take());
+        (own == other).then_some(own)
+    })
+}
+
+#[test]
+fn the_indexes_of_a_node_grow_when_it_returns_after_its_removal() {
+    let store = store();
+    let b = Agent::start(&store, "b", "");
+    let mut last = 0;
+    for labels in ["--node-meta=rack:r1", "", ""] {
+        let a = Agent::start(&store, "a", &format!("{} {labels}", b.join()));
+        let node = agreed_node(&a, &b);
+        let liveness = b.get("health/node/a")[0].take();
+        for part in [&node, &liveness] {
+            let [created, modified] = ["CreateIndex", "ModifyIndex"].map(|it| part[it].as_u64());
+            assert!(Some(last) < created && created <= modified, "{part} after {last}");
+        }
+        last = node["ModifyIndex"].as_u64().unwrap();
+        a.process.stop();
+        wait_for("the removal", || (b.put("force-leave/a", Value::Null) == 200).then_some(()));
+    }
+}
+
+#[test]
 fn the_index_of_a_node_grows_when_its_labels_are_removed() {
     let store = store();
     let b = Agent::start(&store, "b", "");
     let indexes = ["--node-meta=rack:r1", "", "", "--node-meta=rack:r2"].map(|labels| {
         let a = Agent::start(&store, "a", &format!("{} {labels}", b.join()));
-        let node = a.get("catalog/node/a")["Node"].take();
+        let node = agreed_node(&a, &b);
         assert_eq!(node["Meta"] == json!({}), labels.is_empty());
-        wait_for("the same node", || (b.get("catalog/node/a")["Node"] == node).then_some(()));
         node["ModifyIndex"].as_u64().unwrap()
     });
     let [labelled, bare, unchanged, relabelled] = indexes;
