@@ -2,6 +2,7 @@
 
 mod checks;
 mod clients;
+mod costs;
 mod history;
 mod interface;
 mod memory;
@@ -14,6 +15,7 @@ mod transfer;
 mod traveller;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters, state_space};
 use model::{NodeId, Random};
 use simulator::{Scale, SystemModel};
@@ -122,5 +124,11 @@ impl Exhibit for Server {
 
     fn scale() -> Scale {
         Scale { operations: 100, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[2, 3, 5];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

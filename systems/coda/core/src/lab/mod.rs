@@ -11,6 +11,7 @@
 
 mod checks;
 mod client;
+mod costs;
 mod counters;
 mod interface;
 mod large_files;
@@ -28,6 +29,7 @@ pub mod storage;
 
 use bytes::Bytes;
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, state_space};
 use model::{NodeId, Random, named};
 use monitors::Monitor;
@@ -248,5 +250,11 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { faults: 5_000_000_000, operations: 400, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 4, 5];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

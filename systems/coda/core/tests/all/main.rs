@@ -3,6 +3,7 @@
 mod blocks;
 mod cache;
 mod conflicts;
+mod costs;
 mod equal;
 mod git;
 mod handles;

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod clocks;
+mod costs;
 mod database;
 mod formats;
 mod logins;

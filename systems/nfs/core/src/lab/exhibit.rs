@@ -1,6 +1,7 @@
 //! The roles, the requests and the bounds of the lab's commands.
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
 };
@@ -184,6 +185,12 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { faults: 20 * SECONDS, settle: 20 * SECONDS, operations: 600, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[5];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        super::costs::measures(nodes)
     }
 }
 

@@ -12,6 +12,7 @@
 mod checks;
 mod client;
 pub mod compound;
+mod costs;
 mod exhibit;
 mod host;
 mod identity;

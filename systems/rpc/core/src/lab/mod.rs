@@ -1,9 +1,11 @@
 //! Calls in the lab: n0 is a server, and the other nodes are its clients.
 
+mod costs;
 mod monitor;
 mod node;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{Card, ClosedLoop, Entry, Exhibit, Family, Lab, Pinned, parameters, state_space};
 use model::{Named, NodeId, Random};
 pub use monitor::{Call, Executions, Outcome};
@@ -131,5 +133,11 @@ impl Exhibit for Node {
         let lab = Lab::new(2).with("calls=1");
         let bounds = Self::bounds(&lab);
         (lab, bounds)
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[2];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

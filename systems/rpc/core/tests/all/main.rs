@@ -2,5 +2,6 @@
 
 mod binder;
 mod calls;
+mod costs;
 
 pinned::tests!(&[rpc::lab::CALLS]);

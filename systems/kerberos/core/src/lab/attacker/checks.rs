@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Bounds, Flushing, Network};
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Lab, Pinned, Sketch, Standalone, parameters, shortest, state_space};
 use model::{Event, Invariant, Mark, Named, NodeId, Protocol, Random};
 use monitors::Monitor;
@@ -204,5 +205,11 @@ impl Exhibit for Party {
 
     fn scale() -> Scale {
         Scale { faults: 2 * SECONDS, settle: SECONDS, operations: 120, max_faults: 5 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[4];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        super::costs::measures(nodes)
     }
 }

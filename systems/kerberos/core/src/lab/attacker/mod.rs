@@ -7,6 +7,7 @@
 //! [`Kdc`]: crate::kdc::Kdc
 
 mod checks;
+mod costs;
 mod interface;
 mod mallory;
 

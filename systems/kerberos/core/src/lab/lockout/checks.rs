@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Bounds, Flushing, Network};
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, parameters, shortest, state_space};
 use model::{Event, Mark, NodeId, NodeSet, Protocol, Random};
 use monitors::Monitor;
@@ -10,13 +11,10 @@ use replica::Machine;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{Scale, SystemModel};
 
-use super::{Answer, DATABASE, Front, Message, Mutant, Node, Password, Request, Response};
+use super::{Answer, DATABASE, Front, LIMIT, Message, Mutant, Node, Password, Request, Response};
 use crate::database::{Command, Database, Lockout, Outcome, Reply};
 use crate::kdc::{Kdc, Policy};
 use crate::lab::realm::{self, REALM};
-
-/// The number of wrong passwords that lock the principal.
-const LIMIT: usize = 2;
 
 parameters! {
     /// The requests of an exploration. The nodes take turns.
@@ -216,5 +214,11 @@ impl Exhibit for Node {
     /// Requests follow each other within a millisecond, so that they overlap.
     fn scale() -> Scale {
         Scale { faults: 20 * MILLIS, settle: 10 * SECONDS, operations: 40, max_faults: 3 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[2, 3, 5];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        super::costs::measures(nodes)
     }
 }

@@ -4,6 +4,7 @@
 //! clients of its own. The operations of their exchanges interleave in every way.
 
 mod checks;
+mod costs;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -22,6 +23,9 @@ use crate::kdc::{Exchange, Input, Kdc, Step};
 use crate::principal::Principal;
 
 const DATABASE: NodeId = NodeId(0);
+
+/// The number of wrong passwords that lock the principal.
+const LIMIT: usize = 2;
 
 /// The seconds by which a fast clock is ahead: more than a lock lasts.
 const FAST: i64 = 540;

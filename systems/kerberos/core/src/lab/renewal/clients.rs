@@ -40,7 +40,8 @@ pub struct Attempt {
 }
 
 impl Clients {
-    /// Returns the request for an action, unless that needs a ticket which nobody has here.
+    /// Returns the request for an action. Returns `None` if the action asks for no ticket, or must
+    /// present one that no client of this node holds.
     pub fn begin(&self, id: u64, action: Action) -> Option<Attempt> {
         let now = after(time(id));
         let mut presented = Presented::default();

@@ -1,6 +1,7 @@
 //! The marks, requests and pinned results of the exhibit.
 
 use checker::{Bounds, Flushing, Network};
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, state_space};
 use model::{Event, Mark, NodeId, Protocol, Random};
 use replica::Operation;
@@ -135,6 +136,12 @@ impl Exhibit for Node {
     /// Requests follow each other within a few milliseconds, so that some overlap.
     fn scale() -> Scale {
         Scale { faults: 400 * MILLIS, settle: 10 * SECONDS, operations: 160, max_faults: 3 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        super::costs::measures(nodes)
     }
 }
 

@@ -15,6 +15,7 @@ mod administrator;
 mod calls;
 mod chore;
 mod clients;
+mod costs;
 mod exhibit;
 mod front;
 mod interface;

@@ -1,5 +1,6 @@
 //! The roles and the requests of the exhibit of locks.
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone};
 use gfs_names::inodes::sharing::{Lock, Span};
 use model::{Moment, NodeId, Random};
@@ -71,5 +72,11 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { faults: 20 * SECONDS, settle: 20 * SECONDS, operations: 300, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[6];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        super::costs::measures(nodes)
     }
 }

@@ -5,6 +5,7 @@
 //! an exclusive lock adds 1 to a counter in its first cell.
 
 mod client;
+mod costs;
 mod exhibit;
 mod interface;
 mod monitor;
