@@ -9,6 +9,7 @@ mod counters;
 mod damage;
 mod eviction;
 mod fences;
+mod lab_monitors;
 mod large;
 mod limits;
 mod listings;

@@ -370,7 +370,7 @@ impl Cluster {
     pub fn run_for(&mut self, millis: u64) {
         let end = self.world.now + Duration::from_millis(millis);
         while self.world.now < end {
-            self.next();
+            self.run_event();
         }
     }
 
@@ -380,7 +380,7 @@ impl Cluster {
         while !holds(self) {
             let node = self.running()[0];
             assert!(self.world.now < end, "Waited in vain until {event}: {:?}", self.routes(node));
-            self.next();
+            self.run_event();
         }
     }
 
@@ -420,7 +420,8 @@ impl Cluster {
         process
     }
 
-    fn next(&mut self) {
+    /// Runs the next event.
+    pub fn run_event(&mut self) {
         let (&(node, timer), &due) = self.world.timers.iter().min_by_key(|(_, due)| **due).unwrap();
         match self.world.packets.first_entry().filter(|packet| packet.key().0 <= due) {
             Some(packet) => {

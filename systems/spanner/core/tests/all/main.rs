@@ -1,5 +1,6 @@
 //! The tests of Spanner's core.
 
+mod atomic_commit;
 mod clocks;
 mod cluster;
 mod commits;
