@@ -3,6 +3,7 @@
 mod alone;
 mod clients;
 mod commands;
+mod costs;
 mod engine;
 mod history;
 mod node;
@@ -14,6 +15,7 @@ use std::time::Duration;
 
 use dynamo_types::eviction::{Criterion, Policy};
 use exhibit::linearizability::NoMonitor;
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Moment, NodeId, NodeSet, Random};
 use protocols_order::raft::{self, Leases, Raft};
@@ -168,6 +170,12 @@ impl Exhibit for Node {
     /// Keeps runs short. Half of the time to settle outlasts two retries of a request.
     fn scale() -> Scale {
         Scale { faults: 6 * SECONDS, operations: 100, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }
 

@@ -26,6 +26,7 @@
 mod author;
 mod clients;
 mod connection;
+mod costs;
 mod definition;
 mod draws;
 mod exchange;
@@ -53,6 +54,7 @@ mod versions;
 
 use std::time::Duration;
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Moment, NodeId, NodeSet, Random};
 use monitors::Monitor;
@@ -183,5 +185,11 @@ impl Exhibit for Host {
 
     fn scale() -> Scale {
         Scale { faults: 10 * SECONDS, settle: 4 * SECONDS, operations: 40, max_faults: 8 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

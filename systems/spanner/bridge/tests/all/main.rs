@@ -81,3 +81,12 @@ fn a_seed_decides_a_run() {
         assert_eq!(simulate(levels, 2), simulate(levels, 2));
     }
 }
+
+#[test]
+fn the_calls_of_statements_agree_with_their_formulas() {
+    let measures = (lab::entry().runs.unwrap().theory)(3);
+    assert!(!measures.is_empty());
+    for measure in measures {
+        assert!(measure.holds(), "{measure}");
+    }
+}

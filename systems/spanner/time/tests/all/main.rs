@@ -2,6 +2,7 @@
 //! linked once.
 
 mod clusters;
+mod costs;
 mod stories;
 
 pinned::tests!(&[truetime::lab::COMMIT, truetime::lab::CLOCK]);

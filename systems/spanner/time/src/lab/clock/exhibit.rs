@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Open, Pinned, Sketch, parameters};
 use model::{Moment, NodeId, Random};
 use simulator::timed::SECONDS;
 use simulator::{MAX_DRIFT_PPM, Probes, Scale, SystemModel};
 
 use super::monitor::OrderedIntervals;
-use super::{Request, Timekeeper};
+use super::{Request, Timekeeper, costs};
 use crate::node::Clock;
 use crate::{Drift, Settings, Source, TrueTime};
 
@@ -118,5 +119,11 @@ impl Exhibit for Timekeeper {
 
     fn scale() -> Scale {
         Scale { faults: 3 * SECONDS, settle: 6 * SECONDS, operations: 1_500, max_faults: 40 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[4, 6];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

@@ -1,5 +1,6 @@
 //! A node of TrueTime with clients that read it, and an operator who changes the voters.
 
+mod costs;
 mod exhibit;
 mod monitor;
 

@@ -1,6 +1,7 @@
 //! The exhibit of Spanner's transactions.
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Exhibit, Family, Lab, Open, Pinned, Sketch, parameters, shortest, state_space,
 };
@@ -12,7 +13,7 @@ use super::client::Client;
 use super::interface::{CLIENT, Transaction};
 use super::monitor::StrictSerializability;
 use super::range::{Lock, Range};
-use super::{Clock, CommitNode, Role};
+use super::{Clock, CommitNode, Role, costs};
 
 /// The true time at the beginning, in milliseconds, unless a clock's error is as large.
 const BEGINNING: u64 = 10;
@@ -170,6 +171,12 @@ impl Exhibit for CommitNode {
     /// Transactions follow each other within a few milliseconds, so that they conflict.
     fn scale() -> Scale {
         Scale { faults: 100 * MILLIS, settle: 5 * SECONDS, operations: 150, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }
 

@@ -21,6 +21,7 @@
 //! Left out: replication, leases, splits, and the repetition of an aborted transaction.
 
 mod client;
+mod costs;
 mod exhibit;
 mod interface;
 mod monitor;
