@@ -10,6 +10,7 @@
 
 mod client;
 mod computer;
+mod costs;
 mod gfs_server;
 mod history;
 mod layout;
@@ -20,6 +21,7 @@ mod tablet_server;
 mod wire;
 
 use bigtable::database::{FileKind, FileRequest, Request as ServiceRequest};
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Event, Mark, NodeId, Protocol, Random};
 use percolator::Purpose;
@@ -170,6 +172,12 @@ impl Exhibit for Computer {
 
     fn scale() -> Scale {
         Scale { faults: 20 * SECONDS, settle: 12 * SECONDS, operations: 60, max_faults: 30 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[10];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }
 

@@ -12,6 +12,7 @@
 mod backend;
 mod checks;
 mod computer;
+mod costs;
 mod fence;
 mod file_service;
 mod gateway;
@@ -26,6 +27,7 @@ mod wire;
 use std::time::Duration;
 
 use exhibit::linearizability::NoMonitor;
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Moment, NodeId, Random};
 use simulator::timed::SECONDS;
@@ -274,5 +276,11 @@ impl Exhibit for Computer {
     /// Gives the master time to merge and to balance the tablets.
     fn scale() -> Scale {
         Scale { faults: 12 * SECONDS, settle: 12 * SECONDS, operations: 600, max_faults: 30 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[4, 6];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

@@ -26,6 +26,7 @@
 mod actions;
 mod checks;
 mod clients;
+mod costs;
 mod disk;
 mod gateway;
 mod glitch;
@@ -46,6 +47,7 @@ mod upload;
 
 use std::time::Duration;
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{NodeId, NodeSet, Random};
 use protocols_order::raft::{self, Leases, Raft};
@@ -380,5 +382,11 @@ impl Exhibit for Server {
     /// Returns short runs. Each operation is a whole session of clients.
     fn scale() -> Scale {
         Scale { faults: 5 * SECONDS, settle: 5 * SECONDS, operations: 12, max_faults: 30 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 4, 5];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

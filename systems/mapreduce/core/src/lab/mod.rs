@@ -1,12 +1,14 @@
 //! MapReduce in the lab: the served master, workers, shuffle and publisher, with jobs that count
 //! words.
 
+mod costs;
 mod files;
 mod interface;
 mod node;
 mod runner;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{
     Card, Entry, Exhibit, Lab, Pinned, Standalone, exhibit, parameters, shortest, state_space,
 };
@@ -153,5 +155,11 @@ impl Exhibit for Node {
 
     fn scale() -> Scale {
         Scale { operations: 60, ..Scale::default() }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

@@ -6,6 +6,7 @@ mod backup;
 mod client;
 mod clients;
 mod connection_model;
+mod costs;
 mod history;
 mod members;
 mod members_model;
@@ -20,6 +21,7 @@ mod tree_model;
 
 use std::time::Duration;
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{NodeId, NodeSet, Random};
 use protocols_order::zab::{self, Zab};
@@ -269,5 +271,11 @@ impl Exhibit for Server<Engine> {
 
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { clocks: Clocks::Steady, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(&Lab::<Self>::new(nodes).into())
     }
 }

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, parameters, shortest, state_space};
 use model::{Event, Mark, NodeId, Protocol, Random};
 use monitors::Monitor;
 use simulator::{Faults, SystemModel};
 
+use super::costs;
 use super::wire::{Message, Mutant, Request, Response, Values};
 use super::{FenceNode, GFS, MASTER};
 
@@ -139,5 +141,11 @@ impl Exhibit for FenceNode {
             GFS => "G".into(),
             server => format!("S{}", server.0 - 1),
         })
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[4];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(&Lab::<Self>::new(nodes).into())
     }
 }

@@ -5,6 +5,7 @@
 //! last owner's log, and commits the result. A lock may end at any moment. This model has no
 //! clocks, so a read asks for the lock where a served node relies on its lease.
 
+mod costs;
 mod exhibit;
 mod wire;
 

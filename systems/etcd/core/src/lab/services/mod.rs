@@ -2,6 +2,7 @@
 
 mod clients;
 mod connections;
+mod costs;
 mod guarantees;
 mod history;
 mod interface;
@@ -12,6 +13,7 @@ mod streams;
 use std::time::Duration;
 
 use clients::ServiceClients;
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters};
 use guarantees::ServiceGuarantees;
 use interface::{Call, Request, StreamRequest};
@@ -40,11 +42,12 @@ impl Family<ServiceNode> for Services {
         ServiceGuarantees::new(lab.own.batches().response_bytes)
     }
 
-    /// Returns a candidate and a watcher for every node.
+    /// Returns a candidate, the release of its lock, and a watcher for every node.
     fn requests(_: &Lab<ServiceNode>, node: NodeId) -> Vec<Request> {
         let id = u64::from(node.0) + 1;
         let watch = StreamRequest::Create(Watch::new(Keys::all(), 2));
-        vec![campaign(id), Request::Stream(id, watch), Request::GiveUp(id)]
+        let unlock = Request::Call(100 + id, Call::Unlock(format!("l/{id:x}").into()));
+        vec![campaign(id), Request::Stream(id, watch), Request::GiveUp(id), unlock]
     }
 
     /// Returns a candidate, for drivers without clients.
@@ -116,5 +119,11 @@ impl Exhibit for ServiceNode {
 
     fn scale() -> Scale {
         Scale { faults: 6 * SECONDS, settle: 4 * SECONDS, operations: 60, max_faults: 30 }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(&Lab::<Self>::new(nodes).into())
     }
 }

@@ -2,10 +2,12 @@
 //! the plain store, but they watch, resume at other nodes, and keep leases alive.
 
 mod clients;
+mod costs;
 mod guarantees;
 
 use bytes::Bytes;
 pub use clients::WatchClients;
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters};
 pub use guarantees::WatchGuarantees;
 use model::{NodeId, NodeSet, Process, Random};
@@ -115,6 +117,12 @@ impl Exhibit for Watched {
 
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { clocks: Clocks::Steady, ..SystemModel::consensus(lab.nodes) }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(&Lab::<Self>::new(nodes).into())
     }
 }
 

@@ -1,10 +1,12 @@
 //! The versions and leases of GFS in the lab.
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Pinned, Sketch, parameters, shortest, state_space};
 use model::{NodeId, Random};
 use simulator::{OpenLoop, SystemModel};
 
+use super::costs;
 use super::interface::{Action, Request};
 use super::master::Phase;
 use super::monitor::ChunkRegions;
@@ -208,5 +210,11 @@ impl Exhibit for LeaseNode {
                     .arrows("is the primary of", secondaries.copied())
             }
         }
+    }
+
+    const THEORY_SIZES: &'static [usize] = &[4, 5, 6, 8];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::measures(nodes)
     }
 }

@@ -24,6 +24,7 @@
 mod checks;
 mod chunkserver;
 mod client;
+mod costs;
 mod exhibit;
 mod interface;
 mod master;
