@@ -72,6 +72,23 @@ pub fn catch_mutants(entries: &[Entry], package: &str) {
     }
 }
 
+/// Checks that each entry has measured costs, and that they agree with their formulas at all sizes.
+pub fn compare_costs<'a>(entries: impl IntoIterator<Item = &'a Entry>) {
+    let entries = Vec::from_iter(entries);
+    assert!(!entries.is_empty(), "There is no entry to measure.");
+    for entry in entries {
+        let name = entry.card.name;
+        let runs = entry.runs().expect("An entry with costs has runs.");
+        for &nodes in runs.theory_sizes {
+            let measures = (runs.theory)(nodes);
+            assert!(!measures.is_empty(), "{name} has no formula");
+            for measure in measures {
+                assert!(measure.holds(), "{name}: {measure}");
+            }
+        }
+    }
+}
+
 /// Returns the entries that the variable `SYNOD_ONLY` names, or all if it is not set.
 fn wanted(entries: &[Entry]) -> impl Iterator<Item = Entry> {
     let only = std::env::var("SYNOD_ONLY").ok();

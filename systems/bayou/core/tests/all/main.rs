@@ -1,5 +1,8 @@
 //! Tests of the replica. They form one program, which is linked once.
 
-mod costs;
-
 pinned::tests!(bayou::lab::entries());
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(bayou::lab::entries());
+}

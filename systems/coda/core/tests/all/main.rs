@@ -3,7 +3,6 @@
 mod blocks;
 mod cache;
 mod conflicts;
-mod costs;
 mod equal;
 mod git;
 mod handles;
@@ -21,3 +20,8 @@ mod volume;
 mod xattrs;
 
 pinned::tests!(coda::lab::entries());
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(coda::lab::entries());
+}

@@ -1,6 +1,10 @@
 //! Tests of the consistent mode. They form one program, which is linked once.
 
-mod costs;
 mod store;
 
 pinned::tests!(dynamo_consistent::lab::entries());
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(dynamo_consistent::lab::entries());
+}

@@ -13,16 +13,8 @@ fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
     exhibit::find(name)
 }
 
-/// The crate `replica` implements the other exhibits, and gives them no formulas.
+/// The other entries are those of the crate `replica`, and cost what their orders do.
 #[test]
 fn measured_costs_agree_with_their_formulas() {
-    for entry in store::lab::entries().iter().filter(|entry| entry.card.family == "watch") {
-        let (name, runs) = (entry.card.name, entry.runs().unwrap());
-        assert!(runs.theory_sizes.contains(&entry.card.nodes), "{name} omits its default size");
-        for &nodes in runs.theory_sizes {
-            let measures = (runs.theory)(nodes);
-            assert!(!measures.is_empty(), "{name} has no formula");
-            assert!(measures.iter().all(|measure| measure.holds()), "{name}: {measures:#?}");
-        }
-    }
+    pinned::compare_costs(store::lab::entries().iter().filter(|it| it.card.family == "watch"));
 }

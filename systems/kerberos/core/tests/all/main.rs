@@ -2,7 +2,6 @@
 
 mod accounts;
 mod clocks;
-mod costs;
 mod database;
 mod formats;
 mod logins;
@@ -12,3 +11,8 @@ mod support;
 mod tickets;
 
 pinned::tests!(kerberos::lab::entries());
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(kerberos::lab::entries());
+}

@@ -2,7 +2,6 @@
 
 mod catalog;
 mod checks;
-mod costs;
 mod dns;
 mod gossip;
 mod results;
@@ -12,3 +11,8 @@ mod support;
 mod transactions;
 
 pinned::tests!(&[mesh::lab::MESH, mesh::lab::LOCKS]);
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(&[mesh::lab::MESH, mesh::lab::LOCKS]);
+}

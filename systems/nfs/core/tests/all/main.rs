@@ -2,7 +2,6 @@
 //! its procedures with nfs-ganesha's, so these tests are about what that comparison cannot see.
 
 mod acls;
-mod costs;
 mod exports;
 mod fuzz;
 mod locks;
@@ -13,3 +12,8 @@ mod transfers;
 mod v4;
 
 pinned::tests!(nfs::lab::entries());
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(nfs::lab::entries());
+}

@@ -2,6 +2,10 @@
 
 mod binder;
 mod calls;
-mod costs;
 
 pinned::tests!(&[rpc::lab::CALLS]);
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(&[rpc::lab::CALLS]);
+}

@@ -83,10 +83,6 @@ fn a_seed_decides_a_run() {
 }
 
 #[test]
-fn the_calls_of_statements_agree_with_their_formulas() {
-    let measures = (lab::entry().runs.unwrap().theory)(3);
-    assert!(!measures.is_empty());
-    for measure in measures {
-        assert!(measure.holds(), "{measure}");
-    }
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(&[lab::entry()]);
 }

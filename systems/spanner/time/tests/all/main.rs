@@ -2,7 +2,11 @@
 //! linked once.
 
 mod clusters;
-mod costs;
 mod stories;
 
 pinned::tests!(&[truetime::lab::COMMIT, truetime::lab::CLOCK]);
+
+#[test]
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(&[truetime::lab::COMMIT, truetime::lab::CLOCK]);
+}

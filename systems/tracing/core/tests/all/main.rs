@@ -9,11 +9,6 @@ mod traces;
 pinned::tests!(dapper::lab::entries());
 
 #[test]
-fn the_measured_costs_are_those_of_the_formulas() {
-    let runs = dapper::lab::entries()[0].runs().unwrap();
-    for nodes in runs.theory_sizes {
-        let measures = (runs.theory)(*nodes);
-        assert!(!measures.is_empty());
-        measures.iter().for_each(|measure| assert!(measure.holds(), "{measure}"));
-    }
+fn measured_costs_agree_with_their_formulas() {
+    pinned::compare_costs(dapper::lab::entries());
 }
