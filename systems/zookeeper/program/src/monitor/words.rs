@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use zookeeper::server::{Call, Mode, SessionSummary};
 
 use super::metrics;
+use super::statistics::Summary;
 use super::view::{Client, NOT_SERVING, USUAL_BACKLOG, VERSION, View, by_path, environment};
 use crate::flags::WORDS;
 use crate::front::Front;
