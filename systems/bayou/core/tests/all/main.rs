@@ -1,5 +1,8 @@
 //! Tests of the replica. They form one program, which is linked once.
 
+mod lab_monitors;
+mod log;
+
 pinned::tests!(bayou::lab::entries());
 
 #[test]

@@ -7,6 +7,7 @@ mod equal;
 mod git;
 mod handles;
 mod hoard;
+mod lab_monitors;
 mod locks;
 mod merge_checks;
 mod pruning;

@@ -1,6 +1,7 @@
 //! Tests of the core. They form one program, which is linked once.
 
 mod format;
+mod lab_monitors;
 mod observers;
 mod repeated_starts;
 mod reports;
