@@ -204,8 +204,7 @@ fn every_formula_holds_at_every_size() {
         };
         for (_, &nodes) in runs.theory_sizes.iter().enumerate().filter(is_wanted) {
             let measures = (runs.theory)(nodes);
-            let needs_formula =
-                nodes == runs.theory_sizes[0] && entry.card.file.starts_with("protocols/");
+            let needs_formula = nodes == runs.theory_sizes[0];
             assert!(!needs_formula || !measures.is_empty(), "{} has no formula", entry.card.name);
             for measure in measures {
                 assert!(measure.holds(), "{}: {measure}", entry.card.name);

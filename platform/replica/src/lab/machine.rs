@@ -2,6 +2,7 @@
 //! itself, because neither the trait nor [`Replica`] is its own.
 
 use exhibit::linearizability::NoMonitor;
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Parameters, Pinned};
 use model::order::Order;
 use model::{Invariant, NodeId, Process, Protocol, Random};
@@ -30,6 +31,8 @@ where
     const NEEDS: &'static [&'static str] = &[];
     /// The results that tests expect.
     const PINNED: Pinned;
+    /// The numbers of nodes for which its costs are shown.
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 7];
 
     /// Creates the replica of one of `nodes` nodes.
     fn replica(
@@ -46,6 +49,12 @@ where
     fn check_parameters(own: &Self::Parameters, nodes: usize) -> Result<(), String> {
         let _ = (own, nodes);
         Ok(())
+    }
+
+    /// Returns measured costs with their formulas, for this number of nodes.
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let _ = nodes;
+        Vec::new()
     }
 
     /// Returns its system model.
@@ -112,6 +121,11 @@ where
     const NEEDS: &'static [&'static str] = M::NEEDS;
     const PINNED: Pinned = M::PINNED;
     const EXPLORED: bool = false;
+    const THEORY_SIZES: &'static [usize] = M::THEORY_SIZES;
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        M::theory(nodes)
+    }
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         M::replica(&lab.own, lab.mutant, node, lab.nodes)

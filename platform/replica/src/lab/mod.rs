@@ -1,9 +1,11 @@
 //! The replica in the lab.
 
+mod delays;
 mod list_replica;
 mod machine;
 pub mod servers;
 
+pub use delays::Delays;
 use exhibit::{Entry, exhibit};
 pub use machine::{ExhibitedMachine, StateMachine};
 

@@ -8,14 +8,16 @@ mod guarantees;
 mod list;
 
 use checker::{Bounds, Flushing};
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters, state_space};
 use guarantees::ListGuarantees;
 use list::{Append, List, Read};
 use model::order::Order;
 use model::{Invariant, NodeId, NodeSet, Process, Protocol, Random};
 use protocols_order::raft::{Content, Entry as LogEntry, Members, Raft, Record, Setup};
-use simulator::{OpenLoop, SystemModel};
+use simulator::{AnyValue, OpenLoop, SystemModel};
 
+use super::delays::Delays;
 use crate::{
     COMMANDS_AT_ONCE, Command, Indication, Limits, Operation, Origin, Replica, ReplicaMutant,
     Request,
@@ -154,6 +156,14 @@ impl Exhibit for ListReplica {
         sound: 30,
         ..Pinned::USUAL
     };
+    const THEORY_SIZES: &'static [usize] = &[3, 5];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let list = Lab::<Self>::new(nodes).with(&format!("voters={nodes} kept_weight=100")).into();
+        let updates = Delays::MAJORITY_UPDATE.measure(&list, &|id| AnyValue::new(append(id)));
+        let reads = Delays::MAJORITY_READ.measure(&list, &|id| AnyValue::new(read(id)));
+        [updates, reads].concat()
+    }
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         let Cluster { voters, kept_weight, commands_at_once, saves_commit, .. } = lab.own;

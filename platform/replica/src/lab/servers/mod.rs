@@ -33,11 +33,13 @@ mod running;
 mod server;
 mod setup;
 
+use exhibit::theory::Measure;
 use exhibit::{Card, Exhibit, Family, Lab, Pinned, parameters};
 use model::{NodeId, NodeSet, Random};
 use simulator::timed::SECONDS;
-use simulator::{Scale, SystemModel};
+use simulator::{AnyValue, Scale, SystemModel};
 
+use application::OperationOf;
 pub use application::{Application, ClientEvent, Shared};
 use clients::{FIRST_REPLACEMENT, OperatedClients, RequestOf};
 use disk::{Flags, Mode};
@@ -46,12 +48,16 @@ use interface::Request;
 pub use server::Server;
 use setup::Setup;
 
+use super::delays::Delays;
 use crate::joiner::MemberCall;
 use crate::{KEPT_WEIGHT, Operation, VoterLimit};
 
 /// The maximum number of replacements in a row. Each takes up to 1,000 events, and a run may have
 /// two million.
 const MAX_REPLACEMENTS: u64 = 1_000;
+
+/// The operations of clients among which `theory` looks for an update.
+const MAX_DRAWS: u64 = 100;
 
 /// The family of servers whose members change.
 pub struct Servers;
@@ -116,6 +122,24 @@ impl<A: Application> Exhibit for Server<A> {
     const PINNED: Pinned = A::PINNED;
     /// A server has too many states.
     const EXPLORED: bool = false;
+    const THEORY_SIZES: &'static [usize] = &[3, 5, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let servers = Lab::<Self>::new(nodes).with(&format!("founders={nodes}")).into();
+        let measure = |formulas: Delays, operation: OperationOf<A>| {
+            let cluster = disk::DERIVED_CLUSTER;
+            let request = |id| Request::Execute { id, cluster, operation: operation.clone() };
+            formulas.measure(&servers, &|id| AnyValue::new(request(id)))
+        };
+        let mut random = Random::new(1);
+        let mut operations = (0..MAX_DRAWS).map(|count| A::operation(count, &mut random));
+        let mut measures = Vec::new();
+        if let Some(update) = operations.find(|it| matches!(it, Operation::Update(_))) {
+            measures.extend(measure(Delays::MAJORITY_UPDATE, update));
+        }
+        measures.extend(measure(Delays::MAJORITY_READ, Operation::Read(A::read())));
+        measures
+    }
 
     fn process(lab: &Lab<Self>, address: NodeId) -> Self {
         let Deployment { numbered: is_numbered, log_weight: kept_weight, .. } = lab.own;

@@ -16,5 +16,5 @@ fn find(name: &str) -> Result<&'static exhibit::Entry, String> {
 /// The other entries are those of the crate `replica`, and cost what their orders do.
 #[test]
 fn measured_costs_agree_with_their_formulas() {
-    pinned::compare_costs(store::lab::entries().iter().filter(|it| it.card.family == "watch"));
+    pinned::compare_costs(store::lab::entries());
 }

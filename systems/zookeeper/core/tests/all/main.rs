@@ -39,5 +39,5 @@ fn every_mutant_of_the_system_model_is_caught() {
 /// The other entries are those of the crate `replica`, and cost what their orders do.
 #[test]
 fn measured_costs_agree_with_their_formulas() {
-    pinned::compare_costs(entries().iter().filter(|it| it.card.name == "zookeeper"));
+    pinned::compare_costs(entries());
 }

@@ -1,16 +1,17 @@
 //! The store over PBFT and over HotStuff, with a node that lies.
 
 use ::model::{Invariant, NodeId, Protocol, Random};
-use exhibit::{Card, Pinned, parameters};
+use exhibit::theory::Measure;
+use exhibit::{Card, Lab, Pinned, parameters};
 use protocols_bft::lab::{Adversary, Limits, Pipeline, Rotation};
 use protocols_bft::{Agreement, HotStuff, Node, Pbft, Setup};
 use replica::Tolerance;
-use replica::lab::ExhibitedMachine;
+use replica::lab::{Delays, ExhibitedMachine};
 use simulator::SystemModel;
 
 use super::history::LONG_TTL;
 use super::{
-    Compared, Ordered, StoreClients, StoreLimits, StoreOver, StoreRequest, draw_request,
+    Compared, Ordered, StoreClients, StoreLimits, StoreOver, StoreRequest, costs, draw_request,
     machines_agree, requests,
 };
 use crate::byzantine;
@@ -36,6 +37,16 @@ impl ExhibitedMachine<Pbft<Ordered>> for Compared {
 
     const CARD: Card = card("store-pbft", "the served store, replicated by PBFT while a node lies");
     const PINNED: Pinned = PINNED;
+    const THEORY_SIZES: &'static [usize] = &[4, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let honest = Lab::<StoreOver<Pbft<Ordered>>>::new(nodes).with("crashes=true");
+        let formulas = Delays::of_update(
+            ("pre-prepare, prepare, commit", 3.0),
+            ("forward, pre-prepare, prepare, commit", 4.0),
+        );
+        costs::of_puts(&honest.into(), &formulas)
+    }
 
     fn replica(
         own: &Self::Parameters,
@@ -78,6 +89,16 @@ impl ExhibitedMachine<HotStuff<Ordered>> for Compared {
         ..card("store-hotstuff", "the served store, replicated by HotStuff while a node lies")
     };
     const PINNED: Pinned = PINNED;
+    const THEORY_SIZES: &'static [usize] = &[4, 7];
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        let honest = Lab::<StoreOver<HotStuff<Ordered>>>::new(nodes).with("crashes=true");
+        let formulas = Delays::of_update(
+            ("3 × (propose, vote)", 6.0),
+            ("forward, 3 × (propose, vote), decide", 8.0),
+        );
+        costs::of_puts(&honest.into(), &formulas)
+    }
 
     fn replica(
         own: &Self::Parameters,

@@ -5,6 +5,7 @@ mod administration;
 mod byzantine;
 mod clients;
 mod compared;
+mod costs;
 mod estimates;
 mod grammar;
 mod history;
@@ -29,7 +30,8 @@ use administration::InitialState;
 use bytes::Bytes;
 pub use clients::StoreClients;
 pub use compared::Compared;
-use exhibit::{Card, Pinned, parameters};
+use exhibit::theory::Measure;
+use exhibit::{Card, Lab, Pinned, parameters};
 pub use grammar::Grammar;
 use membership::MemberChanges;
 use protocols_order::lab::RaftLimits;
@@ -175,6 +177,10 @@ impl ExhibitedMachine<Raft<Ordered>> for Compared {
         // Without pre-votes, a node that was removed deposes leaders again and again (Raft §6).
         let raft = RaftLimits { pre_vote: raft.pre_vote || members.changes, ..raft.clone() };
         own.replica(node, nodes, initial, raft.node(Setup { mutant, ..setup(node, nodes) }))
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::with_majorities(&Lab::<StoreOver<Raft<Ordered>>>::new(nodes).into())
     }
 
     fn model(((raft, _), (members, _)): &Self::Parameters, nodes: usize) -> SystemModel {

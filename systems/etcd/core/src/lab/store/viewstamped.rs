@@ -1,14 +1,15 @@
 //! The store over Viewstamped Replication instead of Raft: the same replica, machine and clients.
 
 use ::model::{Invariant, NodeId, Random};
-use exhibit::{Card, Pinned};
+use exhibit::theory::Measure;
+use exhibit::{Card, Lab, Pinned};
 use protocols_viewstamped::lab::Limits;
 use protocols_viewstamped::{Mutant, Setup, Viewstamped};
 use replica::lab::ExhibitedMachine;
 use simulator::{Faults, SystemModel};
 
 use super::{
-    Compared, Ordered, StoreClients, StoreLimits, StoreOver, StoreRequest, draw_request,
+    Compared, Ordered, StoreClients, StoreLimits, StoreOver, StoreRequest, costs, draw_request,
     machines_agree, requests, weight,
 };
 
@@ -54,6 +55,10 @@ impl ExhibitedMachine<Viewstamped<Ordered>> for Compared {
     ) -> StoreOver<Viewstamped<Ordered>> {
         let order = order.node(Setup { weight_of: weight, mutant, ..Setup::new(node, nodes) });
         own.replica(node, nodes, &Default::default(), order)
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::with_majorities(&Lab::<StoreOver<Viewstamped<Ordered>>>::new(nodes).into())
     }
 
     fn model(_: &Self::Parameters, nodes: usize) -> SystemModel {

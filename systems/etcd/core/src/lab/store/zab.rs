@@ -1,14 +1,15 @@
 //! The store over Zab instead of Raft: the same replica, machine and clients.
 
 use ::model::{Invariant, NodeId, NodeSet, Random};
-use exhibit::{Card, Pinned};
+use exhibit::theory::Measure;
+use exhibit::{Card, Lab, Pinned};
 use protocols_order::lab::ZabLimits;
 use protocols_order::zab::{Mutant, Setup, Zab};
 use replica::lab::ExhibitedMachine;
 use simulator::{Faults, SystemModel};
 
 use super::{
-    Compared, MemberChanges, Ordered, StoreClients, StoreLimits, StoreOver, StoreRequest,
+    Compared, MemberChanges, Ordered, StoreClients, StoreLimits, StoreOver, StoreRequest, costs,
     draw_request, machines_agree, requests, weight,
 };
 
@@ -51,6 +52,10 @@ impl ExhibitedMachine<Zab<Ordered>> for Compared {
         let mut setup = Setup::new(node, NodeSet::first(nodes));
         (setup.weight_of, setup.mutant) = (weight, mutant);
         own.replica(node, nodes, &Default::default(), order.node(setup))
+    }
+
+    fn theory(nodes: usize) -> Vec<Measure> {
+        costs::with_majorities(&Lab::<StoreOver<Zab<Ordered>>>::new(nodes).into())
     }
 
     fn model((_, members): &Self::Parameters, nodes: usize) -> SystemModel {
