@@ -1,6 +1,6 @@
 //! The questions for a map of services, which counts the joined spans that start in its range.
 //!
-//! One question is enough unless there are parts. A part may have any time, so the reader then
+//! The first question finds the spans in it. A part may have any time, so the reader then
 //! asks for the parts outside the range that belong to the traces inside it. Last, it fetches and
 //! joins all reports with the ID of a part. If a limit cuts that short, the outlines of the other
 //! reports still count.
@@ -10,6 +10,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::fan_out::Answers;
+use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::limits::MAX_OUTLINES;
 use crate::otlp::{self, Span};
@@ -20,6 +21,9 @@ use crate::trace::Trace;
 const CUT: &str = "The map has only the newest 200,000 spans of each collector.";
 const UNJOINED: &str = "Too many of Zipkin's spans have parts to join them all, so a span may \
     lack a late error or count twice. Narrow the time range.";
+
+const OUTDATED: &str = "A collector of an earlier release cannot find the parts of Zipkin's spans \
+    outside the time range, so a span may lack a late error. Upgrade all collectors.";
 
 /// A map that is being filled.
 #[derive(Debug)]
@@ -33,6 +37,8 @@ pub struct Mapping {
     is_cut: bool,
     /// Whether a limit has left parts unjoined.
     has_unjoined: bool,
+    /// Whether a collector cannot look for parts outside the range.
+    has_outdated_collector: bool,
 }
 
 #[derive(Debug)]
@@ -53,6 +59,7 @@ impl Mapping {
             latest: None,
             is_cut: false,
             has_unjoined: false,
+            has_outdated_collector: false,
         }
     }
 
@@ -92,12 +99,16 @@ impl Mapping {
                 if all.answers.iter().any(|it| it.next.is_some()) && !self.outlines.is_empty() {
                     let traces = self.outlines.iter().map(|outline| outline.trace).collect();
                     Phase::PartsOutside(self.truncate(traces))
+                } else if all.answers.len() > 1 && self.starts != Filter::ANY.starts {
+                    // Release 10 never mentions such parts. Only its refusal of this reveals it.
+                    Phase::PartsOutside(BTreeSet::new())
                 } else {
                     self.begin_join(&[])
                 }
             }
             Phase::PartsOutside(_) => {
                 self.has_unjoined |= is_cut;
+                self.has_outdated_collector = all.has_fallback;
                 self.begin_join(&outlines)
             }
             Phase::Reports(ids) => {
@@ -120,6 +131,7 @@ impl Mapping {
         let mut warnings = self.latest.unwrap_or_default().warnings(CUT);
         warnings.extend(self.is_cut.then(|| CUT.into()));
         warnings.extend(self.has_unjoined.then(|| UNJOINED.into()));
+        warnings.extend(self.has_outdated_collector.then(|| OUTDATED.into()));
         (ServiceMap::within(self.outlines, self.starts), warnings)
     }
 

@@ -45,6 +45,8 @@ const MISPLACED: &str = "Some traces may be on the wrong page, because they are 
     of a late part. A collector has too many parts to examine, or needs an upgrade.";
 const SKIPS_EARLY_PARTS: &str = "A collector has too many parts of Zipkin's spans to examine, so \
     the search misses what only a part has that is dated more than an hour before its range.";
+const OUTDATED: &str = "A collector of an earlier release cannot find the parts of Zipkin's spans \
+    that are dated more than an hour before the time range. Upgrade all collectors.";
 
 /// The [`anchor_key`] of a span.
 type Anchor = (bool, u64);
@@ -95,6 +97,8 @@ struct Flaws {
     is_unordered: bool,
     /// Whether a collector has too many amendments to list them.
     has_too_many_parts: bool,
+    /// Whether a collector is of a release without amendments.
+    has_outdated_collector: bool,
     /// The traces that rank by another time than their anchor's.
     misplaced: BTreeSet<TraceId>,
     /// The traces that were judged by only some of their spans.
@@ -184,7 +188,13 @@ impl Page {
 
     /// Returns a warning for each limit that it has reached.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let Flaws { is_unordered, has_too_many_parts, misplaced, too_large } = &self.flaws;
+        let Flaws {
+            is_unordered,
+            has_too_many_parts,
+            has_outdated_collector,
+            misplaced,
+            too_large,
+        } = &self.flaws;
         let mut warnings = Vec::new();
         if *is_unordered {
             warnings.push(UNORDERED.into());
@@ -194,6 +204,9 @@ impl Page {
         }
         if *has_too_many_parts && self.filter.earliest_part() > 0 {
             warnings.push(SKIPS_EARLY_PARTS.into());
+        }
+        if *has_outdated_collector && self.filter.earliest_part() > 0 {
+            warnings.push(OUTDATED.into());
         }
         if let Some(trace) = too_large.first() {
             let others = match too_large.len() - 1 {
@@ -219,7 +232,10 @@ impl Page {
                     is_complete = false;
                 }
                 // An earlier release has answered the fallback.
-                Err(_) => is_complete = false,
+                Err(_) => {
+                    self.flaws.has_outdated_collector = true;
+                    is_complete = false;
+                }
             }
         }
         self.ranking = if is_complete { Ranking::Exact(all) } else { Ranking::ByNominee };

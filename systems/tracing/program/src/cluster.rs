@@ -66,16 +66,21 @@ impl Cluster {
     /// Asks each collector the question that belongs to its name, if there is one.
     pub async fn ask(&self, question: impl Fn(&str) -> Option<Question>) -> Result<Answers> {
         let ask = async |peer: Option<Remote>| {
+            let mut is_fallback = false;
             let name = peer.as_ref().map_or(OWN_NAME.into(), |peer| peer.url.to_string());
             let answer = match (question(&name)?, peer) {
                 (question, None) => self.own.answer(question).await.map_err(|it| it.text),
-                (question, Some(peer)) => self.ask_peer(&peer, &question).await.transpose()?,
+                (question, Some(peer)) => {
+                    self.ask_peer(&peer, &question, &mut is_fallback).await.transpose()?
+                }
             };
-            Some((name, answer))
+            Some((name, answer, is_fallback))
         };
         let all = [None].into_iter().chain(self.remotes()?.into_iter().map(Some));
         let mut found = Answers::default();
-        for (name, answer) in join_all(Vec::from_iter(all.map(ask))).await.into_iter().flatten() {
+        let outcomes = join_all(Vec::from_iter(all.map(ask))).await;
+        for (name, answer, is_fallback) in outcomes.into_iter().flatten() {
+            found.has_fallback |= is_fallback;
             found.record(name, answer);
         }
         Ok(found)
@@ -94,8 +99,13 @@ impl Cluster {
     }
 
     /// Returns the answer of a peer, or `None` if it is this collector. An earlier release refuses
-    /// a question that it does not know, and then gets its fallback.
-    async fn ask_peer(&self, peer: &Remote, question: &Question) -> Outcome<Option<Answer>> {
+    /// a question that it does not know, and then gets its fallback, which sets `is_fallback`.
+    async fn ask_peer(
+        &self,
+        peer: &Remote,
+        question: &Question,
+        is_fallback: &mut bool,
+    ) -> Outcome<Option<Answer>> {
         let encode =
             |it: &Question| postcard::to_allocvec(it).expect("A question has an encoding.");
         let mut response = self.call(peer, QUESTION, encode(question)).await?;
@@ -103,6 +113,7 @@ impl Cluster {
             let fallback =
                 question.fallback().ok_or("it does not know this question: upgrade it")?;
             response = self.call(peer, QUESTION, encode(&fallback)).await?;
+            *is_fallback = true;
         }
         decode(peer, response)
     }

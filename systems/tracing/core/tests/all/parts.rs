@@ -54,11 +54,10 @@ impl Cluster {
         let mut all = Answers::default();
         for (at, (store, files)) in self.collectors.iter().enumerate() {
             let is_earlier = self.is_mixed && at == 0;
-            let question = match question {
-                Question::Calls(_) => question.clone(),
-                _ if is_earlier => question.fallback().unwrap_or_else(|| question.clone()),
-                _ => question.clone(),
-            };
+            let is_known = !is_earlier || matches!(question, Question::Calls(_));
+            let fallback = if is_known { None } else { question.fallback() };
+            all.has_fallback |= fallback.is_some();
+            let question = fallback.as_ref().unwrap_or(question);
             let mut answer = question.answer(store.index(), files).unwrap();
             if is_earlier && matches!(question, Question::Calls(_)) {
                 answer.next = None;
@@ -351,4 +350,16 @@ fn a_list_of_operations_warns_once_a_collector_has_too_many_traces_to_join() {
     assert_eq!(cluster.list_operations("a"), (expected, Vec::new()));
     cluster.add(0, &reports(limit + 2, "usual"));
     assert_eq!(cluster.list_operations("a").1.len(), 1);
+}
+
+#[test]
+fn a_search_or_map_with_a_range_warns_of_a_collector_of_release_10() {
+    let (spans, _) = draw_cluster(&mut Random::new(4));
+    let mut cluster = Cluster::of_whole(&spans);
+    let starts = (7 * TICK, u64::MAX);
+    let filter = Filter { starts, only_errors: true, ..Filter::ANY };
+    assert!(cluster.map(starts).1.is_empty() && cluster.search(&filter, 4).1.is_empty());
+    cluster.is_mixed = true;
+    expect_warning(cluster.map(starts).1, "Upgrade");
+    expect_warning(cluster.search(&filter, 4).1, "Upgrade");
 }

@@ -39,7 +39,7 @@ fn metrics(collector: &Collector) -> Document {
     metrics.request_durations(collector.export_durations());
     for (name, help, value) in [
         ("ready", "Whether this collector can store spans", it.problem.is_none().into()),
-        ("spans", "The spans on its disk, with repeats", it.spans),
+        ("spans", "The spans on its disk, with duplicates", it.spans),
         ("disk_bytes", "The bytes of its segments", it.disk_bytes),
         ("max_disk_bytes", "The bound on those bytes", it.max_disk_bytes),
         ("free_bytes", "The room on its file system", it.free_bytes),
