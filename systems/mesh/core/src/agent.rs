@@ -448,7 +448,8 @@ impl Agent {
     fn receive(&mut self, response: StoreResponse, out: &mut Out<Self>) {
         match response {
             StoreResponse::Claimed(revision, stored) => {
-                let shown = self.next_revision();
+                // An earlier run may have answered with any revision up to this one.
+                let shown = if self.has_recovered() { self.next_revision() } else { revision };
                 self.registry.publisher.succeed(revision, out);
                 if let Some(files) = self.files.take() {
                     self.registry.recover(&stored, out);

@@ -136,6 +136,7 @@ impl Registry {
         let mut seen = BTreeSet::new();
         for instance in stored {
             let mut own = instance.clone();
+            own.touch();
             own.checks.retain(|it| seen.insert(it.definition.id.clone()));
             self.install(&instance.id, Some(own), out);
         }

@@ -9,6 +9,9 @@
 //! An agent's own instances are ahead of the store. Until it has confirmed a change, that agent
 //! answers with [`Agent::next_revision`](crate::Agent::next_revision) instead.
 //!
+//! Each start of an agent counts as a change of all its parts. Otherwise their indexes could go
+//! back: a crash may have undone an unconfirmed change, or an external node may have had its name.
+//!
 //! An agent's node is created with its guard, which only a removal deletes. Its last change is that
 //! of the instance with its address and its labels.
 
@@ -89,6 +92,14 @@ impl Instance {
         self.revisions = self.revisions.or(revision);
         settle_checks(&mut self.checks, revision);
         self
+    }
+
+    /// Marks it and its checks as changed, so that its next write gives them a new revision.
+    pub(crate) fn touch(&mut self) {
+        self.revisions.modified = 0;
+        for check in &mut self.checks {
+            check.revisions.modified = 0;
+        }
     }
 
     /// Takes the revisions of an earlier version. A change of a check is none of the instance.

@@ -147,16 +147,17 @@ fn the_indexes_of_a_node_only_grow_through_its_removal_and_return() {
 }
 
 #[test]
-fn a_restart_changes_the_index_of_a_node_only_at_a_new_address() {
-    for (host, has_moved) in [("10.0.0.1", false), ("10.0.0.9", true)] {
+fn a_node_returns_with_an_index_above_that_of_an_external_node_with_its_name() {
+    for host in ["10.0.0.1", "10.0.0.9"] {
         let mut stored = Instance { address: host.into(), ..Instance::node(true) };
         stored.revisions = stored.revisions.or(5);
         let mut driven = Driven::new(&[]);
         driven.stored.push(stored);
-        driven.revision = 5;
+        // An external node may have been written at any revision up to this one.
+        driven.revision = 50;
         driven.start();
         let (_, modified) = indexes(&driven, "me");
-        assert!(if has_moved { modified > 5 } else { modified == 5 }, "{modified} at {host}");
+        assert!(modified > 50, "{modified} at {host}");
         assert_eq!(driven.agent.catalog().agents().count(), 0, "an address is no instance");
     }
 }

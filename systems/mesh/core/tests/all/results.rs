@@ -170,3 +170,17 @@ fn an_index_does_not_go_back_when_a_result_returns_before_the_store_has_its_chan
     driven.input(Input::Store(StoreResponse::Failed("timeout".into())));
     assert!(index(&driven) >= shown);
 }
+
+#[test]
+fn an_index_grows_when_a_crash_undoes_an_unconfirmed_change() {
+    let mut old = passing();
+    let mut new = Driven::new(&[]);
+    new.stored.extend(old.agent.catalog().of_agent("me").cloned());
+    old.is_store_silent = true;
+    old.input(Input::Call(1, report(Critical, "")));
+    new.revision = old.revision;
+    new.start();
+    assert_eq!(check(&new).health, Passing);
+    assert!(index(&new) > index(&old));
+    assert_eq!(new.written.len(), 1, "Other agents need the new index too.");
+}

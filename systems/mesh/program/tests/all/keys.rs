@@ -219,8 +219,7 @@ fn the_index_of_a_node_grows_when_its_labels_are_removed() {
         assert_eq!(node["Meta"] == json!({}), labels.is_empty());
         node["ModifyIndex"].as_u64().unwrap()
     });
-    let [labelled, bare, unchanged, relabelled] = indexes;
-    assert!(labelled < bare && bare == unchanged && bare < relabelled, "{indexes:?}");
+    assert!(indexes.is_sorted_by(|earlier, later| earlier < later), "{indexes:?}");
 }
 
 #[test]
@@ -264,7 +263,10 @@ fn the_indexes_of_an_instance_and_its_check_follow_their_own_changes_at_every_ag
     }
     let before = indexes(&a, "own");
     drop(a);
-    assert_eq!(indexes(&Agent::start(&store, "a", &b.join()), "own"), before);
+    let after = indexes(&Agent::start(&store, "a", &b.join()), "own");
+    for (before, after) in before.iter().zip(after) {
+        assert!(after[0] == before[0] && after[1] > before[1], "{after:?} after {before:?}");
+    }
 }
 
 #[test]
