@@ -2,10 +2,12 @@
 
 use std::error::Error;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
-use hyper::{Method, Request};
+use hyper::{Method, Request, Version};
 use net::http::Client;
+use node::tls::{Credentials, Stream, Tls};
 use serde_json::Value;
 use simple_dns::rdata::RData;
 use simple_dns::{CLASS, Name, Packet, Question, RCODE, TYPE};
@@ -16,16 +18,20 @@ use tokio::time::timeout;
 /// The time limit of a request. It is longer than any pause that `chaos` injects.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The time limit of a new connection, which allows for one lost SYN.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// The largest response in bytes: a million instances of 1 KiB.
 const MAX_RESPONSE: usize = 1 << 30;
 
-type Outcome<T> = Result<T, Box<dyn Error>>;
+type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 /// A client of one agent. It connects again after a failure.
 pub struct Api {
     address: String,
     pub token: Option<String>,
-    client: Option<Client<TcpStream, String>>,
+    tls: Tls,
+    client: Option<Client<Stream, String>>,
 }
 
 pub struct Response {
@@ -37,7 +43,12 @@ pub struct Response {
 
 impl Api {
     pub fn new(address: impl ToString) -> Api {
-        Api { address: address.to_string(), token: None, client: None }
+        Api { address: address.to_string(), token: None, tls: Tls::default(), client: None }
+    }
+
+    /// Returns the same client, which uses TLS if it has credentials.
+    pub fn with_tls(self, credentials: Option<Arc<Credentials>>) -> Api {
+        Api { tls: Tls { clients: credentials, peers: None }, ..self }
     }
 
     /// Returns the JSON at a path.
@@ -62,8 +73,8 @@ impl Api {
         let mut client = match self.client.take() {
             Some(client) => client,
             None => {
-                let stream = TcpStream::connect(&self.address).await?;
-                stream.set_nodelay(true)?;
+                let url: node::Url = self.address.parse()?;
+                let stream = timeout(CONNECT_TIMEOUT, self.tls.connect(&url, "http/1.1")).await??;
                 Client::over(stream).await?
             }
         };
@@ -73,7 +84,9 @@ impl Api {
         }
         let (head, body) = client.fetch(request.body(body)?, MAX_RESPONSE).await?.into_parts();
         let body = String::from_utf8(body.into())?;
-        self.client = (!head.headers.contains_key("connection")).then_some(client);
+        if head.version == Version::HTTP_11 && !head.headers.contains_key("connection") {
+            self.client = Some(client);
+        }
         let index = head.headers.get("x-consul-index").and_then(|it| it.to_str().ok());
         Ok(Response { status: head.status.as_u16(), index: index.unwrap_or_default().into(), body })
     }

@@ -9,6 +9,7 @@ use commands::print::{print_line, visible};
 use commands::service::endpoints::{ask_any, first_reachable};
 use hyper::Method;
 use node::Address;
+use node::tls::Credentials;
 use serde_json::Value;
 use table::{Column, Table};
 
@@ -30,6 +31,15 @@ pub struct Members {
     /// A file with the token of the agents
     #[arg(long, value_name = "FILE", requires = "remove")]
     token_file: Option<PathBuf>,
+    /// Use TLS, and trust the CAs in this file
+    #[arg(long, value_name = "FILE")]
+    trusted_ca_file: Option<PathBuf>,
+    /// A client certificate, if the agent demands one
+    #[arg(long, value_name = "FILE", requires = "key_file")]
+    cert_file: Option<PathBuf>,
+    /// The key of that certificate
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    key_file: Option<PathBuf>,
     /// Print one line of JSON
     #[arg(long)]
     json: bool,
@@ -53,7 +63,9 @@ pub struct Top {
 impl Members {
     pub fn run(self) -> Result<(), Failure> {
         let address = first_reachable(&self.endpoints, Address::to_string);
-        let mut api = Api::new(address.unwrap_or(&self.address));
+        let tls = Credentials::for_caller(&self.cert_file, &self.key_file, &self.trusted_ca_file);
+        let mut api =
+            Api::new(address.unwrap_or(&self.address)).with_tls(tls.map_err(Failure::new)?);
         api.token =
             self.token_file.as_deref().map(net::token::read).transpose().map_err(Failure::new)?;
         let members = commands::program::runtime()?.block_on(async {

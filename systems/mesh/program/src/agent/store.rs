@@ -61,7 +61,7 @@ pub(super) const BACKOFF: Backoff = Backoff::new(PAUSE, Duration::from_millis(40
 
 /// The flags that name the store.
 #[derive(Args)]
-#[command(next_help_heading = "The store")]
+#[command(next_help_heading = "The store (etcd)")]
 pub struct StoreFlags {
     /// The client ports of the nodes of the store, which is synod-etcd
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true)]

@@ -25,6 +25,9 @@ const MAX_TIME: Duration = Duration::from_secs(365 * 24 * 3600);
 pub struct Config {
     #[serde(default)]
     pub agents: Vec<String>,
+    pub agent_ca_file: Option<PathBuf>,
+    pub agent_cert_file: Option<PathBuf>,
+    pub agent_key_file: Option<PathBuf>,
     pub admin: Option<String>,
     pub certificates: Option<PathBuf>,
     pub otlp_endpoint: Option<String>,

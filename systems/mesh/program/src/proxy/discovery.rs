@@ -5,15 +5,18 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hyper::Request;
+use hyper::Method;
 use mesh::{MAINTENANCE, NODE_MAINTENANCE};
-use mesh_proxy::{Direction, Protocol, Route, Settings};
+use mesh_proxy::Route;
 use serde_json::Value;
 use tokio::net::lookup_host;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
+
+use super::agents::Agents;
+use crate::client::Api;
 
 /// The seconds for which an agent may hold a query. It has five more to answer.
 const WAIT_SECONDS: u64 = 10;
@@ -30,22 +33,15 @@ type Addresses = BTreeMap<Endpoint, SocketAddr>;
 
 /// Keeps the instances of a route current in a new task, and reports the first answer. While no
 /// agent answers, the last instances stay in use, and their breakers notice those that die.
-pub fn follow(
-    route: Arc<Route>,
-    agents: &[SocketAddr],
-    tasks: &mut JoinSet<()>,
-) -> oneshot::Receiver<()> {
-    let mut settings = Settings::new("agents", Direction::Outbound, Protocol::Http);
-    settings.policy.timeout = Duration::from_secs(WAIT_SECONDS + 5);
-    // A query that blocks would be a slow probe, and the agents take turns anyway.
-    (settings.policy.retries, settings.policy.breaker_failures) = (0, 0);
-    let (agents, (answered, answer)) = (Route::new(settings, agents), oneshot::channel());
+pub fn follow(route: Arc<Route>, agents: Agents, tasks: &mut JoinSet<()>) -> oneshot::Receiver<()> {
+    let (answered, answer) = oneshot::channel();
     tasks.spawn(async move {
         let (service, mut answered) = (&route.settings.service, Some(answered));
         let (mut index, mut last) = (0, None);
         let mut known = Addresses::new();
-        loop {
-            let result = query(&agents, &route, &mut index, &mut known).await;
+        let mut agent = agents.client(0);
+        for next_turn in 1.. {
+            let result = query(&mut agent, &route, &mut index, &mut known).await;
             match &result {
                 _ if last.as_ref() == Some(&result.clone().ok()) => {}
                 Ok(instances) => {
@@ -56,6 +52,10 @@ pub fn follow(
                 Err(why) => warn!(event = "instances", "keeps the instances of {service}: {why}"),
             }
             last = Some(result.ok());
+            // A sole agent keeps its connection.
+            if agents.count() > 1 {
+                agent = agents.client(next_turn);
+            }
             sleep(PAUSE).await;
         }
     });
@@ -64,7 +64,7 @@ pub fn follow(
 
 /// Returns the healthy instances, once they have changed since `index` or the wait is over.
 async fn query(
-    agents: &Arc<Route>,
+    agent: &mut Api,
     route: &Route,
     index: &mut u64,
     known: &mut Addresses,
@@ -72,15 +72,16 @@ async fn query(
     // After a failure, the next agent answers at once.
     let (service, since) = (&route.settings.service, std::mem::take(index));
     let path = format!("/v1/health/service/{service}?index={since}&wait={WAIT_SECONDS}s");
-    let request = Request::get(path).header("host", "localhost").body(());
-    let response = agents.fetch(request.map_err(|error| error.to_string())?).await?;
-    if !response.status().is_success() {
-        return Err(format!("an agent responds with {}", response.status()));
+    let limit = Duration::from_secs(WAIT_SECONDS + 5);
+    let response = timeout(limit, agent.send(Method::GET, &path, String::new())).await;
+    let response =
+        response.map_err(|_| format!("an agent has not answered within {limit:?}"))??;
+    if response.status != 200 {
+        return Err(format!("an agent responds with {}", response.status));
     }
-    let entries: Vec<Value> = serde_json::from_slice(response.body())
+    let entries: Vec<Value> = serde_json::from_str(&response.body)
         .map_err(|error| format!("an agent's response is invalid: {error}"))?;
-    let next = response.headers().get("x-consul-index").and_then(|it| it.to_str().ok());
-    *index = next.and_then(|next| next.parse().ok()).unwrap_or_default();
+    *index = response.index.parse().unwrap_or_default();
     let (mut instances, mut failure) = (Vec::new(), None);
     for entry in entries.iter().filter(|entry| critical_checks(entry).next().is_none()) {
         if let Some(endpoint) = endpoint(entry, route)

@@ -1,5 +1,6 @@
 //! The commands of the sidecar proxy, and the example that `up` starts.
 
+mod agents;
 mod certificates;
 mod chaos;
 pub(crate) mod child;

@@ -12,6 +12,7 @@ use mesh_proxy::{Direction, Protocol, Settings, identity};
 use node::tls::Credentials;
 use spans::Rate;
 
+use super::agents::Agents;
 use super::certificates::Certificates;
 use super::config::{Config, RouteConfig, resolve};
 
@@ -25,7 +26,7 @@ pub enum Source {
 #[derive(Default)]
 pub struct Plan {
     pub listeners: BTreeMap<SocketAddr, Listener>,
-    pub agents: Vec<SocketAddr>,
+    pub agents: Agents,
     pub admin: Option<SocketAddr>,
     pub certificates: Option<Certificates>,
     pub spans: Option<spans::Settings>,
@@ -74,7 +75,7 @@ impl Plan {
     /// Looks up addresses and reads certificates. Their path is relative to `folder`.
     fn new(config: &Config, folder: &Path) -> Result<Plan, String> {
         let mut plan = Plan {
-            agents: config.agents.iter().map(|it| resolve(it)).collect::<Result<_, _>>()?,
+            agents: Agents::new(config, folder)?,
             admin: config.admin.as_deref().map(resolve).transpose()?,
             ..Plan::default()
         };

@@ -19,6 +19,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tracing::{info, warn};
 
+use super::agents::Agents;
 use super::certificates::Certificates;
 use super::plan::{Listener, Plan, RoutePlan};
 use super::{discovery, expiry};
@@ -179,7 +180,7 @@ impl Running {
         &mut self,
         address: SocketAddr,
         RoutePlan { mut settings, instances }: RoutePlan,
-        agents: &[SocketAddr],
+        agents: &Agents,
         answers: &mut Vec<oneshot::Receiver<()>>,
     ) -> Arc<Route> {
         settings.trust = Some(self.trust.clone());
@@ -197,7 +198,7 @@ impl Running {
         match instances {
             Some(instances) => route.set_instances(&instances),
             None => {
-                let answer = discovery::follow(route.clone(), agents, &mut self.watchers);
+                let answer = discovery::follow(route.clone(), agents.clone(), &mut self.watchers);
                 answers.extend((!knows_instances).then_some(answer));
             }
         }

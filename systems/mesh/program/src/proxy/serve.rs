@@ -26,7 +26,16 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The flags beside those of the route that a file replaces.
-const IN_FILE: [&str; 5] = ["agents", "admin", "certificates", "otlp_endpoint", "trace_one_in"];
+const IN_FILE: [&str; 8] = [
+    "agents",
+    "agent_ca_file",
+    "agent_cert_file",
+    "agent_key_file",
+    "admin",
+    "certificates",
+    "otlp_endpoint",
+    "trace_one_in",
+];
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,6 +57,15 @@ pub struct Serve {
     /// The HTTP addresses of agents
     #[arg(long, alias = "agent", value_name = "ADDRESSES", value_delimiter = ',')]
     agents: Vec<String>,
+    /// Reach the agents with TLS, and trust the CAs in this file
+    #[arg(long, value_name = "FILE")]
+    agent_ca_file: Option<PathBuf>,
+    /// A client certificate, if the agents demand one
+    #[arg(long, value_name = "FILE")]
+    agent_cert_file: Option<PathBuf>,
+    /// The key of that certificate
+    #[arg(long, value_name = "FILE")]
+    agent_key_file: Option<PathBuf>,
     /// The address for /metrics, /status, /health, /livez and /readyz
     #[arg(long, value_name = "ADDRESS")]
     admin: Option<String>,
@@ -108,6 +126,9 @@ impl Serve {
         }
         Source::Flags(Box::new(Config {
             agents: std::mem::take(&mut self.agents),
+            agent_ca_file: self.agent_ca_file.take(),
+            agent_cert_file: self.agent_cert_file.take(),
+            agent_key_file: self.agent_key_file.take(),
             admin: self.admin.take(),
             certificates: self.certificates.take(),
             otlp_endpoint: self.otlp_endpoint.take(),

@@ -10,8 +10,11 @@ use std::thread;
 
 use mesh_proxy::identity;
 use model::Random;
+use node::tls::TlsFiles;
 use serde_json::json;
 use testkit::{DEADLINE, Running, free_ports, wait_for};
+
+use crate::agent::{Agent, store};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
 const SAMPLE: &str = include_str!("../../../../../deploy/sidecar.toml");
@@ -57,6 +60,10 @@ fn a_file_is_obeyed_or_refused_with_the_reason() {
         ("allow =", "deny = ['Old']\n#", 2, "\"Old\" cannot name a service"),
         ("tls = false", "deny = []", 2, "`deny` belongs to [inbound]"),
         ("agents =", "# ", 2, "reviews: give the addresses"),
+        ("agents =", "agent_key_file = 'k'\nagents =", 2, "`agent_key_file` together"),
+        ("agents =", "agent_ca_file = 'lost.pem'\nagents =", 2, "lost.pem"),
+        ("agents = [\"", "agents = [\"https://", 2, "needs the agents' CA"),
+        ("agents = [\"", "agent_ca_file = 'front/ca.pem'\nagents = [\"http://", 2, "has no TLS"),
         ("tls = false", "retries = 1", 2, "tcp has no requests"),
         ("[inbound]", "[inbound]\nfail_fast = true", 2, "`fail_fast` needs breakers"),
         (":9002", ":9001", 2, "can share 127.0.0.1:9001"),
@@ -329,4 +336,40 @@ fn a_tunnel_ends_with_its_authority_and_obeys_new_rules_after_its_port_has_moved
         std::fs::copy(root.join("next/ca.pem"), root.join("shop/ca.pem")).unwrap();
     });
     callee.wait_for("no longer has its authority");
+}
+
+#[test]
+fn the_proxy_and_members_reach_an_agent_with_mutual_tls() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().display();
+    TlsFiles::self_signed(folder.path(), vec!["localhost".into()]).unwrap();
+    assert_eq!(run(folder.path(), "certify front --authority .").0, 0);
+    let store = store();
+    let plain = Agent::start(&store, "plain", "");
+    let server = format!("--cert-file={root}/cert.pem --key-file={root}/key.pem");
+    let flags = format!("{} {server} --trusted-ca-file={root}/front/ca.pem", plain.join());
+    let secure = Agent::start(&store, "secure", &flags);
+    let client = " --cert-file=front/cert.pem --key-file=front/key.pem";
+    for (host, authority, client, is_accepted) in [
+        ("localhost", "cert.pem", client, true),
+        ("localhost", "cert.pem", "", false),
+        ("localhost", "front/ca.pem", client, false),
+        ("127.0.0.1", "cert.pem", client, false),
+    ] {
+        let words = format!("members {host}:{} --trusted-ca-file={authority}{client}", secure.port);
+        let (code, text) = run(folder.path(), &words);
+        assert_eq!(code == 0, is_accepted, "{words}: {text}");
+    }
+
+    let port = free_ports(1);
+    let _service = start(&format!("example web --listen 127.0.0.1:{}", port + 1));
+    plain.put("service/register", json!({ "Name": "web", "Port": port + 1 }));
+    // The first agent speaks no TLS, so the proxy must try the second.
+    let _proxy = start(&format!(
+        "proxy --listen=127.0.0.1:{port} --service=web --agents=localhost:{},https://localhost:{} \
+         --agent-ca-file={root}/cert.pem --agent-cert-file={root}/front/cert.pem \
+         --agent-key-file={root}/front/key.pem",
+        plain.port, secure.port
+    ));
+    wait_for("the instance", || get(port).contains("web at").then_some(()));
 }
