@@ -23,9 +23,9 @@ The checks use the dev program, and CI runs all of them. Clients and peers are b
 #[derive(Args)]
 #[command(after_help = help())]
 pub struct Conformance {
-    /// The system; all by default
+    /// The system [default: all]
     system: Option<String>,
-    /// The checks to run; all by default
+    /// The checks to run [default: all]
     #[arg(conflicts_with = "suite")]
     checks: Vec<String>,
     /// Test this program, and build none

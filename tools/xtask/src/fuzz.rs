@@ -31,7 +31,7 @@ const COVERAGE: [&str; 4] = ["inline-8bit-counters", "level=4", "pc-table", "tra
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Fuzz {
-    /// The targets to run; all by default
+    /// The targets to run [default: all]
     targets: Vec<String>,
     /// How long each target runs
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..))]

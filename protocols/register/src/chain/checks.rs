@@ -62,7 +62,7 @@ impl<V: Value> Protocol for Chain<V> {
             },
         },
         Rule {
-            name: "a write that is repeated after a crash takes effect once, and is answered",
+            name: "a write that is retried after a crash takes effect once, and is answered",
             holds: |step| {
                 let answers = |step: &Transition<Self>| {
                     step.sends(|sent| matches!(sent, Message::Reply { .. }))

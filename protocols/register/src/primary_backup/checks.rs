@@ -82,7 +82,7 @@ impl<V: Value> Protocol for PrimaryBackup<V> {
             },
         },
         Rule {
-            name: "an operation that is repeated after a crash creates no version",
+            name: "an operation that is retried after a crash creates no version",
             holds: |step| {
                 !matches!(step.received(), Some((_, Message::Execute { .. })))
                     || step.then(step.event.clone()).after.copy == step.after.copy

@@ -54,7 +54,7 @@ impl<V: Value> Protocol for Quorums<V> {
             },
         },
         Rule {
-            name: "a stand-in offers a copy until its home has stored it",
+            name: "a fallback node offers a hint until the primary has stored it",
             holds: |step| {
                 let (before, after) = (step.before, &step.after);
                 let is_delivered = |home: &NodeId, copy: &Version<V>| {
@@ -70,7 +70,7 @@ impl<V: Value> Protocol for Quorums<V> {
             },
         },
         Rule {
-            name: "a sloppy quorum asks a stand-in for each home that is late",
+            name: "a sloppy quorum asks a fallback node for each primary that is late",
             holds: |step| {
                 let Setup { nodes, copies, is_sloppy, .. } = step.before.setup;
                 let asked = step
@@ -122,7 +122,7 @@ fn counted_are_stored<V: Value>(nodes: &[&Quorums<V>]) -> Result<(), String> {
             if !nodes.iter().any(has_copy) {
                 let (me, timestamp) = (coordinator.setup.me, version.timestamp);
                 return Err(format!(
-                    "{me} counts {home} as a home of the write at {timestamp}, but no node has \
+                    "{me} counts {home} as a primary for the write at {timestamp}, but no node has \
                      stored it."
                 ));
             }

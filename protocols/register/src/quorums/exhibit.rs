@@ -88,7 +88,7 @@ parameters! {
         /// The copies at the start, from n0 on, as VALUE@TIME or - for none: 10@5,10@5,8@3. A write
         /// counts as complete if W homes have it or a later one.
         initial: InitialCopies = InitialCopies::default(),
-        /// Whether a stand-in counts once for each of its homes, which is a deliberate bug.
+        /// Whether a fallback node counts once for each primary, which is a deliberate bug.
         count_homes: bool = false,
     }
 }

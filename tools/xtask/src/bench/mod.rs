@@ -34,9 +34,9 @@ const CHECKER: &str = "checker";
 #[derive(Args)]
 #[command(after_help = help())]
 pub struct Bench {
-    /// The system, or `checker`; all systems by default
+    /// The system, or `checker` [default: all systems]
     system: Option<String>,
-    /// The benchmarks to run; the system's first one by default
+    /// The benchmarks to run [default: the system's first one]
     benchmarks: Vec<String>,
     /// Measure this program instead of a release build
     #[arg(long, value_parser = find_program, requires = "system")]

@@ -65,7 +65,7 @@ const STORY_TESTS: &[(&str, &str)] = &[
 #[derive(Args)]
 #[command(after_help = help_list("Parts", PARTS.iter().map(|part| (part.0, part.1))) + EXAMPLES)]
 pub struct Bless {
-    /// The parts to update; all by default
+    /// The parts to update [default: all]
     parts: Vec<String>,
     /// Update only the pinned numbers of these protocols
     #[arg(long, value_name = "PROTOCOLS", value_delimiter = ',')]

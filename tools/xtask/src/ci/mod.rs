@@ -112,7 +112,7 @@ enum Action {
 #[derive(Args)]
 #[command(after_help = help_list("Steps", STEPS.iter().map(|step| (step.0, step.1))) + EXAMPLES)]
 pub struct Ci {
-    /// The steps to run; all by default
+    /// The steps to run [default: all]
     steps: Vec<String>,
     /// Run the remaining steps after one has failed
     #[arg(long)]

@@ -53,7 +53,7 @@ const JSON: &str = "json.txt";
 #[derive(Args)]
 #[command(after_help = help_list("Promises", descriptions()) + EXAMPLES)]
 pub struct Compat {
-    /// The promises to check; all by default
+    /// The promises to check [default: all]
     promises: Vec<String>,
     /// Check this `synod`, and the programs beside it, instead of the dev programs
     #[arg(long, value_parser = find_program)]

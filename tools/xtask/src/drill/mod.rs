@@ -56,7 +56,7 @@ The upgrade begins with the programs of 154c67af, which are built once from the 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Drill {
-    /// The systems to drill; all by default
+    /// The systems to drill [default: all]
     systems: Vec<String>,
     /// Write the results into the manual, also those that have failed
     #[arg(long, conflicts_with = "systems")]
