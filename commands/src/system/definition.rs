@@ -51,6 +51,8 @@ pub trait System: Args + 'static {
     /// then stand on [`OverOrder::role`](super::OverOrder::role), and its questions go to
     /// [`answer_with_workers`](super::answer_with_workers).
     const WORKER_ROLE: Option<&'static str> = None;
+    /// Whether [`System::serve`] gets connections before the node is ready, to answer probes.
+    const SERVES_BEFORE_READY: bool = false;
 
     /// The way in which its nodes share their state.
     type Replication: Replication;

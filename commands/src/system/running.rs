@@ -11,6 +11,7 @@ use node::admin::{self, Admin, Content, Description};
 use node::{Config, Error, Event, Handle, LimitedPort};
 use replica::Member;
 use replica::joiner::Place;
+use served::Exit;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
@@ -102,11 +103,12 @@ impl Setup {
             handle.stop();
             std::future::pending().await
         };
-        let state = &replication.state(handle.clone(), own, config);
-        let mut serving = std::pin::pin!(serve_clients(system, client_port, &handle, state));
-        let console = Admin::new(description, handle.clone(), self.content(system, &handle, state));
+        let state = replication.state(handle.clone(), own, config);
+        let mut serving = Box::pin(serve_clients(system, client_port, &handle, &state));
+        let console =
+            Admin::new(description, handle.clone(), self.content(system, &handle, &state));
         let answering =
-            node::housekeeping(answer_questions(system, config, &handle, state, &moves, &console));
+            node::housekeeping(answer_questions(system, config, &handle, &state, &moves, &console));
         let ended = tokio::select! {
             ended = node.run() => ended,
             never = node::housekeeping(moves.search()) => match never {},
@@ -116,6 +118,11 @@ impl Setup {
             ended = stopping => ended,
         };
         let _ = timeout(SHUTDOWN_TIMEOUT, serving).await;
+        // The state may hold a lock for which other nodes wait.
+        drop(state);
+        if matches!(ended, Ok(()) | Err(Error::Exit(Exit::Removed))) {
+            console.announce_stop().await;
+        }
         ended
     }
 
@@ -144,12 +151,11 @@ async fn serve_clients<S: System>(
     state: &StateOf<S>,
 ) -> Infallible {
     let serve = |stream, permit| async move {
-        match timeout(READY_TIMEOUT, node.ready()).await {
+        if S::SERVES_BEFORE_READY || timeout(READY_TIMEOUT, node.ready()).await.is_ok() {
             // A client may leave at any time, so an error of its connection is no event.
-            Ok(()) => _ = system.serve(stream, state).await,
-            Err(_) => {
-                refuse(system, stream, "this node is not ready: try another one", state).await;
-            }
+            _ = system.serve(stream, state).await;
+        } else {
+            refuse(system, stream, "this node is not ready: try another one", state).await;
         }
         drop(permit);
     };

@@ -87,6 +87,7 @@ fn needs_no_login(question: &[u8]) -> bool {
         || workers::only_reads_workers(question)
         || question.starts_with(moves::PREFIX)
         || node::admin::asks_for_report(question)
+        || node::admin::is_notice(question)
 }
 
 #[cfg(test)]

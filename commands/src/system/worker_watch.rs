@@ -1,12 +1,11 @@
-//! Tells the console which workers are registered, and which have left.
+//! Tells the console which workers are registered, and which have failed.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use model::NodeId;
 use node::Handle;
-use node::admin::{Content, Finding, MemberState, Severity};
+use node::admin::{Content, Departures, Finding, MemberState, Severity};
 use node::request_queue::lock;
 use replica::workers::{HasWorkers, Registration, WorkerReply};
 use replica::{Operation, ReplicatedQuery, ReplicatedReply};
@@ -22,17 +21,13 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// The time after which the list is read although those numbers are the same.
 const MAX_AGE: Duration = Duration::from_secs(20);
 
-/// The time for which a worker is missed. One that was removed looks the same as a dead one.
-const MEMORY: Duration = Duration::from_secs(15 * 60);
-
 /// The addresses that a finding lists.
 const LISTED: usize = 5;
 
 #[derive(Default)]
 struct Workers {
     registered: Vec<(NodeId, Registration)>,
-    /// The time at which the worker at each address has vanished from the registry.
-    departed: BTreeMap<String, Instant>,
+    departures: Arc<Mutex<Departures>>,
 }
 
 /// Keeps the workers of a console current until the node stops, and takes the console's inspection.
@@ -49,8 +44,9 @@ where
     console.workers = Some(Box::new(move || lock(&shared).members()));
     // Otherwise a dead worker stays registered, so one that has left was removed.
     if !M::KEEPS_EXPIRED {
+        console.departures = Some(lock(&workers).departures.clone());
         console.inspect = Some(Box::new(move || {
-            Box::pin(std::future::ready(Vec::from_iter(lock(&workers).departures(system))))
+            Box::pin(std::future::ready(Vec::from_iter(lock(&workers).failures(system))))
         }));
     }
 }
@@ -101,14 +97,8 @@ where
 
 impl Workers {
     fn replace(&mut self, registered: Vec<(NodeId, Registration)>) {
-        let now = Instant::now();
-        self.departed.retain(|_, since| now - *since < MEMORY);
-        for (_, earlier) in &self.registered {
-            self.departed.insert(earlier.member.clients.concat(), now);
-        }
-        for (_, current) in &registered {
-            self.departed.remove(&current.member.clients.concat());
-        }
+        let addresses = registered.iter().map(|(_, it)| it.member.clients.concat());
+        lock(&self.departures).observe(addresses.collect(), Instant::now());
         self.registered = registered;
     }
 
@@ -122,20 +112,23 @@ impl Workers {
             is_connected: !it.is_expired,
             silence: None,
         };
-        self.registered.iter().map(describe).collect()
+        let departures = lock(&self.departures);
+        let now = Instant::now();
+        let all = self.registered.iter().map(describe);
+        all.filter(|worker| !departures.has_stopped(&worker.clients.concat(), now)).collect()
     }
 
-    fn departures(&self, system: &str) -> Option<Finding> {
-        let recent = self.departed.iter().filter(|(_, since)| since.elapsed() < MEMORY);
-        let addresses = Vec::from_iter(recent.map(|(address, _)| address.as_str()));
+    fn failures(&self, system: &str) -> Option<Finding> {
+        let departures = lock(&self.departures);
+        let addresses = departures.failures(Instant::now());
         let listed = match addresses.len() {
             0 => return None,
             1..=LISTED => addresses.join(", "),
             all => format!("{} and {} more", addresses[..LISTED].join(", "), all - LISTED),
         };
-        let summary = format!("Workers that have left in the last 15 min: {listed}.");
+        let summary = format!("Workers that have left unexpectedly in the last 15 min: {listed}.");
         Some(Finding::new(Severity::Warning, summary).suggest(
-            "The others do their work. Unless you have stopped them, start them again:",
+            "The others do their work. Start them again:",
             format!("systemctl start synod-{system}"),
         ))
     }

@@ -5,17 +5,17 @@ tokio::task_local! {
     static HOUSEKEEPING: ();
 }
 
-/// Runs work whose calls are no requests of clients. Tasks that it spawns are not included.
+/// Runs a future without counting its calls as requests. Those of tasks that it spawns do count.
 pub async fn housekeeping<T>(work: impl Future<Output = T>) -> T {
     HOUSEKEEPING.scope((), work).await
 }
 
-/// Runs a function whose calls are no requests of clients.
+/// Runs a function without counting its calls as requests.
 pub fn housekeeping_now<T>(work: impl FnOnce() -> T) -> T {
     HOUSEKEEPING.sync_scope((), work)
 }
 
-/// Returns whether the caller runs inside one of the two.
+/// Returns whether the caller runs inside [`housekeeping`] or [`housekeeping_now`].
 pub(crate) fn is_housekeeping() -> bool {
     HOUSEKEEPING.try_with(|()| ()).is_ok()
 }

@@ -147,7 +147,7 @@ struct PendingRequest<R> {
     bytes: usize,
     submitted: Instant,
     deadline: Option<Instant>,
-    /// Whether it is no [housekeeping](crate::housekeeping()).
+    /// Whether it comes from a client, and not from [housekeeping](crate::housekeeping()).
     is_from_client: bool,
 }
 

@@ -22,7 +22,7 @@ pub use backups::{back_up_directory, check_kept_backups};
 pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
 pub use collector::Collector;
-pub use console::check_counts_only_clients;
+pub use console::{check_counts_only_clients, wait_for_console};
 pub use event::{Event, Source};
 pub use http::request_json;
 pub use installation::Installation;

@@ -1,12 +1,13 @@
 //! The parts that a system adds to the console of its nodes.
 
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use model::NodeId;
 use tokio::time::timeout;
 
+use super::departures::Departures;
 use super::finding::{Finding, Severity};
 use super::page::Page;
 use super::profile::Profile;
@@ -42,6 +43,8 @@ pub struct Content {
     pub config: Option<Config>,
     /// The workers, which the console asks as it asks the members.
     pub workers: Option<WorkerList>,
+    /// The nodes that are members only while they hold a lease, if the system has such nodes.
+    pub departures: Option<Arc<Mutex<Departures>>>,
     /// Numbers of this node that never change. The profile can use them as gauges.
     pub constants: Vec<(&'static str, i64)>,
 }

@@ -2,8 +2,8 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
-use std::time::{Duration, SystemTime};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant, SystemTime};
 
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use super::activity::activity;
 use super::cache::SurveyCache;
 use super::content::Content;
+use super::departures::Notice;
 use super::diagnosis::diagnose;
 use super::history::{History, Totals};
 use super::load::{Load, Sample, Window};
@@ -32,6 +33,9 @@ use crate::request_queue::lock;
 /// The time for a page. Its connection is closed after 10 s.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// The interval at which a node with a lease updates the members that it notifies of its stop.
+const MEMBERS_INTERVAL: Duration = Duration::from_secs(1);
+
 const PATHS: &str =
     "The paths are /, /cluster, /status, /activity, /metrics, /health, /livez and /readyz.\n";
 
@@ -45,6 +49,8 @@ pub struct Admin<P: Served> {
     last_surveys: SurveyCache<String>,
     /// The members that the process has last named. It names none while it hangs or waits for room.
     last_members: Mutex<Vec<MemberState>>,
+    /// The client URL under which this node has announced its start.
+    announced_address: OnceLock<String>,
 }
 
 impl<P: Served + Send> Admin<P> {
@@ -58,6 +64,7 @@ impl<P: Served + Send> Admin<P> {
             load: Load::default(),
             last_surveys: Default::default(),
             last_members: Default::default(),
+            announced_address: OnceLock::new(),
         })
     }
 
@@ -71,6 +78,7 @@ impl<P: Served + Send> Admin<P> {
         });
         tokio::select! {
             never = accept => never,
+            never = self.announce_start() => never,
             never = self.history.record(|| self.totals()) => never,
             never = self.load.record(|| self.total_load()) => never,
         }
@@ -78,12 +86,54 @@ impl<P: Served + Send> Admin<P> {
 
     /// Answers the question of another member's console, and returns any other question.
     pub async fn adopt(&self, question: Question) -> Option<Question> {
+        if let Some(notice) = Notice::decode(&question.bytes) {
+            if let Some(departures) = &self.content.departures
+                && notice.cluster == self.description.cluster
+            {
+                lock(departures).receive(notice, Instant::now());
+            }
+            question.answer(&[]);
+            return None;
+        }
         if !survey::asks_for_report(&question.bytes) {
             return Some(question);
         }
         let report = self.report(&self.snapshot().await, survey::window_of(&question.bytes)).await;
         question.answer(&report.encode(MAX_QUESTION));
         None
+    }
+
+    /// Tells the other consoles that this node was stopped or removed, if it would otherwise vanish
+    /// like a failed one.
+    pub async fn announce_stop(&self) {
+        self.announce(false).await;
+    }
+
+    /// Cancels the notice of an earlier stop, and then keeps the list of members current.
+    async fn announce_start(&self) -> Infallible {
+        let Description { me, needs_leader, .. } = self.description;
+        let is_permanent = needs_leader && !served::is_worker(me);
+        if is_permanent || self.content.departures.is_none() {
+            return std::future::pending().await;
+        }
+        self.node.ready().await;
+        loop {
+            let members = self.snapshot().await.members;
+            if let Some(own) = members.iter().find(|member| member.number == me)
+                && self.announced_address.set(own.clients.concat()).is_ok()
+            {
+                self.announce(true).await;
+            }
+            tokio::time::sleep(MEMBERS_INTERVAL).await;
+        }
+    }
+
+    async fn announce(&self, is_running: bool) {
+        let Some(config) = &self.content.config else { return };
+        let Some(address) = self.announced_address.get().cloned() else { return };
+        let notice = Notice { cluster: self.description.cluster, address, is_running };
+        let members = lock(&self.last_members).clone();
+        survey::notify(config, self.node.detours(), &members, &notice).await;
     }
 
     fn totals(&self) -> Totals {

@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::cluster::{Cluster, Contact, Member};
 use super::content::Content;
+use super::departures::Notice;
 use super::finding::quote;
 use super::load::Window;
 use super::report::NodeReport;
@@ -21,6 +22,9 @@ const QUESTION: &str = "console?";
 
 /// The time for an answer. A member waits for its event loop for 1 s, and for its system for 0.5 s.
 const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The longest time by which a silent member delays the exit of a node.
+const NOTICE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The workers that one survey asks. Each takes a thread and a connection, at most once a second.
 const MAX_WORKERS: usize = 64;
@@ -62,8 +66,8 @@ pub(super) async fn gather(
     for member in &members {
         answers.push(match &content.config {
             Some(config) if member.number != me => {
-                let urls = [detours.of(member.number), member.peers.clone()].concat();
-                Some(ask(config.clone(), urls, window))
+                let question = format!("{QUESTION}{}", window.query());
+                Some(ask(config.clone(), detours, member, question.into()))
             }
             _ => None,
         });
@@ -96,21 +100,35 @@ pub(super) async fn gather(
     cluster
 }
 
-/// Asks at each URL until one answers. A refusal gives an empty answer.
-fn ask(config: Config, urls: Vec<String>, window: Window) -> oneshot::Receiver<Vec<u8>> {
+/// Sends a notice to the other members, and waits briefly until they have it.
+pub(super) async fn notify(
+    config: &Config,
+    detours: &Detours,
+    members: &[MemberState],
+    notice: &Notice,
+) {
+    let deadline = Instant::now() + NOTICE_TIMEOUT;
+    let others = members.iter().filter(|member| member.number != config.me);
+    let send = |member| ask(config.clone(), detours, member, notice.encode());
+    for answer in Vec::from_iter(others.map(send)) {
+        _ = timeout_at(deadline, answer).await; // A lost notice affects only the console.
+    }
+}
+
+/// Asks at each URL of a member until one answers. A refusal gives an empty answer.
+fn ask(
+    config: Config,
+    detours: &Detours,
+    member: &MemberState,
+    question: Vec<u8>,
+) -> oneshot::Receiver<Vec<u8>> {
+    let urls = [detours.of(member.number), member.peers.clone()].concat();
     let (sender, answer) = oneshot::channel();
     let run = move || {
         let Config { peer_access, tls, engine, .. } = config;
-        let question = format!("{QUESTION}{}", window.query());
         for url in urls.iter().filter_map(|url| url.parse::<Url>().ok()) {
             let Some(address) = url.address() else { continue };
-            let bytes = match peer_access.ask(
-                address,
-                tls.as_deref(),
-                engine,
-                question.as_bytes(),
-                TIMEOUT,
-            ) {
+            let bytes = match peer_access.ask(address, tls.as_deref(), engine, &question, TIMEOUT) {
                 Ok(bytes) => bytes,
                 // An earlier release with logins denies the questions that it does not know.
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => Vec::new(),

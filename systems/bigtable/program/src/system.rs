@@ -128,7 +128,7 @@ impl System for Bigtable {
     }
 
     fn extend_console(&self, console: &mut Content, node: &Handle<Node>, _: &Running) {
-        console.inspect = Some(crate::departures::watch(node.clone()));
+        crate::departures::watch(console, node.clone());
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

@@ -33,8 +33,12 @@ use crate::{audit, full_disk, reconfig};
 /// The time that a new connection has for its first frame, as in ZooKeeper.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The time for which a new session at the main port waits until the node is ready.
+const READY_TIMEOUT: Duration = Duration::from_secs(7);
+
 /// The client at the other end of a connection.
 struct Peer {
+    port: Port,
     remote: SocketAddr,
     is_secure: bool,
     subject: Option<Id>,
@@ -47,7 +51,7 @@ pub async fn accept(stream: TcpStream, port: Port, front: &Front) -> io::Result<
     establish(stream, port, true, front).await
 }
 
-/// Ends a connection for which the main port has no room or no state yet, but answers its word.
+/// Ends a connection for which the main port has no room, but answers its word.
 pub async fn refuse(stream: TcpStream, front: &Front) -> io::Result<()> {
     front.count(|it| it.rejected_connections += 1);
     establish(stream, Port::Main, false, front).await
@@ -69,13 +73,18 @@ async fn establish(
     match secure(stream, port, front).await {
         Ok(Accepted::Plain(mut stream)) => {
             let (reader, writer) = stream.split();
-            let peer = Peer { remote, is_secure: false, subject: None, is_welcome };
+            let peer = Peer { port, remote, is_secure: false, subject: None, is_welcome };
             serve(front, peer, reader, writer).await
         }
         Ok(Accepted::Tls(stream, subject)) => {
             let (reader, writer) = tokio::io::split(Buffered(stream));
-            serve(front, Peer { remote, is_secure: true, subject, is_welcome }, reader, writer)
-                .await
+            serve(
+                front,
+                Peer { port, remote, is_secure: true, subject, is_welcome },
+                reader,
+                writer,
+            )
+            .await
         }
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             front.count(|it| it.failed_tls_handshakes += 1);
@@ -125,6 +134,9 @@ where
         writer.write_all(words::answer(&word, mask, front).await.as_bytes()).await?;
         writer.flush().await?;
         return frames.linger(writer).await;
+    }
+    if peer.is_welcome && matches!(peer.port, Port::Main) {
+        _ = timeout(READY_TIMEOUT, front.node.ready()).await;
     }
     if !peer.is_welcome || !front.node.status().is_ready() {
         front.count(|it| it.early_connections += u64::from(!front.node.status().is_ready()));

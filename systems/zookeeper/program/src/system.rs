@@ -46,6 +46,7 @@ impl System for ZooKeeper {
     const NUMBER: u8 = 1;
     const CONSOLE: node::admin::Profile = browser::PROFILE;
     const PORT: u16 = 2181;
+    const SERVES_BEFORE_READY: bool = true;
     const FORMATS: &[(&str, u64)] = &[("database format", zookeeper::database::FORMAT)];
 
     type Replication = Ensemble;
@@ -109,7 +110,7 @@ impl System for ZooKeeper {
         Vec::new()
     }
 
-    /// Still answers a four-letter word, so that a probe can tell a waiting node from a dead one.
+    /// Still answers a four-letter word, so that a probe can tell a full node from a dead one.
     async fn refuse(&self, stream: TcpStream, _: &str, front: &Front) -> Option<TcpStream> {
         _ = connection::refuse(stream, front).await;
         None

@@ -1,12 +1,13 @@
 //! Servers that die, pause, join and leave.
 
+use std::net::SocketAddr;
 use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
 use bigtable_api::{Client, ClientOptions};
 use bigtable_rows::{Read, Request, Response, RowSet};
-use testkit::{Cluster, wait_for};
+use testkit::{Cluster, wait_for, wait_for_console};
 
 use crate::support::{
     Caller, LONG_LEASE, PROGRAM, SHORT_LEASE, Services, TABLE, run, serve, tablets, values,
@@ -133,6 +134,8 @@ fn a_server_joins_and_replaces_the_founder_while_a_client_writes() {
     });
     caller.expect(&values(30, last));
     tablets(&peers, "one server", |all| all.iter().all(|it| it["server"] == 1001));
+    let admin = second.parse::<SocketAddr>().unwrap().port() + 2;
+    wait_for_console(admin, "a console without the founder", |it| !it.to_string().contains(&first));
 }
 
 #[test]

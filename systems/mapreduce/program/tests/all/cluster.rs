@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use testkit::{Cluster, Running, free_ports};
+use testkit::{Cluster, Running, free_ports, wait_for_console};
 
 use crate::support::{Folder, PROGRAM, result, sorted_lines, wait_for, wait_for_end, words};
 
@@ -113,23 +113,37 @@ fn a_job_survives_its_master_and_a_worker_with_finished_maps() {
     site.check_counts(&job, &counts);
 }
 
+fn start_worker(site: &Site, contact: u16, port: u16) -> Running {
+    let arguments = format!(
+        "serve|--with-parent|--role=worker|--slots=1|--worker-timeout=30000|--token-file={}|\
+         --data={}|--join={}|--listen=127.0.0.1:{port}/127.0.0.1:{}",
+        site.folder.path("tmp/token").display(),
+        site.folder.path(&format!("tmp/w{port}")).display(),
+        site.cluster.peer_endpoint(contact),
+        port + 1
+    );
+    Running::spawn(PROGRAM, &Vec::from_iter(arguments.split('|').map(String::from)))
+}
+
+#[test]
+fn the_console_reports_a_killed_worker_and_not_a_stopped_one() {
+    let site = Site::start(1, &["--slots=0"], |_| {});
+    let admin = site.cluster.base_port() + 2;
+    let ports = [free_ports(1), free_ports(1)];
+    let [stopped, killed] = ports.map(|port| start_worker(&site, 0, port));
+    let named = |json: &Value| ports.map(|port| json.to_string().contains(&format!(":{port}")));
+    wait_for_console(admin, "both workers", |it| named(&it["members"]) == [true, true]);
+    stopped.stop();
+    drop(killed);
+    wait_for_console(admin, "the failure alone", |it| {
+        named(&it["members"]) == [false, false] && named(&it["findings"]) == [false, true]
+    });
+}
+
 #[test]
 fn workers_without_a_seat_run_a_job_while_the_master_changes() {
     let mut site = Site::start(3, &["--slots=0"], |_| {});
-    let start = |index: u16| {
-        let (port, path) =
-            (free_ports(1), |name: &str| site.folder.path(name).display().to_string());
-        let arguments = format!(
-            "serve|--with-parent|--role=worker|--slots=1|--worker-timeout=30000|--token-file={}|\
-             --data={}|--join={}|--listen=127.0.0.1:{port}/127.0.0.1:{}",
-            path("tmp/token"),
-            path(&format!("tmp/w{index}")),
-            site.cluster.peer_endpoint(index),
-            port + 1
-        );
-        Running::spawn(PROGRAM, &Vec::from_iter(arguments.split('|').map(String::from)))
-    };
-    let _workers = [0, 1, 2].map(start);
+    let _workers = [0, 1, 2].map(|contact| start_worker(&site, contact, free_ports(1)));
     let (mut run, counts) = site.word_count(3);
     let run = run.arg("--json").stdout(Stdio::piped()).spawn().unwrap();
     (0..3).for_each(|reduce| _ = site.folder.pid(&format!("reduce{reduce}")));

@@ -1,5 +1,8 @@
 //! What operators use: words, the console, observers and changes of the members.
 
+use std::io::{ErrorKind, Write};
+use std::net::TcpStream;
+
 use rustix::process::{Pid, Signal, kill_process};
 use synod_zookeeper::wire::jute::Reader;
 use synod_zookeeper::wire::opcode as op;
@@ -172,4 +175,25 @@ fn a_backup_restores_into_a_new_cluster_and_a_damaged_one_does_not() {
 #[test]
 fn a_node_without_clients_counts_no_requests() {
     testkit::check_counts_only_clients(&Cluster::new(PROGRAM, 1), "znodes");
+}
+
+#[test]
+fn a_node_that_waits_for_its_ensemble_answers_a_probe_before_it_refuses_a_session() {
+    let folder = tempfile::tempdir().unwrap();
+    let ports = [free_ports(1), free_ports(1)];
+    let members = ports.map(|port| format!("127.0.0.1:{port}/127.0.0.1:{}", port + 1)).join(",");
+    let words = format!(
+        "serve --with-parent --node=0 --members={members} --four-letter-words=ruok --data={}",
+        folder.path().display()
+    );
+    let mut node = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+    node.wait_for("listening");
+    let address = format!("127.0.0.1:{}", ports[0]);
+    let mut session = TcpStream::connect(&address).unwrap();
+    session.write_all(&44_u32.to_be_bytes()).unwrap();
+    for _ in 0..2 {
+        assert_eq!(exchange(&address, "ruok"), "imok");
+    }
+    session.set_nonblocking(true).unwrap();
+    assert_eq!(session.peek(&mut [0]).map_err(|it| it.kind()), Err(ErrorKind::WouldBlock));
 }
