@@ -80,4 +80,6 @@ n0 waits to send n1 Claimed guard=5 a:3 passing
 n0 sends n1 Claimed guard=5 a:3 passing
 n1 cancels write
 n1 outputs recovered a:3
+n1 sets write 150ms
+n1 sends n0 Write a:3 passing
 violation: n1 finds a registered by #3 after its restart, but its clients were told that it is deregistered.

@@ -95,7 +95,7 @@ impl Exhibit for Node {
         ..Card::USUAL
     };
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 2, settings = "quick", states = 10_052)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 11_064)],
         steps: &[
             shortest!(mutant = "no-guard", nodes = 2, settings = "follow=false", steps = 21),
             shortest!(mutant = "early-reply", nodes = 2, settings = "follow=false", steps = 11),

@@ -183,7 +183,8 @@ fn a_node_that_waits_for_its_ensemble_answers_a_probe_before_it_refuses_a_sessio
     let ports = [free_ports(1), free_ports(1)];
     let members = ports.map(|port| format!("127.0.0.1:{port}/127.0.0.1:{}", port + 1)).join(",");
     let words = format!(
-        "serve --with-parent --node=0 --members={members} --four-letter-words=ruok --data={}",
+        "serve --with-parent --cluster=1 --node=0 --members={members} \
+         --four-letter-words=ruok --data={}",
         folder.path().display()
     );
     let mut node = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
