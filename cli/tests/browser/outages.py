@@ -234,7 +234,7 @@ def check_mapreduce(browser, options):
         os.kill(pids[2], signal.SIGKILL)
         address = f"127.0.0.1:{PORT + 20}"
         expect_screen(browser, options, "mapreduce", "Degraded", f"{address} does not answer")
-        wait_for_text(browser, "#findings", f"left in the last 15 min: {address}")
+        wait_for_text(browser, "#findings", f"left unexpectedly in the last 15 min: {address}")
         wait_for_text(browser, "#figures", "Slots4")
 
 
