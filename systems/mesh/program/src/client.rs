@@ -31,6 +31,8 @@ pub struct Api {
     address: String,
     pub token: Option<String>,
     tls: Tls,
+    /// Whether the agent's last response has said that it cannot follow the store.
+    pub is_stale: bool,
     client: Option<Client<Stream, String>>,
 }
 
@@ -43,7 +45,13 @@ pub struct Response {
 
 impl Api {
     pub fn new(address: impl ToString) -> Api {
-        Api { address: address.to_string(), token: None, tls: Tls::default(), client: None }
+        Api {
+            address: address.to_string(),
+            token: None,
+            tls: Tls::default(),
+            is_stale: false,
+            client: None,
+        }
     }
 
     /// Returns the same client, which uses TLS if it has credentials.
@@ -87,6 +95,7 @@ impl Api {
         if head.version == Version::HTTP_11 && !head.headers.contains_key("connection") {
             self.client = Some(client);
         }
+        self.is_stale = head.headers.get("x-consul-knownleader").is_some_and(|it| it == "false");
         let index = head.headers.get("x-consul-index").and_then(|it| it.to_str().ok());
         Ok(Response { status: head.status.as_u16(), index: index.unwrap_or_default().into(), body })
     }

@@ -8,8 +8,8 @@ use commands::failure::Failure;
 use commands::print::{print_line, visible};
 use commands::service::endpoints::{ask_any, first_reachable};
 use hyper::Method;
-use node::Address;
 use node::tls::Credentials;
+use node::{Address, Url};
 use serde_json::Value;
 use table::{Column, Table};
 
@@ -21,10 +21,10 @@ use crate::client::Api;
 pub struct Members {
     /// The HTTP API of any agent
     #[arg(default_value = "127.0.0.1:8500")]
-    address: Address,
+    address: Url,
     /// The HTTP APIs of some agents. The first that can be reached is asked
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', conflicts_with = "address")]
-    endpoints: Vec<Address>,
+    endpoints: Vec<Url>,
     /// Remove the instances of this agent from the catalog. It must have failed or left
     #[arg(long, value_name = "NAME")]
     remove: Option<String>,
@@ -62,10 +62,17 @@ pub struct Top {
 
 impl Members {
     pub fn run(self) -> Result<(), Failure> {
-        let address = first_reachable(&self.endpoints, Address::to_string);
+        let host_and_port = |url: &Url| url.address().map(Address::to_string).unwrap_or_default();
+        let url = first_reachable(&self.endpoints, host_and_port).unwrap_or(&self.address);
         let tls = Credentials::for_caller(&self.cert_file, &self.key_file, &self.trusted_ca_file);
-        let mut api =
-            Api::new(address.unwrap_or(&self.address)).with_tls(tls.map_err(Failure::new)?);
+        let tls = tls.map_err(Failure::new)?;
+        let Some(address) = url.address() else {
+            return Err(Failure::new("an agent has no Unix socket: give HOST:PORT"));
+        };
+        if url.is_secure() && tls.is_none() {
+            return Err(Failure::new("https:// needs the agents' CA in --trusted-ca-file"));
+        }
+        let mut api = Api::new(address).with_tls(tls);
         api.token =
             self.token_file.as_deref().map(net::token::read).transpose().map_err(Failure::new)?;
         let members = commands::program::runtime()?.block_on(async {

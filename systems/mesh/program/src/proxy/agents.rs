@@ -1,4 +1,4 @@
-//! The agents that a proxy asks for instances. They take turns.
+//! The agents that a proxy asks for instances.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -18,8 +18,14 @@ use tracing::{info, warn};
 use super::agents::Agents;
 use crate::client::Api;
 
-/// The seconds for which an agent may hold a query. It has five more to answer.
+/// The seconds for which an agent may hold a query.
 const WAIT_SECONDS: u64 = 10;
+
+/// The time limit of a query.
+const TIMEOUT: Duration = Duration::from_secs(WAIT_SECONDS + 5);
+
+/// The time limit of a query that does not block, while another agent is still untried.
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The pause between two queries, so that an agent that answers at once is not flooded.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -33,15 +39,21 @@ type Addresses = BTreeMap<Endpoint, SocketAddr>;
 
 /// Keeps the instances of a route current in a new task, and reports the first answer. While no
 /// agent answers, the last instances stay in use, and their breakers notice those that die.
+///
+/// It stays with one agent until that fails or is cut off from the store.
 pub fn follow(route: Arc<Route>, agents: Agents, tasks: &mut JoinSet<()>) -> oneshot::Receiver<()> {
     let (answered, answer) = oneshot::channel();
     tasks.spawn(async move {
         let (service, mut answered) = (&route.settings.service, Some(answered));
         let (mut index, mut last) = (0, None);
         let mut known = Addresses::new();
-        let mut agent = agents.client(0);
-        for next_turn in 1.. {
-            let result = query(&mut agent, &route, &mut index, &mut known).await;
+        let mut turn = 0;
+        let mut failures_in_a_row = 0;
+        let mut agent = agents.client(turn);
+        loop {
+            let has_alternative = failures_in_a_row + 1 < agents.count();
+            let limit = if index == 0 && has_alternative { FAILOVER_TIMEOUT } else { TIMEOUT };
+            let result = query(&mut agent, limit, &route, &mut index, &mut known).await;
             match &result {
                 _ if last.as_ref() == Some(&result.clone().ok()) => {}
                 Ok(instances) => {
@@ -51,11 +63,12 @@ pub fn follow(route: Arc<Route>, agents: Agents, tasks: &mut JoinSet<()>) -> one
                 }
                 Err(why) => warn!(event = "instances", "keeps the instances of {service}: {why}"),
             }
-            last = Some(result.ok());
-            // A sole agent keeps its connection.
-            if agents.count() > 1 {
-                agent = agents.client(next_turn);
+            failures_in_a_row = if result.is_ok() { 0 } else { failures_in_a_row + 1 };
+            if result.is_err() || agent.is_stale {
+                turn += 1;
+                agent = agents.client(turn);
             }
+            last = Some(result.ok());
             sleep(PAUSE).await;
         }
     });
@@ -65,6 +78,7 @@ pub fn follow(route: Arc<Route>, agents: Agents, tasks: &mut JoinSet<()>) -> one
 /// Returns the healthy instances, once they have changed since `index` or the wait is over.
 async fn query(
     agent: &mut Api,
+    limit: Duration,
     route: &Route,
     index: &mut u64,
     known: &mut Addresses,
@@ -72,7 +86,6 @@ async fn query(
     // After a failure, the next agent answers at once.
     let (service, since) = (&route.settings.service, std::mem::take(index));
     let path = format!("/v1/health/service/{service}?index={since}&wait={WAIT_SECONDS}s");
-    let limit = Duration::from_secs(WAIT_SECONDS + 5);
     let response = timeout(limit, agent.send(Method::GET, &path, String::new())).await;
     let response =
         response.map_err(|_| format!("an agent has not answered within {limit:?}"))??;

@@ -24,8 +24,8 @@ use super::certificates::Certificates;
 use super::plan::{Listener, Plan, RoutePlan};
 use super::{discovery, expiry};
 
-/// The time for which new routes wait while no agent answers.
-const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time for which new routes wait while no agent answers. One silent agent takes 2 s of it.
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A running proxy.
 #[derive(Default)]

@@ -352,6 +352,7 @@ fn the_proxy_and_members_reach_an_agent_with_mutual_tls() {
     let client = " --cert-file=front/cert.pem --key-file=front/key.pem";
     for (host, authority, client, is_accepted) in [
         ("localhost", "cert.pem", client, true),
+        ("https://localhost", "cert.pem", client, true),
         ("localhost", "cert.pem", "", false),
         ("localhost", "front/ca.pem", client, false),
         ("127.0.0.1", "cert.pem", client, false),
@@ -372,4 +373,31 @@ fn the_proxy_and_members_reach_an_agent_with_mutual_tls() {
         plain.port, secure.port
     ));
     wait_for("the instance", || get(port).contains("web at").then_some(()));
+}
+
+#[test]
+fn discovery_leaves_a_silent_and_a_stale_agent_and_stays_with_a_healthy_one() {
+    let agents = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let addresses = agents.each_ref().map(|it| it.local_addr().unwrap().to_string()).join(",");
+    let port = free_ports(1);
+    let words =
+        format!("proxy --with-parent --listen=127.0.0.1:{port} --service=a --agents={addresses}");
+    let _proxy = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+    for agent in &agents {
+        agent.set_nonblocking(true).unwrap();
+    }
+    let [silent, stale, healthy] = [0, 1, 2];
+    let mut unanswered = Vec::new();
+    for expected in [silent, stale, healthy, healthy, healthy] {
+        let accept = |number: usize| Some((number, agents[number].accept().ok()?.0));
+        let (asked, mut query) = wait_for("a query", || (0..agents.len()).find_map(accept));
+        assert_eq!(asked, expected);
+        if asked == silent {
+            unanswered.push(query);
+            continue;
+        }
+        skip_head(&query);
+        let headers = format!("x-consul-index: 7\r\nx-consul-knownleader: {}", asked == healthy);
+        write!(query, "HTTP/1.0 200 OK\r\n{headers}\r\n\r\n[]").unwrap();
+    }
 }
