@@ -1,18 +1,20 @@
-# A sloppy quorum with N = 2 and W = 2. The homes are n0 and n1, and n2 stands in for both.
+# A sloppy quorum with N = 2 and W = 2. The replicas are n0 and n1, and n2 is the fallback node of
+# both.
 nodes quorum-register 3 auto-flush copies=2 r=1 w=2 sloppy=true
 
-# n2 is cut off, and its client writes. No home answers the query, so n2 asks their stand-in: itself.
+# n2 is cut off, and its client writes. No replica answers the query, so n2 asks their fallback
+# node: itself.
 partition n0 n1 | n2
 request n2 write 1
 settle
 fire n2 repeat
 settle
 
-# n2 stores the value for both homes. That is one disk, so it counts once, and the write waits.
+# n2 stores the value for both replicas. That is one disk, so it counts once, and the write waits.
 fire n2 repeat
 settle
 
-# n2 reaches n1 again. Now two nodes have the value, n1 and the stand-in of n0, and the write
+# n2 reaches n1 again. Now two nodes have the value, n1 and the fallback node of n0, and the write
 # returns.
 heal
 partition n0 | n1 n2

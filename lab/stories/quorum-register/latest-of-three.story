@@ -1,6 +1,6 @@
 # Five copies, R = 3 and W = 3. The textbook's values are 8 and 10. It gives them the times 3 and 5;
-# here they are the first two writes, so their times are 1 and 2. First n0 writes 8, and all homes
-# store it.
+# here they are the first two writes, so their times are 1 and 2. First n0 writes 8, and all
+# replicas store it.
 nodes quorum-register 5
 draw 5 8 10
 ---
@@ -101,8 +101,8 @@ n2 sends n1 Stored 2.n1 for n2
 n1 cancels repeat
 n1 outputs write returns
 
-# n4 reads. It has 8 itself, and so has n3. But any three homes include one that has 10, here n2. So
-# the read returns 10, and n4 repairs the two old copies.
+# n4 reads. It has 8 itself, and so has n3. But any three replicas include one that has 10, here n2.
+# So the read returns 10, and n4 repairs the two old copies.
 request n4 read
 sync n4
 deliver n4 n3 Get

@@ -1,5 +1,5 @@
-# With R = 1 and W = 1, a write is complete when one home has stored it, and a read when one home has
-# answered. R + W > N does not hold, so these can be different homes.
+# With R = 1 and W = 1, a write is complete when one replica has stored it, and a read when one
+# replica has answered. R + W > N does not hold, so these can be different replicas.
 nodes quorum-register 3 r=1 w=1
 ---
 ok

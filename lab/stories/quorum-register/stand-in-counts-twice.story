@@ -1,16 +1,17 @@
-# A sloppy quorum with N = 2 and W = 2. The homes are n0 and n1, and n2 stands in for both. With a
-# deliberate bug, a coordinator counts homes instead of nodes.
+# A sloppy quorum with N = 2 and W = 2. The replicas are n0 and n1, and n2 is the fallback node of
+# both. With a deliberate bug, a coordinator counts replicas instead of nodes.
 nodes quorum-register 3 auto-flush copies=2 r=1 w=2 sloppy=true count_homes=true
 
-# n2 is cut off, and its client writes. No home answers the query, so n2 asks their stand-in: itself.
+# n2 is cut off, and its client writes. No replica answers the query, so n2 asks their fallback
+# node: itself.
 partition n0 n1 | n2
 request n2 write 1
 settle
 fire n2 repeat
 settle
 
-# No home stores the value either. n2 stores it once for each, counts two, and acknowledges a write
-# that is on a single disk.
+# No replica stores the value either. n2 stores it once for each, counts two, and acknowledges a
+# write that is on a single disk.
 fire n2 repeat
 settle
 ---

@@ -255,7 +255,7 @@ impl Exhibit for Quorums<u64> {
 
     fn node_name(lab: &Lab<Self>, node: NodeId) -> Option<String> {
         let [copies, ..] = lab.own.sizes(lab.nodes);
-        let name = if node.index() < copies { "home" } else { "no home" };
+        let name = if node.index() < copies { "replica" } else { "fallback" };
         (copies < lab.nodes).then(|| name.to_string())
     }
 

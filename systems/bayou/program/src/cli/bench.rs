@@ -31,7 +31,8 @@ pub struct Bench {
     #[command(subcommand)]
     benchmark: Benchmark,
     /// The directory in which the temporary replicas are made; its disk matters
-    #[arg(long, global = true, default_value = ".", value_name = "DIR")]
+    #[arg(long, visible_alias = "directory", global = true)]
+    #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
     /// Print JSON
     #[arg(long, global = true)]

@@ -121,7 +121,7 @@ fn quorums_intersect(machines: &[&Machine]) -> Result<(), String> {
         });
         while let Some((node, one)) = stale.next() {
             if machines[node].node.ring().replicas() == 1 && lost_disks(machines) == 0 {
-                return Err(format!("n{node} is the only home, and lacks {key} {context}."));
+                return Err(format!("n{node} is the only primary, and lacks {key} {context}."));
             }
             if let Some((peer, _)) = stale.clone().find(|(_, it)| it.roster() == one.roster())
                 && lost_disks(machines) < 2

@@ -463,7 +463,7 @@ impl Protocol for Machine {
             name: "a replica refuses a change",
             seen: |event, _| matches!(event, Event::Message(_, Message::Differs { .. })),
         },
-        Mark { name: "a home becomes complete", seen: |_, it| it.audit.catch_up.has_completed },
+        Mark { name: "a primary catches up", seen: |_, it| it.audit.catch_up.has_completed },
         Mark {
             name: "the markers of an outage end",
             seen: |_, it| it.audit.catch_up.has_cleaned_up,
