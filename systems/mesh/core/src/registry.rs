@@ -506,6 +506,9 @@ impl Registry {
             let instance = instance.expect("A check stops with its instance.");
             out.indicate(Output::changed(instance.service.to_ascii_lowercase()));
             self.publisher.mark(&running.instance);
+        } else if health == Health::Critical && old_output.is_empty() && !check.output.is_empty() {
+            // A check begins as critical. If it stays so, other agents should know why at once.
+            self.publisher.refresh(&running.instance);
         } else if check.output != old_output {
             if self.new_outputs.is_empty() {
                 out.set(Timer::Outputs, self.update_interval..self.update_interval);

@@ -145,6 +145,17 @@ fn a_new_output_is_written_after_the_update_interval_with_a_new_index() {
 }
 
 #[test]
+fn the_first_output_of_a_check_that_fails_from_its_start_is_written_at_once() {
+    let check = Check::new(CheckDefinition::new("c".into(), Kind::Ttl(TTL)), Critical);
+    let mut driven = Driven::started(&[]);
+    driven.register(Instance { checks: vec![check], ..instance("a", "", 80) });
+    for output in ["refused", "refused again"] {
+        driven.call(report(Critical, output));
+        assert_eq!(driven.written[0].checks[0].output, "refused");
+    }
+}
+
+#[test]
 fn an_index_does_not_go_back_when_another_agent_writes_before_the_confirmation() {
     let mut driven = passing();
     driven.is_store_silent = true;
