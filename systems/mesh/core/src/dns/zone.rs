@@ -17,6 +17,9 @@ const UNSUPPORTED: core::ops::Range<u16> = 249..255;
 /// The labels that say what a name stands for.
 const KEYWORDS: [&str; 4] = ["service", "node", "addr", "ns"];
 
+/// The aliases that one response follows.
+const MAX_ALIASES: usize = 8;
+
 /// The names that an agent answers for.
 #[derive(Clone, Debug)]
 pub struct Zone {
@@ -41,6 +44,13 @@ enum Found<'a> {
     Instances(Vec<Located<'a>>),
     /// Instances whose health, or a node whose address, the agent does not know.
     Unknown,
+}
+
+/// The records that answer a question, and the addresses of their targets.
+#[derive(Default)]
+struct Records {
+    answers: Vec<Content>,
+    hosts: Vec<IpAddr>,
 }
 
 impl Zone {
@@ -98,29 +108,67 @@ impl Zone {
     }
 
     fn answer(&self, agent: &Agent, asked: &Question, turn: usize, to: &mut Response) -> Code {
-        let own = &asked.labels[..asked.labels.len() - self.domain.len()];
-        let (mut answers, mut hosts) = (Vec::new(), Vec::new());
-        let found = self.find(agent, &Vec::from_iter(own.iter().map(String::as_str)));
-        let code = if found.is_some() { Code::NoError } else { Code::NameError };
-        match found {
-            Some(Found::Records(records)) => answers = records,
-            Some(Found::Instances(all)) if asked.kind == SRV => {
-                (answers, hosts) = self.services(all, turn);
-            }
-            Some(Found::Instances(all)) => answers = addresses(&all, asked.kind, turn),
-            Some(Found::Unknown) => return Code::ServerFailure,
-            None => {}
-        }
-        let is_asked = |it: &Content| asked.kind == ANY || asked.kind == it.kind();
-        answers.retain(|it| is_asked(it) || matches!(it, Content::Alias(_)));
+        let found = self.look_up(agent, &asked.labels, asked.kind, turn);
+        let code = found.as_ref().err().copied().unwrap_or(Code::NoError);
+        let Records { answers, hosts } = found.unwrap_or_default();
         let owner = Name { prefix: String::new(), suffix: asked.labels.len() };
+        let mut answers = Vec::from_iter(answers.into_iter().map(|it| (owner.clone(), it)));
+        if code == Code::ServerFailure || !self.follow(agent, &mut answers, asked, turn) {
+            return Code::ServerFailure;
+        }
         if answers.is_empty() {
             to.push(Section::Authority, &self.name(""), &Content::Authority(self.name("ns")));
-        } else if answers.iter().all(|record| to.push(Section::Answer, &owner, record)) {
+        } else if answers.iter().all(|(owner, record)| to.push(Section::Answer, owner, record)) {
             let mut records = hosts.into_iter().map(|it| (self.host(it), Content::Address(it)));
             records.all(|(owner, record)| to.push(Section::Additional, &owner, &record));
         }
         code
+    }
+
+    /// Returns the records of one type at a name, or its alias.
+    fn look_up(
+        &self,
+        agent: &Agent,
+        labels: &[String],
+        kind: u16,
+        turn: usize,
+    ) -> Result<Records, Code> {
+        let own = labels.strip_suffix(self.domain.as_slice()).ok_or(Code::Refused)?;
+        let found = self.find(agent, &Vec::from_iter(own.iter().map(String::as_str)));
+        let (mut answers, hosts) = match found.ok_or(Code::NameError)? {
+            Found::Records(records) => (records, Vec::new()),
+            Found::Instances(all) if kind == SRV => self.services(all, turn),
+            Found::Instances(all) => (addresses(&all, &labels.join("."), kind, turn), Vec::new()),
+            Found::Unknown => return Err(Code::ServerFailure),
+        };
+        answers.retain(|it| kind == ANY || kind == it.kind() || matches!(it, Content::Alias(_)));
+        Ok(Records { answers, hosts })
+    }
+
+    /// Appends the addresses behind an alias within the zone (RFC 1034, 4.3.2), because a stub
+    /// resolver does not ask again. Returns whether the agent knows them.
+    fn follow(
+        &self,
+        agent: &Agent,
+        answers: &mut Vec<(Name, Content)>,
+        asked: &Question,
+        turn: usize,
+    ) -> bool {
+        let mut seen = BTreeSet::from([asked.labels.join(".")]);
+        while [A, AAAA].contains(&asked.kind)
+            && seen.len() <= MAX_ALIASES
+            && let Some((_, Content::Alias(alias))) = answers.last().cloned()
+            && seen.insert(normalize(&alias.prefix))
+        {
+            let labels = Vec::from_iter(normalize(&alias.prefix).split('.').map(String::from));
+            match self.look_up(agent, &labels, asked.kind, turn) {
+                Ok(found) => {
+                    answers.extend(found.answers.into_iter().map(|it| (alias.clone(), it)));
+                }
+                Err(code) => return code != Code::ServerFailure,
+            }
+        }
+        true
     }
 
     /// Returns what a name has, given its labels before the domain, or `None` if it does not exist.
@@ -240,10 +288,15 @@ fn ancestor<'a>(mut others: impl Iterator<Item = &'a str>, name: &str) -> Option
     others.any(is_below).then(|| Found::Records(Vec::new()))
 }
 
-/// Returns the distinct addresses of some instances. If all have names of hosts instead, it returns
-/// an alias for one, which the client must resolve elsewhere.
-fn addresses(instances: &[Located], kind: u16, turn: usize) -> Vec<Content> {
-    let distinct = BTreeSet::from_iter(instances.iter().filter_map(address_of));
+/// Returns the distinct addresses of the instances at a name. If all have names of hosts instead,
+/// it returns an alias for one.
+fn addresses(instances: &[Located], name: &str, kind: u16, turn: usize) -> Vec<Content> {
+    // An alias for the name itself would be a loop, so such an instance has its node's address.
+    let address = |it: &Located| match address_of(it) {
+        None if normalize(&it.instance.address) == name => it.host,
+        address => address,
+    };
+    let distinct = BTreeSet::from_iter(instances.iter().filter_map(address));
     if distinct.is_empty() && !instances.is_empty() && [A, AAAA, ANY].contains(&kind) {
         return [Content::Alias(foreign(&instances[turn % instances.len()]))].into();
     }
@@ -270,6 +323,11 @@ fn foreign(located: &Located) -> Name {
         own => own,
     };
     Name { prefix: host.into(), suffix: 0 }
+}
+
+/// Returns the name of a host in lower case, without a final dot.
+fn normalize(host: &str) -> String {
+    host.trim_end_matches('.').to_ascii_lowercase()
 }
 
 fn parse_address(hex: &str) -> Option<IpAddr> {

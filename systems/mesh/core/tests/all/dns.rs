@@ -165,3 +165,27 @@ fn an_external_node_lends_its_name_and_a_critical_node_hides_its_instances() {
     assert_eq!(ask(&driven, "web.service.consul", SRV), "NoError db.example:81");
     assert!(driven.agent.services().eq(["web"]));
 }
+
+#[test]
+fn an_alias_within_the_zone_comes_with_its_addresses() {
+    let mut driven = catalog();
+    for (service, address) in [
+        ("near", "Web.service.consul."),
+        ("far", "near.service.consul"),
+        ("own", "own.service.consul"),
+        ("ping", "pong.service.consul"),
+        ("pong", "ping.service.consul"),
+        ("lost", "none.service.consul"),
+    ] {
+        driven.register(Instance { service: service.into(), ..instance(service, address, 80) });
+    }
+    for (service, kind, expected) in [
+        ("near", AAAA, "NoError alias Web.service.consul ::1"),
+        ("far", A, "NoError alias near.service.consul alias Web.service.consul 10.0.0.1"),
+        ("own", A, "NoError 10.0.0.1"),
+        ("ping", A, "NoError alias pong.service.consul alias ping.service.consul"),
+        ("lost", A, "NoError alias none.service.consul"),
+    ] {
+        assert_eq!(ask(&driven, &format!("{service}.service.consul"), kind), expected);
+    }
+}
