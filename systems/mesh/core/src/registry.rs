@@ -65,8 +65,8 @@ pub(crate) struct Registry {
 struct RunningCheck {
     instance: String,
     check: String,
-    /// The number of probes in a row that have contradicted the check's result.
-    streak: u32,
+    /// The last probes in a row that have succeeded, or failed. Both stay below their thresholds.
+    streaks: [u32; 2],
     /// The true end of its time to live.
     deadline: Option<Moment>,
     /// The time by which a crash may have shortened its time to live, until the next report. Its
@@ -277,16 +277,18 @@ impl Registry {
         let Some(Check { definition, health, .. }) = self.check(number) else { return };
         let Kind::Probe { interval, .. } = definition.kind else { return };
         let is_critical = found == Health::Critical;
-        let needed = definition.thresholds[usize::from(is_critical)];
+        let side = usize::from(is_critical);
+        let needed = definition.thresholds[side];
         let needed_to_warn = definition.failures_before_warning;
-        let is_change = is_critical != (*health == Health::Critical);
+        let is_change = found != *health;
         out.set(Timer::Check(number), interval..interval);
         let Some(running) = self.running.get_mut(&number) else { return };
-        running.streak += 1;
-        if !is_change || running.streak >= needed {
-            running.streak = 0;
+        let streak = running.streaks[side] + 1;
+        running.streaks = [0, 0];
+        running.streaks[side] = streak.min(needed.saturating_sub(1));
+        if !is_change || streak >= needed {
             self.update(number, found, why, out);
-        } else if is_critical && needed_to_warn > 0 && running.streak >= needed_to_warn {
+        } else if is_critical && needed_to_warn > 0 && streak >= needed_to_warn {
             self.update(number, Health::Warning, why, out);
         }
     }
@@ -423,7 +425,7 @@ impl Registry {
             let running = RunningCheck {
                 instance: id.into(),
                 check: definition.id.clone(),
-                streak: 0,
+                streaks: [0, 0],
                 deadline: None,
                 lost_time,
                 stored_output: String::new(),

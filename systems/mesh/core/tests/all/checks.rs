@@ -55,6 +55,22 @@ fn failed_probes_make_a_check_warn_before_it_is_critical() {
 }
 
 #[test]
+fn a_check_that_warns_after_failures_passes_only_after_enough_successes() {
+    let kind = Kind::Probe { target: Target::Tcp("a:1".into()), interval: SECOND, timeout: SECOND };
+    let usual = CheckDefinition::new("c".into(), kind);
+    let definition = CheckDefinition { thresholds: [2, 3], failures_before_warning: 1, ..usual };
+    let mut driven = Driven::started(&[]);
+    driven.register(checked("a", definition));
+    let found = [Passing, Passing, Critical, Passing, Critical, Critical, Passing, Passing];
+    let expected = [Critical, Passing, Warning, Warning, Warning, Warning, Warning, Passing];
+    for (found, expected) in found.into_iter().zip(expected) {
+        driven.input(Input::Probed(1, found, String::new()));
+        assert_eq!(health(&driven), [expected]);
+        driven.fire(Timer::Check(1));
+    }
+}
+
+#[test]
 fn a_check_that_a_client_adds_to_an_instance_from_a_file_outlasts_a_reload_and_a_restart() {
     let ids = |driven: &Driven| {
         let checks = &driven.agent.catalog().get("me", "a").unwrap().checks;
