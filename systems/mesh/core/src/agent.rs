@@ -179,6 +179,16 @@ impl Agent {
         (is_member || self.catalog().has_agent(name)) && !self.has_left(name)
     }
 
+    /// Returns the name of a node in its own case. A node with exactly this name comes first, and
+    /// an unknown name stays as it is.
+    pub fn node_name<'a>(&'a self, name: &'a str) -> &'a str {
+        let external = self.shared.nodes();
+        let members = self.gossip.members().map(|(member, _)| member.name.as_str());
+        let all = members.chain(self.catalog().agents()).chain(external.keys().map(String::as_str));
+        let mut alike = [name].into_iter().chain(all.filter(|it| it.eq_ignore_ascii_case(name)));
+        alike.find(|it| self.is_agent(it) || external.contains_key(*it)).unwrap_or(name)
+    }
+
     /// Returns the revisions of an agent's node. They never go back, even if it is removed and
     /// returns. That of its last change is 0 until the store has confirmed it.
     pub fn node_revisions(&self, agent: &str) -> Revisions {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use commands::service::open_files;
 use http_body_util::BodyExt;
-use hyper::header::{CONNECTION, HOST, LOCATION, USER_AGENT};
-use hyper::{Request, Response, StatusCode};
+use hyper::header::{CONNECTION, CONTENT_LENGTH, HOST, LOCATION, USER_AGENT};
+use hyper::{Method, Request, Response, StatusCode};
 use mesh::{Health, HttpOptions, Target};
 use net::http::Client;
 use tokio::net::TcpStream;
@@ -115,6 +115,11 @@ async fn send(
     let usual = [(HOST, authority.as_str()), (USER_AGENT, "synod-mesh"), (CONNECTION, "close")];
     for (name, value) in usual {
         request.headers_mut().entry(name).or_insert(value.parse()?);
+    }
+    // Some servers answer 411 to an empty body without a length.
+    if matches!(*request.method(), Method::POST | Method::PUT | Method::PATCH) {
+        let length = request.body().len();
+        request.headers_mut().entry(CONTENT_LENGTH).or_insert(length.into());
     }
     let mut client = Client::over(connect(&url, options).await?).await?;
     let (head, mut body) = client.send(request).await?.into_parts();

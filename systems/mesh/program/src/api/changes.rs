@@ -218,7 +218,8 @@ async fn remove(running: &Arc<Running>, name: &str) -> Result<(), Refusal> {
 
 /// Registers at an external node. An agent owns its instances, so only their tags can change.
 async fn register_external(running: &Arc<Running>, body: &[u8]) -> Result<(), Refusal> {
-    let registration = external::registration(body, running.zone.datacenter())?;
+    let mut registration = external::registration(body, running.zone.datacenter())?;
+    registration.name = running.read(|agent| agent.node_name(&registration.name).to_string());
     let name = &registration.name;
     if !is_agent(running, name)? {
         return external::change(running, Request::Register(registration.into())).await;
@@ -233,6 +234,7 @@ async fn register_external(running: &Arc<Running>, body: &[u8]) -> Result<(), Re
 
 async fn deregister_external(running: &Arc<Running>, body: &[u8]) -> Result<(), Refusal> {
     let (name, part) = external::deregistration(body, running.zone.datacenter())?;
+    let name = running.read(|agent| agent.node_name(&name).to_string());
     let is_external = running.read(|agent| agent.shared().nodes().contains_key(&name));
     match part {
         _ if is_external || !is_agent(running, &name)? => {

@@ -8,10 +8,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use hyper::Uri;
-use hyper::header::{HeaderName, HeaderValue};
+use hyper::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use mesh::shared::LIVENESS;
 use mesh::{Check, CheckDefinition, Health, HttpOptions, Instance, Kind, Revisions, Target};
+use percent_encoding::{AsciiSet, percent_decode_str, utf8_percent_encode};
 use serde::de::{self, DeserializeOwned, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
@@ -23,6 +26,9 @@ const USUAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The path of gRPC's standard health check.
 const GRPC_CHECK: &str = "/grpc.health.v1.Health/Check";
+
+/// The bytes of a URL that are escaped, besides those outside ASCII.
+const SPACE: &AsciiSet = &AsciiSet::EMPTY.add(b' ');
 
 /// The fields of an object that nothing has taken yet.
 pub(super) struct Fields {
@@ -171,11 +177,13 @@ fn target(fields: &mut Fields) -> Result<Option<Target>, String> {
         (None, None, None) => Ok(None),
         (Some(url), None, None) => http(url, refuses_redirects, options, fields).map(Some),
         (None, Some(address), None) => {
+            let address = with_host(&address);
             check_address("TCP", &address).map(|()| Some(Target::Tcp(address)))
         }
         (None, None, Some(text)) => {
             let (address, service) = text.split_once('/').unwrap_or((&text, ""));
-            check_address("GRPC", address)?;
+            let address = with_host(address);
+            check_address("GRPC", &address)?;
             options.is_grpc = true;
             Ok(Some(Target::Http {
                 url: format!("{scheme}://{address}{GRPC_CHECK}"),
@@ -196,14 +204,13 @@ fn http(
     options: HttpOptions,
     fields: &mut Fields,
 ) -> Result<Target, String> {
+    let (url, login) = split_login(url);
     let is_plain = |it: Uri| {
         let has_host = |it: &str| !it.contains('@') && !it.starts_with(':');
         has_web_scheme(&it) && it.authority().is_some_and(|it| has_host(it.as_str()))
     };
     if !url.parse().is_ok_and(is_plain) {
-        return Err(format!(
-            "HTTP is a URL that begins with http:// or https:// and has no user, unlike {url:?}"
-        ));
+        return Err(format!("HTTP is a URL that begins with http:// or https://, unlike {url:?}"));
     }
     if !url.parse().is_ok_and(|url| has_valid_port(&url)) {
         return Err(format!("the port of {url:?} is not a number up to 65535"));
@@ -219,6 +226,9 @@ fn http(
             headers.push((name.clone(), value));
         }
     }
+    if headers.iter().all(|(name, _)| AUTHORIZATION != name.as_str()) {
+        headers.extend(login.map(|login| (AUTHORIZATION.to_string(), login)));
+    }
     Ok(Target::Http {
         url,
         method,
@@ -227,6 +237,28 @@ fn http(
         refuses_redirects,
         options,
     })
+}
+
+/// Returns a URL as a probe requests it, and its user and password as a value of `Authorization`.
+/// They leave the URL, because the output of a check shows that to every client.
+fn split_login(url: String) -> (String, Option<String>) {
+    let Some((scheme, rest)) = url.split_once("://") else { return (url, None) };
+    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    let (user, address) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let login = (!user.is_empty()).then(|| {
+        let colon = if user.contains(':') { "" } else { ":" };
+        let bytes = Vec::from_iter(percent_decode_str(user).chain(colon.bytes()));
+        format!("Basic {}", BASE64_STANDARD.encode(bytes))
+    });
+    (format!("{scheme}://{}{}", with_host(address), utf8_percent_encode(path, SPACE)), login)
+}
+
+/// Completes an address that is only `:PORT`.
+fn with_host(address: &str) -> String {
+    match address.strip_prefix(':') {
+        Some(port) if port.parse::<u16>().is_ok() => format!("localhost:{port}"),
+        _ => address.into(),
+    }
 }
 
 impl Fields {

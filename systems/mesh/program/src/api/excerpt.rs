@@ -4,6 +4,7 @@
 //! only for the copy.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use mesh::shared::{LIVENESS, Node};
@@ -42,6 +43,7 @@ impl<'a> Excerpt<'a> {
                 }
                 node.checks.extend(part.checks.iter().cloned());
             }
+            node.tagged_addresses = tagged_addresses(&node.address);
             node
         });
         let is_ahead = name == agent.name() && agent.unpublished() > 0;
@@ -154,6 +156,16 @@ impl<'a> Excerpt<'a> {
             "CreateIndex": revisions.created, "ModifyIndex": revisions.modified,
         })
     }
+}
+
+/// Returns the address of an agent under each name that Consul gives it.
+fn tagged_addresses(address: &str) -> BTreeMap<String, String> {
+    let names = match address.parse() {
+        Ok(IpAddr::V4(_)) => ["lan", "lan_ipv4", "wan", "wan_ipv4"],
+        Ok(IpAddr::V6(_)) => ["lan", "lan_ipv6", "wan", "wan_ipv6"],
+        Err(_) => return BTreeMap::new(),
+    };
+    names.into_iter().map(|name| (name.into(), address.into())).collect()
 }
 
 /// Returns what gossip says about a node as a check. No revision changes it after its creation.

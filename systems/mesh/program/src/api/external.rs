@@ -94,7 +94,9 @@ fn check(value: Value, node: &str) -> Result<(String, Check), String> {
     let mut fields = Fields::new("a check", value)?;
     fields.ignore(&ECHOED)?;
     fields.ignore(&["ServiceName", "ServiceTags", "Type", "Interval", "Timeout"])?;
-    if let Some(other) = fields.take::<String>("Node")?.filter(|own| own != node) {
+    if let Some(other) =
+        fields.take::<String>("Node")?.filter(|own| !own.eq_ignore_ascii_case(node))
+    {
         return Err(format!("a check is for the node {other:?}, and the request for {node:?}"));
     }
     let name: String = fields.usual("Name")?;

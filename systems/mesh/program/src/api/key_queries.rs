@@ -67,12 +67,22 @@ pub async fn query(
     mut parameters: Parameters,
 ) -> Result<Reply, Refusal> {
     let options = parameters.read_options()?;
-    let query = Query::take(key, options.consistency, &mut parameters)?;
+    let mut query = Query::take(key, options.consistency, &mut parameters)?;
     parameters.finish()?;
+    let needs_quorum = !query.is_stale;
+    let clean = without_extra_slashes(key);
+    let answer = async {
+        // Consul redirects to the clean key. Here the other one may exist too, and comes first.
+        let is_missing = clean != key && !query.finds(running, key).await?;
+        if is_missing && query.finds(running, &clean).await? {
+            query.key = &clean;
+        }
+        await_change(running, feeds, &query, &options).await
+    };
     let answer = tokio::select! {
         biased;
-        answer = await_change(running, feeds, &query, &options) => answer?,
-        why = running.shared.give_up(), if !query.is_stale => return Err(Refusal::of_store(why)),
+        answer = answer => answer?,
+        why = running.shared.give_up(), if needs_quorum => return Err(Refusal::of_store(why)),
     };
     let mut reply = match answer.found {
         Some((kind, body)) => reply::bytes(200, kind, body),
@@ -80,6 +90,11 @@ pub async fn query(
     };
     reply.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
     Ok(reply::indexed(running, reply, answer.index))
+}
+
+/// Returns a key without leading and repeated slashes.
+fn without_extra_slashes(key: &str) -> String {
+    key.split_inclusive('/').filter(|part| *part != "/").collect()
 }
 
 /// Returns the answer once its index is greater than the client's, or the wait is over.
@@ -141,6 +156,14 @@ impl<'a> Query<'a> {
             is_stale: consistency == Consistency::Stale,
             is_pretty: parameters.is_pretty,
         })
+    }
+
+    /// Returns whether it would find an entry with this key in the place of its own.
+    async fn finds(&self, running: &Running, key: &str) -> Result<bool, Refusal> {
+        let scope = if self.scope == Scope::One { Scope::One } else { Scope::Names };
+        let request = Request::Read { key: key.into(), scope, is_stale: self.is_stale };
+        let (_, reply) = running.shared.perform(request).await.map_err(Refusal::of_store)?;
+        Ok(matches!(reply, shared::Reply::Entries(_, entries) if !entries.is_empty()))
     }
 
     fn render(&self, entries: &[Entry]) -> Option<(&'static str, Bytes)> {

@@ -164,7 +164,9 @@ async fn respond(context: &Context, request: Request<Incoming>) -> Result<Reply,
     let token = parameters.take("token")?;
     parameters.check_scope(running.zone.datacenter())?;
     let is_pretty = parameters.is_pretty;
-    let path = path.strip_prefix("/v1/").unwrap_or_default();
+    // An address that ends with a slash doubles the next one.
+    let path = path.trim_start_matches('/').strip_prefix("v1/").unwrap_or_default();
+    let path = path.trim_start_matches('/');
     let (area, key) = path.split_once('/').unwrap_or((path, ""));
     let is_read = matches!(head.method, Method::GET | Method::HEAD);
     let change = changes::route(path);
@@ -209,7 +211,8 @@ async fn respond(context: &Context, request: Request<Incoming>) -> Result<Reply,
 async fn read(body: Incoming) -> Result<Bytes, Refusal> {
     let body = timeout(TIMEOUT, Limited::new(body, MAX_BODY).collect()).await;
     let body = body.map_err(|_| Refusal(408, "the body has not arrived in time".into()))?;
-    let long = |_| Refusal(413, format!("a body has at most {MAX_BODY} bytes"));
+    // Terraform splits its state into several keys only if the refusal says "too large".
+    let long = |_| Refusal(413, format!("the body is too large: the limit is {MAX_BODY} bytes"));
     Ok(body.map_err(long)?.to_bytes())
 }
 

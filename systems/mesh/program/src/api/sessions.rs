@@ -22,8 +22,15 @@ const MAX_SECONDS: u64 = 1000;
 /// The maximum size of a definition in bytes. Every agent has a copy of every session.
 const MAX_DEFINITION: usize = 8 << 10;
 
+/// A session as a client has defined it.
+pub struct Definition {
+    session: Session,
+    /// Whether it also ends with its agent. Only `NodeChecks` or an empty `Checks` prevent that.
+    needs_liveness: bool,
+}
+
 pub async fn create(running: &Running, body: &[u8]) -> Result<Value, Refusal> {
-    let mut session = read(body)?;
+    let Definition { mut session, needs_liveness } = read(body)?;
     let me = running.read(|agent| agent.name().to_string());
     if session.node.is_empty() {
         session.node = me;
@@ -31,9 +38,16 @@ pub async fn create(running: &Running, body: &[u8]) -> Result<Value, Refusal> {
         upgrade::require(running, "a session for another node")?;
         catch_up(running).await.map_err(Refusal::of_store)?;
     }
-    let session = running.read(|agent| match agent.obstacle() {
-        Some(obstacle) => Err(Refusal(503, obstacle.into())),
-        None => agent.admit(session).map_err(Refusal::of_store),
+    let session = running.read(|agent| {
+        if let Some(obstacle) = agent.obstacle() {
+            return Err(Refusal(503, obstacle.into()));
+        }
+        session.node = agent.node_name(&session.node).to_string();
+        let has_liveness = session.checks().any(|check| check == LIVENESS);
+        if needs_liveness && !has_liveness && agent.is_agent(&session.node) {
+            session.node_checks.push(LIVENESS.into());
+        }
+        agent.admit(session).map_err(Refusal::of_store)
     })?;
     let id = new_id();
     let performed = running.shared.perform(Request::Create(id.clone(), session)).await;
@@ -79,7 +93,7 @@ pub fn describe(id: &str, revision: u64, session: &Session) -> Value {
 }
 
 /// Reads the definition of a session, which may be empty.
-pub fn read(body: &[u8]) -> Result<Session, Refusal> {
+pub fn read(body: &[u8]) -> Result<Definition, Refusal> {
     if body.len() > MAX_DEFINITION {
         return Err(Refusal(413, format!("a session has at most {MAX_DEFINITION} bytes")));
     }
@@ -96,11 +110,14 @@ pub fn read(body: &[u8]) -> Result<Session, Refusal> {
         service_checks.push(check.usual("ID")?);
         check.finish()?;
     }
+    let new: Option<Vec<String>> = fields.take("NodeChecks")?;
+    let old: Option<Vec<String>> = fields.take("Checks")?;
+    let needs_liveness = new.is_none() && old.as_ref().is_none_or(|checks| !checks.is_empty());
     let session = Session {
         name: fields.usual("Name")?,
         node: fields.usual("Node")?,
         is_external: false,
-        node_checks: node_checks(fields.take("NodeChecks")?, fields.take("Checks")?),
+        node_checks: node_checks(new, old),
         service_checks,
         lock_delay: lock_delay(fields.take("LockDelay")?)?,
         deletes,
@@ -108,10 +125,10 @@ pub fn read(body: &[u8]) -> Result<Session, Refusal> {
         lease: None,
     };
     fields.finish()?;
-    Ok(session)
+    Ok(Definition { session, needs_liveness })
 }
 
-/// Joins the two fields that name checks. Either replaces the default.
+/// Joins the two fields that name checks.
 fn node_checks(new: Option<Vec<String>>, old: Option<Vec<String>>) -> Vec<String> {
     if new.is_none() && old.is_none() {
         return vec![LIVENESS.into()];

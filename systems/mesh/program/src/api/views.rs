@@ -227,7 +227,10 @@ impl<'a> Selection<'a> {
             View::Datacenters => json!([running.zone.datacenter()]),
             View::Nothing => json!([]),
             View::Sessions => live.map(describe).collect(),
-            View::NodeSessions(name) => live.filter(|it| it.2.node == name).map(describe).collect(),
+            View::NodeSessions(name) => {
+                let name = agent.node_name(name);
+                live.filter(|it| it.2.node == name).map(describe).collect()
+            }
             View::Session(id) => {
                 let id = id.to_lowercase();
                 let found = agent.shared().session(&id).into_iter();
@@ -260,6 +263,7 @@ impl<'a> Selection<'a> {
                 vec![node(agent.name(), &|it| it.service.eq_ignore_ascii_case(name))]
             }
             View::Node(name) | View::NodeServices(name) | View::NodeChecks(name) => {
+                let name = agent.node_name(name);
                 [name].into_iter().filter(exists).map(|name| node(name, &|_| true)).collect()
             }
             View::Service(name) | View::Health(name) | View::ServiceChecks(name) => {
@@ -358,8 +362,9 @@ impl<'a> Selection<'a> {
                 agent.doubt(agent.locate(name).filter(|it| self.has_tags(it.instance)), wanted)
             }
             View::Node(name) | View::NodeServices(name) | View::NodeChecks(name)
-                if agent.gossip().find(name).is_none() =>
+                if agent.gossip().find(agent.node_name(name)).is_none() =>
             {
+                let name = agent.node_name(name);
                 agent.doubt(all.filter(|it| it.agent == name), wanted)
             }
             View::State(_) => agent.doubt(all, wanted),

@@ -363,6 +363,29 @@ fn a_probe_follows_redirects_and_keeps_credentials_from_other_hosts() {
 }
 
 #[test]
+fn a_probe_takes_a_login_from_its_url_and_completes_its_host_path_and_length() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let listener = TcpListener::bind(("127.0.0.1", free_ports(1))).unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let url = format!("http://me:p%40ss@:{port}/é b@c");
+    let check = json!({ "HTTP": url, "Method": "POST", "Interval": "1h", "Timeout": "1h" });
+    assert_eq!(agent.put("service/register", json!({ "Name": "web", "Check": check })), 200);
+    let (mut stream, _) = listener.accept().unwrap();
+    let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+    let head = String::from_iter(lines.take_while(|line| !line.is_empty()));
+    for part in ["POST /%C3%A9%20b@c ", "authorization: Basic bWU6cEBzcw==", "content-length: 0"] {
+        assert!(head.contains(part), "{head}");
+    }
+    stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
+    let check = json!({ "TCP": format!(":{port}"), "Interval": "1h", "Timeout": "1h" });
+    let tcp = json!({ "Name": "web", "ID": "x", "Check": check });
+    assert_eq!(agent.put("service/register", tcp), 200);
+    agent.expect("passing", &["web", "x"]);
+    assert!(!agent.send("GET /v1/agent/checks", "", "").2.contains("p%40ss"));
+}
+
+#[test]
 fn up_keeps_a_file_of_services_that_has_the_name_of_its_example() {
     let store = store();
     let folder = tempfile::tempdir().unwrap();

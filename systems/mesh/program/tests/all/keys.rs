@@ -55,7 +55,7 @@ fn a_lock_ends_with_the_check_of_its_session_and_with_its_agent() {
     let a = Agent::start(&store, "a", "");
     let b = Agent::start(&store, "b", &a.join());
     a.put("check/register", json!({ "Name": "disk", "TTL": "1h", "Status": "passing" }));
-    let checked = a.session(json!({ "Checks": ["disk"], "LockDelay": "1ms" }));
+    let checked = a.session(json!({ "NodeChecks": ["disk"], "LockDelay": "1ms" }));
     let waiting = b.session(json!({ "Checks": [] }));
     assert_eq!(a.lock("leader", &checked), true);
     assert_eq!(b.lock("leader", &waiting), false);
@@ -72,6 +72,66 @@ fn a_lock_ends_with_the_check_of_its_session_and_with_its_agent() {
     });
     drop(a);
     wait_for("the end of the delay", || (b.lock("other", &waiting) == true).then_some(()));
+}
+
+#[test]
+fn a_session_that_names_checks_in_the_older_field_still_depends_on_its_agent() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    let disk = json!({ "Name": "disk", "Status": "passing" });
+    agent.ask("PUT catalog/register", json!({ "Node": "db", "Address": "db", "Check": disk }));
+    agent.put("check/register", json!({ "Name": "disk", "TTL": "1h", "Status": "passing" }));
+    for (definition, checks) in [
+        (json!({ "Checks": ["disk"] }), json!(["disk", "serfHealth"])),
+        (json!({ "Checks": ["serfHealth"] }), json!(["serfHealth"])),
+        (json!({ "Checks": [] }), json!([])),
+        (json!({ "NodeChecks": ["disk"] }), json!(["disk"])),
+        (json!({ "Node": "db", "Checks": ["disk"] }), json!(["disk"])),
+    ] {
+        let id = agent.session(definition);
+        assert_eq!(agent.get(&format!("session/info/{id}"))[0]["Checks"], checks);
+    }
+}
+
+#[test]
+fn a_node_is_found_in_any_case_and_an_agent_has_tagged_addresses() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    assert_eq!(agent.get("catalog/node/A")["Node"]["TaggedAddresses"]["lan"], "127.0.0.1");
+    assert_eq!(agent.get("health/node/A")[0]["Node"], "a");
+    agent.session(json!({ "Node": "A" }));
+    assert_eq!(agent.get("session/node/A")[0]["Node"], "a");
+    for (name, address) in [("Db", "10.0.0.1"), ("DB", "10.0.0.2")] {
+        agent.ask("PUT catalog/register", json!({ "Node": name, "Address": address }));
+    }
+    assert_eq!(agent.get("catalog/node/Db")["Node"]["Address"], "10.0.0.2");
+    agent.ask("PUT catalog/deregister", json!({ "Node": "db" }));
+    assert_eq!(agent.get("catalog/nodes").as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn a_read_with_extra_slashes_finds_the_clean_key_unless_its_own_exists() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    agent.ask("PUT kv/a/b", 1);
+    for path in ["kv//a/b?raw", "kv/a//b?raw", "/kv/a/b?raw"] {
+        assert_eq!(agent.get(path), 1, "{path}");
+    }
+    assert_eq!(agent.get("kv//?keys&separator=/"), json!(["a/"]));
+    agent.ask("PUT kv/a//b", 2);
+    assert_eq!(agent.get("kv/a//b?raw"), 2);
+    agent.ask("DELETE kv/a//?recurse", "");
+    assert_eq!(agent.get("kv/?keys"), json!(["a/b"]));
+}
+
+#[test]
+fn the_refusal_of_a_large_body_has_the_words_that_terraform_looks_for() {
+    let store = store();
+    let agent = Agent::start(&store, "a", "");
+    for line in ["PUT txn", "PUT kv/state"] {
+        let (status, text) = agent.ask(line, "a".repeat((512 << 10) + 1));
+        assert!(status == 413 && text.to_string().contains("too large"), "{status} {text}");
+    }
 }
 
 #[test]
