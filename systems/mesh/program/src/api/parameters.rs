@@ -13,6 +13,9 @@ const MAX_WAIT: Duration = Duration::from_secs(600);
 /// The options of queries that client libraries add to every request. They do not affect a change.
 const CLIENT_DEFAULTS: [&str; 4] = ["wait", "stale", "consistent", "cached"];
 
+/// The parameters that ask for nothing if they are empty.
+const OPTIONAL: [&str; 3] = ["filter", "near", "peer"];
+
 /// The parameters that nothing has taken yet.
 #[derive(Debug)]
 pub struct Parameters {
@@ -66,11 +69,12 @@ impl Parameters {
         }
     }
 
-    /// Takes a parameter that is true without a value.
+    /// Takes a parameter that is true without a value, or with its own name as the value.
     pub fn switch(&mut self, name: &str) -> Result<Option<bool>, String> {
         let parse = |value: String| match &*value.to_ascii_lowercase() {
-            "" | "1" | "t" | "true" => Ok(true),
-            "0" | "f" | "false" => Ok(false),
+            "" | "1" | "t" | "true" | "yes" => Ok(true),
+            "0" | "f" | "false" | "no" => Ok(false),
+            other if other == name => Ok(true),
             _ => Err(format!("the parameter {name} is true or false, not {value:?}")),
         };
         self.take(name)?.map(parse).transpose()
@@ -117,8 +121,7 @@ impl Parameters {
     /// Refuses any parameter that is left.
     pub fn finish(mut self) -> Result<(), String> {
         self.pairs.retain(|(name, _)| !CLIENT_DEFAULTS.contains(&name.as_str()));
-        self.pairs
-            .retain(|(name, value)| !(value.is_empty() && ["filter", "near"].contains(&&**name)));
+        self.pairs.retain(|(name, value)| !(value.is_empty() && OPTIONAL.contains(&name.as_str())));
         match self.pairs.first().map(|(name, _)| name.as_str()) {
             None => Ok(()),
             Some(name) => Err(format!("the parameter {name:?} is not supported at this path")),

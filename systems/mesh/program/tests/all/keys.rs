@@ -375,7 +375,7 @@ fn a_change_takes_the_options_that_a_client_adds_to_every_request() {
     let store = store();
     let agent = Agent::start(&store, "a", "");
     for line in ["PUT kv/a", "DELETE kv/a", "PUT session/create", "PUT agent/service/register"] {
-        for options in ["wait=3000ms&stale=", "consistent=1"] {
+        for options in ["wait=3000ms&stale=", "consistent=1", "pretty=yes&peer=", "pretty=pretty"] {
             let (status, answer) = agent.ask(&format!("{line}?{options}"), r#"{"Name": "web"}"#);
             assert_eq!(status, 200, "{answer}");
         }
