@@ -184,8 +184,12 @@ impl View<'_> {
             record.account.policy = if policy.is_empty() { None } else { Some(policy.clone()) };
             // The age of a password from before format 3 is unknown.
             let changed = Some(record.account.password_changed).filter(|&time| time != 0);
-            let expiry = self.policy_of(record)?.map(|it| it.expiry(changed.unwrap_or(self.now)));
-            record.account.password_expires = expiry.unwrap_or(0);
+            // A misspelt policy must not revive an expired password.
+            if let Some(policy) = self.policy_of(record)? {
+                record.account.password_expires = policy.expiry(changed.unwrap_or(self.now));
+            } else if policy.is_empty() {
+                record.account.password_expires = 0;
+            }
         }
         let Record { principal, account, .. } = record;
         account.expires = change.expires.unwrap_or(account.expires);
@@ -216,7 +220,8 @@ impl View<'_> {
             choices.into_iter().find(|kinds| !kinds.is_empty()).unwrap_or_default().to_vec()
         };
         let mut history = core::mem::take(&mut record.account.history);
-        if record.principal.has_password
+        // An import only guesses which keys come from a password.
+        if (record.principal.has_password || to.has_password())
             && let Some(key) = record.keys.first()
         {
             history.push((*key, record.account.salts.get(&key.kind()).cloned()));

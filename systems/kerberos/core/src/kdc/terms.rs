@@ -151,8 +151,9 @@ impl Terms {
         let renew_until = wish
             .zip(limit)
             .map(|(wish, limit)| wish.min(limit).min(start + i64::from(limits.max_renewable_life)));
-        let least = if options.has(RENEWABLE) { start } else { end };
-        let renew_until = renew_until.filter(|&last| last > least);
+        // Java rejects a reply without the flag that it has asked for, so the flag stays even if
+        // the limits leave no time for a renewal.
+        let renew_until = renew_until.filter(|&last| options.has(RENEWABLE) || last > end);
         flags |= renew_until.map_or(0, |_| RENEWABLE);
         Ok(Terms { flags, login_time: self.login_time, start, end, renew_until })
     }

@@ -13,7 +13,7 @@ use kerberos::envelope::{CHANGE_PASSWORD, result};
 use kerberos::kdc::{Kdc, Policy, Rotation};
 use kerberos::lab::kadmin::{Kadmin, opaque};
 use kerberos::lab::realm::{self, REALM, START, TICKETS, after, arrival};
-use kerberos::messages::flag::{FORWARDABLE, RENEWABLE};
+use kerberos::messages::flag::{FORWARDABLE, RENEW, RENEWABLE};
 use kerberos::principal::{ADMIN_SERVICE, PASSWORD_SERVICE, ROOT, Rights};
 use replica::Machine;
 
@@ -21,6 +21,7 @@ use crate::support::{Site, options};
 
 /// The procedures of `kadmin`, and the offsets of its errors.
 const DELETE: u32 = 2;
+const MODIFY: u32 = 3;
 const GET: u32 = 5;
 const SET_PASSWORD: u32 = 6;
 const CREATE_POLICY: u32 = 8;
@@ -30,6 +31,9 @@ const MAY_NOT_DELETE: u32 = 4;
 const TOO_SHORT: u32 = 22;
 const MAY_NOT_CHANGE: u32 = 45;
 const OUTDATED: u32 = 46;
+
+/// The bit that says that a call sets the policy of a principal.
+const POLICY_MASK: u32 = 0x800;
 
 fn text(text: &str) -> Vec<u8> {
     opaque(format!("{text}\0").as_bytes())
@@ -105,7 +109,10 @@ fn an_account_narrows_its_tickets() {
     site.modify("mallory", |it| it.added_attributes = DISALLOW_TGT_BASED);
     let tickets = site.log_in_with(options(FORWARDABLE | RENEWABLE)).unwrap();
     assert_eq!(tickets.content.end.0, START + 100);
-    assert!(!tickets.content.flags.has(FORWARDABLE | RENEWABLE));
+    assert!(!tickets.content.flags.has(FORWARDABLE));
+    // Java demands the flag, although it allows nothing here.
+    assert!(tickets.content.flags.has(RENEWABLE));
+    assert_eq!(site.ask(TICKETS, &tickets, options(RENEW)).err(), Some(code::TKT_EXPIRED));
     assert_eq!(site.ask("mallory", &tickets, |_| {}).err(), Some(code::POLICY));
 }
 
@@ -143,6 +150,28 @@ fn a_policy_judges_new_passwords_and_lets_them_expire() {
         site.administer(Request::SetKeys("alice".into(), keys)),
         Ok(Response::NeedsPassword)
     );
+}
+
+#[test]
+fn the_current_password_counts_as_used_although_its_keys_count_as_random() {
+    let mut site = Site::new();
+    set_policy(&mut site, [0, 0, 1, 1, 1, 0, 0, 0]);
+    let keys = NewKeys { keys: vec![realm::key("imported")], has_password: false };
+    site.administer(Request::SetKeys("alice".into(), keys)).unwrap();
+    assert!(change_password(&mut site, "imported", "imported").contains("used before"));
+}
+
+#[test]
+fn a_misspelt_policy_does_not_revive_an_expired_password() {
+    let mut site = Site::new();
+    site.modify("alice", |it| it.password_expires = Some(START as u32));
+    let bob = &mut connect(&mut site, "bob");
+    let principal = [text("alice@LAB"), numbers(&[0, 0, 0, 0, 1, 0, 0, 0, 0]), text("usres")];
+    let rest = numbers(&[0, 0, 0, 0, 0, 0, 0, 1, 0, POLICY_MASK]);
+    call(&mut site, bob, MODIFY, &[principal.concat(), rest]).unwrap();
+    assert_eq!(site.log_in_with(|_| {}).err(), Some(code::KEY_EXP));
+    site.modify("alice", |it| it.policy = Some(String::new()));
+    assert!(site.log_in_with(|_| {}).is_ok());
 }
 
 #[test]
