@@ -13,7 +13,7 @@ use super::{
     ADMINISTRATION, HAS_POLICY, Imported, KEY_USAGE, LATEST_MASTER_KEY, MASTER, MODIFIED,
     MasterSecret, NORMAL_SALT, PASSWORD_CHANGED, SPECIAL_SALT, STRINGS, password_keys,
 };
-use crate::account::attribute::REQUIRES_HW_AUTH;
+use crate::account::attribute::{DISALLOW_TGT_BASED, REQUIRES_HW_AUTH};
 use crate::account::{Account, MAX_ACCOUNT, Record};
 use crate::crypto::{Cipher, Key, KeyKind};
 use crate::password_policy::{MAX_HISTORY, PasswordPolicy};
@@ -103,9 +103,7 @@ impl Importer {
         let name = line.name.strip_suffix(&format!("@{realm}")).unwrap_or(&line.name);
         // MIT's kadmin asks for kadmin/admin if there is no kadmin/HOST.
         if name == MASTER || name.starts_with("kadmin/") {
-            if self.account(line).is_ok_and(|it| it.strings.contains_key("require_auth")) {
-                self.imported.losses.push(format!("{} no longer has require_auth", line.name));
-            }
+            self.leave_out_built_in(name, line);
             return Ok(());
         }
         if name != principal::ticket_service(&realm)
@@ -115,7 +113,9 @@ impl Importer {
             return Ok(());
         }
         let mut record = Record::new(IMPORTED);
-        record.account = self.account(line).map_err(|_| "its policy or history is damaged")?;
+        let (account, has_whole_history) =
+            self.account(line).map_err(|_| "its policy or history is damaged")?;
+        record.account = account;
         record.set_attributes(line.attributes);
         self.add_keys(name, line, &mut record)?;
         let policy = record.account.policy.as_ref().and_then(|name| self.policies.get(name));
@@ -142,6 +142,9 @@ impl Importer {
             lose("is left out: its strings are too long");
             return Ok(());
         }
+        if !has_whole_history && policy.is_some_and(|policy| policy.history > 1) {
+            lose("may reuse earlier passwords: their keys, or that of kadmin/history, are not AES");
+        }
         if record.keys.is_empty() && !record.account.is_disabled() {
             if name == principal::ticket_service(&realm) {
                 return Err("it has no key for AES: add one with cpw -randkey -keepold".into());
@@ -159,13 +162,27 @@ impl Importer {
         Ok(())
     }
 
+    /// Notes what is lost with a principal whose name belongs to MIT's own servers.
+    fn leave_out_built_in(&mut self, name: &str, line: &PrincipalLine) {
+        if self.account(line).is_ok_and(|(it, _)| it.strings.contains_key("require_auth")) {
+            self.imported.losses.push(format!("{} no longer has require_auth", line.name));
+        }
+        // `kdb5_util create` gives its services this attribute, so an administrator has added any
+        // other name, and somebody may log in with it.
+        if ![MASTER, HISTORY].contains(&name) && line.attributes & DISALLOW_TGT_BASED == 0 {
+            let why = "is left out, with its keys: kadmin/* belongs to the cluster";
+            self.imported.losses.push(format!("{} {why}", line.name));
+        }
+    }
+
     fn add_keys(
         &mut self,
         name: &str,
         line: &PrincipalLine,
         to: &mut Record,
     ) -> Result<(), String> {
-        let version = line.keys.iter().map(|key| key.version).max().unwrap_or(1);
+        // Without keys, its first ones get the version 1.
+        let version = line.keys.iter().map(|key| key.version).max().unwrap_or(0);
         to.principal.version = version;
         let realm = &self.imported.realm;
         for sealed in &line.keys {
@@ -188,7 +205,8 @@ impl Importer {
         Ok(())
     }
 
-    fn account(&self, line: &PrincipalLine) -> Result<Account, Error> {
+    /// Returns the account, and whether it has a key of each earlier password.
+    fn account(&self, line: &PrincipalLine) -> Result<(Account, bool), Error> {
         let time = |kind| line.extension(kind).and_then(|it| it.first_chunk().copied());
         let texts = |bytes: &[u8]| -> Vec<String> {
             bytes.split(|&byte| byte == 0).map(|it| String::from_utf8_lossy(it).into()).collect()
@@ -206,7 +224,7 @@ impl Importer {
             modified_by: texts(author).swap_remove(0),
             ..Account::default()
         };
-        let Some(extension) = line.extension(ADMINISTRATION) else { return Ok(account) };
+        let Some(extension) = line.extension(ADMINISTRATION) else { return Ok((account, true)) };
         let mut input = Decoder::new(Bytes::copy_from_slice(extension));
         let _version: u32 = input.value()?;
         let policy = texts(&input.opaque(u32::MAX)?).swap_remove(0);
@@ -218,10 +236,11 @@ impl Importer {
         let mut ring = input.array(u32::MAX, |it| it.array(u32::MAX, |it| self.earlier_key(it)))?;
         let oldest = (oldest as usize).min(ring.len());
         ring.rotate_left(oldest);
+        let is_whole = ring.iter().all(|keys| keys.is_empty() || keys.iter().any(Option::is_some));
         account.history =
             ring.into_iter().filter_map(|it| it.into_iter().flatten().next()).collect();
         account.history.drain(..account.history.len().saturating_sub(MAX_HISTORY as usize - 1));
-        Ok(account)
+        Ok((account, is_whole))
     }
 
     fn earlier_key(&self, input: &mut Decoder) -> Result<Option<(Key, Option<String>)>, Error> {

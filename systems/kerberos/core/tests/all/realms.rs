@@ -258,6 +258,36 @@ fn a_dump_has_all_settings_and_says_what_it_would_lose() {
 }
 
 #[test]
+fn a_dump_says_which_logins_below_kadmin_it_would_lose() {
+    let (stash, mut dump, alice) = sample_dump();
+    let mut exporter = Exporter::new(REALM, &stash, 0, realm::entropy("more")).unwrap();
+    for name in ["kadmin/admin", "kadmin/changepw", "kadmin/history", "kadmin/ops"] {
+        dump += &exporter.principal(name, &alice);
+    }
+    dump += &exporter.principal("keyless", &Record::new(IMPORTED));
+    let imported = mit::import(&dump, &stash).unwrap();
+    let names = imported.losses.iter().filter_map(|loss| loss.split('@').next());
+    assert_eq!(Vec::from_iter(names), ["kadmin/ops", "keyless"]);
+    assert_eq!(imported.principals.last().unwrap().1.principal.version, 0);
+}
+
+#[test]
+fn a_dump_says_whose_earlier_passwords_it_would_lose() {
+    const DES3: u32 = 16;
+    let (stash, dump, _) = sample_dump();
+    let extension = |ring: &[u32]| {
+        let start = [0x1234_5c01, 6, u32::from_be_bytes(*b"user"), 0x7300_0000, 0x800, 0, 0];
+        let digits = String::from_iter(start.iter().chain(ring).map(|it| format!("{it:08x}")));
+        format!("\t{}\t{digits}\t", digits.len() / 2)
+    };
+    // The ring has one password with one key.
+    let dump = dump.replace(&extension(&[0]), &extension(&[1, 1, 1, 1, DES3, 0, 0, 0, 0, 0]));
+    assert!(mit::import(&dump, &stash).unwrap().losses.is_empty());
+    let dump = dump.replace("users\t0\t0\t1\t1\t1", "users\t0\t0\t1\t1\t2");
+    assert!(mit::import(&dump, &stash).unwrap().losses[0].contains("may reuse earlier passwords"));
+}
+
+#[test]
 fn no_changed_dump_acl_or_call_makes_a_parser_panic() {
     let principal = [&[1, 0x12, 0x34, 0x57, 4, 0, 0, 0, 2, b'a', 0, 0, 0][..], &[0; 96]].concat();
     let acl = "*/admin@LAB ax *1/*@* -maxlife 1d2h +needchange -expire 1:30\n";
