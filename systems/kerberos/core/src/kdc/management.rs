@@ -62,6 +62,11 @@ impl Management {
         Ok(get([service(version).into()]))
     }
 
+    /// Returns whether a request of `kpasswd` still waits for its first read.
+    pub fn is_unopened_password_change(&self, request: &Request) -> bool {
+        self.0.is_none() && envelope::split(&request.bytes).is_some_and(|it| it.0 != ADMINISTER)
+    }
+
     pub fn advance(&mut self, kdc: &Kdc, it: &mut Request, input: Input) -> Result<Step, Refusal> {
         let (session, next) = match (&mut self.0, input) {
             (Some(session), input) => {

@@ -243,6 +243,13 @@ impl Kdc {
     pub fn advance(&mut self, exchange: &mut Exchange, input: Input) -> Step {
         let Exchange { request, stage } = exchange;
         let step = match (stage, input) {
+            // `kpasswd` tries the next node only after silence. Nothing has changed yet.
+            (Stage::Management(management), Input::Unavailable(why))
+                if management.is_unopened_password_change(request) =>
+            {
+                request.event.refusal = Some(why);
+                Ok(Step::Ignore)
+            }
             (_, Input::Unavailable(why)) => {
                 Err(Refusal::new(code::SVC_UNAVAILABLE, format!("{why}: try another node")))
             }

@@ -3,6 +3,7 @@
 use kerberos::admin::{NewKeys, Request, Response};
 use kerberos::code;
 use kerberos::envelope::{self, ADMINISTER, CHANGE_PASSWORD, SET_PASSWORD, result};
+use kerberos::kdc::{Input, Step};
 use kerberos::lab::realm::{self, TICKETS, after, arrival};
 use kerberos::messages::{Der, Name, PasswordChange};
 use kerberos::principal::{ADMIN_SERVICE, PASSWORD_SERVICE, ROOT, Rights};
@@ -22,6 +23,28 @@ fn a_copy_of_an_earlier_change_does_not_bring_its_password_back() {
     assert_eq!(site.call("alice", &ticket, CHANGE_PASSWORD, b"third").0, result::SUCCESS);
     assert_eq!(site.send(&first.bytes), response);
     assert!(site.log_in("alice", "third", TICKETS).is_ok());
+}
+
+#[test]
+fn a_node_without_a_majority_lets_kpasswd_try_the_next_one() {
+    let mut site = Site::new();
+    let ticket = site.log_in("alice", "alice", PASSWORD_SERVICE).unwrap();
+    for (version, reads, is_silent) in [
+        (CHANGE_PASSWORD, 0, true),
+        (SET_PASSWORD, 0, true),
+        (ADMINISTER, 0, false),
+        (CHANGE_PASSWORD, 1, false),
+    ] {
+        let call = site.client("alice").call(version, "second".into(), &ticket, after(0));
+        let (mut exchange, mut step) = site.centre.kdc.begin(call.bytes.clone(), arrival(0));
+        for _ in 0..reads {
+            let input = site.centre.perform(step).continue_value().unwrap();
+            step = site.centre.kdc.advance(&mut exchange, input);
+        }
+        let step = site.centre.kdc.advance(&mut exchange, Input::Unavailable("no leader".into()));
+        assert_eq!(step == Step::Ignore, is_silent, "{version} {reads}");
+        assert!(exchange.event().unwrap().refusal.is_some());
+    }
 }
 
 #[test]
