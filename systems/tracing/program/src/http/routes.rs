@@ -101,10 +101,8 @@ impl Server {
             let why = format!("This collector takes only Zipkin's API v2, at {ZIPKIN}.");
             return Err(Refusal::new(StatusCode::NOT_FOUND, why));
         }
-        // Zipkin reads a body without a type as JSON, and browsers' beacons call it plain text.
-        let kind = request.headers.get(CONTENT_TYPE);
-        let is_untyped = kind.is_none_or(|kind| kind.as_bytes().starts_with(b"text/plain"));
-        let format = check_post(request, if is_untyped { Some(Format::Json) } else { format })?;
+        // Zipkin reads any other type as JSON. Browsers' beacons say plain text, and curl a form.
+        let format = check_post(request, format.or(Some(Format::Json)))?;
         let compression = format.compression(request)?;
         self.store(body, move |bytes| format.decode_zipkin(compression, bytes)).await?;
         Ok(response(StatusCode::ACCEPTED, JSON, Body::default()))

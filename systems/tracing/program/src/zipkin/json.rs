@@ -7,6 +7,7 @@ use dapper::{SpanId, TraceId};
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
+use super::unicode::repair;
 use super::{Endpoint, Export, Span, Tags};
 
 /// Returns a message `ExportTraceServiceRequest`, or a sentence with the place of the mistake.
@@ -15,7 +16,8 @@ pub fn from_json(json: &[u8]) -> Result<Vec<u8>, String> {
     if json.trim_ascii().is_empty() {
         return Ok(Vec::new());
     }
-    let mut reader = serde_json::Deserializer::from_slice(json);
+    let json = repair(json);
+    let mut reader = serde_json::Deserializer::from_str(&json);
     let export = reader.deserialize_seq(Export::default());
     let export = export.and_then(|export| reader.end().map(|()| export));
     export.map_err(|why| format!("The body is no list of spans in Zipkin's JSON: {why}."))
@@ -27,8 +29,8 @@ struct JsonSpan {
     trace_id: String,
     id: String,
     parent_id: Option<String>,
-    name: Option<String>,
-    kind: Option<Kind>,
+    name: Option<Text>,
+    kind: Option<String>,
     timestamp: Option<Integer>,
     duration: Option<Integer>,
     shared: Option<bool>,
@@ -41,18 +43,9 @@ struct JsonSpan {
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-enum Kind {
-    Client,
-    Server,
-    Producer,
-    Consumer,
-}
-
-#[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct JsonEndpoint {
-    service_name: Option<String>,
+    service_name: Option<Text>,
     ipv4: Option<String>,
     ipv6: Option<String>,
     port: Option<Integer>,
@@ -61,10 +54,11 @@ struct JsonEndpoint {
 #[derive(Deserialize)]
 struct Annotation {
     timestamp: Integer,
-    value: String,
+    value: Text,
 }
 
-/// The value of a tag. Some tracers send numbers and booleans, which Zipkin takes as texts.
+/// A name or a value. Some tracers send numbers and booleans, which Zipkin takes as texts.
+#[derive(Default)]
 struct Text(String);
 
 /// A time, a duration or a port. Some tracers write it as `1.5e+15`, or in quotes.
@@ -101,34 +95,42 @@ impl JsonSpan {
         let span_id = |text: &str| parse_hex(text, 16).map(|id| SpanId(id as u64));
         let parent = self.parent_id.as_deref().filter(|text| !text.is_empty());
         let annotations = self.annotations.into_iter().flatten();
+        let mut tags = self.tags.unwrap_or_default();
+        let kind = match self.kind.as_deref().unwrap_or_default() {
+            "" => 0,
+            "CLIENT" => otlp::Span::CLIENT,
+            "SERVER" => otlp::Span::SERVER,
+            "PRODUCER" => otlp::Span::PRODUCER,
+            "CONSUMER" => otlp::Span::CONSUMER,
+            // OpenTelemetry's receiver, which newer releases of Jaeger use, accepts any kind.
+            other => {
+                tags.add("span.kind", other);
+                0
+            }
+        };
         Ok(Span {
             trace: TraceId(parse_hex(&self.trace_id, 32)?),
             id: span_id(&self.id)?,
             parent: parent.map(span_id).transpose()?.unwrap_or_default(),
-            name: self.name.unwrap_or_default(),
-            kind: match self.kind {
-                Some(Kind::Client) => otlp::Span::CLIENT,
-                Some(Kind::Server) => otlp::Span::SERVER,
-                Some(Kind::Producer) => otlp::Span::PRODUCER,
-                Some(Kind::Consumer) => otlp::Span::CONSUMER,
-                None => 0,
-            },
+            name: self.name.unwrap_or_default().0,
+            kind,
             timestamp: self.timestamp.unwrap_or_default().unsigned(),
             duration: self.duration.unwrap_or_default().0,
             is_shared: self.shared.unwrap_or_default(),
             local: self.local_endpoint.map(JsonEndpoint::convert).unwrap_or_default(),
             remote: self.remote_endpoint.map(JsonEndpoint::convert).unwrap_or_default(),
-            tags: self.tags.unwrap_or_default(),
-            annotations: annotations.map(|it| (it.timestamp.unsigned(), it.value)).collect(),
+            tags,
+            annotations: annotations.map(|it| (it.timestamp.unsigned(), it.value.0)).collect(),
         })
     }
 }
 
 impl JsonEndpoint {
     fn convert(self) -> Endpoint {
+        let mut addresses = [self.ipv4, self.ipv6].into_iter().flatten();
         Endpoint {
-            service: self.service_name.unwrap_or_default(),
-            address: self.ipv4.or(self.ipv6).unwrap_or_default(),
+            service: self.service_name.unwrap_or_default().0,
+            address: addresses.find(|address| !address.is_empty()).unwrap_or_default(),
             port: self.port.unwrap_or_default().unsigned(),
         }
     }

@@ -2,6 +2,7 @@
 
 mod json;
 mod protobuf;
+mod unicode;
 
 use dapper::draft::put_attribute;
 use dapper::limits::MAX_SPAN_BYTES;
@@ -155,16 +156,19 @@ impl Span {
 
 impl Tags {
     /// Adds a tag. In Zipkin, a span has failed if it has the tag `error`, which holds the reason.
+    /// Python's tracers write a boolean there as `True` or `False`.
     fn add(&mut self, key: &str, value: &str) {
         match (key, value) {
             ("otel.status_code", "OK") => self.code = self.code.max(OK),
-            ("otel.status_code", "ERROR") | ("error", "true") => self.code = ERROR,
-            ("error", reason) if reason != "false" => {
+            ("otel.status_code", "ERROR") => self.code = ERROR,
+            ("error", flag) if flag.eq_ignore_ascii_case("true") => self.code = ERROR,
+            ("error", reason) if !reason.eq_ignore_ascii_case("false") => {
                 self.code = ERROR;
                 self.message = reason.into();
             }
             // A span above the limit is refused, so the rest need not be kept.
             _ if self.attributes.len() > MAX_SPAN_BYTES => {}
+            ("error", _) => put_attribute(9, (key, "false"), &mut self.attributes),
             _ => {
                 self.has_peer |= key == "peer.service";
                 put_attribute(9, (key, value), &mut self.attributes);

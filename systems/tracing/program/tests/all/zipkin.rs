@@ -150,3 +150,64 @@ fn a_shared_span_without_its_client_keeps_its_parent() {
     post(r#"[{"traceId": "d1", "id": "2", "parentId": "1", "timestamp": 20, "duration": 70}]"#);
     assert_eq!(depths(), json!([0, 1, 2, 3]));
 }
+
+#[test]
+fn a_text_that_is_not_unicode_costs_no_span() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let texts: [(&[u8], &str); 5] = [
+        (br"\ud83d\ude00\ud83d", "\u{1f600}\u{fffd}"),
+        (br"\uD83D\uD83D\uDE00\udce9", "\u{fffd}\u{1f600}\u{fffd}"),
+        (br"\\ud83d\\\ud83d\n", "\\ud83d\\\u{fffd}\n"),
+        (b"caf\xe9", "caf\u{fffd}"),
+        ("\\n\\té€é".as_bytes(), "\n\té€é"),
+    ];
+    for (id, (sent, expected)) in (1..).zip(texts) {
+        let list = format!(
+            r#"[{{"traceId": "{id}", "id": "1", "timestamp": 1, "duration": 1, "name": "?",
+            "localEndpoint": {{"serviceName": "?"}}, "tags": {{"?": "?"}},
+            "annotations": [{{"timestamp": 1, "value": "?"}}]}}]"#
+        );
+        let list = Vec::from_iter(list.split('?').map(str::as_bytes)).join(sent);
+        request(server.port, "POST /api/v2/spans", &[JSON], &list).expect(202, "");
+        let span = &server.get(&format!("/api/traces/{id}")).json()["spans"][0];
+        let event = &span["events"][0]["name"];
+        for text in [&span["name"], &span["service"], &span["attributes"][expected], event] {
+            assert_eq!(text, expected);
+        }
+    }
+}
+
+#[test]
+fn an_unusual_kind_value_or_content_type_costs_no_span() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let list = r#"[
+      {"traceId": "1", "id": "1", "kind": "", "name": 7,
+       "localEndpoint": {"serviceName": 8, "ipv4": "", "ipv6": "::1"},
+       "annotations": [{"timestamp": 1, "value": 404}]},
+      {"traceId": "2", "id": "1", "kind": "OTHER"}]"#;
+    let form = "Content-Type: application/x-www-form-urlencoded";
+    request(server.port, "POST /api/v2/spans", &[form], list.as_bytes()).expect(202, "");
+    let trace = server.get("/api/traces/1").json();
+    let span = &trace["spans"][0];
+    assert_eq!([&span["name"], &span["service"], &span["events"][0]["name"]], ["7", "8", "404"]);
+    assert_eq!(trace["resources"][0]["host.ip"], "::1");
+    let span = &server.get("/api/traces/2").json()["spans"][0];
+    assert_eq!(span["attributes"], json!({ "span.kind": "OTHER" }));
+}
+
+#[test]
+fn the_booleans_of_python_decide_whether_a_span_has_failed() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let list = r#"[
+      {"traceId": "1", "id": "1", "duration": 1, "name": "true", "tags": {"error": "True"}},
+      {"traceId": "2", "id": "1", "duration": 1, "name": "false", "tags": {"error": "False"}}]"#;
+    request(server.port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
+    for flag in ["true", "false"] {
+        let found = server.get(&format!("/api/search?attribute=error%3D{flag}")).json();
+        let names = found["traces"].as_array().unwrap().iter().map(|it| it["name"].clone());
+        assert_eq!(Value::from_iter(names), json!([flag]));
+    }
+}
