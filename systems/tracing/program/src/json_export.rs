@@ -4,6 +4,9 @@
 //! underscores and the names of enums are accepted too, because ignoring them would lose data. In a
 //! text, each byte that is not Unicode becomes U+FFFD. An export with unknown fields and no spans,
 //! such as one of logs, gets a warning in `partial_success`.
+//!
+//! JavaScript's SDK sends every whole number as an `intValue`, whatever its size. One that does not
+//! fit becomes a double, or a text if it has all its digits and a double might lose some.
 
 use std::fmt;
 
@@ -15,6 +18,10 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Seq
 
 /// The number that stands for an unknown field around the spans. It lets a batch warn of it.
 const UNKNOWN_FIELD: u32 = 1000;
+
+/// The numbers of two fields of the message `AnyValue`.
+const STRING_VALUE: u32 = 1;
+const DOUBLE_VALUE: u32 = 4;
 
 /// Returns a message `ExportTraceServiceRequest`, or a sentence with the place of the mistake.
 pub fn translate(json: &[u8]) -> Result<Vec<u8>, String> {
@@ -38,6 +45,24 @@ impl Writer<'_> {
         let content = content.ok_or_else(|| self.mismatch())?;
         content.put(self.field.0, self.out);
         Ok(())
+    }
+
+    fn put_integer<E: Error>(self, number: i128) -> Result<(), E> {
+        let content = self.integer(number);
+        if content.is_none() && self.field.2 == Type::Integer {
+            Content::Bytes(number.to_string().as_bytes()).put(STRING_VALUE, self.out);
+            return Ok(());
+        }
+        self.put(content)
+    }
+
+    fn put_float<E: Error>(self, number: f64) -> Result<(), E> {
+        let content = self.float(number);
+        if content.is_none() && self.field.2 == Type::Integer && number.fract() == 0.0 {
+            Content::Fixed64(number.to_bits()).put(DOUBLE_VALUE, self.out);
+            return Ok(());
+        }
+        self.put(content)
     }
 
     fn mismatch<E: Error>(&self) -> E {
@@ -117,18 +142,15 @@ impl<'de> Visitor<'de> for Writer<'_> {
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<(), E> {
-        let content = self.integer(number.into());
-        self.put(content)
+        self.put_integer(number.into())
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<(), E> {
-        let content = self.integer(number.into());
-        self.put(content)
+        self.put_integer(number.into())
     }
 
     fn visit_f64<E: Error>(self, number: f64) -> Result<(), E> {
-        let content = self.float(number);
-        self.put(content)
+        self.put_float(number)
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {
@@ -139,9 +161,10 @@ impl<'de> Visitor<'de> for Writer<'_> {
                 let is_named = |name: &&str| name.eq_ignore_ascii_case(&text[prefix.len()..]);
                 names.iter().position(is_named).map(|number| Content::Varint(number as u64))
             }
-            _ => match text.parse() {
-                Ok(number) => self.integer(number),
-                Err(_) => text.parse().ok().and_then(|number| self.float(number)),
+            _ => match (text.parse(), text.parse()) {
+                (Ok(integer), _) => return self.put_integer(integer),
+                (_, Ok(float)) => return self.put_float(float),
+                _ => None,
             },
         };
         self.put(content)

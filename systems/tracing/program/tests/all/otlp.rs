@@ -71,6 +71,27 @@ fn json_keeps_the_last_digit_of_a_double() {
 }
 
 #[test]
+fn an_integer_beyond_64_bits_costs_no_span() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let post = |id: u8, number: &str| {
+        let export = EXPORT.replace(r#""-9223372036854775808""#, number);
+        server.post(&[JSON], export.replace("00AB", &format!("000{id}")).as_bytes())
+    };
+    for (id, number, expected) in [
+        (1, "9223372036854776000", json!("9223372036854776000")),
+        (2, r#""-9223372036854775809""#, json!("-9223372036854775809")),
+        (3, "-1e+30", json!(-1e30)),
+        (4, "1.7976931348623157e+308", json!(f64::MAX)),
+    ] {
+        post(id, number).expect(200, "");
+        let span = &server.get(&format!("/api/traces/{id}")).json()["spans"][0];
+        assert_eq!(span["attributes"]["int"], expected);
+    }
+    post(5, "1.5").expect(400, "for intValue");
+}
+
+#[test]
 fn a_text_that_is_cut_inside_a_character_costs_no_span() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
