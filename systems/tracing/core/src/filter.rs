@@ -270,17 +270,15 @@ impl Attribute {
         })
     }
 
-    /// Returns whether the text is a whole array of texts, integers or booleans, as Jaeger's API
-    /// shows it. People copy it from there into a search.
+    /// Returns whether the text is a whole array of texts, integers, booleans or nulls, as Jaeger's
+    /// API shows it. People copy it from there into a search.
     fn spells(&self, array: &[u8]) -> bool {
         let Some(inner) = self.text.strip_prefix('[').and_then(|it| it.strip_suffix(']')) else {
             return false;
         };
         let elements = repeated(array, 1).map(|element| match Value::of(element) {
-            Value::Text(text) => {
-                let text = String::from_utf8_lossy(text).replace('\\', "\\\\").replace('"', "\\\"");
-                Some(format!("\"{text}\""))
-            }
+            Value::Empty => Some("null".into()),
+            Value::Text(text) => Some(quote(&String::from_utf8_lossy(text))),
             Value::Integer(number) => Some(number.to_string()),
             Value::Boolean(value) => Some(value.to_string()),
             _ => None,
@@ -294,7 +292,30 @@ impl Attribute {
             Value::Boolean(value) => self.text.parse() == Ok(value),
             Value::Integer(value) => self.text.parse() == Ok(value),
             Value::Double(bits) => self.double == Some(bits),
-            Value::Empty | Value::Array(_) | Value::Map(_) | Value::Bytes(_) => false,
+            Value::Empty => self.text.is_empty(),
+            Value::Array(_) | Value::Map(_) | Value::Bytes(_) => false,
         }
     }
+}
+
+/// Returns a text as a string of JSON.
+fn quote(text: &str) -> String {
+    let mut quoted = String::from('"');
+    for character in text.chars() {
+        match character {
+            '"' | '\\' => quoted.extend(['\\', character]),
+            '\u{8}' => quoted.push_str(r"\b"),
+            '\u{c}' => quoted.push_str(r"\f"),
+            '\n' => quoted.push_str(r"\n"),
+            '\r' => quoted.push_str(r"\r"),
+            '\t' => quoted.push_str(r"\t"),
+            '\0'..='\u{1f}' => {
+                let escape = format!("\\u{:04x}", u32::from(character));
+                quoted.push_str(&escape);
+            }
+            _ => quoted.push(character),
+        }
+    }
+    quoted.push('"');
+    quoted
 }

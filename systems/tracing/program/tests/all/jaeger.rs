@@ -181,7 +181,9 @@ fn what_a_viewer_shows_can_be_copied_into_a_request() {
         "traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": "get",
         "status": {"code": 2}, "attributes": [
           {"key": "etag", "value": {"arrayValue": {"values": [
-            {"stringValue": "W/\"a\""}, {"intValue": 1}]}}},
+            {"stringValue": "W/\"a\""}, {"intValue": 1}, {},
+            {"stringValue": "\\ \b\f\n\r\t\u001b"}]}}},
+          {"key": "none", "value": {}},
           {"key": "error", "value": {"boolValue": true}}]}]}]}]}"#;
     server.post(&[JSON], export.as_bytes()).expect(200, "");
     let get = |path: &str| server.get(&format!("/jaeger/api/{path}"));
@@ -190,11 +192,40 @@ fn what_a_viewer_shows_can_be_copied_into_a_request() {
     let traces = get("traces/%201%0A").json()["data"].clone();
     let tags = traces[0]["spans"][0]["tags"].as_array().unwrap();
     let keys = Value::from_iter(tags.iter().map(|it| it["key"].clone()));
-    assert_eq!(keys, json!(["etag", "otel.status_code", "error"]));
+    assert_eq!(keys, json!(["etag", "none", "otel.status_code", "error"]));
     for (array, expected) in [(tags[0]["value"].as_str().unwrap(), &traces), ("[1]", &json!([]))] {
         let array = String::from_iter(form_urlencoded::byte_serialize(array.as_bytes()));
         let found = get(&format!("traces?service=c%2B%2B&start=0&tag=etag:{array}")).json();
         assert_eq!(found["data"], *expected);
+    }
+    assert_eq!(get("traces?service=c%2B%2B&start=0&tag=none:").json()["data"], traces);
+}
+
+#[test]
+fn a_link_has_the_type_that_it_names_and_does_not_repeat_the_parent() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let id = |number: u8| format!("{number:016x}");
+    for (trace, target, kind, expected) in [
+        (1, 1, None, vec![("CHILD_OF", 1)]),
+        (2, 1, Some("child_of"), vec![("CHILD_OF", 1)]),
+        (3, 1, Some("follows_from"), vec![("FOLLOWS_FROM", 1)]),
+        (4, 2, None, vec![("CHILD_OF", 1), ("FOLLOWS_FROM", 2)]),
+        (5, 2, Some("child_of"), vec![("CHILD_OF", 1), ("CHILD_OF", 2)]),
+    ] {
+        let long = format!("{trace:032x}");
+        let value = kind.map(|kind| json!({ "stringValue": kind }));
+        let attributes = value.map(|it| json!([{ "key": "opentracing.ref_type", "value": it }]));
+        let link = json!({ "traceId": long, "spanId": id(target), "attributes": attributes });
+        let span =
+            json!({ "traceId": long, "spanId": id(3), "parentSpanId": id(1), "links": [link] });
+        let export = json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": [span] }] }] });
+        server.post(&[JSON], export.to_string().as_bytes()).expect(200, "");
+        let expected = expected
+            .into_iter()
+            .map(|(kind, to)| json!({ "refType": kind, "traceID": id(trace), "spanID": id(to) }));
+        let found = server.get(&format!("/jaeger/api/traces/{trace}")).json();
+        assert_eq!(found["data"][0]["spans"][0]["references"], Value::from_iter(expected));
     }
 }
 

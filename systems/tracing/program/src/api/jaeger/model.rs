@@ -15,6 +15,10 @@ use crate::api::trace::{MAX_EVENTS, explain_flaws, parent_id, text, value};
 /// The largest integer that JavaScript holds exactly. Jaeger writes larger ones as texts.
 const MAX_EXACT: u64 = (1 << 53) - 1;
 
+/// The types of references.
+const CHILD_OF: &str = "CHILD_OF";
+const FOLLOWS_FROM: &str = "FOLLOWS_FROM";
+
 /// Appends the trace in an export, with the warnings of its read.
 pub fn write_trace(export: &[u8], warnings: &[String], out: &mut Vec<u8>) {
     let trace = Trace::assemble(&[export], false, None);
@@ -48,15 +52,7 @@ pub fn trace_id(id: TraceId) -> String {
 fn describe(trace: &Trace, node: &Node, warnings: &[String]) -> Json {
     let message = node.message();
     let span = Span { bytes: &message, ..node.span };
-    let parent = parent_id(trace, node);
-    let mut references = Vec::new();
-    if parent.0 != 0 {
-        references.push(reference("CHILD_OF", span.trace, parent));
-    }
-    references.extend(repeated(span.bytes, 13).take(MAX_EVENTS).map(|link| {
-        let [trace, span] = [1, 2].map(|number| last(link, number).bytes());
-        reference("FOLLOWS_FROM", TraceId::of(trace), SpanId::of(span))
-    }));
+    let references = references(&span, parent_id(trace, node));
     let logs = Vec::from_iter(repeated(span.bytes, 11).take(MAX_EVENTS).map(log));
     let mut warnings = warnings.to_vec();
     if [11, 13].iter().any(|number| repeated(span.bytes, *number).nth(MAX_EVENTS).is_some()) {
@@ -69,6 +65,32 @@ fn describe(trace: &Trace, node: &Node, warnings: &[String]) -> Json {
         "tags": tags(&span, node.scope), "logs": logs, "processID": process_id(node.resource),
         "warnings": list_or_null(&warnings),
     })
+}
+
+/// Returns the reference to the parent, and then those of the links. OpenTracing's shims also link
+/// to the parent, and that link only gives the first reference its type.
+fn references(span: &Span, parent: SpanId) -> Vec<Json> {
+    let mut all = Vec::new();
+    if parent.0 != 0 {
+        all.push(reference(CHILD_OF, span.trace, parent));
+    }
+    for link in repeated(span.bytes, 13).take(MAX_EVENTS) {
+        let trace = TraceId::of(last(link, 1).bytes());
+        let id = SpanId::of(last(link, 2).bytes());
+        let kind = reference_type(link);
+        if parent.0 != 0 && (trace, id) == (span.trace, parent) {
+            all[0] = reference(kind.unwrap_or(CHILD_OF), trace, id);
+        } else {
+            all.push(reference(kind.unwrap_or(FOLLOWS_FROM), trace, id));
+        }
+    }
+    all
+}
+
+/// Returns the type that a link names, if it comes from a reference of OpenTracing.
+fn reference_type(link: &[u8]) -> Option<&'static str> {
+    let (_, kind) = otlp::attributes(link, 4).find(|(key, _)| *key == b"opentracing.ref_type")?;
+    Some(if kind == Value::Text(b"child_of") { CHILD_OF } else { FOLLOWS_FROM })
 }
 
 fn tags(span: &Span, scope: &[u8]) -> Vec<Json> {
