@@ -46,7 +46,14 @@ fn body<'a>(header: &mut Header, reader: &mut Reader<'a>) -> Result<Body<'a>, Ma
     if let Some(read) = read(header.opcode, reader)? {
         return Ok(Body::Request(Request::Read(read)));
     }
-    if let Some(write) = write(header.opcode, reader)? {
+    if let Some(mut write) = write(header.opcode, reader)? {
+        // Outside a `multi`, the mode alone makes no container. ZooKeeper keeps such a znode.
+        if let Write::Create(create) = &mut write
+            && create.lifetime == Lifetime::Container
+            && header.opcode != op::CREATE_CONTAINER
+        {
+            create.lifetime = Lifetime::Persistent;
+        }
         return Ok(Body::Request(write.into()));
     }
     Ok(Body::Request(match header.opcode {
@@ -116,6 +123,7 @@ fn create(opcode: i32, reader: &mut Reader<'_>) -> Result<Write, Malformed> {
     let (mode, ttl) = (reader.int()?, if opcode == op::CREATE_TTL { reader.long()? } else { -1 });
     let lifetime = match mode {
         5 | 6 => Lifetime::Ttl(ttl),
+        0..=4 if opcode == op::CREATE_CONTAINER => Lifetime::Container,
         0 | 2 if ttl < 0 => Lifetime::Persistent,
         1 | 3 if ttl < 0 => Lifetime::Ephemeral,
         4 if ttl < 0 => Lifetime::Container,

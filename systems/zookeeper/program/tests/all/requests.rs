@@ -7,7 +7,7 @@ use synod_zookeeper::wire::opcode as op;
 use zookeeper::acl::{ALL, Acl, Id};
 use zookeeper::database::Handshake;
 
-use crate::client::{Client, EPHEMERAL, new_session};
+use crate::client::{Client, EPHEMERAL, eventually, new_session};
 use crate::cluster;
 
 const DELETED: i32 = 2;
@@ -120,4 +120,30 @@ fn a_client_from_the_future_is_not_served() {
     let handshake = Client::new(&cluster.endpoint(0)).handshake;
     let later = Handshake { seen: 1 << 40, ..handshake };
     assert!(Client::attempt(&cluster.endpoint(0), &later, false).is_none());
+}
+
+#[test]
+fn the_opcode_decides_whether_a_single_create_makes_a_container() {
+    const CONTAINER: i32 = 4;
+    let cluster = cluster(1, &[]);
+    let mut client = Client::new(&cluster.endpoint(0));
+    // The znodes are emptied in this order, so a container among the first would go first.
+    let creations = [
+        ("/plain", op::CREATE, CONTAINER),
+        ("/with-stat", op::CREATE2, CONTAINER),
+        ("/container", op::CREATE_CONTAINER, 0),
+        ("/not-ephemeral", op::CREATE_CONTAINER, EPHEMERAL),
+    ];
+    for (path, opcode, mode) in creations {
+        let data = Some(&b"kept"[..]);
+        client.call(opcode, |it| it.text(path).buffer(data).acl(&[Acl::OPEN]).int(mode)).unwrap();
+        let child = client.create(&format!("{path}/child"), b"", 0).unwrap();
+        client.call(op::DELETE, |it| it.text(&child).int(-1)).unwrap();
+    }
+    for path in ["/container", "/not-ephemeral"] {
+        eventually(|| (client.get(path, false).err() == Some(NO_NODE)).then_some(()));
+    }
+    for path in ["/plain", "/with-stat"] {
+        assert_eq!(client.get(path, false).unwrap().0, b"kept");
+    }
 }
