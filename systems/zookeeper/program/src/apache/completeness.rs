@@ -20,6 +20,9 @@ pub struct Assurances {
     /// Accept a tree that differs from the digest in its last transaction
     #[arg(long)]
     ignore_digest: bool,
+    /// Begin with an empty tree if there is no snapshot. ZooKeeper 3.4 can run for long without one
+    #[arg(long)]
+    pub(super) trust_empty_snapshot: bool,
 }
 
 /// What the files say about their own end.

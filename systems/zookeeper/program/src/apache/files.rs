@@ -26,7 +26,7 @@ const END: u8 = b'B';
 
 /// Returns the state after the last transaction: the newest snapshot that is intact, with the logs.
 pub fn read(snapshots: &Path, logs: &Path, assurances: &Assurances) -> Result<Tree, Failure> {
-    let mut tree = newest_snapshot(snapshots)?;
+    let mut tree = newest_snapshot(snapshots, assurances)?;
     let snapshot = tree.zxid;
     let mut is_last_log_blank = false;
     let logs = list(logs, "log.")?;
@@ -49,7 +49,7 @@ pub fn read(snapshots: &Path, logs: &Path, assurances: &Assurances) -> Result<Tr
     }
     let Some(&last_log) = logs.keys().next_back() else {
         return Err(Failure::new(
-            "there is a snapshot but no log, so the latest writes would be lost. Name ZooKeeper's \
+            "there is no transaction log, so the latest writes would be lost. Name ZooKeeper's \
              dataLogDir with --logs",
         ));
     };
@@ -57,6 +57,11 @@ pub fn read(snapshots: &Path, logs: &Path, assurances: &Assurances) -> Result<Tr
     let evidence = Evidence { snapshot, last_log, is_last_log_blank, current_epoch };
     evidence.check(&tree, assurances).map_err(Failure::new)?;
     Ok(tree)
+}
+
+/// Returns the zxid in the name of the last log. ZooKeeper begins a new one after each start.
+pub fn last_log(logs: &Path) -> Option<Zxid> {
+    list(logs, "log.").ok()?.into_keys().next_back()
 }
 
 /// Returns the directory with the files, given that one or its parent.
@@ -82,8 +87,17 @@ fn list(folder: &Path, prefix: &str) -> Result<BTreeMap<Zxid, PathBuf>, Failure>
     Ok(numbered.collect())
 }
 
-fn newest_snapshot(folder: &Path) -> Result<Tree, Failure> {
-    for (zxid, path) in list(folder, "snapshot.")?.iter().rev() {
+fn newest_snapshot(folder: &Path, assurances: &Assurances) -> Result<Tree, Failure> {
+    let snapshots = list(folder, "snapshot.")?;
+    if snapshots.is_empty() {
+        if assurances.trust_empty_snapshot {
+            return Ok(Tree::initial());
+        }
+        let why = "it has no intact file snapshot.ZXID. Name ZooKeeper's dataDir. If ZooKeeper 3.4 \
+                   has never written one, pass --trust-empty-snapshot";
+        return Err(file::fail(folder, why));
+    }
+    for (zxid, path) in snapshots.iter().rev() {
         if path.extension().is_some_and(|kind| kind == "gz" || kind == "snappy") {
             let advice = "let ZooKeeper write one without zookeeper.snapshot.compression.method";
             return Err(file::fail(path, format!("the snapshot is compressed: {advice}")));

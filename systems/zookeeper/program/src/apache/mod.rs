@@ -6,6 +6,6 @@ mod tree;
 mod writer;
 
 pub use completeness::Assurances;
-pub use files::{FOLDER, read, replay, snapshot};
+pub use files::{FOLDER, last_log, read, replay, snapshot};
 pub use tree::Tree;
 pub use writer::{empty_log, encode_snapshot};

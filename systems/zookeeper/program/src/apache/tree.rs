@@ -58,6 +58,15 @@ impl Header {
 }
 
 impl Tree {
+    /// Returns the state before the first transaction.
+    pub(super) fn initial() -> Tree {
+        let mut tree = Tree::default();
+        for path in ["/", "/zookeeper", path::QUOTA] {
+            tree.insert(path, Znode::default(), Some(Bytes::new()));
+        }
+        tree
+    }
+
     /// Reads the content of a snapshot: sessions, access control lists, and znodes.
     pub fn read(reader: &mut Reader<'_>, zxid: Zxid) -> Result<Tree, Malformed> {
         let sessions = reader.list(|it| Ok((it.long()?, it.int()?.max(0) as u32)))?;

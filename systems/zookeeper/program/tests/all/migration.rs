@@ -75,6 +75,17 @@ fn a_snapshot_with_writes_that_no_log_has_is_refused() {
 }
 
 #[test]
+fn logs_without_a_snapshot_need_a_flag_and_the_first_transaction() {
+    let files = sample_without(&["snapshot.0", "snapshot.100000004"]);
+    expect(&files, &[], Err("--trust-empty-snapshot"));
+    expect(&files, &["--trust-empty-snapshot"], Ok("up to zxid 0x200000002"));
+    fs::write(files.path().join("snapshot.0"), "damaged").unwrap();
+    expect(&files, &["--trust-empty-snapshot"], Err("no intact file"));
+    let files = sample_without(&["snapshot.0", "snapshot.100000004", "log.100000001"]);
+    expect(&files, &["--trust-empty-snapshot"], Err("are missing"));
+}
+
+#[test]
 fn an_imported_address_with_leading_zeros_is_decimal() {
     // The snapshot has the root, and a znode for each list. The paths are their numbers.
     let names = ["127.000.000.001", "0127.0.-0.+1/032", "0177.0.0.1"];
