@@ -22,6 +22,10 @@ const SUBDIRECTORY: &str = "synod";
 /// is relative, so that `dataDir` can be moved or copied.
 const RECORD: &str = "synod-location";
 
+/// The file in that subdirectory with the name of Apache ZooKeeper's last log, as the node has
+/// found it. Another last log shows that ZooKeeper has run since, so the node's data is outdated.
+const APACHE_RECORD: &str = "apache-log";
+
 /// The directories that a `zoo.cfg` names.
 pub struct Location {
     data: PathBuf,
@@ -40,6 +44,7 @@ impl Location {
     /// Fails if the node would leave its data behind. A node that `awaits_data` from a cluster or
     /// an import may lack its log, since it serves no empty tree.
     pub fn check(&self, awaits_data: bool) -> Result<(), Failure> {
+        self.check_apache_log()?;
         let record = self.data.join(RECORD);
         let last = self.last().map_err(|error| file::fail(&record, error))?;
         let usual = self.data.join(SUBDIRECTORY);
@@ -77,6 +82,12 @@ impl Location {
     /// Creates the node's directory, and records it in `dataDir`.
     pub fn record(&self) -> Result<(), Failure> {
         log::create_dir(&self.own).map_err(|error| Failure::new(error.to_string()))?;
+        if let Some(name) = self.apache_log()
+            && self.recorded_apache_log()?.as_ref() != Some(&name)
+        {
+            data_folder::replace(&self.own, APACHE_RECORD, name.as_bytes())
+                .map_err(|error| file::fail(&self.own, error))?;
+        }
         if self.last().is_ok_and(|last| last.is_some_and(|last| is_same(&last, &self.own))) {
             return Ok(());
         }
@@ -94,6 +105,38 @@ impl Location {
             ));
         }
         Ok(())
+    }
+
+    /// Fails if Apache ZooKeeper has run after this node, as after a return to it.
+    fn check_apache_log(&self) -> Result<(), Failure> {
+        if let Some(name) = self.apache_log()
+            && has_log(&self.own)
+            && self.recorded_apache_log()?.is_some_and(|recorded| recorded != name)
+        {
+            let apache_logs = self.logs.join(apache::FOLDER);
+            let why = format!(
+                "Apache ZooKeeper has run since this node began, and has written {name}. To \
+                 import its data again, move {} away on every server. To keep Synod's data, move \
+                 this directory away",
+                self.own.display()
+            );
+            return Err(file::fail(&apache_logs, why));
+        }
+        Ok(())
+    }
+
+    /// Returns the name of Apache ZooKeeper's last log.
+    fn apache_log(&self) -> Option<String> {
+        apache::last_log(&self.logs.join(apache::FOLDER)).map(|zxid| format!("log.{zxid:x}"))
+    }
+
+    fn recorded_apache_log(&self) -> Result<Option<String>, Failure> {
+        let record = self.own.join(APACHE_RECORD);
+        match fs::read_to_string(&record) {
+            Ok(name) => Ok(Some(name)),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(file::fail(&record, error)),
+        }
     }
 
     /// Fails if a node without any log should have data.

@@ -16,6 +16,9 @@ pub const PEER_TOKEN: &str = "peer-token";
 /// The providers of schemes that every node has.
 const PROVIDERS: [&str; 4] = ["SASL", "Digest", "IP", "X509"];
 
+/// The user whom ZooKeeper lets match every entry of the scheme `sasl`.
+const SUPER: &str = "super";
+
 impl Settings {
     pub(super) fn take_logins(&mut self) {
         let jaas_file = self.value("java.security.auth.login.config");
@@ -31,6 +34,15 @@ impl Settings {
         let lacks_section = text
             .as_ref()
             .is_some_and(|text| matches!(Section::find_optional(text, name), Ok(None)));
+        let users = text.as_ref().and_then(|text| Section::find(text, name).ok()?.users().ok());
+        if users.is_some_and(|users| users.contains_key(SUPER))
+            && super_users.iter().all(|user| user.value != SUPER)
+        {
+            self.notes.push(format!(
+                "The SASL user {SUPER} matches only its own ACL entries, not those of all SASL \
+                 users as in Apache ZooKeeper. Set superUser={SUPER} to let it pass every check."
+            ));
+        }
         match jaas_file {
             Some(path) if lacks_section && !is_required && section.is_none() => {
                 self.notes.push(format!("{path} has no section {name}, so clients have no SASL."));

@@ -165,7 +165,23 @@ impl Settings {
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let has_tls = self.has_flag("admin-server-cert-file");
         let election = servers.own().map(|own| own.election);
-        let console = match (ports.admin_port, election) {
+        let mut admin_port = ports.admin_port;
+        if let Some(port) = admin_port
+            && !ports.has_admin_server
+            && !self.has_flag("admin")
+        {
+            // Sites turn the AdminServer off because another program needs its port.
+            if check_port_is_free(at(port)).is_ok() {
+                self.notes.push(format!(
+                    "The AdminServer is off, so the admin port is {port}. Delete admin.serverPort \
+                     if another program needs that port."
+                ));
+            } else {
+                self.notes.push("admin.serverPort has no effect: that port is in use.".into());
+                admin_port = None;
+            }
+        }
+        let console = match (admin_port, election) {
             (Some(port), _) if !ports.has_admin_server => Some(at(port)),
             // The console has no TLS, and must not be a way around that of the AdminServer.
             (given, Some(election)) if given != Some(election) && has_tls => Some(local(election)),

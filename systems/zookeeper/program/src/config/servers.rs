@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use node::Address;
+use zookeeper::server_list::server_id;
 
 use super::Settings;
 use super::ports::Ports;
@@ -65,7 +66,14 @@ impl Settings {
         myid: impl FnOnce() -> Result<u64, String>,
     ) -> Option<Servers> {
         let properties = self.take_all("server.");
-        let id = if properties.is_empty() { Ok(0) } else { myid() };
+        let may_stand_alone =
+            self.value("standaloneEnabled").is_none_or(|it| !it.eq_ignore_ascii_case("false"));
+        let id = match &properties[..] {
+            [] => Ok(0),
+            // As in ZooKeeper, a standalone server needs no `myid`.
+            [only] if may_stand_alone => myid().or_else(|why| server_id(&only.key).ok_or(why)),
+            _ => myid(),
+        };
         let id = id.map_err(|why| self.problems.push(why)).ok();
         let mut lines = BTreeMap::new();
         for property in &properties {
@@ -97,8 +105,6 @@ impl Settings {
         let lacks_host =
             own.is_some_and(|own| own.is_anywhere() || (listens_everywhere && is_behind_nat(own)));
         let ports = self.take_ports(own, lacks_host || (listens_everywhere && own.is_some()));
-        let may_stand_alone =
-            self.value("standaloneEnabled").is_none_or(|it| !it.eq_ignore_ascii_case("false"));
         if lines.is_empty() || (lines.len() == 1 && may_stand_alone) {
             self.switch("standalone");
         }

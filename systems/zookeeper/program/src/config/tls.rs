@@ -160,7 +160,8 @@ impl Settings {
         if servers.lines.len() > 1 && !certificate.is_for(host) {
             let why = format!(
                 "the certificate in ssl.quorum.keyStore.location is for {:?}, not for {host}. \
-                 Synod's servers always check each other's names: issue one for this host",
+                 Synod's servers always check each other's names: issue one that has this host as \
+                 a subject alternative name",
                 certificate.hosts()
             );
             // The others may know this server under another name than the one that it has guessed.

@@ -1,6 +1,7 @@
 //! A single server that replaces one of Apache's: its directories, Java options and peer port.
 
 use std::fs;
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
@@ -36,11 +37,14 @@ impl Machine {
         fs::write(self.path("zoo.cfg"), text).unwrap();
     }
 
-    fn start(&self, flags: &[&str]) -> (Running, Client) {
+    fn spawn(&self, flags: &[&str]) -> Running {
         let file = self.path("zoo.cfg");
         let arguments = [&["start", file.to_str().unwrap(), "--", "--with-parent"], flags].concat();
-        let mut node =
-            Running::spawn(PROGRAM, &Vec::from_iter(arguments.into_iter().map(String::from)));
+        Running::spawn(PROGRAM, &Vec::from_iter(arguments.into_iter().map(String::from)))
+    }
+
+    fn start(&self, flags: &[&str]) -> (Running, Client) {
+        let mut node = self.spawn(flags);
         node.wait_for("ready to serve");
         (node, Client::new(&format!("127.0.0.1:{}", self.port)))
     }
@@ -93,6 +97,65 @@ fn no_change_of_its_directories_leaves_the_data_behind() {
     fs::create_dir_all(machine.path("apache/version-2")).unwrap();
     fs::write(machine.path("apache/version-2/log.1"), "").unwrap();
     machine.assert_refuses("dataDir=~/new\ndataLogDir=~/apache", "dataDir has no snapshots");
+}
+
+#[test]
+fn a_second_move_does_not_serve_the_data_of_the_first() {
+    let machine = Machine::new();
+    let rename = |from, to| fs::rename(machine.path(from), machine.path(to)).unwrap();
+    fs::create_dir(machine.path("data")).unwrap();
+    let sample = fs::canonicalize("tests/samples/apache").unwrap();
+    machine.run(Command::new("cp").arg("-R").arg(sample), "data/version-2").unwrap();
+    let import = || {
+        let mut node = machine.spawn(&[]);
+        node.wait_for("ready to serve");
+        machine.run(&mut Command::new(PROGRAM), "migrate zoo.cfg").unwrap();
+        node.stop();
+        machine.start(&[]).0.stop();
+    };
+    rename("data/version-2/log.200000001", "later");
+    import();
+
+    // Apache ZooKeeper runs again, and begins a new log.
+    rename("later", "data/version-2/log.200000001");
+    machine.assert_refuses("", "Apache ZooKeeper has run");
+    rename("data/version-2", "apache");
+    machine.start(&[]).0.stop();
+    rename("apache", "data/version-2");
+    machine.assert_refuses("", "Apache ZooKeeper has run");
+    rename("data/synod", "first");
+    import();
+}
+
+#[test]
+fn it_needs_no_myid_for_its_only_line() {
+    let machine = Machine::new();
+    let line = "server.7=127.0.0.1:2888:3888";
+    machine.configure(line);
+    assert!(machine.print(&[]).unwrap().contains("--name=server.7\n"));
+    machine.assert_refuses(&format!("{line}\nstandaloneEnabled=false"), "myid");
+    machine.assert_refuses(&format!("{line}\nserver.8=127.0.0.1:2889:3889"), "myid");
+}
+
+#[test]
+fn another_program_may_have_the_port_of_a_disabled_admin_server() {
+    let machine = Machine::new();
+    let port = machine.port + 5;
+    machine.configure(&format!("admin.serverPort={port}"));
+    assert!(machine.print(&[]).unwrap().contains(&format!("--admin=127.0.0.1:{port}\n")));
+    let _other = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    let (_node, mut client) = machine.start(&[]);
+    client.create("/served", b"", 0).unwrap();
+}
+
+#[test]
+fn the_sasl_user_super_is_named_unless_it_is_a_super_user() {
+    let machine = Machine::new();
+    fs::write(machine.path("jaas"), r#"Server { M required user_super="secret"; };"#).unwrap();
+    machine.configure("java.security.auth.login.config=jaas");
+    assert!(machine.print(&[]).unwrap().contains("Set superUser=super"));
+    machine.configure("java.security.auth.login.config=jaas\nsuperUser=super");
+    assert!(!machine.print(&[]).unwrap().contains("Set superUser=super"));
 }
 
 #[test]
