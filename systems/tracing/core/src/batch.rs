@@ -5,7 +5,9 @@ use alloc::vec::Vec;
 
 use crate::block::{Block, Summary};
 use crate::index::{EXTENT_KEYS, Key};
-use crate::limits::{BLOCK_BYTES, MAX_ORIGIN_BYTES, MAX_SERVICE_BYTES, MAX_SPAN_BYTES};
+use crate::limits::{
+    BLOCK_BYTES, MAX_ORIGIN_BYTES, MAX_SERVICE_BYTES, MAX_SPAN_BYTES, MAX_SPAN_WITH_ORIGIN_BYTES,
+};
 use crate::otlp::{self, Encoder, Marks, Origin, Span, UNKNOWN_SERVICE};
 use crate::schema::Message;
 use crate::wire::{fields, repeated};
@@ -78,6 +80,7 @@ fn has_unknown_fields(export: &[u8]) -> bool {
 fn find_fault(origin: &Origin, span: &Span) -> Option<&'static str> {
     let [first_url, second_url] = origin.schema_urls;
     let parts = [origin.resource, origin.scope, first_url, second_url];
+    let origin_bytes: usize = parts.iter().map(|part| part.len()).sum();
     Some(match () {
         () if span.trace.0 == 0 => "A trace ID must have 16 bytes that are not all zero.",
         () if span.id.0 == 0 => "A span ID must have 8 bytes that are not all zero.",
@@ -85,8 +88,11 @@ fn find_fault(origin: &Origin, span: &Span) -> Option<&'static str> {
             "The ID of a parent must have 8 bytes or none."
         }
         () if span.bytes.len() > MAX_SPAN_BYTES => "A span may have at most 1 MiB.",
-        () if parts.iter().map(|part| part.len()).sum::<usize>() > MAX_ORIGIN_BYTES => {
-            "A resource and a scope may have at most 64 KiB together."
+        () if origin_bytes > MAX_ORIGIN_BYTES => {
+            "A resource and a scope may have at most 192 KiB together."
+        }
+        () if origin_bytes + span.bytes.len() > MAX_SPAN_WITH_ORIGIN_BYTES => {
+            "A span, its resource and its scope may have at most 1,088 KiB together."
         }
         () if origin.service.len() > MAX_SERVICE_BYTES => {
             "The name of a service may have at most 1,024 bytes."

@@ -7,12 +7,12 @@
 //! collector *nominates* each report that matches alone, and each that may match once it is joined.
 //! The reader joins the parts, and decides.
 
-use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use crate::array_text::is_spelled;
 use crate::index::{Extent, Key};
 use crate::limits::MAX_PART_LEAD;
 use crate::otlp::{Origin, Span, UNKNOWN_SERVICE, Value, attributes, spans};
@@ -264,26 +264,11 @@ impl Attribute {
         let mut own = attributes(message, number).filter(|(key, _)| *key == self.key.as_bytes());
         own.any(|(_, value)| match value {
             Value::Array(array) => {
-                repeated(array, 1).any(|it| self.equals(Value::of(it))) || self.spells(array)
+                repeated(array, 1).any(|it| self.equals(Value::of(it)))
+                    || is_spelled(array, &self.text)
             }
             value => self.equals(value),
         })
-    }
-
-    /// Returns whether the text is a whole array of texts, integers, booleans or nulls, as Jaeger's
-    /// API shows it. People copy it from there into a search.
-    fn spells(&self, array: &[u8]) -> bool {
-        let Some(inner) = self.text.strip_prefix('[').and_then(|it| it.strip_suffix(']')) else {
-            return false;
-        };
-        let elements = repeated(array, 1).map(|element| match Value::of(element) {
-            Value::Empty => Some("null".into()),
-            Value::Text(text) => Some(quote(&String::from_utf8_lossy(text))),
-            Value::Integer(number) => Some(number.to_string()),
-            Value::Boolean(value) => Some(value.to_string()),
-            _ => None,
-        });
-        elements.collect::<Option<Vec<_>>>().is_some_and(|all| all.join(",") == inner)
     }
 
     fn equals(&self, value: Value) -> bool {
@@ -296,26 +281,4 @@ impl Attribute {
             Value::Array(_) | Value::Map(_) | Value::Bytes(_) => false,
         }
     }
-}
-
-/// Returns a text as a string of JSON.
-fn quote(text: &str) -> String {
-    let mut quoted = String::from('"');
-    for character in text.chars() {
-        match character {
-            '"' | '\\' => quoted.extend(['\\', character]),
-            '\u{8}' => quoted.push_str(r"\b"),
-            '\u{c}' => quoted.push_str(r"\f"),
-            '\n' => quoted.push_str(r"\n"),
-            '\r' => quoted.push_str(r"\r"),
-            '\t' => quoted.push_str(r"\t"),
-            '\0'..='\u{1f}' => {
-                let escape = format!("\\u{:04x}", u32::from(character));
-                quoted.push_str(&escape);
-            }
-            _ => quoted.push(character),
-        }
-    }
-    quoted.push('"');
-    quoted
 }

@@ -25,6 +25,7 @@
 extern crate alloc;
 
 pub mod amendments;
+mod array_text;
 pub mod batch;
 pub mod block;
 mod clocks;

@@ -3,9 +3,13 @@
 /// The bytes of a span. An SDK keeps 128 attributes, so each may have 8 KiB.
 pub const MAX_SPAN_BYTES: usize = 1 << 20;
 
-/// The bytes of a resource and a scope together. Each block repeats them, and they have about 1 KiB
-/// in Kubernetes.
-pub const MAX_ORIGIN_BYTES: usize = 64 << 10;
+/// The bytes of a resource and a scope together. They have about 1 KiB in Kubernetes, but Java's
+/// agent adds the command line, in which Linux allows a class path of 128 KiB. Each block repeats
+/// them, so they must leave it room for spans.
+pub const MAX_ORIGIN_BYTES: usize = 192 << 10;
+
+/// The bytes of a span with its resource and its scope.
+pub(crate) const MAX_SPAN_WITH_ORIGIN_BYTES: usize = MAX_SPAN_BYTES + (64 << 10);
 
 /// The bytes of the name of a service, which the index keeps in memory. A host name has 253.
 pub const MAX_SERVICE_BYTES: usize = 1024;
@@ -18,8 +22,9 @@ pub const MAX_DEPTH: usize = 64;
 /// takes about 0.1 ms.
 pub const BLOCK_BYTES: usize = 256 << 10;
 
-/// The uncompressed bytes of any block: it ends with the largest span of the largest origin.
-pub const MAX_BLOCK_BYTES: usize = BLOCK_BYTES + MAX_SPAN_BYTES + 2 * MAX_ORIGIN_BYTES;
+/// The uncompressed bytes of any block: it ends with the largest span and its origin, and has room
+/// for their framing. Readers take a larger block for damaged, so this is part of the format.
+pub const MAX_BLOCK_BYTES: usize = BLOCK_BYTES + MAX_SPAN_WITH_ORIGIN_BYTES + (64 << 10);
 
 /// The spans of one trace that a collector returns. Jaeger's page stalls at about 10,000.
 pub const MAX_TRACE_SPANS: usize = 200_000;

@@ -126,6 +126,11 @@ impl Mapping {
         self.latest.as_ref()?.failures.first().map(String::as_str)
     }
 
+    /// Returns why the map lacks spans of its range, if a limit has left some out.
+    pub fn shortfall(&self) -> Option<&'static str> {
+        self.is_cut.then_some(CUT)
+    }
+
     /// Returns the map, and the reasons why it may be incomplete.
     pub fn finish(self) -> (ServiceMap, Vec<String>) {
         let mut warnings = self.latest.unwrap_or_default().warnings(CUT);

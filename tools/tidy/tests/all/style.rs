@@ -52,9 +52,10 @@ const PURE: &[&str] = &[
     "systems/mesh/policy/",
 ];
 
-/// The one pure file with floating-point numbers. Redis defines scores as such numbers. The file
-/// uses only operations whose results IEEE 754 fixes, so they are the same on every machine.
-const FLOATS: &str = "systems/dynamo/types/src/commands/float.rs";
+/// The pure files with floating-point numbers, which Redis' scores and OTLP's values are. They use
+/// only operations whose results IEEE 754 fixes, so those are the same on every machine.
+const FLOATS: [&str; 2] =
+    ["systems/dynamo/types/src/commands/float.rs", "systems/tracing/core/src/array_text.rs"];
 
 /// Words that must not appear in any file.
 const BANNED: &[&str] =
@@ -122,9 +123,10 @@ fn pure_crates_use_nothing_impure() {
     let mut violations = Vec::new();
     for (file, text) in files(".rs") {
         let is_pure = is_pure(&file);
+        let has_floats = FLOATS.contains(&file.as_str());
         for (number, line) in text.lines().enumerate().filter(|_| is_pure) {
             let code = line.split("//").next().unwrap_or_default();
-            let mut banned = IMPURE.iter().filter(|word| file != FLOATS || **word != "f64");
+            let mut banned = IMPURE.iter().filter(|word| !has_floats || **word != "f64");
             if let Some(word) = banned.find(|word| has_word(code, word)) {
                 violations.push(format!("{file}:{} uses {word}", number + 1));
             }

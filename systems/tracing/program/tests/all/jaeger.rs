@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 
 use dapper::draft::{Draft, export};
+use dapper::limits::MAX_OUTLINES;
 use dapper::question::{Answer, Question};
 use serde_json::{Value, json};
 
@@ -181,7 +182,7 @@ fn what_a_viewer_shows_can_be_copied_into_a_request() {
         "traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": "get",
         "status": {"code": 2}, "attributes": [
           {"key": "etag", "value": {"arrayValue": {"values": [
-            {"stringValue": "W/\"a\""}, {"intValue": 1}, {},
+            {"stringValue": "W/\"a\""}, {"intValue": 1}, {}, {"doubleValue": 2.5e-9},
             {"stringValue": "\\ \b\f\n\r\t\u001b"}]}}},
           {"key": "none", "value": {}},
           {"key": "error", "value": {"boolValue": true}}]}]}]}]}"#;
@@ -259,6 +260,38 @@ fn the_api_v3_has_the_dependencies_in_a_range() {
     let call = json!({ "parent": "a", "child": "b", "callCount": "1" });
     assert_eq!(found, json!({ "dependencies": [call] }));
     get("startTime=yesterday").expect(400, "start_time");
+}
+
+#[test]
+fn a_resource_can_hold_the_longest_class_path_while_its_span_fits_a_block() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    for (trace, resource_kib, span_kib, refusal) in
+        [(1, 128, 950, None), (2, 128, 1_000, Some("1,088 KiB")), (3, 192, 0, Some("192 KiB"))]
+    {
+        let text =
+            |kib: usize| json!([{ "key": "k", "value": { "stringValue": "x".repeat(kib << 10) } }]);
+        let id = format!("{trace:032x}");
+        let span = json!({ "traceId": id, "spanId": id[16..], "attributes": text(span_kib) });
+        let resource = json!({ "attributes": text(resource_kib) });
+        let spans = json!({ "resource": resource, "scopeSpans": [{ "spans": [span] }] });
+        let export = json!({ "resourceSpans": [spans] }).to_string();
+        server.post(&[JSON], export.as_bytes()).expect(200, refusal.unwrap_or_default());
+        let status = server.get(&format!("/jaeger/api/traces/{trace}")).status;
+        assert_eq!(status, if refusal.is_some() { 404 } else { 200 });
+    }
+}
+
+#[test]
+fn dependencies_that_would_lack_spans_are_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    server.send(&[span(1, 1, 0, "a"), span(1, 2, 1, "rare")]);
+    let later = |id| Draft { times: (5_000_000, 5_000_001), ..span(2, id, 0, "busy") };
+    server.send(&Vec::from_iter((1..=MAX_OUTLINES as u64 + 10_000).map(later)));
+    let get = |query: &str| server.get(&format!("/jaeger/api/{query}"));
+    get("dependencies?endTs=1000&lookback=1000").expect(422, "Narrow the time range");
+    get("dependencies?endTs=1&lookback=1").expect(200, "rare");
 }
 
 #[test]

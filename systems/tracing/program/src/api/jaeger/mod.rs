@@ -169,6 +169,10 @@ impl Reader<'_> {
         if let Some(why) = mapping.failure() {
             return Err(Refusal::unavailable(why));
         }
+        if let Some(why) = mapping.shortfall() {
+            let why = format!("{why} Narrow the time range, or open /#map, which shows a part.");
+            return Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, why));
+        }
         let combine = move || {
             let (map, warnings) = mapping.finish();
             render(map, warnings)
