@@ -287,7 +287,7 @@ fn dependencies_that_would_lack_spans_are_refused() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
     server.send(&[span(1, 1, 0, "a"), span(1, 2, 1, "rare")]);
-    let later = |id| Draft { times: (5_000_000, 5_000_001), ..span(2, id, 0, "busy") };
+    let later = |id| Draft { id, times: (5_000_000, 5_000_001), ..span(2, 1, 0, "busy") };
     server.send(&Vec::from_iter((1..=MAX_OUTLINES as u64 + 10_000).map(later)));
     let get = |query: &str| server.get(&format!("/jaeger/api/{query}"));
     get("dependencies?endTs=1000&lookback=1000").expect(422, "Narrow the time range");
