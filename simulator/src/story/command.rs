@@ -26,7 +26,7 @@ pub(super) fn request(
     }
     let mut offered = subject.requests(node);
     offered.extend(drawn.iter().filter_map(|&(seed, count)| subject.request(seed, node, count)));
-    let what = "requests that the subject offers";
+    let what = "requests that the protocol offers";
     let named = || offered.iter().filter(|it| begins_with_words(&it.to_string(), text));
     match named().next() {
         Some(_) if text.is_empty() || named().any(|it| it.to_string() == text) => {

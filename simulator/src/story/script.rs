@@ -55,19 +55,19 @@ impl std::error::Error for StoryError {}
 /// Reads the first command of a story, so that the caller can choose the subject.
 ///
 /// # Errors
-/// Returns an error if the first command is not `nodes <subject> <count> [auto-flush]
+/// Returns an error if the first command is not `nodes <protocol> <count> [auto-flush]
 /// [<name>=<value> ...]`.
 pub fn header(text: &str) -> Result<StoryHeader, StoryError> {
     let commands = text.lines().enumerate().filter(|(_, line)| !is_comment(line));
     let (at, line) = commands.into_iter().next().ok_or_else(|| StoryError {
         line: 0,
-        what: "A story begins with `nodes <subject> <count>`.".to_string(),
+        what: "A story begins with `nodes <protocol> <count>`.".to_string(),
     })?;
     let words: Vec<&str> = line.split_whitespace().collect();
     let wrong = || StoryError {
         line: at + 1,
         what: format!(
-            "A story begins with `nodes <subject> <count> [auto-flush] [<name>=<value> ...]`, \
+            "A story begins with `nodes <protocol> <count> [auto-flush] [<name>=<value> ...]`, \
              not `{line}`."
         ),
     };

@@ -162,7 +162,7 @@ impl Credentials {
 
     /// Returns whether others need a certificate to connect to this node.
     pub fn requires_certificates(&self) -> bool {
-        self.source.requires_certificates
+        self.source.requires_certificates && !self.source.policy.allows_anonymous_callers
     }
 
     /// Returns the settings beside the files.
@@ -261,9 +261,10 @@ impl Source {
         let builder = match self.requires_certificates {
             true => {
                 let (trusted, allowed) = (Some(keys.of_callers.clone()), allowed_callers.clone());
-                let verifier = Verifier::new(trusted, revoked.clone(), allowed, algorithms);
-                builder
-                    .with_client_cert_verifier(Arc::new(verifier.with_pins(self.pins().cloned())))
+                let verifier = Verifier::new(trusted, revoked.clone(), allowed, algorithms)
+                    .with_pins(self.pins().cloned())
+                    .optional_if(self.policy.allows_anonymous_callers);
+                builder.with_client_cert_verifier(Arc::new(verifier))
             }
             false => builder.with_no_client_auth(),
         };

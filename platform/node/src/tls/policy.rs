@@ -44,6 +44,8 @@ pub struct TlsPolicy {
     pub revocation_list: Option<PathBuf>,
     /// The names of those who may connect to this node.
     pub allowed_callers: AllowedNames,
+    /// Whether a caller may show no certificate. One that it shows is still checked.
+    pub allows_anonymous_callers: bool,
     /// The names of those to whom this node may connect.
     pub allowed_servers: AllowedNames,
     /// Whether the common name of a client's certificate is ignored. Otherwise it names a user.

@@ -27,6 +27,8 @@ pub struct Verifier {
     subjects: Vec<DistinguishedName>,
     revoked: Revoked,
     allowed: AllowedNames,
+    /// Whether a caller may show no certificate.
+    is_optional: bool,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -38,7 +40,12 @@ impl Verifier {
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Verifier {
         let subjects = authorities.iter().flat_map(Authorities::subjects).collect();
-        Verifier { authorities, pins: None, subjects, revoked, allowed, algorithms }
+        let is_optional = false;
+        Verifier { authorities, pins: None, subjects, revoked, allowed, is_optional, algorithms }
+    }
+
+    pub fn optional_if(self, is_optional: bool) -> Verifier {
+        Verifier { is_optional, ..self }
     }
 
     pub fn with_pins(self, pins: Option<Pins>) -> Verifier {
@@ -92,6 +99,10 @@ impl Verifier {
 }
 
 impl ClientCertVerifier for Verifier {
+    fn client_auth_mandatory(&self) -> bool {
+        !self.is_optional
+    }
+
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &self.subjects
     }

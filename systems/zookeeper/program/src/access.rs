@@ -2,18 +2,13 @@
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use commands::failure::Failure;
 use commands::system::Logins;
 use net::tls::{Acceptor, FIRST_BYTE, TlsStream, client_certificate};
 use node::tls::{Certificate, Ciphers, Credentials, TlsFiles, TlsPolicy, TlsVersion};
-use rustls::RootCertStore;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{NoServerSessionStorage, ServerConfig, WebPkiClientVerifier};
 use tokio::net::TcpStream;
 use zookeeper::acl::Id;
 
@@ -119,6 +114,7 @@ impl Access {
         let newest = self.tls_versions.iter().max().unwrap_or(&TlsVersion::V1_3);
         let mut policy = TlsPolicy::default();
         policy.ciphers = Ciphers::select(*oldest, *newest, &self.cipher_suites)?;
+        policy.allows_anonymous_callers = self.optional_client_cert;
         let files = TlsFiles {
             certificate,
             key,
@@ -127,12 +123,7 @@ impl Access {
             is_self_signed: false,
         };
         let credentials = Credentials::load_with(files, policy).map_err(|why| why.to_string())?;
-        match self.trusted_ca_file.clone() {
-            Some(trusted) if self.optional_client_cert => {
-                Ok(Acceptor::new(move || with_optional_certificate(credentials.server(), &trusted)))
-            }
-            _ => Ok(Arc::new(credentials).acceptor()),
-        }
+        Ok(Arc::new(credentials).acceptor())
     }
 }
 
@@ -144,29 +135,4 @@ impl Accepted {
         let subject = own.map(|certificate| Id::X509(certificate.distinguished_name()));
         Ok(Accepted::Tls(Box::new(stream), subject))
     }
-}
-
-/// Returns a configuration that checks a client's certificate only if it shows one. While the
-/// authorities cannot be read, the strict one stays in force.
-fn with_optional_certificate(strict: Arc<ServerConfig>, trusted: &Path) -> Arc<ServerConfig> {
-    let provider = strict.crypto_provider().clone();
-    let verifier = || -> Option<Arc<dyn ClientCertVerifier>> {
-        let mut authorities = RootCertStore::empty();
-        authorities
-            .add_parsable_certificates(CertificateDer::pem_file_iter(trusted).ok()?.flatten());
-        let builder =
-            WebPkiClientVerifier::builder_with_provider(authorities.into(), provider.clone());
-        builder.allow_unauthenticated().build().ok()
-    };
-    let versions = Vec::from_iter(provider.cipher_suites.iter().map(|suite| suite.version()));
-    let builder = ServerConfig::builder_with_provider(provider.clone());
-    let Some((builder, verifier)) = builder.with_protocol_versions(&versions).ok().zip(verifier())
-    else {
-        return strict;
-    };
-    let builder = builder.with_client_cert_verifier(verifier);
-    let mut config = builder.with_cert_resolver(strict.cert_resolver.clone());
-    // A resumed session would skip the checks, even after the certificate has expired.
-    config.session_storage = Arc::new(NoServerSessionStorage {});
-    Arc::new(config)
 }

@@ -113,7 +113,7 @@ impl Database {
     fn lose_notifications(&self, until: Timestamp, refusal: Refusal) {
         let reason = error!(TERMINATED, "terminating connection because it may miss notifications")
             .with_detail(crate::store::refusal_error(refusal).message.clone())
-            .with_hint("Connect again, perhaps to another node, and repeat LISTEN.");
+            .with_hint("Connect again, perhaps to another node, and run LISTEN again.");
         self.listeners.lose(until, &reason);
     }
 }

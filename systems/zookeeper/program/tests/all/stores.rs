@@ -1,4 +1,5 @@
-//! Java's key stores. `keytool` and `openssl` have made the samples from `plain.pem`.
+//! Java's key stores. `keytool` and `openssl` have made the samples from `plain.pem`. Apart from
+//! them, `authority.pem` has signed `version-1.pem`, a certificate of X.509 v1.
 
 use std::fs;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! The settings of TLS for the AdminServer and between the servers.
+//! The settings of TLS for clients, for the AdminServer and between the servers.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -25,10 +25,9 @@ fn start(settings: &str) -> Site {
     site
 }
 
-fn connect(address: &str, has_certificate: bool) -> StreamOwned<ClientConnection, TcpStream> {
-    let file = path("plain.pem");
-    let own = has_certificate.then(|| (file.clone(), file.clone()));
-    let config = Credentials::for_client(Some(file), own, false).unwrap().client();
+fn connect(address: &str, identity: Option<&str>) -> StreamOwned<ClientConnection, TcpStream> {
+    let own = identity.map(|name| (path(name), path(name)));
+    let config = Credentials::for_client(Some(path("plain.pem")), own, false).unwrap().client();
     let connection = ClientConnection::new(config, "127.0.0.1".try_into().unwrap()).unwrap();
     StreamOwned::new(connection, TcpStream::connect(address).unwrap())
 }
@@ -43,8 +42,8 @@ fn is_served(mut stream: impl Read + Write) -> bool {
 fn the_admin_server_can_demand_https_and_a_certificate() {
     let site = start("admin.forceHttps=true\nadmin.needClientAuth=true");
     let address = site.address(1, 3);
-    assert!(is_served(connect(&address, true)));
-    assert!(!is_served(connect(&address, false)));
+    assert!(is_served(connect(&address, Some("plain.pem"))));
+    assert!(!is_served(connect(&address, None)));
     assert!(!is_served(TcpStream::connect(&address).unwrap()));
 }
 
@@ -52,7 +51,7 @@ fn the_admin_server_can_demand_https_and_a_certificate() {
 fn the_admin_server_can_serve_http_and_https_on_one_port() {
     let site = start("admin.portUnification=true");
     let address = site.address(1, 3);
-    assert!(is_served(connect(&address, false)));
+    assert!(is_served(connect(&address, None)));
     assert!(exchange(&address, REQUEST).contains("\"error\" : null"));
     assert!(site.ask(1, "mntr").contains("zk_insecure_admin_count\t1\n"));
 }
@@ -61,8 +60,29 @@ fn the_admin_server_can_serve_http_and_https_on_one_port() {
 fn the_peer_port_offers_only_the_listed_suite() {
     let site =
         start("sslQuorum=true\nssl.quorum.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
-    let StreamOwned { mut conn, mut sock } = connect(&site.address(1, 1), true);
+    let StreamOwned { mut conn, mut sock } = connect(&site.address(1, 1), Some("plain.pem"));
     conn.complete_io(&mut sock).unwrap();
     let suite = conn.negotiated_cipher_suite().unwrap().suite();
     assert_eq!(suite, CipherSuite::TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256);
+}
+
+#[test]
+fn a_wanted_certificate_may_be_missing_or_of_version_1_but_not_untrusted() {
+    let mut site = Site::new();
+    site.start_alone(&format!(
+        "secureClientPort={}\nssl.clientAuth=want\n\
+         ssl.keyStore.location={}\nssl.trustStore.location={}\n",
+        site.port(1) + 3,
+        path("plain.pem").display(),
+        path("authority.pem").display(),
+    ));
+    let is_answered = |identity| {
+        let mut stream = connect(&site.address(1, 3), identity);
+        let mut answer = Vec::new();
+        _ = stream.write_all(b"srvr").and_then(|()| stream.read_to_end(&mut answer));
+        String::from_utf8_lossy(&answer).contains("Mode: ")
+    };
+    assert!(is_answered(None));
+    assert!(is_answered(Some("version-1.pem")));
+    assert!(!is_answered(Some("plain.pem")));
 }
