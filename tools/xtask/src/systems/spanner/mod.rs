@@ -9,6 +9,7 @@ mod disk;
 mod postgres;
 mod queries;
 mod suite;
+mod tpch;
 
 use crate::system::System;
 
@@ -22,7 +23,14 @@ pub const SYSTEM: System = System {
     suite: Some(suite::run),
     peer_name: "postgres",
     peer: || postgres::program("postgres"),
-    benchmarks: &[bench::RATES, queries::QUERIES, bench::RANGES, disk::DISK, cores::CORES],
+    benchmarks: &[
+        bench::RATES,
+        queries::QUERIES,
+        tpch::TPCH,
+        bench::RANGES,
+        disk::DISK,
+        cores::CORES,
+    ],
     promises: &[],
     train: bench::train,
 };

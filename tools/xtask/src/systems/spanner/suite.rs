@@ -58,7 +58,7 @@ const PARTS: &[Part] = &[
     ("catalog", |ports, _| python("catalog.py", &ports)?.run()),
     ("isolation", |[own, peer], _| python("isolation.py", &[peer, own, own + 10, own + 20])?.run()),
     (APPLICATIONS, applications),
-    ("tpch", |ports, _| tpch(ports)),
+    ("tpch", |ports, _| tpch_script(ports)?.run()),
     ("regress", |ports, pattern| {
         python("regress.py", &ports)?.arg(regression_scripts()?).arg(pattern).run()
     }),
@@ -140,9 +140,11 @@ fn run_applications(words: &str, names: &[&str]) -> Result<()> {
     run.current_dir(root()).args(names).run()
 }
 
-fn tpch(ports: [u16; 2]) -> Result<()> {
-    let generator = install::python("tpchgen-cli", TPCHGEN)?;
-    python("tpch.py", &ports)?.arg(generator).run()
+/// Returns the command that compares TPC-H at these ports. A further argument sets the scale.
+pub fn tpch_script(ports: [u16; 2]) -> Result<Command> {
+    let mut script = python("tpch.py", &ports)?;
+    script.arg(install::python("tpchgen-cli", TPCHGEN)?);
+    Ok(script)
 }
 
 fn jdbc(ports: [u16; 2]) -> Result<()> {
