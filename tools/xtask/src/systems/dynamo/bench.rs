@@ -35,6 +35,10 @@ const MODE_POINTS: [(&str, &str); 7] = [
     ("GET of random keys, pipeline of 100", "-t get -c 1 -P 100 -r 100000"),
 ];
 
+/// The length of a pipeline. If a run ends within one, `redis-benchmark` counts too many responses,
+/// and can abort with "All clients disconnected".
+const PIPELINE: u64 = 100;
+
 /// The requests of a trial, whose rate decides how many take --seconds.
 const TRIAL_REQUESTS: u64 = 1_000;
 
@@ -181,6 +185,7 @@ fn modes(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<
                 let estimate = redis_benchmark(port, options, TRIAL_REQUESTS)?;
                 let requests =
                     (estimate.min(MAX_RATE) as u64 * round.size.seconds).max(TRIAL_REQUESTS);
+                let requests = requests.next_multiple_of(PIPELINE);
                 seconds_for_each += 1.0 / redis_benchmark(port, options, requests)?;
             }
             let rate = cluster.ports.len() as f64 / seconds_for_each;
