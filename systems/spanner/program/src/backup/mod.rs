@@ -31,8 +31,8 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_
 
 const EXAMPLES: &str = "\
 A backup is a read-only transaction: it has every commit that was acknowledged before it began, and
-it blocks nobody. `restore` checks the whole file first. It needs a new, empty cluster with any
-number of nodes, where all tables then appear at once. If it is interrupted, run it again.
+does not block clients. `restore` checks the whole file first. It needs a new, empty cluster with
+any number of nodes, where all tables then appear at once. If it is interrupted, run it again.
 
   synod backup monday.backup
   synod restore monday.backup --endpoints 10.0.0.1:5433";
