@@ -85,6 +85,12 @@ pub fn release_program(package: &str) -> Result<PathBuf> {
     Ok(target()?.join("release").join(package))
 }
 
+/// Returns the program of a package from the directory of `other`, or else builds it for release.
+pub fn beside_or_release(other: &Path, package: &str) -> Result<PathBuf> {
+    let beside = other.with_file_name(package);
+    if beside.is_file() { Ok(beside) } else { release_program(package) }
+}
+
 /// Parses an argument that names a program, by its path or on the PATH. Returns an absolute path.
 pub fn find_program(name: &str) -> Result<PathBuf> {
     if name.contains('/') {

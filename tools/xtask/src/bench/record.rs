@@ -117,6 +117,7 @@ fn machine() -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::measure::RELIABLE_ROUNDS;
     use crate::systems::SYSTEMS;
 
     #[test]
@@ -141,6 +142,25 @@ mod tests {
         assert_eq!(replace("    bench a put\n\nWhy.\n").unwrap(), "new\n\nWhy.\n");
         assert!(replace("    bench a put\n\n| 2 |\n").is_err());
         assert!(replace("    bench a get\n").is_err());
+    }
+
+    #[test]
+    fn every_table_of_the_pages_is_recorded_or_comes_from_the_simulator() {
+        let caption = regex_lite::Regex::new(r"^\*Medians of (\d+) rounds; `\w{8}` on ").unwrap();
+        for system in SYSTEMS {
+            let page = read(format!("docs/systems/{}/performance.md", system.name)).unwrap();
+            let theory = format!("    {} theory ", system.package);
+            for section in page.split("\n## ").filter(|it| !it.contains(&theory)) {
+                let paragraphs = Vec::from_iter(section.split("\n\n"));
+                for (at, table) in paragraphs.iter().enumerate() {
+                    if table.starts_with('|') {
+                        let rounds = caption.captures(paragraphs[at - 1]).expect(table);
+                        assert!(rounds[1].parse::<u32>().unwrap() >= RELIABLE_ROUNDS, "{table}");
+                        assert!(paragraphs[at - 2].starts_with("    cargo xtask bench"), "{table}");
+                    }
+                }
+            }
+        }
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! The store with etcd's API.
 
 mod clients;
-mod cluster;
-mod load;
+pub(super) mod cluster;
+mod engines;
+pub(super) mod load;
 mod operations;
 mod rates;
 mod suite;
@@ -23,6 +24,7 @@ pub const SYSTEM: System = System {
     benchmarks: &[
         rates::RATES,
         rates::GROWTH,
+        engines::ENGINES,
         operations::MILLION,
         operations::CHECKPOINT,
         operations::OVERWRITES,

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use super::collector::{Collector, get};
+use super::collector::{ACCEPTED_SPANS, Collector, count};
 use super::jaeger::Jaeger;
 use crate::measure::{Benchmark, Round, Samples, counted};
 use crate::process::{Background, Run, command};
@@ -67,8 +67,7 @@ fn intake(round: &Round, samples: &mut Samples) -> Result<()> {
         for contender in &round.contenders {
             if !contender.is_peer {
                 let mut it = Collector::start(&contender.program)?;
-                let counter = "synod_tracing_accepted_spans";
-                measure(contender.name, &mut it.process, it.port, "export", counter)?;
+                measure(contender.name, &mut it.process, it.port, "export", ACCEPTED_SPANS)?;
                 continue;
             }
             for (name, storage) in [(contender.name, "badger"), ("in memory", "memory")] {
@@ -95,7 +94,7 @@ fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
                 let mut generator =
                     load(round.generator, port, "--clients=2 --seconds=3600").start()?;
                 generator.wait_for(Duration::from_secs(3_600), || {
-                    let stored = count(port, "synod_tracing_accepted_spans")?;
+                    let stored = count(port, ACCEPTED_SPANS)?;
                     ensure!(
                         stored >= (spans / u64::from(nodes)) as f64,
                         "too few spans are stored"
@@ -123,13 +122,6 @@ fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
 
 fn load(generator: &Path, port: u16, flags: &str) -> std::process::Command {
     command(generator, &format!("bench --endpoint=127.0.0.1:{port} {flags}"))
-}
-
-/// Returns the sum of a counter over its labels, without those that count errors.
-fn count(port: u16, counter: &str) -> Result<f64> {
-    let metrics = get(port, "/metrics")?;
-    let lines = metrics.lines().filter(|it| it.starts_with(counter) && !it.contains("\"err\""));
-    lines.map(|line| Ok(line.rsplit(' ').next().unwrap_or_default().parse::<f64>()?)).sum()
 }
 
 fn peak_mib(process: &Background) -> Result<f64> {

@@ -15,6 +15,9 @@ use crate::process::{Background, Run, command};
 /// The time that a server has to start, and to respond.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
+/// The counter of the spans that a collector has stored.
+pub const ACCEPTED_SPANS: &str = "synod_tracing_accepted_spans";
+
 /// Running collectors. Dropping them stops them.
 pub struct Collector {
     /// The first port on 127.0.0.1. It and the next one take OTLP.
@@ -42,6 +45,13 @@ impl Collector {
     pub fn get(&self, path: &str) -> Result<Value> {
         Ok(serde_json::from_str(&get(self.port + 1, path)?)?)
     }
+}
+
+/// Returns the sum of a counter over its labels, without those that count errors.
+pub fn count(port: u16, counter: &str) -> Result<f64> {
+    let metrics = get(port, "/metrics")?;
+    let lines = metrics.lines().filter(|it| it.starts_with(counter) && !it.contains("\"err\""));
+    lines.map(|line| Ok(line.rsplit(' ').next().unwrap_or_default().parse::<f64>()?)).sum()
 }
 
 /// Returns the body at a path of a port on 127.0.0.1. Fails unless the status is 200.

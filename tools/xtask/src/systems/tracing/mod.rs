@@ -3,6 +3,7 @@
 mod bench;
 mod checks;
 mod collector;
+mod cost;
 mod jaeger;
 mod systems;
 
@@ -18,7 +19,7 @@ pub const SYSTEM: System = System {
     suite: Some(systems::send_to_jaeger),
     peer_name: "jaeger",
     peer: jaeger::install,
-    benchmarks: &[bench::INTAKE, bench::GROWTH],
+    benchmarks: &[bench::INTAKE, bench::GROWTH, cost::COST],
     promises: &[],
     train: bench::train,
 };
