@@ -185,6 +185,8 @@ impl Registry {
     }
 
     /// Replaces the instances that files define.
+    /// Those that stay keep the checks that clients have added, and their tags if clients may
+    /// override them.
     pub fn load(&mut self, mut files: Vec<Instance>, out: &mut Out<Agent>) {
         self.has_news = true;
         // This instance has the revisions of the node, which must not go back. So it stays, empty.
@@ -303,6 +305,8 @@ impl Registry {
         out.indicate(Output::Warning(text));
     }
 
+    /// Adds or replaces an instance. A check that is registered again keeps its status, unless both
+    /// its target and the instance's address or port have changed.
     fn register(
         &mut self,
         mut instance: Instance,

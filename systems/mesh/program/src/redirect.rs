@@ -12,6 +12,7 @@ pub fn is_redirect(status: StatusCode) -> bool {
 }
 
 /// Turns a request into the one that a redirect asks for.
+/// `Authorization`, `Cookie` and `Host` go to no other scheme, host or port.
 pub fn follow(
     request: &mut Request<String>,
     status: StatusCode,

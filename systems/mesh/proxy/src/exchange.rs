@@ -248,6 +248,8 @@ impl Exchange<'_> {
     }
 
     /// Returns whether a response may have trailers, which only chunks can carry in HTTP/1.1.
+    /// If it was too large or too slow to be held until its end, only the headers can tell. Without
+    /// a hint there, it keeps its length and loses any trailers.
     fn needs_chunks(&self, head: &Parts, download: &Download) -> bool {
         let is_expected = head.headers.contains_key(TRAILER)
             || self.head.headers.contains_key(TE)

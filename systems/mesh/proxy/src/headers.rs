@@ -2,6 +2,11 @@
 //!
 //! Each side has its own framing. The proxy reads a message with that of one side and writes it
 //! with that of the other, so the two ends cannot disagree about where it ends.
+//!
+//! The proxy or its HTTP libraries refuse some malformed messages that HAProxy passes: control
+//! characters in a field, a list in a request's `Content-Length`, chunks without CR, a target with
+//! a user or without a leading slash, a version above 1.1, an invalid `:authority`, and several
+//! spaces in a status line.
 
 use hyper::header::{
     CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, EXPECT, Entry, HOST, HeaderName, HeaderValue,
@@ -50,6 +55,7 @@ pub struct Head {
     /// Whether it asks for another protocol, by `Upgrade` or CONNECT.
     pub is_upgrade: bool,
     /// Whether its body waits for the instance's 100 (Continue).
+    /// For an instance of HTTP/2, the proxy answers the expectation itself.
     pub awaits_continue: bool,
     /// The beginning of the request line, if `uri` cannot hold the client's target.
     line: Option<Replacement>,

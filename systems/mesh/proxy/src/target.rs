@@ -7,6 +7,9 @@
 //!
 //! On the way, it turns the tabs of a request line and the folds of a field into spaces (RFC 9112,
 //! 3 and 5.2). A fold that two reads divide stays as it is, and `hyper` refuses it.
+//!
+//! In HTTP/2, a target cannot have `<` or `>`, a backtick in its path, or `"` in its query. The
+//! proxy percent-encodes them for an instance, and refuses them from a client.
 
 use std::collections::VecDeque;
 

@@ -129,6 +129,7 @@ impl Upload {
     ///
     /// With `wanted`, the body waits for the instance's 100 (Continue). The first read then
     /// sends the client its own, so a refused upload is never transmitted (RFC 9110, 10.1.1).
+    /// curl 7.88 and Java 17 mishandle such a refusal over HTTP/2, with or without a proxy.
     pub fn attach(&self, request: &mut Request<RequestBody>, wanted: Option<Arc<Notify>>) -> bool {
         let mut state = lock(&self.state);
         state.reader += 1;

@@ -44,6 +44,7 @@ pub fn of(trace: &Trace) -> Vec<Vec<(u64, u64)>> {
 /// Returns whether a parent that ends at this time may have waited for a child. A server often ends
 /// its span just after it has responded. Another child that outlasts its parent by more than a
 /// tenth of its time was not awaited, as a replica outside the quorum is not.
+/// A consumer span is never awaited.
 fn is_awaited(child: &Node, end: u64) -> bool {
     let excess = child.end().saturating_sub(end);
     match child.span.kind {

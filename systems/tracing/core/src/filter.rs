@@ -2,6 +2,9 @@
 //!
 //! Formats other than OTLP carry the status, the kind and the scope of a span as tags. People
 //! search for those, so these fields also match under the names of their tags.
+//! They are `error`, `otel.status_code`, `otel.status_description`, `span.kind`, `w3c.tracestate`,
+//! `event` for the name of an event, and `otel.scope.name` and `otel.scope.version`, also with
+//! `library` for `scope`.
 //!
 //! All conditions apply to the joined span, of which no collector may have all parts. So a
 //! collector *nominates* each report that matches alone, and each that may match once it is joined.

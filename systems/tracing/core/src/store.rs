@@ -37,6 +37,8 @@ pub struct Store {
     /// The bytes of a torn commit that recovery has discarded.
     pub discarded: u64,
     /// The same bytes if they may have been acknowledged, and damaged later.
+    /// That is so if the first bad block has its full length, or an intact one follows it. Reads
+    /// then warn until the next restart.
     pub suspect: u64,
 }
 

@@ -208,6 +208,7 @@ impl<'a> Trace<'a> {
     }
 
     /// Moves the spans of hosts whose clocks differ. Returns whether any has moved.
+    /// Resources with the same `host.id`, or else `host.name`, share a clock.
     fn adjust_clocks(&mut self) -> bool {
         let mut hosts = BTreeMap::new();
         let clocks = Vec::from_iter(self.resources.iter().enumerate().map(|(at, origin)| {

@@ -23,6 +23,7 @@ use crate::units::duration;
 
 /// The events and the links of a span that its JSON has. An SDK keeps 128 of each, and an empty one
 /// takes 300 times its size while it is drawn.
+/// Further ones count in the span's `dropped`.
 pub(super) const MAX_EVENTS: usize = 10_000;
 
 impl Reader<'_> {

@@ -1,4 +1,7 @@
 //! Translates the spans of Zipkin's API v2, in JSON or protobuf, to an export of OTLP.
+//!
+//! The tag `error` becomes the status, annotations become events, and the remote service becomes
+//! `peer.service`.
 
 mod json;
 mod protobuf;
