@@ -12,6 +12,9 @@
 //! | sorted set | a member | the same; the latest score shows |
 //! | list | a position | both insertions stay, in the order of their positions |
 //!
+//! If concurrent writes give a key several types, the first in this table wins, unless it was
+//! created by nodes that lacked the key's history.
+//!
 //! Invariants: a merge is commutative, associative and idempotent. No input makes this crate panic.
 #![no_std]
 extern crate alloc;

@@ -68,6 +68,9 @@ impl Caller {
     /// outside, so a long procedure asks between its steps, and then returns
     /// [`Refusal::SystemError`](crate::Refusal::SystemError). Under [`tasks`](crate::tasks) it is
     /// never true.
+    ///
+    /// A call is an orphan when its timeout has passed, when its session makes the next call, 1 s
+    /// after its connection has closed, or 3 s after its last datagram (30 s without a session).
     pub fn is_orphan(&self) -> bool {
         self.is_orphan.as_ref().is_some_and(|is_orphan| is_orphan())
     }

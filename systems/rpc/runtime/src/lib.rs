@@ -5,6 +5,16 @@
 //!
 //! Invariants: this crate parses only its own copy of shared memory, and its unsafe code is in one
 //! file.
+//!
+//! # Rare limits
+//!
+//! - Values nest at most 100 deep, where a linked list counts once. Deeper ones get `GARBAGE_ARGS`.
+//! - A server keeps 65,536 sessions with 64 MiB of replies, and another 64 MiB for calls without a
+//!   session. [`Server::with_limits`] changes that. It refuses the calls of an evicted session.
+//! - A server closes a connection that is silent for 6 minutes, or sends an oversized message. An
+//!   oversized result becomes a system error.
+//! - A server that listens for UDP on all interfaces replies from the address that routing chooses.
+//!   Clients that expect another need TCP.
 
 // The stubs of the binder name this crate as those of any other program do.
 extern crate self as rpc_runtime;

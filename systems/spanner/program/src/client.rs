@@ -1,5 +1,7 @@
 //! The client of `bench` and `chaos`. It runs transactions on a few registers, each a row in a
 //! range of its own. Their history is linearizable if and only if it is strictly serializable.
+//!
+//! It cannot use TLS.
 
 use std::io;
 use std::net::SocketAddr;

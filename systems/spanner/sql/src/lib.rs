@@ -40,6 +40,21 @@
 //! - Records whose fields differ in number or type can be sorted and grouped. Integers compare by
 //!   value, and so do `text`, `varchar` and `name`. Other types of one category, such as `integer`
 //!   and `numeric`, fail with `42804`, and all others are unequal.
+//! - A unique key is checked for a whole statement, so `UPDATE t SET id = id + 1` succeeds. A
+//!   constraint that a later cascade of the same statement repairs is not violated.
+//! - An error in a constant, such as `1 / 0`, is raised only when a row needs its value.
+//! - `COPY` skips a byte-order mark in CSV, and accepts mixed line ends.
+//!
+//! # Rare limits
+//!
+//! - A plan, with its views, is at most 2,000 deep. One `WITH` has at most 500 queries.
+//! - A line of `COPY` has at most 16 MiB.
+//! - JSON nests at most 1,000 deep, and a `jsonpath` has at most 1,000 operators and steps.
+//! - A regular expression with a back reference, lookaround, or both groups and alternatives takes
+//!   at most 2^26 steps.
+//! - The body of a routine has at most 512 KiB, and calls nest about 500 deep.
+//! - A session has at most 256 custom settings. Its large prepared statements, portals and
+//!   savepoints count towards `--max-work-bytes`.
 mod account;
 mod activity;
 mod bind;

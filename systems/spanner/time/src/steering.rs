@@ -1,4 +1,7 @@
 //! How a node sets its clock, slews it, and raises its ceiling.
+//!
+//! The time follows a majority's time of day. It jumps forward if that is over a second ahead, and
+//! never goes back. A cluster of two follows the clock that is ahead.
 
 use alloc::vec::Vec;
 use core::time::Duration;

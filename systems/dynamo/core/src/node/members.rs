@@ -3,6 +3,11 @@
 //! Heartbeats carry a hash of the roster, and nodes that differ exchange theirs. The φ accrual
 //! detector tells this node whom it can reach, which decides where requests go. SWIM tells whether
 //! anybody can reach a node, which decides whether that may be removed without a handover.
+//!
+//! With fewer than N members, each key is on all of them, and R and W count at most that many. A
+//! new primary counts for strict quorums only when it has heard from every member, and a node that
+//! leaves waits for all primaries of its keys. Hints never expire, and take at most a quarter of
+//! `--max-data-bytes`.
 
 use alloc::collections::BTreeSet;
 use alloc::format;

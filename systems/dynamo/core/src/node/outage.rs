@@ -10,6 +10,9 @@
 //!
 //! While a member is down, a counter takes a few hundred bytes more, and about 150 for each fault
 //! that its coordinator notices.
+//!
+//! Tombstones then take about 400 bytes for each key, and 75 for each member of a collection. So
+//! one write can remove at most about 400,000 members, unless it deletes the key.
 
 use bytes::Bytes;
 use dynamo_types::{Edit, Field, Kind, Object, Version, commands};

@@ -6,6 +6,10 @@
 //! An update has only the change of a key, and recovery reads no file. So a clean key becomes dirty
 //! through a record with its whole state. A restart then costs as much as the dirty keys, and a
 //! damaged block cannot stop it.
+//!
+//! A row is read and written as a whole. Some metadata is never collected: a version vector entry
+//! for each past coordinator, the markers of retried and abandoned writes, and tombstones that
+//! depend on a lost disk.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

@@ -20,6 +20,16 @@
 //!   the keys of which the node is a primary.
 //! - `CONFIG SET` changes `slowlog-*`, `latency-tracking*` and `acllog-max-len`, and accepts the
 //!   current value of any setting.
+//! - Those changes hold for one node, until it restarts. Reported durations include replication.
+//! - `RESTORE` takes the payloads of both modes, and those of Redis up to 7.4, except modules and
+//!   fields that expire.
+//! - `INCRBYFLOAT` and `HINCRBYFLOAT` add decimally, and beyond 10^21 or 17 places as doubles.
+//! - `RENAME`, `RENAMENX`, `MOVE` and `SMOVE` get `OOM` while the memory is full. For eviction, a
+//!   renamed key counts as new.
+//! - Only the blocked clients at a pusher's own node are sure to be served before its next command.
+//! - Without a leader, `WAIT` returns the connection's lowest W, less one.
+//! - `SCRIPT KILL` only waits, and `redis.set_repl` has no effect: replicas must stay equal.
+//! - `EXEC` aborts if a permission was revoked.
 //!
 //! # Rare limits
 //!
@@ -28,6 +38,16 @@
 //! - One command reads at most 256 MiB again from keys that it names several times.
 //! - The product of the lengths in `LCS` is at most 2^24.
 //! - The name of a consumer or of its group has at most 1 KiB.
+//! - A command has at most 16 KiB before `AUTH`. Each word counts 32 extra bytes towards the size
+//!   of a command, and each element up to 80 towards that of a collection.
+//! - Without a leader, a command reads at most 256 MiB from several keys.
+//! - Once a consistent transaction or script has added 1 GiB, its further additions get `TOOLARGE`.
+//! - A blocking command waits for at most 1,024 keys.
+//! - A node's channels and patterns have at most 16 MiB, and so have a connection's watched keys.
+//! - A script has at most 1 MiB. `SCRIPT LOAD` keeps 10,000 or 32 MiB, and `EVAL` 500 or 8 MiB.
+//! - A subscriber is disconnected when 32 MiB wait for it. A consistent node also disconnects it
+//!   after a snapshot transfer or 10 s without the leader, and a leaderless node when it loses or
+//!   finds a member, or a message between nodes is lost.
 
 mod access;
 mod acl;

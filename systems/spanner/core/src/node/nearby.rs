@@ -2,6 +2,8 @@
 //!
 //! A gateway sends such a read only once, and repeats it at the leader. A follower that cannot
 //! serve it answers with no pages, which also sends the gateway to the leader.
+//!
+//! That happens if the range has been neither read nor written for as long as the read is stale.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;

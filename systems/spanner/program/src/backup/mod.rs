@@ -1,4 +1,6 @@
 //! `backup` and `restore`: the whole database as of one timestamp, in one file.
+//!
+//! A cluster creates no tables while a restore into it is incomplete.
 
 pub mod format;
 pub mod slices;

@@ -6,6 +6,9 @@
 //! may insert into a table may call `nextval` for its identity columns. The owner of a schema
 //! cannot drop the objects of others in it, except with the schema. A session that has taken a role
 //! with `SET ROLE` loses its rights if that role is renamed.
+//!
+//! There are no policies, so `ENABLE ROW LEVEL SECURITY` reserves a table for its owner and for
+//! roles with `BYPASSRLS`. Any other role fails with `0A000`, where PostgreSQL shows it no rows.
 
 use std::collections::BTreeSet;
 

@@ -56,6 +56,7 @@
 //! - A polymorphic function takes a domain beside its base type as that base type.
 //! - `pg_proc` has no built-in function except `lower`, and `pg_trigger` has no triggers of foreign
 //!   keys.
+//! - `WHEN OTHERS` does not catch the 0A000 of an unsupported feature.
 
 mod activation;
 mod assign;

@@ -6,6 +6,8 @@
 //!
 //! A definition may lose the lock of the catalog without notice. So each batch locks a *marker*
 //! within the table's fence, and the definition locks and removes that before it commits.
+//!
+//! The data of a failed definition stays until the table gets its next index or column.
 
 use bytes::Bytes;
 use spanner_keys::{Lock, Refusal};

@@ -8,6 +8,9 @@
 //!
 //! A session that holds values under `CACHE` returns those without waiting for a restart. As in
 //! PostgreSQL, `setval` drops only the values of its own session.
+//!
+//! Every schema change drops the cached values. A rollback does not undo `setval`, so a statement
+//! that has called it is never retried.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

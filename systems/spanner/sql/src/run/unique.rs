@@ -4,6 +4,10 @@
 //! entries with some values. It first locks the key that consists of those values alone, which
 //! never has a value. So of two transactions that add the same values, the second to check sees
 //! the commit of the first.
+//!
+//! A deferrable primary key is thus a secondary index, and a read by it costs one more request.
+//! Unlike in PostgreSQL, these constraints also hold under `DISABLE TRIGGER ALL` and
+//! `session_replication_role = replica`.
 
 use std::collections::BTreeSet;
 

@@ -13,6 +13,10 @@
 //! A reader could lose that race for ever. So the transaction after a conflict locks its reads at
 //! once, with the age of the loser. It returns to a snapshot unless it soon writes.
 //!
+//! A transaction that may still write also locks its reads if it uses an object that is newer than
+//! its snapshot. In both cases a reader releases the locks after a second, or when the statement
+//! that is then running ends.
+//!
 //! Earlier versions run every transaction as a serializable one, and take no locks that the weaker
 //! levels could rely on. So all transactions are serializable until the last node is upgraded.
 

@@ -3,6 +3,8 @@
 //! A *run* has all versions that the buffer's memory had at one moment, by their keys, and for each
 //! key from the latest. It never changes. Writes are numbered, so a rollback only lowers the number
 //! from which the versions of a run no longer count. All runs of a buffer share one file.
+//!
+//! About 2 bytes for each key stay in memory.
 
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;

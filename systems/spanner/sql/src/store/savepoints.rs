@@ -22,6 +22,8 @@
 //!   fails with `40001`.
 //! - After a rollback of more than 64 KiB of reads, a serializable transaction also fails if a row
 //!   between those has changed.
+//! - After `40P01`, no savepoint saves a serializable transaction, or one at `REPEATABLE READ` that
+//!   has changed the schema.
 
 use std::task::{Context, Waker};
 use std::time::Duration;

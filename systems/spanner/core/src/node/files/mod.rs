@@ -21,6 +21,9 @@
 //!   used only once.
 //! - The applied entries of the ranges' logs get about 1/4. Beyond that they are discarded early,
 //!   and a replica that lags gets the whole range.
+//!
+//! Indexes and Bloom filters take about 2 bytes for each short row. Reads slow down once they
+//! outgrow the cache.
 
 mod flushing;
 mod garbage;

@@ -11,6 +11,9 @@
 //! numbers them first, and sorts its results by those numbers. So a step returns the same rows in
 //! the same order, whatever its memory is.
 //!
+//! A statement spills above half of `--max-statement-bytes` or an explicit `work_mem`, or once its
+//! node passes three quarters of `--max-work-bytes`. `EXPLAIN ANALYZE` shows the files.
+//!
 //! # Limits
 //!
 //! These stay in memory:
