@@ -29,7 +29,8 @@ pub struct Options {
     pub forces_new_cluster: bool,
     /// The token that this node proves to its peers, and demands of them.
     pub peer_access: Access,
-    /// The number of members that may be learners, if it is limited.
+    /// The number of members that may be learners, if it is limited. It applies only when this
+    /// node adds a learner.
     pub max_learners: Option<usize>,
     /// The cost of the hashes of new passwords, from 4 to 31.
     pub bcrypt_cost: u32,

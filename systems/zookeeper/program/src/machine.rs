@@ -11,6 +11,9 @@ pub fn host_name() -> String {
 }
 
 /// Returns whether this machine certainly lacks an address.
+///
+/// With Linux's `ip_nonlocal_bind`, every address looks local. A standalone server then needs
+/// `--open-peer-port` for other machines too.
 pub fn is_remote(mut address: SocketAddr) -> bool {
     address.set_port(0);
     UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)

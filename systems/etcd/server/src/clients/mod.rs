@@ -43,6 +43,9 @@
 //! - In etcd, an empty range is sometimes denied although its first key is permitted. Here, the
 //!   permission for its first key decides.
 //! - In etcd, a JWT can have a negative `ttl`. Here, the node does not start.
+//! - In etcd, a watcher gets a long history in one response, which can exceed the client's limit.
+//!   Here, it gets responses of about 1 MiB, and the events of a revision stay together.
+//! - In etcd, a member can be added only while all others are connected. Here, they need not be.
 
 mod auth;
 mod monitoring;

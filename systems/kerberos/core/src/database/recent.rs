@@ -6,7 +6,8 @@
 //! command brings one back.
 //!
 //! One node cannot tell that a proof is too old for the others, because its own clock may be fast.
-//! A cache that nodes share therefore forgets nothing until it is full.
+//! A cache that nodes share therefore forgets nothing until it is full. The clients of a node
+//! that is nine minutes ahead need 1,850 logins a second to fill it with proofs of the future.
 
 pub use gss::ticket::MAX_SKEW;
 use model::Named;

@@ -3,6 +3,9 @@
 //! A latency is the age of a write: the time of day now, less that at which the node of its client
 //! has read it. As in ZooKeeper, it includes the difference between the two clocks. Only the last
 //! write of each record of the log is a sample, so a batch costs no more than a single write.
+//!
+//! Counts and sizes are those of log entries, and the pipelined writes of a client share one entry.
+//! `of_meter` in `metrics.rs` gives each reading its name in ZooKeeper.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;

@@ -4,6 +4,8 @@
 //!
 //! - Request headers have at most 16 KiB over HTTP/2, and 64 KiB over HTTP/1.1. Larger ones get the
 //!   status 431.
+//! - A message has at most `--max-request-bytes` plus 512 KiB, also after gzip, and twice as much
+//!   as JSON. A larger one gets `received message larger than max`.
 //! - Half-sent requests above 4 KiB take at most 64 MiB a connection, and 192 MiB a node. Further
 //!   ones get `too many requests`.
 //! - A request must arrive within 60 s, or it gets `DeadlineExceeded` or loses its connection.
