@@ -170,6 +170,7 @@ impl Acl {
     }
 
     /// Adds the required default entries and the masks after a change, and checks the result.
+    /// A default ACL with only a mask is completed too, whereas HDFS drops it.
     fn complete(&self, mut entries: Vec<Entry>, changed: &[Entry]) -> Result<Acl> {
         if entries.iter().any(|entry| entry.is_default) {
             for class in REQUIRED {

@@ -2,6 +2,7 @@
 //!
 //! Each name of a shared file is a link with a number and a parent of its own. Renames, deletions
 //! and snapshots treat a link as they treat any inode. The file is freed with its last link.
+//! Links within one snapshot or clone stay one file. Those in a deleted tree count until its purge.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use gfs_names::FileId;
 
 /// The number of readers that are followed at once. With their windows they hold 80 blocks.
+/// With blocks of 1 MiB, a gateway therefore reads at most 80 MiB ahead.
 const MAX_STREAMS: usize = 16;
 
 /// The number of blocks ahead of a reader. A reader of GFS has as many pieces in flight.

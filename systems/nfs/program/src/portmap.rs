@@ -1,7 +1,8 @@
 //! Makes a gateway known at port 111, for clients that cannot be given its port.
 //!
 //! The gateway answers there itself. If another port mapper has that port, it registers with that
-//! one. It tries both every second, so it takes the place of a gateway that has ended.
+//! one. It tries both every second, so it takes the place of a gateway that has ended. Of several
+//! gateways on one machine, one is registered at a time.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream};

@@ -49,7 +49,7 @@ const HEADER: usize = 64;
 const CHECKSUM: usize = 4;
 
 /// The largest map of holes in bytes. With it, the header fills a sector of 512 bytes. It covers
-/// 224 MiB in blocks of 64 KiB.
+/// 224 MiB in blocks of 64 KiB. A later gap takes disk space, as does one from before format 3.
 pub const MAX_HOLE_MAP: usize = 512 - HEADER;
 
 /// How replicas are written.

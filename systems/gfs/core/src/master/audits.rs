@@ -106,7 +106,9 @@ impl Master {
         self.audits.begin(id, Goal::Trim, &kept, cx);
     }
 
-    /// Verifies the replicas of a chunk if all of them count as damaged.
+    /// Verifies the replicas of a chunk if all of them count as damaged. Those that pass are used
+    /// again. If none passes, it retries after a pause. Without a majority of equal quarantined
+    /// replicas, it first waits up to the repair delay for absent chunkservers.
     pub(super) fn salvage(&mut self, id: ChunkId, cx: &mut Context<'_>) {
         let holders = self.holders(id, cx);
         if !holders.sound.is_empty() || !holders.silent.is_empty() || holders.damaged.is_empty() {

@@ -1,6 +1,7 @@
 //! `/jmx`, at which scripts and exporters ask a NameNode for its state.
 //!
-//! Every node serves every request, so each calls itself active while it reaches the master.
+//! Every node serves every request, so each calls itself active while it reaches the master. The
+//! page needs a login.
 
 use gfs::ServerStatus;
 use serde_json::{Map, Value, json};

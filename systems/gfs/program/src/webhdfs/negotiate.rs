@@ -3,6 +3,8 @@
 //! A ticket's authenticator is good for one request, and clients do not log in again for the second
 //! step of a transfer. The redirect therefore carries a *pass*, where HDFS puts a delegation token.
 //! A pass has a *scope*: it is good only for the second step of one operation on one path.
+//!
+//! Each node has its own replay cache, and refuses authenticators from before its start.
 
 use std::path::Path;
 use std::time::{Duration, Instant};

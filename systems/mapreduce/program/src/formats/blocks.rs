@@ -1,7 +1,8 @@
 //! Hadoop's container for Snappy and LZ4, which compress only single blocks.
 //!
 //! A block is its plain length, and then compressed chunks that add up to that, each after its own
-//! length. All lengths have four bytes, the highest first.
+//! length. All lengths have four bytes, the highest first. The commands `snzip` and `lz4` use other
+//! containers by default.
 
 use std::io::{self, BufRead, Read, Write};
 
