@@ -3,6 +3,9 @@
 //! The sender needs only the receiver's [`Summary`]. It sends in the order of its log, so every
 //! prefix of a transfer leaves the receiver consistent, and an interrupted one resumes from the
 //! receiver's next summary. A batch may be lost, repeated, delayed or carried on a disk.
+//!
+//! In the paper, a full transfer rolls the sender back to its omitted vector. Here it sends the
+//! committed database, whose vector becomes the receiver's omitted vector.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;

@@ -7,6 +7,9 @@
 //! A primary that resigns makes no further commit, so its successor has them all. One that is lost
 //! may have made commits that its successor lacks. These are *revoked*: a replica that has them
 //! takes the successor's committed database, and keeps their writes as tentative ones.
+//!
+//! A former primary keeps its entry in all version vectors, as does a replica that is lost before
+//! it retires.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;

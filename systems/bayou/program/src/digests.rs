@@ -7,6 +7,7 @@ use crate::error::Result;
 use crate::sql::connection::own;
 
 /// The digests that are kept: ten times the writes of a served log. Each takes about 16 bytes.
+/// Commits that a log before format 5 has truncated have none, and cannot be compared.
 const KEPT: i64 = 1_000_000;
 
 /// A commit number, and the digest of its write.

@@ -43,7 +43,8 @@
 //!
 //! A restore prepares each table as `ID.restoring-NUMBER`, and one write to METADATA renames them
 //! all (`synod.bigtable.v1.Tables/RenameTables`). It lifts the limit of a row by a first mutation
-//! that deletes from the column `\0synod/restore`.
+//! that deletes from the column `\0synod/restore`. A killed restore leaves such a table behind, and
+//! the next restore of the same table deletes it.
 //!
 //! # Compactions
 //!

@@ -3,6 +3,9 @@
 //! A cell holds the protobuf message of Google's library ZetaSketch, with its hash and its default
 //! precisions. Clients read the estimate with that library. The union of sketches has the same
 //! bytes in any order and grouping, so a compaction may unite any inputs of a cell.
+//!
+//! A sketch has at most about 32 KiB. Other precisions are refused; Google does not say which ones
+//! its service uses.
 
 use alloc::vec;
 use alloc::vec::Vec;

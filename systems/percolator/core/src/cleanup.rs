@@ -6,7 +6,9 @@
 //!
 //! If the primary's table is deleted or replaced, the remaining cells decide: the transaction has
 //! committed if one of them has. A replaced primary has neither a trace of the transaction nor the
-//! mark of a later collection.
+//! mark of a later collection. A lock in a restored table is resolved by the cell that it names as
+//! its primary, even if that cell now belongs to another database's transaction with the same start
+//! timestamp.
 
 use alloc::boxed::Box;
 use alloc::format;

@@ -6,6 +6,8 @@
 //!
 //! Every change of a row writes `canonical`, even if that stays the same. Two changes then
 //! conflict. Otherwise write skew could let one choose a document that the other one removes.
+//!
+//! A column's name has at most 2,048 bytes, so the observer fails for a URL of more than 2,044.
 
 use bytes::Bytes;
 use percolator_client::{Address, ByteRange, Change, Error, Observer, Query, Transaction};

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::value::Value;
 use crate::error::{Error, Result};
 
-/// The conversions between time zones that a write records. Each takes about 60 bytes.
+/// The conversions between time zones that a write records. Each takes about 60 bytes. A redo that
+/// needs a conversion which is not recorded fails.
 const MAX_LOCAL_TIMES: usize = 50_000;
 
 /// A function for dates, and its arguments.

@@ -3,6 +3,9 @@
 //! The replica writes those keys into the statements before it accepts them, so a redo cannot move
 //! the rows. A key is a time in milliseconds, followed by 11 bits of the replica's name. It grows
 //! as SQLite's own keys do, and stays below 2^53, which JavaScript reads exactly.
+//!
+//! One in 2,048 pairs of replicas share those bits. They choose the same key if both insert in the
+//! same millisecond or after the same row, and the later write then fails.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

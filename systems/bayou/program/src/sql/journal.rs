@@ -48,7 +48,8 @@ const UNCHOSEN: i64 = -1;
 const MAX_KEY_BYTES: usize = 1_800_000;
 
 /// That memory in a detailed journal: 64 bytes for each of 500,000 rows. Their digests take 5 MB
-/// of an intent.
+/// of an intent. Fewer rows fit if keys are long, change or come from a join. A single statement
+/// may exceed it if it neither names nor assigns a key, and its tables have no tentative rows.
 const MAX_DETAILED_BYTES: usize = 32_000_000;
 
 pub const TOO_MANY_ROWS: &str =

@@ -29,6 +29,7 @@ use super::{index_use, math};
 use crate::error::Error;
 
 /// The bytes of a row that count as one step. The default of 100 million steps thus allows 1 GB.
+/// The bytes of indexes and of FTS5's tables are not counted.
 const BYTES_PER_STEP: i64 = 10;
 
 /// The function that counts the bytes of its arguments. Triggers call it for each new row.

@@ -71,6 +71,7 @@ async fn clusters_of(shared: &Shared, table: &str) -> Result<Vec<Name>, Error> {
 }
 
 /// Restores a table under a staging name, and renames it once it has lost its transient cells.
+/// Finding those takes a scan, which goes on past the call's deadline.
 async fn restore(
     shared: Arc<Shared>,
     backup: Backup,

@@ -1,4 +1,7 @@
 //! Instances. Each is the prefix of some tables and backups, and exists until a client deletes it.
+//!
+//! An instance that no client has created accepts any cluster's name, and is listed once it has a
+//! table or a backup. The last 1,000 deleted instances stay absent until they get a table.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;

@@ -3,6 +3,8 @@
 //! A compaction gives each large row a file of its own, so METADATA has an upper bound of its size.
 //! That bound includes cells that are replaced or deleted. A row that reaches the limit therefore
 //! gets a major compaction, and is refused only if it is still too large afterwards.
+//!
+//! A row can exceed the limit by the memtables, one request, and 8 MiB for each sorted run.
 
 use alloc::format;
 

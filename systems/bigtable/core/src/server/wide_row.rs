@@ -2,6 +2,9 @@
 //!
 //! A read takes the part at one place from each layer. The first of those parts to end bounds a
 //! *window*, in which they fold to the row's cells. The filter says where the next window begins.
+//!
+//! A read still walks over deleted columns and versions until a compaction, and over newer versions
+//! if the family limits their number.
 
 use alloc::vec::Vec;
 use core::ops::Range;

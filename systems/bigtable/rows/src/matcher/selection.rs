@@ -3,6 +3,10 @@
 //! Each part of a filter gives a lower bound of the next cell that matters to it or to the parts
 //! after it. A cell before that bound is dropped on every path, and changes no count that still
 //! matters. So the filter has the same output for the selected cells as for the whole row.
+//!
+//! Families, ranges of columns or timestamps, and a qualifier's literal prefix allow a seek. So
+//! does a cell limit that no condition precedes. Filters on values, offsets and other expressions
+//! need every cell that they test.
 
 use alloc::boxed::Box;
 use alloc::vec;

@@ -2,6 +2,9 @@
 //!
 //! Such a save removes the old file too, so the two changes of that object agree. The conflict is
 //! with the new file that has its name.
+//!
+//! A file replaces another only in the same directory. If one side removes a directory and makes it
+//! again, its files count as new, and get no flag if the other side has only removed the old ones.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -3,6 +3,8 @@
 //! A *block* is a piece in one file of the cache. Such a file only grows: a write appends its
 //! bytes, and the new block maps their range to them. So all versions of a piece can share one
 //! file, and bytes that belong to a blob are never written again.
+//!
+//! A file that is changed in place therefore takes up to half more room in the cache.
 
 use alloc::format;
 use alloc::string::String;

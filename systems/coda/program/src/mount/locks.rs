@@ -1,4 +1,8 @@
 //! `flock` and `fcntl`: the programs that wait for locks, and the thread that claims their files.
+//!
+//! If two holders of a shared lock wait for an exclusive one, one of them gets `EDEADLK`. Callers
+//! of `flock` take turns instead, if the mount may read `/proc/PID/syscall`. If a process closes
+//! one of several read-only descriptors, its `fcntl` locks may last until the last one closes.
 
 use std::sync::MutexGuard;
 use std::thread;

@@ -2,6 +2,9 @@
 //!
 //! A `put` is a whole reintegration of one file, and a `get` is a lookup and a download. The later
 //! of two concurrent writers keeps the name, so the history is linearizable.
+//!
+//! It has no TLS, and reads the token that `SYNOD_CODA_TOKEN_FILE` names. Each client of `bench`
+//! leaves a file `bench-cN`.
 
 use std::io;
 use std::net::SocketAddr;

@@ -15,7 +15,8 @@ use crate::{Address, Context, Error, Mutant, Operation, Purpose, Timestamp, limi
 
 /// The bytes of a group's column names, with [`COLUMN_OVERHEAD`] for each. Its filter holds each
 /// name four times. That of an abort holds each name and the primary's address twice:
-/// 2 × 3 + 2 × 6 KiB are below Bigtable's 20 KiB.
+/// 2 × 3 + 2 × 6 KiB are below Bigtable's 20 KiB. A group thus has about 45 short columns, and its
+/// request costs Bigtable time in proportion to the cells of the row.
 const NAME_BYTES: usize = 3 << 10;
 const COLUMN_OVERHEAD: usize = 64;
 /// The bytes of the two names in [`Group::span`], which holds each twice more.
