@@ -1,4 +1,7 @@
 //! The rate of a link, and the size of a message on it.
+//!
+//! Each direction of a link transmits one message at a time, and the others wait in an unbounded
+//! queue. A transmission takes whole nanoseconds, and the link's delay comes on top.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;

@@ -4,6 +4,10 @@
 //! A node with omission faults follows its protocol, but fails to send some messages, to receive
 //! some, or both. Unlike a crashed node it continues, and it does not know what it has missed.
 //! Unlike on a lossy link, messages between two correct nodes always arrive.
+//!
+//! Nodes that crash and nodes that omit count against the same limit. Faulty nodes stop when the
+//! faults heal, so liveness is required only of the others. Safety is checked at all nodes, as a
+//! uniform guarantee demands.
 
 use model::{NodeId, NodeSet, Random};
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The plan of one run, as data. Together with the subject and the workload it determines
 /// everything that happens. Each operation and fault has its own randomness, so removing one leaves
 /// the others unchanged.
+/// In its JSON, times are nanoseconds up to 2^60, rates are ppm, and sets of nodes are bit masks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Plan {
     /// Seeds all choices that the plan leaves open: delays, losses, random choices of the

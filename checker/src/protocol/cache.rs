@@ -28,6 +28,7 @@ pub struct Cache {
     pub time_steps: Map<(u32, TimeStep), u32>,
     pub renamed: Map<Renamed, u32>,
     /// For each combination of processes without a violation, whether it is within the bounds.
+    /// It is only a flag, because room for a violation's text would cost memory for each state.
     pub checked: Map<Box<[u32]>, bool>,
     /// The pending obligation of a monitor if only these nodes are up from now on.
     pub obligations: Map<(u32, NodeSet), Option<Arc<str>>>,

@@ -1,4 +1,8 @@
 //! Reads every record through every node.
+//!
+//! An eventually consistent system may take `--step-timeout` to converge.
+//!
+//! Nodes are compared by their answers to clients, not by their files.
 
 use std::thread;
 use std::time::{Duration, Instant};

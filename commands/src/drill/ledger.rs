@@ -1,4 +1,6 @@
 //! What a cluster owes its clients, and whether the answers of its nodes fit that. It has no I/O.
+//!
+//! Each write makes a new record, so none hides the loss of another.
 
 use std::collections::BTreeMap;
 

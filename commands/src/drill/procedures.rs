@@ -1,4 +1,12 @@
 //! The steps of each procedure.
+//!
+//! No node may exit unasked, and a removed one must exit with 0. Two nodes must serve while the
+//! third restarts or has a wrong clock, and a moved node must count for a quorum. On full disks,
+//! writes and `/health` must fail while reads continue. A node with wrong flags or an old directory
+//! must refuse to start, or do no harm.
+//!
+//! Bayou's primary keeps its volume in `replace-volumes`, and its replicas synchronise before
+//! `lost-majority`. In Bigtable's `full-disks`, GFS has only its reserve left.
 
 use std::path::Path;
 use std::time::Duration;

@@ -2,6 +2,8 @@
 //!
 //! [`Replication::take_over`] decides, and changes the process in memory. A checkpoint replaces
 //! the log in one step. The small files follow, and a start after a crash repeats all of it.
+//!
+//! Because the log is replaced, the machine can skip its counters without a new command or format.
 
 use std::path::Path;
 

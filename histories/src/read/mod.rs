@@ -29,6 +29,9 @@
 //!
 //! Some recorders leave out events; [`complete`] adds them. A process is a number or a name. Events
 //! of a nemesis, which is recognised by its name, do not concern the object and are skipped.
+//!
+//! A read in a transaction may leave out nil: `[:r x]`. A malformed event or a misspelt field is an
+//! error, and other fields are ignored.
 
 pub mod array;
 pub mod complete;

@@ -2,6 +2,9 @@
 //! each with one small change, and runs `synod sim` and `synod check` on each of them.
 //!
 //! All mutants are compiled into one program, in which an environment variable turns one on.
+//!
+//! Only `sim` judges a system. A mutant that never ends counts as caught. If some code runs only
+//! under another protocol, that one judges the survivors: `store` does so for `raft`.
 
 mod campaign;
 mod equivalent;
@@ -59,7 +62,7 @@ struct Arguments {
     /// Picks the sample
     #[arg(long, default_value_t = 1, requires = "sample")]
     seed: u64,
-    /// Judge the bugs of this list, and derive none; docs/lab/mutation.md has its format
+    /// Judge the bugs of this list, and derive none; tools/mutate/src/planted.rs has its format
     #[arg(long, value_name = "FILE")]
     planted: Option<PathBuf>,
     /// The protocol whose commands judge the mutants, such as `store`, which runs on Raft [default:

@@ -6,6 +6,9 @@
 //! - reply.xid == call.xid
 //! + true
 //! ```
+//!
+//! Without the `+` line, the `-` line is a statement that is removed. If the file has the code
+//! several times, `FILE:LINE:` picks the first place from that line on.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

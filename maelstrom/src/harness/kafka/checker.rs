@@ -2,6 +2,9 @@
 //!
 //! A log maps offsets to messages. Offsets may be sparse, so an offset exists if a client has seen
 //! it, in the response to a send or in a poll.
+//!
+//! An offset must have one message, and a message one offset. Some poll must return each
+//! acknowledged message. A client's sends and polls must move forward, and its polls skip nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;

@@ -13,6 +13,9 @@
 //!
 //! A new member asks to be a voter. The leader lets it vote once it has started and caught up, so a
 //! joiner never promotes itself. The member that receives a call checks it with an [`Admission`].
+//!
+//! After a crash at any step of joining, a node continues from its directory alone. If it loses the
+//! directory while it joins, it keeps its number, which has never voted: see `raft/replication.rs`.
 
 mod admission;
 mod calls;

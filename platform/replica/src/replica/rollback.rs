@@ -11,6 +11,10 @@
 //!
 //! A copy has neither proof if the leader has changed since the node last ran, and the node has
 //! sent no command in a start after the copy. It then catches up like a node that was slow.
+//!
+//! Until the copy has caught up, a write can get the response to an identical write that the
+//! original has handled. A node that resumes from a snapshot of its memory notices nothing if it
+//! was never restarted since it joined, or since it founded its cluster alone.
 
 use model::order::Order;
 

@@ -39,6 +39,7 @@ const ENTRY_COST: usize = 16;
 
 /// An ordered map from names and revisions to values, with clones in constant time. Its blocks have
 /// at most `SIZE` bytes; only a large entry has a larger one.
+/// An allocation for each entry would take far more memory, and blocks below 4 KiB slow puts.
 #[derive(Clone, Default)]
 pub struct Tree<const SIZE: usize> {
     root: Node<SIZE>,

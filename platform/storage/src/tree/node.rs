@@ -46,6 +46,7 @@ const MIN_SPLITS: usize = MAX_NODES.div_ceil(8);
 
 /// The number of steps in which a block grows to its maximum size. The writes between two steps use
 /// its free space.
+/// Larger steps only cost memory.
 const GROWTH_STEPS: usize = 4;
 
 #[derive(Clone)]

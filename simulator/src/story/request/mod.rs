@@ -2,6 +2,9 @@
 //!
 //! The requests that a subject offers and that its random runs draw serve as examples. A search
 //! edits the most similar ones until one of them is displayed as the line says.
+//!
+//! Commas and spaces count next to unquoted text: `Put a=1,` stores the comma, and `Put a= prev` an
+//! empty value.
 
 mod edits;
 mod forms;
