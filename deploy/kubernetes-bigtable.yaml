@@ -1,4 +1,4 @@
-# Three tablet servers on the GFS of kubernetes-gfs.yaml and the store of kubernetes.yaml, for
+# Three tablet servers on the GFS of kubernetes-gfs.yaml and synod-etcd of kubernetes.yaml, for
 # Kubernetes 1.28 or later:
 #   kubectl create secret generic bigtable-tokens --from-file=token --from-file=gfs-token
 #   kubectl create secret generic bigtable-peers --from-literal=token=$(openssl rand -hex 32)
@@ -104,7 +104,7 @@ spec:
           secret: {secretName: bigtable-peers, defaultMode: 0400}
         - name: tls
           secret: {secretName: synod-client-tls, defaultMode: 0400}
-  # A volume has no rows. It remembers the database, in case GFS and the store both lose theirs.
+  # A volume has no rows. It remembers the database, in case GFS and synod-etcd both lose theirs.
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

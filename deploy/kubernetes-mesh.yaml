@@ -1,4 +1,4 @@
-# Three agents of the mesh on the store of kubernetes.yaml:
+# Three agents of the mesh on synod-etcd of kubernetes.yaml:
 #   kubectl create secret generic mesh --from-file=key --from-file=token
 #   kubectl apply -f deploy/kubernetes-mesh.yaml
 # Any agent answers queries, at mesh:8500 and mesh:8503. An instance registers with one agent, such

@@ -133,7 +133,7 @@ pub const PROTOCOLS: &[ExternalProtocol] = &[
     ExternalProtocol::new(
         "percolator",
         "stack",
-        "Percolator on Bigtable on GFS and the store, each with its served code",
+        "Percolator on Bigtable on GFS and etcd, each with its served code",
         "Peng, Dabek 2010",
     ),
     ExternalProtocol::new(

@@ -114,7 +114,7 @@ def is_other_obstacle(request: Request, theirs: str, ours: str) -> bool:
 
 
 def explain(request: Request, theirs: Response, ours: Response, hdfs: int) -> str | None:
-    """Returns the reason for a difference that docs/systems/gfs/from-hdfs.md lists."""
+    """Returns the reason for a known difference from HDFS."""
     operation, both_succeed = request.operation, theirs[0] == ours[0] == 200
     entries = [it.rpartition(":")[0] for it in str(request.parameters.get("aclspec")).split(",")]
     destination = request.parameters.get("destination")

@@ -78,15 +78,15 @@ parameters! {
         r: Option<usize> = None,
         /// W, the number of copies that a write needs; by default a majority.
         w: Option<usize> = None,
-        /// Whether other nodes stand in for homes that do not answer.
+        /// Whether fallback nodes replace primaries that do not answer.
         sloppy: bool = false,
         /// Whether the register must be linearizable, which it is not.
         atomic: bool = false,
-        /// How many nodes only stand in for homes, unless `initial` or a parameter above is set.
+        /// How many nodes are only fallback nodes, unless `initial` or a parameter above is set.
         /// The quorums are then sloppy, and stale reads are no violation.
         stand_ins: usize = 0 => [1, 2],
         /// The copies at the start, from n0 on, as VALUE@TIME or - for none: 10@5,10@5,8@3. A write
-        /// counts as complete if W homes have it or a later one.
+        /// counts as complete if W primaries have it or a later one.
         initial: InitialCopies = InitialCopies::default(),
         /// Whether a fallback node counts once for each primary, which is a deliberate bug.
         count_homes: bool = false,

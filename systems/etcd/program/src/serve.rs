@@ -247,7 +247,7 @@ impl Serve {
         options.peer_access = self.peer_token.load()?;
         if options.peer_access.allows_no_tls {
             return Err(Failure::new(
-                "the store switches to TLS through the schemes of its URLs: remove `tls` from \
+                "synod-etcd switches to TLS through the schemes of its URLs: remove `tls` from \
                  --allow-peers-without",
             ));
         }

@@ -111,7 +111,7 @@ impl Top {
             format!(
                 "{}: {}\n\n{}\n{}",
                 text(&state["name"]),
-                visible(problem.unwrap_or("it serves, and follows the store")),
+                visible(problem.unwrap_or("it serves, and follows etcd")),
                 table(&state["members"], ["name", "state", "address", "instances"]),
                 table(&state["services"], ["name", "passing", "warning", "critical"]),
             )

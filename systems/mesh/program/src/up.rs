@@ -33,7 +33,7 @@ const RETENTION_VARIABLES: [&str; 2] =
 #[command(
     mut_arg("base_port", |flag| flag.default_value(&*PORT.to_string().leak()).help(
         "The first port: agent i has the HTTP API on BASE_PORT + 10 i, and gossip, the admin port \
-         and DNS on the next three. The store and the example use the rest of the first 30")),
+         and DNS on the next three. etcd and the example use the rest of the first 30")),
     mut_arg("data", |flag| flag.default_value("synod-mesh-data")),
     after_help = "Agent i reads the files of services in DATA/ni/services. Without --trace-one-in, \
         the proxies of the example sample every request."
@@ -112,8 +112,8 @@ impl Up {
         let flags: &[&str] =
             if RETENTION_VARIABLES.iter().any(is_set) { &[] } else { &[RETENTION] };
         let data = self.cluster.data.join("store");
-        gfs_beside::start_with("the store", program, &data, self.port(STORE), flags)
-            .map_err(|why| Failure::new(format!("cannot start the store: {why}")))
+        gfs_beside::start_with("etcd", program, &data, self.port(STORE), flags)
+            .map_err(|why| Failure::new(format!("cannot start etcd: {why}")))
     }
 
     fn check_ports(&self) -> Result<(), Failure> {
@@ -159,7 +159,7 @@ impl Up {
 /// Returns the program of the store. `synod` has its commands built in.
 pub fn store_program() -> Result<PathBuf, Failure> {
     let missing =
-        || format!("cannot start the store: {}", installed::describe_missing("synod-etcd"));
+        || format!("cannot start etcd: {}", installed::describe_missing("synod-etcd"));
     installed::system("etcd").or_else(installed::synod).ok_or_else(|| Failure::new(missing()))
 }
 

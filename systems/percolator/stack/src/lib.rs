@@ -126,7 +126,7 @@ impl Exhibit for Computer {
 
     const CARD: Card = Card {
         name: "stack",
-        what: "Percolator on Bigtable on GFS and the store, each with its served code",
+        what: "Percolator on Bigtable on GFS and etcd, each with its served code",
         file: "systems/percolator/stack/src/lib.rs",
         source: "Peng, Dabek 2010",
         nodes: 10,

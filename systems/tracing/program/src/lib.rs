@@ -5,7 +5,7 @@
 //! | `http` | the ports: HTTP/1.1 and HTTP/2, access, and OTLP |
 //! | `json_export`, `zipkin` | OTLP's JSON and Zipkin's formats as OTLP's protobuf |
 //! | `collector` | the thread that writes |
-//! | `cluster`, `remote` | questions to all collectors, and a client of one |
+//! | `cluster`, `remote` | query fan-out, and a client of one collector |
 //! | `api`, `page` | the answers as JSON, also in Jaeger's forms, and the page that draws them |
 //! | `cli` | the commands |
 //!

@@ -91,7 +91,7 @@ impl Engines {
         if let Some((file, chart)) = self.chart.as_ref().zip(report.chart()) {
             file::write(
                 file,
-                draw::gallery("The engines of the store", &[chart], &<_>::default()),
+                draw::gallery("The engines of synod-etcd", &[chart], &<_>::default()),
             )?;
         }
         report.outcome()

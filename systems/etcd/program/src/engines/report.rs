@@ -57,7 +57,7 @@ impl EngineReport {
         };
         let rows = self.rows.iter().filter(|row| row.is_real).enumerate();
         let series: Vec<Series> = rows.filter_map(line).collect();
-        let title = "The store on each engine, before and after its leader is killed";
+        let title = "synod-etcd on each engine, before and after its leader is killed";
         let (x, y) = ("seconds since the kill", "puts per second");
         let caption = format!(
             "Real processes on one machine. Clients: {}. Each point counts the puts of {} ms.",
@@ -74,7 +74,7 @@ impl Display for EngineReport {
         let (clients, s) = (self.clients, if self.clients == 1 { "" } else { "s" });
         writeln!(
             f,
-            "The store on each engine: {clients} client{s}, puts of {VALUE_SIZE} bytes, \
+            "synod-etcd on each engine: {clients} client{s}, puts of {VALUE_SIZE} bytes, \
              then the leader is killed.\n"
         )?;
         let mut table = Table::new([

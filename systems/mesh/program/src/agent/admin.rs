@@ -120,8 +120,8 @@ fn metrics(running: &Running, agent: &Agent) -> String {
     metrics.counter("mesh_answers", "The answers drawn for queries.", counts.drawn.load(Relaxed));
     for (name, help, value) in [
         ("ready", "Whether the agent answers queries.", is_ready.into()),
-        ("store_up", "Whether the store answers.", agent.store_problem().is_none().into()),
-        ("unpublished", "The own instances that the store lacks.", agent.unpublished() as u64),
+        ("store_up", "Whether etcd answers.", agent.store_problem().is_none().into()),
+        ("unpublished", "The own instances that etcd lacks.", agent.unpublished() as u64),
         ("services", "The services in the catalogue.", agent.services().count() as u64),
     ] {
         metrics.gauge(&format!("mesh_{name}"), help, value as i64);

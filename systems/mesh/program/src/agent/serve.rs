@@ -262,7 +262,7 @@ async fn leave(running: &Arc<Running>) {
     };
     if tokio::time::timeout(LEAVE_TIMEOUT, confirmed).await.is_err() {
         commands::print::print_notice(
-            "the store has not confirmed that this agent leaves: if it does not return, remove it \
+            "etcd has not confirmed that this agent leaves: if it does not return, remove it \
              with `synod-mesh members --remove`",
         );
     }

@@ -1,4 +1,4 @@
-//! The connections to the store, for the core's [`Client`], and the format of its keys there.
+//! The connections to etcd, for the core's [`Client`], and the format of its keys there.
 //!
 //! | key | value |
 //! |---|---|
@@ -47,7 +47,7 @@ const NODE_FORMAT: u64 = 2;
 /// The value of the guard of an agent that has left.
 const LEFT: &[u8] = b"left";
 
-/// The time limit of a request at one node of the store: a few elections.
+/// The time limit of a request at one node of etcd: a few elections.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit of a login, and of a read of many instances.
@@ -56,14 +56,14 @@ pub(super) const LONG_TIMEOUT: Duration = Duration::from_secs(20);
 /// The pause before a claim, so that no fault becomes a busy loop.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The pauses after failures. All agents lose a node of the store at the same moment.
+/// The pauses after failures. All agents lose a node of etcd at the same moment.
 pub(super) const BACKOFF: Backoff = Backoff::new(PAUSE, Duration::from_millis(400));
 
-/// The flags that name the store.
+/// The flags that name etcd.
 #[derive(Args)]
-#[command(next_help_heading = "The store (etcd)")]
+#[command(next_help_heading = "etcd")]
 pub struct StoreFlags {
-    /// The client ports of the nodes of the store, which is synod-etcd
+    /// The client ports of the nodes of synod-etcd
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true)]
     store: Vec<node::Address>,
     /// The beginning of the keys of this mesh there
@@ -75,10 +75,10 @@ pub struct StoreFlags {
     /// A file whose only line is the password of that user
     #[arg(long, value_name = "FILE", requires = "store_user")]
     store_password_file: Option<PathBuf>,
-    /// Reach the store with TLS, and trust the authorities in this file
+    /// Reach etcd with TLS, and trust the authorities in this file
     #[arg(long, value_name = "FILE")]
     store_trusted_ca_file: Option<PathBuf>,
-    /// The certificate of this agent, if the store demands one
+    /// The certificate of this agent, if etcd demands one
     #[arg(long, value_name = "FILE", requires_all = ["store_key_file", "store_trusted_ca_file"])]
     store_cert_file: Option<PathBuf>,
     /// The key of that certificate
@@ -90,7 +90,7 @@ pub struct StoreFlags {
     store_max_silence: u64,
 }
 
-/// The nodes of the store, and the place of the catalogue there.
+/// The nodes of etcd, and the place of the catalogue there.
 pub struct Store {
     pub nodes: Vec<String>,
     pub(super) access: Access,
@@ -252,7 +252,7 @@ impl Store {
     }
 }
 
-/// Reads a value of the store.
+/// Reads a value of etcd.
 ///
 /// # Errors
 /// Fails if it is no valid instance, or has another format.

@@ -82,8 +82,8 @@ impl Console {
             findings.push(finding.suggest("Read its log:", "journalctl -u synod-mesh -e"));
         }
         if let Some(why) = agent.store_problem() {
-            let advice = "The agent answers from its copy, but changes wait. Look at the store:";
-            let finding = Finding::new(Critical, format!("The store fails: {why}."));
+            let advice = "The agent answers from its copy, but changes wait. Look at etcd:";
+            let finding = Finding::new(Critical, format!("etcd fails: {why}."));
             findings.push(finding.suggest(advice, "synod-etcd top STORE"));
         }
         let failed = agent.gossip().members().filter(|(_, state)| *state == State::Failed);

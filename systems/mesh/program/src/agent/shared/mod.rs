@@ -158,7 +158,7 @@ pub async fn follow(running: Arc<Running>) {
         if !shared.is_loaded.send_replace(true) {
             warn!(
                 event = "store",
-                "keys, sessions and external nodes do not work: allow the user of the store to \
+                "keys, sessions and external nodes do not work: allow the etcd user to \
                  read and write the prefix {}",
                 shared.pool.layout.0
             );
@@ -178,7 +178,7 @@ pub async fn watch_size(running: Arc<Running>) {
         {
             warn!(
                 event = "store",
-                "the store is more than half full: it has {size} of {quota} bytes. It keeps every \
+                "etcd is more than half full: it has {size} of {quota} bytes. It keeps every \
                  old value unless it runs with --auto-compaction-retention"
             );
         }
