@@ -85,10 +85,14 @@ pub fn release_program(package: &str) -> Result<PathBuf> {
     Ok(target()?.join("release").join(package))
 }
 
-/// Returns the program of a package from the directory of `other`, or else builds it for release.
-pub fn beside_or_release(other: &Path, package: &str) -> Result<PathBuf> {
-    let beside = other.with_file_name(package);
-    if beside.is_file() { Ok(beside) } else { release_program(package) }
+/// Returns the program of a package that `other` would run: the one beside it, or on the PATH.
+/// Builds it for release if there is none.
+pub fn find_or_build(other: &Path, package: &str) -> Result<PathBuf> {
+    let beside = std::path::absolute(other)?.with_file_name(package);
+    if beside.is_file() {
+        return Ok(beside);
+    }
+    find_program(package).or_else(|_| release_program(package))
 }
 
 /// Parses an argument that names a program, by its path or on the PATH. Returns an absolute path.

@@ -158,8 +158,7 @@ impl Up {
 
 /// Returns the program of the store. `synod` has its commands built in.
 pub fn store_program() -> Result<PathBuf, Failure> {
-    let missing =
-        || format!("cannot start etcd: {}", installed::describe_missing("synod-etcd"));
+    let missing = || format!("cannot start etcd: {}", installed::describe_missing("synod-etcd"));
     installed::system("etcd").or_else(installed::synod).ok_or_else(|| Failure::new(missing()))
 }
 

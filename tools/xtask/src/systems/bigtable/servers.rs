@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::install;
 use crate::process::{Background, Run, command};
-use crate::workspace::{find_program, kept_folder, release_program, root};
+use crate::workspace::{find_or_build, kept_folder, root};
 
 /// Returns a command of Go in the module with Google's client.
 pub fn go(words: &str) -> Result<Command> {
@@ -49,10 +49,7 @@ impl Servers {
     /// Does the same with a command that has `up` and its flags.
     pub fn up_with(up: Command, nodes: u16) -> Result<Servers> {
         for service in ["synod-gfs", "synod-etcd"] {
-            let is_beside = Path::new(up.get_program()).with_file_name(service).is_file();
-            if !is_beside && find_program(service).is_err() {
-                release_program(service)?;
-            }
+            find_or_build(Path::new(up.get_program()), service)?;
         }
         let mut servers =
             Servers::start(up, nodes, ports::reserve(10 * nodes.max(3)), tempfile::tempdir()?)?;

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::install::debian;
 use crate::process::{Background, Run, command};
-use crate::workspace::{find_program, release_program};
+use crate::workspace::find_or_build;
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -43,10 +43,7 @@ pub struct Site {
 
 /// Builds GFS if the program would not find it.
 pub fn provide_gfs(program: &Path) -> Result<()> {
-    if !program.with_file_name("synod-gfs").exists() && find_program("synod-gfs").is_err() {
-        release_program("synod-gfs")?;
-    }
-    Ok(())
+    find_or_build(program, "synod-gfs").map(drop)
 }
 
 impl Site {

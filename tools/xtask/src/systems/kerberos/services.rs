@@ -1,7 +1,7 @@
 //! Logins to Synod's other systems with the tickets of this KDC.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Result, ensure};
@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use super::realm::{Realm, START_TIMEOUT, refuses, shows};
 use crate::install;
 use crate::process::{Background, Run};
-use crate::workspace::{find_program, release_program};
+use crate::workspace::find_or_build;
 
 /// Logs in to Spanner with psql, and to WebHDFS with curl.
 pub fn log_in(program: &Path) -> Result<()> {
@@ -19,8 +19,8 @@ pub fn log_in(program: &Path) -> Result<()> {
         let keytab = if name.contains('/') { "services" } else { "keytab" };
         realm.administer(&format!("keytab {name} {keytab}"))?;
     }
-    spanner(realm, &beside(program, "synod-spanner")?)?;
-    webhdfs(realm, &beside(program, "synod-gfs")?)
+    spanner(realm, &find_or_build(program, "synod-spanner")?)?;
+    webhdfs(realm, &find_or_build(program, "synod-gfs")?)
 }
 
 fn spanner(realm: &Realm, program: &Path) -> Result<()> {
@@ -80,12 +80,4 @@ fn start(realm: &Realm, program: &Path, flags: &str) -> Result<(Background, u16)
     let port = ports::reserve(10);
     let words = format!("up --nodes 1 --base-port {port} --keytab services {flags}");
     Ok((realm.confined(program, &words).stdout(Stdio::null()).start()?, port))
-}
-
-/// Returns another program of the same build. It builds one that is missing.
-fn beside(program: &Path, name: &str) -> Result<PathBuf> {
-    match std::path::absolute(program)?.with_file_name(name) {
-        found if found.exists() => Ok(found),
-        _ => find_program(name).or_else(|_| release_program(name)),
-    }
 }

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::install::debian;
 use crate::process::{Background, Run, command};
-use crate::workspace::{find_program, kept_folder, release_program, root};
+use crate::workspace::{find_or_build, find_program, kept_folder, root};
 
 pub const START_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -57,10 +57,7 @@ pub fn unpack(name: &str, packages: &str) -> Result<PathBuf> {
 
 /// Returns the GFS that a program would start. It builds one that is missing.
 pub fn gfs_of(program: &Path) -> Result<PathBuf> {
-    match program.with_file_name("synod-gfs") {
-        beside if beside.exists() => Ok(beside),
-        _ => find_program("synod-gfs").or_else(|_| release_program("synod-gfs")),
-    }
+    find_or_build(program, "synod-gfs")
 }
 
 /// Returns the URL of libnfs for a path below an export.

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::process::{Background, Run, command};
 use crate::systems::bigtable::servers::go_program;
-use crate::workspace::{find_program, release_program};
+use crate::workspace::find_or_build;
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -24,11 +24,8 @@ pub struct Servers {
 impl Servers {
     /// Runs `up`. It builds the programs that `up` needs and would not find.
     pub fn of_synod(program: &Path) -> Result<Servers> {
-        let is_missing =
-            |it: &&str| !program.with_file_name(it).exists() && find_program(it).is_err();
-        for package in ["synod-etcd", "synod-gfs", "synod-bigtable"].into_iter().filter(is_missing)
-        {
-            release_program(package)?;
+        for package in ["synod-etcd", "synod-gfs", "synod-bigtable"] {
+            find_or_build(program, package)?;
         }
         let port = ports::reserve(30);
         Servers::start(

@@ -6,7 +6,7 @@ use super::collector::{ACCEPTED_SPANS, Collector, count};
 use crate::measure::{Benchmark, Contender, Round, Samples};
 use crate::systems::etcd::cluster::Cluster;
 use crate::systems::etcd::load;
-use crate::workspace::beside_or_release;
+use crate::workspace::find_or_build;
 
 pub const COST: Benchmark = Benchmark {
     name: "cost",
@@ -23,7 +23,7 @@ const POINTS: [(&str, Option<u32>); 3] =
 const LOADS: [(&str, u32); 2] = [("put", 1_000), ("get", 4_000)];
 
 fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
-    let etcd = beside_or_release(&contender.program, "synod-etcd")?;
+    let etcd = find_or_build(&contender.program, "synod-etcd")?;
     for (point, one_in) in POINTS {
         if !round.size.includes(point) {
             continue;

@@ -11,7 +11,7 @@ use super::jaeger::PORTS;
 use crate::install;
 use crate::process::{Run, command};
 use crate::system::SuiteOptions;
-use crate::workspace::{beside_or_release, kept_folder};
+use crate::workspace::{find_or_build, kept_folder};
 
 /// A release with OTLP, which that of conda-forge lacks. Its build takes minutes.
 const PACKAGE: &str = "github.com/jaegertracing/jaeger/cmd/all-in-one";
@@ -23,7 +23,7 @@ const OTLP_PORTS: [&str; 2] = ["collector.otlp.grpc.host-port", "collector.otlp.
 /// Checks that Jaeger receives a write of the store over gRPC, and one of Bigtable over HTTP. The
 /// programs are beside that of the collector, or are built.
 pub fn send_to_jaeger(collector: &Path, _: &SuiteOptions) -> Result<()> {
-    let program = |name| beside_or_release(collector, name);
+    let program = |name| find_or_build(collector, name);
     let (etcd, bigtable) = (program("synod-etcd")?, program("synod-bigtable")?);
     program("synod-gfs")?;
     let (port, folder) = (ports::reserve(80), tempfile::tempdir()?);
