@@ -8,8 +8,8 @@
 //! Any other write is then abandoned. The origin stores a *fence* in the key, which orders that
 //! write before all later ones. It sends no further write of the key until the fence is stored.
 //!
-//! Reads are retried too. A `SET` is not if it is linearizable, or if the retry could reorder it. A
-//! request waits for 50 heartbeats, and for at most 7 s.
+//! A `SET` is not retried if it is linearizable, or if the retry could reorder it. Reads are
+//! retried. A request waits for 50 heartbeats, and for at most 7 s.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

@@ -19,8 +19,8 @@
 //! - In `INFO`, a read that returns nothing counts as a miss. Without a leader, `Keyspace` counts
 //!   the keys of which the node is a primary.
 //! - `CONFIG SET` changes `slowlog-*`, `latency-tracking*` and `acllog-max-len`, and accepts the
-//!   current value of any setting.
-//! - Those changes hold for one node, until it restarts. Reported durations include replication.
+//!   current value of any setting. Those changes hold for one node, until it restarts.
+//! - Reported durations include replication.
 //! - `RESTORE` takes the payloads of both modes, and those of Redis up to 7.4, except modules and
 //!   fields that expire.
 //! - `INCRBYFLOAT` and `HINCRBYFLOAT` add decimally, and beyond 10^21 or 17 places as doubles.

@@ -3,7 +3,7 @@
 //! A gateway sends such a read only once, and repeats it at the leader. A follower that cannot
 //! serve it answers with no pages, which also sends the gateway to the leader.
 //!
-//! That happens if the range has been neither read nor written for as long as the read is stale.
+//! For example, a follower cannot serve a range that has been idle since the read's timestamp.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;

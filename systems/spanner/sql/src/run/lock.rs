@@ -19,8 +19,6 @@
 //! - The pending check of a foreign key does not stop `ALTER TABLE`, `TRUNCATE` or `DROP TABLE`. It
 //!   runs on the rows that exist by then. A pending duplicate or trigger stops them with `55006`.
 //! - A single statement outside a block is retried after a conflict, even at `REPEATABLE READ`.
-//! - At `REPEATABLE READ`, inserting a unique key that was deleted after the snapshot fails with
-//!   `40001`.
 
 use bytes::Bytes;
 use spanner_keys::Lock;
