@@ -5,8 +5,7 @@
 //! writes and `/health` must fail while reads continue. A node with wrong flags or an old directory
 //! must refuse to start, or do no harm.
 //!
-//! Bayou's primary keeps its volume in `replace-volumes`, and its replicas synchronise before
-//! `lost-majority`. In Bigtable's `full-disks`, GFS has only its reserve left.
+//! In Bigtable's `full-disks`, GFS has only its reserve left.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! Checks what clients saw, for all workloads but Kafka's.
-//!
-//! A session is one client's transactions up to an indefinite one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -3,8 +3,8 @@
 //!
 //! All mutants are compiled into one program, in which an environment variable turns one on.
 //!
-//! Only `sim` judges a system. A mutant that never ends counts as caught. If some code runs only
-//! under another protocol, that one judges the survivors: `store` does so for `raft`.
+//! Only `sim` judges a system. If some code runs only under another protocol, that one judges the
+//! survivors: `store` does so for `raft`.
 
 mod campaign;
 mod equivalent;
