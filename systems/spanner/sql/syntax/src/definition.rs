@@ -40,9 +40,6 @@ impl Parser<'_> {
 
     pub fn definition(&mut self) -> Result<Statement> {
         let verb = self.label()?;
-        if self.is("user mapping") || self.is("default privileges") {
-            return Err(self.refuse("this kind of object"));
-        }
         let (noun, definition) = match verb.as_str() {
             _ if let Some(found) = self.routine_definition(&verb)? => found,
             _ if let Some(found) = self.trigger_definition(&verb)? => found,

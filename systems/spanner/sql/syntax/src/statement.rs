@@ -6,8 +6,23 @@ use crate::ast::*;
 use crate::lexer::Token;
 use crate::parser::Parser;
 
+/// Statements of PostgreSQL that Spanner lacks in every form, so that the error can name them.
+const MISSING: &[&str] = &[
+    "alter default privileges",
+    "alter system",
+    "alter user mapping",
+    "checkpoint",
+    "cluster",
+    "create user mapping",
+    "drop user mapping",
+    "reindex",
+];
+
 impl Parser<'_> {
     pub fn statement(&mut self) -> Result<Statement> {
+        if let Some(words) = MISSING.iter().find(|words| self.is(words)) {
+            return Err(self.refuse(&words.to_uppercase()));
+        }
         if let Some(control) = self.transaction()? {
             return Ok(Statement::Control(control));
         } else if let Some(control) = self.control()? {

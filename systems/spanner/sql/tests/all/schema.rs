@@ -86,6 +86,19 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
 }
 
 #[test]
+fn the_refusal_of_a_missing_statement_names_it() {
+    for (text, name) in [
+        ("reindex table t", "REINDEX"),
+        ("Alter System set work_mem = 1", "ALTER SYSTEM"),
+        ("alter default privileges grant select on tables to r", "ALTER DEFAULT PRIVILEGES"),
+        ("create user mapping for r server s", "CREATE USER MAPPING"),
+    ] {
+        let error = spanner_syntax::parse(text).unwrap_err();
+        assert_eq!(error.message, format!("{name} is not supported"));
+    }
+}
+
+#[test]
 fn definitions_without_new_features_keep_the_first_format() {
     let (map, mut a, _) = two_nodes();
     let statements = "create table u (id serial primary key, k int references t check (k > 0), \
