@@ -54,6 +54,7 @@ impl Clock {
     }
 }
 
-fn since_boot() -> Duration {
+/// Returns the time since boot, by which leases are measured.
+pub fn since_boot() -> Duration {
     clock_gettime(SINCE_BOOT).try_into().expect("The time since boot is not negative.")
 }

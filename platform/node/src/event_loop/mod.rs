@@ -44,6 +44,8 @@ use crate::traces::{Cause, Visits};
 use batching::Batching;
 pub use checkpoints::{Checkpoints, WriteCheckpoint};
 use clock::Clock;
+#[doc(hidden)]
+pub use clock::since_boot;
 use commit_notices::CommitNotices;
 use disk::Disk;
 use disk_guard::DiskGuard;

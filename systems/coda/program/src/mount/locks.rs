@@ -14,13 +14,14 @@ use coda::venus::{Error, Lock, Locks, Moment, Verdict};
 use coda::version::Id;
 use commands::print::print_notice;
 use fuser::{Errno, FileHandle, INodeNo, LockOwner, ReplyLock};
+use node::event_loop::since_boot;
 use replica::Operation;
 
 use super::caller::{Program, has_signal, is_in_flock};
 use super::client::{Client, Shared};
 use super::lock_state::Failure;
 use super::posix::errno;
-use crate::remote::{BACKOFF, now};
+use crate::remote::BACKOFF;
 use crate::wire::NEEDS_UPGRADE;
 
 /// The time for which a lock waits for servers that fail, before the client counts as offline. It
@@ -325,7 +326,8 @@ fn moment(shared: &Shared, began: Instant) -> Moment {
     }
 }
 
-/// Returns the time of day in milliseconds. A monotonic clock would stop while a laptop sleeps.
+/// Returns the time since boot in milliseconds. The client would trust an expired lease if its
+/// clock could be set back, or stopped while a laptop sleeps.
 fn clock() -> u64 {
-    (now() / 1_000_000).cast_unsigned()
+    since_boot().as_millis() as u64
 }

@@ -35,3 +35,29 @@ fn programs_on_two_mounts_exclude_each_other_and_lose_no_update() {
         "coda disconnect b >/dev/null; flock a/n flock b/n sh -c 'flock -n b/n true || echo local'";
     assert_eq!(site.shell(offline), "local");
 }
+
+/// Builds a library that stops the wall clock, as if somebody kept setting it back.
+const STOPPED_CLOCK: &str = "cc -shared -fPIC -xc -o stopped.so - <<END
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    if (clock != CLOCK_REALTIME) return syscall(SYS_clock_gettime, clock, time);
+    *time = (struct timespec){1700000000, 0};
+    return 0;
+}
+END";
+
+#[test]
+fn locks_do_not_depend_on_the_wall_clock() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    site.shell(STOPPED_CLOCK);
+    let _mounts = [site.mount_with_library("a", "stopped.so"), site.mount("b", &[])];
+    assert_eq!(site.shell("echo > a/n; stat -c %Y a/n"), "1700000000");
+    site.sync("a b");
+    // The limit is below the lease, after which the servers would end the claim themselves.
+    assert_eq!(site.shell("flock a/n true; flock -w 20 b/n echo released"), "released");
+}

@@ -68,7 +68,21 @@ impl Site {
         mount
     }
 
+    /// Mounts with a shared library of the folder preloaded.
+    pub fn mount_with_library(&self, name: &str, library: &str) -> Mount {
+        let preload = format!("LD_PRELOAD={}", self.path(library).display());
+        let arguments = [vec![preload, PROGRAM.into()], self.mount_arguments(name, &[])].concat();
+        let mut process = Running::spawn("env", &arguments);
+        process.wait_for("mounted");
+        Mount { process: Some(process), folder: self.path(name) }
+    }
+
     pub fn begin_mount(&self, name: &str, flags: &[&str]) -> Mount {
+        let process = Running::spawn(PROGRAM, &self.mount_arguments(name, flags));
+        Mount { process: Some(process), folder: self.path(name) }
+    }
+
+    fn mount_arguments(&self, name: &str, flags: &[&str]) -> Vec<String> {
         let own = [
             "mount".into(),
             self.path(name).display().to_string(),
@@ -76,9 +90,7 @@ impl Site {
             format!("--token-file={}", self.path("token").display()),
             "--with-parent".into(),
         ];
-        let arguments =
-            Vec::from_iter(own.into_iter().chain(flags.iter().map(ToString::to_string)));
-        Mount { process: Some(Running::spawn(PROGRAM, &arguments)), folder: self.path(name) }
+        Vec::from_iter(own.into_iter().chain(flags.iter().map(ToString::to_string)))
     }
 
     /// Runs a script in the folder, where `coda` and `gfs` are the programs. Returns whether it has
