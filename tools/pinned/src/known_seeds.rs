@@ -9,20 +9,22 @@ use std::sync::atomic::AtomicBool;
 use exhibit::{Entry, Settings, SimOptions, Watch};
 use simulator::{Campaign, Options};
 
+const BLESS: &str = "cargo xtask bless seeds";
+
 /// A file `tests/seeds/NAME.txt` with a line `MUTANT SEED` for each mutant.
 ///
 /// A search for a run that catches a mutant of a whole system takes hundreds of runs. The file
-/// reduces that to one. It only saves time: a test searches as usual if the file does not exist or
-/// a seed no longer catches its mutant. `cargo xtask bless seeds` fills the files that exist.
+/// reduces that to one. A seed that is missing or no longer catches its mutant fails the test, and
+/// `cargo xtask bless seeds` searches for another.
 pub struct KnownSeeds {
     path: PathBuf,
     seeds: BTreeMap<String, u64>,
-    /// Whether this run rewrites the file.
-    is_blessed: bool,
+    /// The seeds that have caught their mutants so far, if this run rewrites the file.
+    blessed: Option<BTreeMap<String, u64>>,
 }
 
 impl KnownSeeds {
-    /// Reads the seeds of this name from the folder of a crate.
+    /// Reads the seeds of this name from the directory of a crate.
     ///
     /// # Panics
     /// The file exists, and is unreadable or has an invalid line.
@@ -37,33 +39,46 @@ impl KnownSeeds {
             let parsed = parts.and_then(|(name, seed)| Some((name.into(), seed.parse().ok()?)));
             parsed.unwrap_or_else(|| panic!("{}: {line:?} is not MUTANT SEED", path.display()))
         };
-        let is_blessed =
-            path.exists() && std::env::var_os("SYNOD_BLESS").is_some_and(|it| it == "1");
-        let seeds = if is_blessed { BTreeMap::new() } else { text.lines().map(parse).collect() };
-        KnownSeeds { path, seeds, is_blessed }
+        let seeds = text.lines().map(parse).collect();
+        let is_blessed = std::env::var_os("SYNOD_BLESS").is_some_and(|it| it == "1");
+        KnownSeeds { path, seeds, blessed: is_blessed.then(BTreeMap::new) }
     }
 
-    /// Returns whether the known seed of `mutant` is among the first `runs`, and its run finds a
-    /// violation with these settings. The caller must search if not. The long form always searches.
+    /// Replays the known seed of `mutant` with these settings. Returns `false` if the caller must
+    /// search: the file does not exist, or this is the long form.
     ///
     /// # Panics
-    /// The entry has no runs with these settings.
+    /// The file has no seed among the first `runs` whose run finds a violation.
     pub fn catch(&mut self, mutant: &str, entry: &Entry, settings: &Settings, runs: u64) -> bool {
-        if self.is_blessed {
-            let found = first_failing_seed(entry, settings, 1, runs);
-            self.seeds.extend(found.map(|seed| (mutant.into(), seed)));
-            self.save();
-            return found.is_some();
+        if !self.path.exists() {
+            return false;
         }
         let known = self.seeds.get(mutant).filter(|seed| (1..=runs).contains(seed));
-        let Some(&seed) = known.filter(|_| !budget::is_long()) else { return false };
-        first_failing_seed(entry, settings, seed, 1).is_some()
+        let caught = known.and_then(|&seed| first_failing_seed(entry, settings, seed, 1));
+        let file = self.path.display();
+        if let Some(blessed) = &mut self.blessed {
+            let Some(seed) = caught.or_else(|| first_failing_seed(entry, settings, 1, runs)) else {
+                panic!("{file}: none of {runs} runs catches {mutant}");
+            };
+            blessed.insert(mutant.into(), seed);
+        } else {
+            assert!(caught.is_some(), "{file}: no seed catches {mutant}. Run: {BLESS}");
+        }
+        !budget::is_long()
     }
+}
 
-    fn save(&self) {
-        let lines = self.seeds.iter().map(|(mutant, seed)| format!("{mutant} {seed}\n"));
-        let written = fs::write(&self.path, lines.collect::<String>());
-        written.unwrap_or_else(|error| panic!("{}: {error}", self.path.display()));
+impl Drop for KnownSeeds {
+    /// Writes the blessed seeds, unless a search has failed.
+    fn drop(&mut self) {
+        if let Some(blessed) = &self.blessed
+            && self.path.exists()
+            && !std::thread::panicking()
+        {
+            let lines = blessed.iter().map(|(mutant, seed)| format!("{mutant} {seed}\n"));
+            let written = fs::write(&self.path, lines.collect::<String>());
+            written.unwrap_or_else(|error| panic!("{}: {error}", self.path.display()));
+        }
     }
 }
 
@@ -80,20 +95,25 @@ fn first_failing_seed(entry: &Entry, settings: &Settings, seed: u64, runs: u64) 
 
 #[cfg(test)]
 mod tests {
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+
     use super::*;
 
     #[test]
-    fn a_seed_counts_only_if_its_run_fails_within_the_budget() {
+    fn a_stale_seed_fails_its_test() {
         let entries = protocols_mutex::lab::entries();
         let entry = entries.iter().find(|entry| entry.card.name == "central-mutex").unwrap();
         let sound = Settings::default();
         let mutated = Settings { mutant: Some("grant-two".into()), ..sound.clone() };
         let seed = first_failing_seed(entry, &mutated, 10, 100).unwrap();
         let seeds = BTreeMap::from([("grant-two".into(), seed)]);
-        let mut known = KnownSeeds { path: PathBuf::new(), seeds, is_blessed: false };
-        assert_eq!(known.catch("grant-two", entry, &mutated, seed), !budget::is_long());
-        assert!(!known.catch("grant-two", entry, &mutated, seed - 1), "It is over the budget.");
-        assert!(!known.catch("grant-two", entry, &sound, seed), "Its run does not fail.");
-        assert!(!known.catch("no-release", entry, &mutated, seed), "It is another mutant's.");
+        let mut known = KnownSeeds { path: ".".into(), seeds, blessed: None };
+        let mut fails = |mutant, settings, runs| {
+            catch_unwind(AssertUnwindSafe(|| known.catch(mutant, entry, settings, runs))).is_err()
+        };
+        assert!(!fails("grant-two", &mutated, seed));
+        assert!(fails("grant-two", &mutated, seed - 1), "It is over the budget.");
+        assert!(fails("grant-two", &sound, seed), "Its run finds no violation.");
+        assert!(fails("no-release", &mutated, seed), "It is another mutant's.");
     }
 }

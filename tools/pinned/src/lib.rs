@@ -19,6 +19,11 @@ const QUICK_STATES: u64 = 50_000;
 macro_rules! tests {
     ($entries:expr) => {
         #[test]
+        fn first_runs_are_sound_and_known_seeds_catch_their_mutants() {
+            $crate::sample($entries, env!("CARGO_MANIFEST_DIR"));
+        }
+
+        #[test]
         fn explorations_have_their_pinned_sizes() {
             $crate::explore($entries);
         }
@@ -33,6 +38,23 @@ macro_rules! tests {
             $crate::catch_mutants($entries, env!("CARGO_MANIFEST_DIR"));
         }
     };
+}
+
+/// Simulates one run of each protocol, and replays its known seeds. This is cheap enough for a
+/// build without optimisation. `package` is the directory of the crate.
+pub fn sample(entries: &[Entry], package: &str) {
+    for mut entry in wanted(entries) {
+        replay_known_seeds(&entry, package);
+        let (least, most) = entry.card.sizes;
+        let sizes = entry.pinned.sizes.iter().copied().filter(|it| (least..=most).contains(it));
+        let usual_size = sizes.min_by_key(|nodes| nodes.abs_diff(entry.card.nodes));
+        entry.pinned.sizes = Vec::from_iter(usual_size).leak();
+        entry.pinned.sound = 1;
+        // Marks and the need for an assumption show only in many runs.
+        entry.pinned.marks_from = usize::MAX;
+        entry.needs = &[];
+        Pinned::simulate(&entry);
+    }
 }
 
 /// Runs [`Pinned::explore`]. The quick form checks every shortest counterexample, and the sizes of
@@ -53,23 +75,30 @@ pub fn simulate(entries: &[Entry]) {
     wanted(entries).for_each(|entry| Pinned::simulate(&entry));
 }
 
-/// Runs [`Pinned::catch_mutants`] for the mutants that no known seed catches. `package` is the
-/// folder of the crate.
+/// Replays the known seeds, and runs [`Pinned::catch_mutants`] for the protocols that have none.
+/// `package` is the directory of the crate.
 pub fn catch_mutants(entries: &[Entry], package: &str) {
     for mut entry in wanted(entries) {
-        let mut seeds = KnownSeeds::open(package, entry.card.name);
-        let budgets: Vec<(&str, u64)> = match entry.pinned.runs {
-            &[("*", runs)] => (entry.mutants)().into_iter().map(|it| (&*it.leak(), runs)).collect(),
-            budgets => budgets.to_vec(),
-        };
-        let remaining = budgets.into_iter().map(|(mutant, runs)| {
-            let (nodes, name) = (Some(entry.card.nodes), Some(mutant.to_string()));
-            let settings = Settings { nodes, mutant: name, ..Settings::default() };
-            (mutant, if seeds.catch(mutant, &entry, &settings, runs) { 0 } else { runs })
-        });
-        entry.pinned.runs = Vec::from_iter(remaining).leak();
+        entry.pinned.runs = replay_known_seeds(&entry, package).leak();
         Pinned::catch_mutants(&entry);
     }
+}
+
+/// Returns [`Pinned::runs`], with 0 for each mutant that needs no search.
+fn replay_known_seeds(entry: &Entry, package: &str) -> Vec<(&'static str, u64)> {
+    let mut seeds = KnownSeeds::open(package, entry.card.name);
+    let mut budgets: Vec<(&str, u64)> = match entry.pinned.runs {
+        &[("*", runs)] => (entry.mutants)().into_iter().map(|it| (&*it.leak(), runs)).collect(),
+        budgets => budgets.to_vec(),
+    };
+    for (mutant, runs) in &mut budgets {
+        let nodes = Some(entry.card.nodes);
+        let settings = Settings { nodes, mutant: Some(mutant.to_string()), ..Settings::default() };
+        if *runs > 0 && seeds.catch(mutant, entry, &settings, *runs) {
+            *runs = 0;
+        }
+    }
+    budgets
 }
 
 /// Checks that each entry has measured costs, and that they agree with their formulas at all sizes.

@@ -109,7 +109,7 @@ fn seeds() -> Result<()> {
     let packages = files.iter().filter_map(|file| Some(file.split_once("/tests/seeds/")?.0));
     BTreeSet::from_iter(packages).into_iter().try_for_each(|package| {
         let words = format!("test --quiet --manifest-path {package}/Cargo.toml --test all");
-        cargo(&words).arg("every_mutant").env("SYNOD_BLESS", "1").env_remove("SYNOD_ONLY").run()
+        cargo(&words).arg("is_caught").env("SYNOD_BLESS", "1").env_remove("SYNOD_ONLY").run()
     })
 }
 
