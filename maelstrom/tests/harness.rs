@@ -19,6 +19,10 @@ fn main() {
     {
         return nodes::run(node, workload);
     }
+    if arguments.iter().any(|argument| argument == "--list") {
+        TESTS.iter().for_each(|(name, _)| println!("{name}: test"));
+        return println!("\n{} tests, 0 benchmarks", TESTS.len());
+    }
     let filter = arguments.iter().find(|argument| !argument.starts_with('-'));
     for (name, test) in TESTS {
         if filter.is_none_or(|filter| name.contains(filter)) {

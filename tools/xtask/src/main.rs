@@ -16,10 +16,12 @@ mod install;
 mod java;
 mod measure;
 mod process;
+mod profile;
 mod steps;
 mod system;
 mod systems;
 mod test;
+mod timed;
 mod workspace;
 
 use std::process::ExitCode;
@@ -32,7 +34,9 @@ use clap::Parser;
 enum Chore {
     /// Run what every change must pass, or some steps of it
     Ci(ci::Ci),
-    /// Run the tests that a change can affect, or all tests
+    /// Run every check, without a deadline, and resume after an interruption
+    Gate(ci::Gate),
+    /// Run the quick tests, all tests, or those that a change can affect
     Test(test::Test),
     /// Measure a system beside its peer, or beside another build
     Bench(bench::Bench),
@@ -55,6 +59,7 @@ enum Chore {
 fn main() -> ExitCode {
     let result = match Chore::parse() {
         Chore::Ci(ci) => ci.run(),
+        Chore::Gate(gate) => gate.run(),
         Chore::Test(test) => test.run(),
         Chore::Bench(bench) => bench.run(),
         Chore::Conformance(conformance) => conformance.run(),

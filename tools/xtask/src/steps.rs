@@ -24,7 +24,7 @@ impl Steps {
     }
 
     /// Returns whether a step has failed.
-    pub fn has_failed(&self) -> bool {
+    fn has_failed(&self) -> bool {
         self.results.iter().any(|(_, _, is_ok)| !is_ok)
     }
 
@@ -64,7 +64,8 @@ fn verdict(is_ok: bool) -> &'static str {
     if is_ok { "ok" } else { "FAILED" }
 }
 
-fn minutes(time: Duration) -> String {
+/// Returns a time as people read it.
+pub fn minutes(time: Duration) -> String {
     match time.as_secs() {
         0..60 => format!("{:.1} s", time.as_secs_f64()),
         seconds => format!("{} min {:02} s", seconds / 60, seconds % 60),

@@ -116,7 +116,7 @@ pub fn files() -> Result<Vec<String>> {
             let entry = entry?;
             let name = entry.file_name().to_string_lossy().into_owned();
             let is_hidden = name.starts_with('.') && name != ".ci";
-            if is_hidden || name == "target" || name == "node_modules" {
+            if is_hidden || ["target", "node_modules", "__pycache__"].contains(&name.as_str()) {
                 continue;
             }
             if entry.file_type()?.is_dir() {
@@ -128,6 +128,16 @@ pub fn files() -> Result<Vec<String>> {
     }
     found.sort();
     Ok(found)
+}
+
+/// Returns the files of a checkout that are new, changed or gone since the common ancestor with a
+/// commit.
+pub fn changed_files(checkout: &Path, since: &str) -> Result<Vec<String>> {
+    let mut diff = command("git", "diff --name-only --no-renames -z --merge-base");
+    let tracked = diff.args([since, "--"]).current_dir(checkout).read()?;
+    let mut others = command("git", "ls-files --others --exclude-standard -z");
+    let untracked = others.current_dir(checkout).read()?;
+    Ok((tracked + &untracked).split_terminator('\0').map(String::from).collect())
 }
 
 /// Returns the text of a file. A relative path begins at the root.

@@ -113,6 +113,11 @@ impl Drill {
     }
 }
 
+/// Returns the names of the systems that have a drill.
+pub fn systems() -> impl Iterator<Item = &'static str> {
+    SYSTEMS.iter().map(|&(name, _)| name)
+}
+
 /// Runs the short form with the programs beside `synod`.
 pub fn run_short(synod: &Path) -> Result<()> {
     let drills = SYSTEMS.iter().map(|(name, procedures)| {

@@ -81,10 +81,14 @@ impl Package {
 
     /// Returns whether it links a crate, or is a system that starts the crate's program.
     fn uses(&self, other: &str) -> bool {
-        let may_start = self.folder.starts_with("systems") && other.starts_with("synod-");
         self.dependencies.iter().any(|name| name == other)
-            || (may_start && self.text.contains(&format!("\"{other}\"")))
-            || (may_start && other == "synod-tracing" && self.text.contains("Collector::beside"))
+            || (self.folder.starts_with("systems") && self.may_start(other))
+    }
+
+    /// Returns whether its code names the program of a crate.
+    fn may_start(&self, other: &str) -> bool {
+        (other.starts_with("synod-") && self.text.contains(&format!("\"{other}\"")))
+            || (other == "synod-tracing" && self.text.contains("Collector::beside"))
     }
 
     /// Returns whether its tests may read a file, which need not be one of its own.
@@ -155,6 +159,22 @@ pub fn by<'a>(changed: &[String], packages: &'a [Package]) -> BTreeSet<&'a str> 
     &tested | &reached
 }
 
+/// Returns the crates whose programs the tests of some crates may start, directly or not.
+pub fn started_by<'a>(chosen: &BTreeSet<&str>, packages: &'a [Package]) -> BTreeSet<&'a str> {
+    let programs = packages.iter().filter(|it| it.name.starts_with(FRONT_DOOR));
+    let mut starters = Vec::from_iter(programs.clone().filter(|it| chosen.contains(&*it.name)));
+    let mut started = BTreeSet::new();
+    while let Some(starter) = starters.pop() {
+        for program in programs.clone().filter(|it| starter.may_start(&it.name)) {
+            // Only the collector's own tests make it start other systems.
+            if started.insert(program.name.as_str()) && program.name != "synod-tracing" {
+                starters.push(program);
+            }
+        }
+    }
+    started
+}
+
 /// Returns the index of the innermost crate that holds a file.
 fn owner(file: &Path, packages: &[Package]) -> Option<usize> {
     file.ancestors().find_map(|folder| packages.iter().position(|it| it.folder == folder))
@@ -163,6 +183,16 @@ fn owner(file: &Path, packages: &[Package]) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_test_of_one_system_builds_only_the_programs_that_it_starts() {
+        let packages = Package::all().unwrap();
+        let started = |name| Vec::from_iter(started_by(&[name].into(), &packages)).join(" ");
+        assert_eq!(started("gfs"), "");
+        assert_eq!(started("synod-spanner"), "synod-spanner");
+        assert_eq!(started("synod-nfs"), "synod-gfs synod-nfs synod-tracing");
+        assert!(started("synod-percolator").contains("synod-etcd"), "Bigtable starts it.");
+    }
 
     #[test]
     fn a_change_reaches_the_crates_that_link_start_or_read_it() {

@@ -1,35 +1,48 @@
-//! `cargo xtask test`: runs the tests that a change can affect, several programs at a time.
+//! `cargo xtask test`: runs the quick tier, all tests, or those that a change can affect.
 
 mod affected;
-mod program;
+mod build;
+mod case;
 mod report;
+mod tiers;
 mod tools;
 
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, mpsc};
+use std::path::Path;
+use std::sync::Mutex;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
 
 use self::affected::Package;
-use self::program::TestProgram;
+use self::case::Case;
 use self::report::Report;
-use crate::process::Run;
+use self::tiers::{Tier, Tiers};
+use crate::profile::Profile;
 use crate::steps::choose;
-use crate::workspace::in_root;
+use crate::workspace::{changed_files, is_ci, read, root};
 
 const EXAMPLES: &str = "\
-A change affects its crate, the crates that use it, and the systems whose tests start its program.
-A change to a page affects the crates that name the page. These are the tests of `cargo test`,
-but their programs overlap, because many of them wait for clusters. If the machine lacks openssl,
-procps, fuse3 or python3, this command installs them with apt-get.
+The quick tier covers every protocol and system: unit tests, stories, known seeds, kept data, and a
+real cluster that loses a node. It is built mostly without optimisation, installs nothing, and needs
+no root. The other tests install openssl, fuse3 and python3 with apt-get if they are missing.
 
-  cargo xtask test                  what differs from main, committed or not
-  cargo xtask test --since HEAD~3
-  cargo xtask test gfs synod-gfs    two crates
-  cargo xtask test --all --times    everything; writes each test's time to target/test-times.tsv";
+A change affects its crate, the crates that use it, and the systems whose tests start its program.
+A change to a page affects the crates that name the page. Only the chosen crates are built, and the
+programs that they start.
+
+  cargo xtask test --quick                  the quick tier of every crate
+  cargo xtask test --quick gfs synod-gfs    the same for two crates
+  cargo xtask test --quick --since main     the same for what differs from main, committed or not
+  cargo xtask test                          all tests of what differs from main
+  cargo xtask test --all --times            all tests; writes their times to target/test-times.tsv";
+
+/// The longest time without a line of progress while no test ends.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The arguments of `cargo xtask test`.
 #[derive(Args)]
@@ -38,16 +51,19 @@ pub struct Test {
     /// Test these crates, whatever has changed
     #[arg(conflicts_with_all = ["all", "since"])]
     crates: Vec<String>,
-    /// Test every crate
-    #[arg(long, conflicts_with = "since")]
+    /// Run every test of every crate
+    #[arg(long, conflicts_with_all = ["since", "quick"])]
     all: bool,
-    /// Test what has changed since the common ancestor with this commit
-    #[arg(long, value_name = "COMMIT", default_value = "main")]
-    since: String,
+    /// Run only the quick tier: of every crate, unless crates or --since choose some
+    #[arg(long)]
+    quick: bool,
+    /// Test what has changed since the common ancestor with this commit [default: main]
+    #[arg(long, value_name = "COMMIT")]
+    since: Option<String>,
     /// Print the chosen crates, and run nothing
     #[arg(long)]
     list: bool,
-    /// How many test programs run at a time [default: the number of cores + 1]
+    /// How many tests run at a time [default: the number of cores + 2, at most 16]
     #[arg(long, short)]
     jobs: Option<NonZeroUsize>,
     /// Record the time of each test
@@ -59,57 +75,110 @@ impl Test {
     /// Builds and runs the tests. Fails if one of them does.
     pub fn run(self) -> Result<()> {
         let packages = Package::all()?;
-        let chosen: BTreeSet<&str> = if self.all || !self.crates.is_empty() {
+        let since = self.since.as_deref().unwrap_or("main");
+        let takes_all = self.all || (self.quick && self.since.is_none());
+        let chosen: BTreeSet<&str> = if takes_all || !self.crates.is_empty() {
             let named = choose(&packages, |package| &package.name, &self.crates)?;
             named.iter().map(|package| package.name.as_str()).collect()
         } else {
-            affected::by(&changed_files(&self.since)?, &packages)
+            let changed = changed_files(&root(), since);
+            affected::by(&changed.context("name a commit with --since, or add --all")?, &packages)
         };
         if chosen.is_empty() {
-            println!("Nothing has changed since {}. Add --all to test everything.", self.since);
+            println!("Nothing has changed since {since}. Add --all to test everything.");
             return Ok(());
         }
         println!("Crates: {}", Vec::from_iter(chosen.iter().copied()).join(" "));
         if self.list {
             return Ok(());
         }
-        tools::install()?;
-        self.run_programs(TestProgram::build(&packages, &chosen)?)
-    }
-
-    fn run_programs(&self, programs: Vec<TestProgram>) -> Result<()> {
-        let jobs = self.jobs.unwrap_or(thread::available_parallelism()?.saturating_add(1));
-        let mut report = Report::new(programs.len());
-        let queue = Mutex::new(programs.into_iter());
-        let next = || queue.lock().expect("Taking a program does not panic.").next();
-        thread::scope(|scope| -> Result<()> {
-            let (sender, outcomes) = mpsc::channel();
-            for sender in std::iter::repeat_n(sender, jobs.get()) {
-                scope.spawn(move || {
-                    while let Some(program) = next() {
-                        if sender.send(program.run(self.times)).is_err() {
-                            return;
-                        }
-                    }
-                });
-            }
-            for outcome in outcomes {
-                report.add(outcome?);
-            }
-            Ok(())
-        })?;
+        if !self.quick {
+            tools::install()?;
+        }
+        let profile = if self.quick { Profile::Quick } else { Profile::Optimised };
+        let Suite { mut quick, mut rest } = Suite::build(&packages, &chosen, profile)?;
+        if !self.quick {
+            quick.append(&mut rest);
+        }
+        let report = run_cases(quick, self.jobs)?;
         if self.times {
             report.write_times()?;
+        }
+        if self.quick {
+            println!(
+                "\nThe quick tier leaves out {} tests: campaigns, large explorations, mounts, and \
+                 most faults of real\nclusters. `cargo xtask test --all` runs them, and \
+                 `cargo xtask gate` adds foreign clients and drills.",
+                rest.len()
+            );
         }
         report.finish()
     }
 }
 
-/// Returns the files that are new, changed or gone.
-fn changed_files(since: &str) -> Result<Vec<String>> {
-    let mut diff = in_root("git", "diff --name-only --no-renames -z --merge-base");
-    let tracked =
-        diff.args([since, "--"]).read().context("name a commit with --since, or add --all")?;
-    let untracked = in_root("git", "ls-files --others --exclude-standard -z").read()?;
-    Ok((tracked + &untracked).split_terminator('\0').map(String::from).collect())
+/// Builds the tests and the programs of all crates.
+pub fn build_all(profile: Profile) -> Result<()> {
+    Suite::of_workspace(profile).map(drop)
+}
+
+/// Runs the tests that the quick tier leaves out, for the crates in some directories. In the long
+/// form it runs all their tests, since the quick build is too slow for that.
+pub fn run_rest(is_wanted: impl Fn(&Path) -> bool) -> Result<()> {
+    tools::install()?;
+    let Suite { quick, rest: mut cases } = Suite::of_workspace(Profile::Optimised)?;
+    if budget::is_long() {
+        cases.extend(quick);
+    }
+    cases.retain(|case| is_wanted(case.folder.strip_prefix(root()).expect("It is our crate.")));
+    run_cases(cases, None)?.finish()
+}
+
+/// The tests of some crates.
+struct Suite {
+    quick: Vec<Case>,
+    rest: Vec<Case>,
+}
+
+impl Suite {
+    fn of_workspace(profile: Profile) -> Result<Suite> {
+        let packages = Package::all()?;
+        Suite::build(&packages, &packages.iter().map(|it| it.name.as_str()).collect(), profile)
+    }
+
+    fn build(packages: &[Package], chosen: &BTreeSet<&str>, profile: Profile) -> Result<Suite> {
+        let names = Vec::from_iter(packages.iter().map(|it| it.name.as_str()));
+        let tiers = Tiers::parse(&read(tiers::FILE)?, &names)?;
+        let cases = build::tests(packages, chosen, profile)?;
+        tiers.check(&cases)?;
+        let (quick, rest) = cases.into_iter().partition(|case| tiers.of(case) == Tier::Quick);
+        Ok(Suite { quick, rest })
+    }
+}
+
+fn run_cases(mut cases: Vec<Case>, jobs: Option<NonZeroUsize>) -> Result<Report> {
+    // Many tests wait for clusters. Each of their processes may take one of 85 blocks of ports.
+    let usual_jobs = (thread::available_parallelism()?.get() + 2).min(16);
+    cases.sort_by(|left, right| left.package.cmp(&right.package));
+    let mut report = Report::new(&cases, !is_ci());
+    let queue = Mutex::new(cases.into_iter());
+    let next = || queue.lock().expect("Taking a test does not panic.").next();
+    thread::scope(|scope| {
+        let (sender, outcomes) = mpsc::channel();
+        for sender in std::iter::repeat_n(sender, jobs.map_or(usual_jobs, usize::from)) {
+            scope.spawn(move || {
+                while let Some(case) = next() {
+                    if sender.send(case.run()).is_err() {
+                        return;
+                    }
+                }
+            });
+        }
+        loop {
+            match outcomes.recv_timeout(PROGRESS_INTERVAL) {
+                Ok(outcome) => report.add(outcome?),
+                Err(RecvTimeoutError::Timeout) => println!("{} still running", report.progress()),
+                Err(RecvTimeoutError::Disconnected) => return Ok(report),
+            }
+        }
+    })
 }

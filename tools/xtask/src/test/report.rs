@@ -1,54 +1,83 @@
-//! Prints the results of test programs as they end.
+//! Prints the results of tests as they end.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use regex_lite::Regex;
 
-use super::program::Outcome;
+use super::case::{Case, Outcome};
+use crate::timed::Ending;
 use crate::workspace::{target, write};
+
+/// The length of a list of the dearest crates or tests.
+const DEAREST: usize = 10;
 
 /// The results so far.
 pub struct Report {
     began: Instant,
-    expected: usize,
+    /// The number of tests that each crate runs.
+    expected: BTreeMap<String, usize>,
+    /// Whether a test may be skipped on a machine that cannot run it.
+    allows_skips: bool,
     outcomes: Vec<Outcome>,
+    failed: Vec<String>,
+    skipped: usize,
 }
 
 impl Report {
-    pub fn new(expected: usize) -> Report {
-        Report { began: Instant::now(), expected, outcomes: Vec::new() }
+    pub fn new(cases: &[Case], allows_skips: bool) -> Report {
+        let mut expected = BTreeMap::new();
+        for case in cases {
+            *expected.entry(case.package.clone()).or_default() += 1;
+        }
+        Report {
+            began: Instant::now(),
+            expected,
+            allows_skips,
+            outcomes: Vec::new(),
+            failed: Vec::new(),
+            skipped: 0,
+        }
     }
 
-    /// Prints one line, and the output of a program that has failed.
+    /// Prints the output of a test that has failed, and one line after a crate's last test.
     pub fn add(&mut self, outcome: Outcome) {
-        println!(
-            "[{:3}/{}] {:44}{:4} tests {:6.1} s {:6.1} s of CPU  {}",
-            self.outcomes.len() + 1,
-            self.expected,
-            outcome.name,
-            count(&outcome, "passed") + count(&outcome, "failed"),
-            outcome.time.as_secs_f64(),
-            outcome.cpu_seconds,
-            if outcome.is_ok { "ok" } else { "FAILED" },
-        );
-        if !outcome.is_ok {
-            for line in outcome.output.lines().filter(|line| !line.contains(" ... ok")) {
-                println!("{line}");
+        let title = outcome.case.title();
+        if outcome.measured.ending != Ending::Passed {
+            println!("{title}: {}\n{}", outcome.measured.ending.label(), outcome.output);
+            self.failed.push(title);
+        } else if let Some(reason) = outcome.reason_to_skip() {
+            println!("{title} cannot run on this machine: {reason}");
+            if self.allows_skips {
+                self.skipped += 1;
+            } else {
+                self.failed.push(title);
             }
         }
+        let package = outcome.case.package.clone();
         self.outcomes.push(outcome);
+        let own = Vec::from_iter(self.outcomes.iter().filter(|it| it.case.package == package));
+        if own.len() == self.expected[&package] {
+            let cpu: f64 = own.iter().map(|it| it.measured.cpu_seconds).sum();
+            println!("{} {package:24}{:4} tests {cpu:6.1} s of CPU", self.progress(), own.len());
+        }
     }
 
-    /// Writes the seconds, the program and the name of each test, slowest first.
+    /// Returns how many of the tests have ended.
+    pub fn progress(&self) -> String {
+        format!("[{:4}/{}]", self.outcomes.len(), self.expected.values().sum::<usize>())
+    }
+
+    /// Writes the elapsed seconds, the crate, the name and the CPU seconds of each test.
     pub fn write_times(&self) -> Result<()> {
-        let timed = Regex::new(r"(?m)^test (.+) \.\.\. \w+ <([\d.]+)s>$")?;
-        let mut rows = Vec::new();
-        for outcome in &self.outcomes {
-            for test in timed.captures_iter(&outcome.output) {
-                rows.push(format!("{:>9}\t{}\t{}\n", &test[2], outcome.name, &test[1]));
-            }
-        }
+        let mut rows =
+            Vec::from_iter(self.outcomes.iter().map(|Outcome { case, measured, .. }| {
+                let elapsed = measured.elapsed.as_secs_f64();
+                format!(
+                    "{elapsed:9.3}\t{}\t{}\t{:.2}\n",
+                    case.package, case.name, measured.cpu_seconds
+                )
+            }));
         rows.sort();
         rows.reverse();
         let file = target()?.join("test-times.tsv");
@@ -56,23 +85,59 @@ impl Report {
         write(file, &rows.concat())
     }
 
-    /// Prints the totals. Fails if a program has failed.
+    /// Prints the totals. Fails if a test has failed.
     pub fn finish(self) -> Result<()> {
-        assert_eq!(self.outcomes.len(), self.expected, "Every program has run.");
-        let total = |word| self.outcomes.iter().map(|it| count(it, word)).sum::<usize>();
-        let cpu: f64 = self.outcomes.iter().map(|outcome| outcome.cpu_seconds).sum();
-        println!("The tests took {} s, and {cpu:.0} s of CPU.", self.began.elapsed().as_secs());
-        println!("{} passed, {} failed", total("passed"), total("failed"));
-        let failed = self.outcomes.iter().filter(|outcome| !outcome.is_ok);
-        let failed: Vec<&str> = failed.map(|outcome| outcome.name.as_str()).collect();
-        ensure!(failed.is_empty(), "these test programs failed: {}", failed.join(", "));
+        let count = self.outcomes.len();
+        assert_eq!(count, self.expected.values().sum::<usize>(), "Every test has run.");
+        let costs = self.outcomes.iter().map(|it| (it.case.title(), it.measured.cpu_seconds));
+        print_dearest("tests, in seconds of CPU", costs);
+        let cpu: f64 = self.outcomes.iter().map(|it| it.measured.cpu_seconds).sum();
+        println!("\nThe tests took {} s, and {cpu:.0} s of CPU.", self.began.elapsed().as_secs());
+        let passed = count - self.failed.len() - self.skipped;
+        println!("{passed} passed, {} failed, {} skipped", self.failed.len(), self.skipped);
+        ensure!(self.failed.is_empty(), "these tests failed:\n{}", self.failed.join("\n"));
         Ok(())
     }
 }
 
-/// Adds the numbers before a word in lines such as `test result: ok. 7 passed; 0 failed; …`.
-fn count(outcome: &Outcome, word: &str) -> usize {
-    let summaries = outcome.output.lines().filter(|line| line.starts_with("test result: "));
-    let parts = summaries.flat_map(|line| line.split(['.', ';']));
-    parts.filter_map(|part| part.strip_suffix(word)?.trim().parse::<usize>().ok()).sum()
+/// Prints the names with the highest costs.
+pub fn print_dearest(what: &str, costs: impl IntoIterator<Item = (String, f64)>) {
+    let mut costs = Vec::from_iter(costs);
+    costs.sort_by(|(_, left), (_, right)| right.total_cmp(left));
+    println!("\nThe most expensive {what}:");
+    for (name, cost) in costs.iter().take(DEAREST) {
+        println!("{cost:8.1}  {name}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run(lines: [&str; 2], allows_skips: bool) -> Result<()> {
+        let cases = lines.map(|line| Case {
+            package: "shell".into(),
+            name: line.into(),
+            folder: ".".into(),
+            words: ["sh", "-c", line].map(String::from).into(),
+        });
+        let mut report = Report::new(&cases, allows_skips);
+        for case in cases {
+            report.add(case.run()?);
+        }
+        report.finish()
+    }
+
+    #[test]
+    fn a_test_that_fails_without_a_word_fails_the_run() {
+        let error = run(["false", "true"], true).unwrap_err();
+        assert_eq!(error.to_string(), "these tests failed:\nshell false");
+    }
+
+    #[test]
+    fn a_skipped_test_fails_a_run_that_allows_none() {
+        let lines = ["echo SKIPPED':' no mounts", "true"];
+        assert!(run(lines, true).is_ok());
+        assert!(run(lines, false).is_err());
+    }
 }

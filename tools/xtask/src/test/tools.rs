@@ -7,7 +7,7 @@ use anyhow::Result;
 use crate::install;
 
 /// Each program, with its Debian package.
-const TOOLS: &[(&str, &str)] = &[("openssl", "openssl"), ("ps", "procps")];
+const TOOLS: &[(&str, &str)] = &[("openssl", "openssl")];
 
 /// The further programs that tests of mounts need.
 const MOUNT_TOOLS: &[(&str, &str)] = &[("fusermount3", "fuse3"), ("python3", "python3")];
@@ -16,8 +16,6 @@ pub fn install() -> Result<()> {
     let mut tools = TOOLS.to_vec();
     if File::options().read(true).write(true).open("/dev/fuse").is_ok() {
         tools.extend(MOUNT_TOOLS);
-    } else {
-        println!("/dev/fuse cannot be opened, so the tests of Coda's mounts check nothing.");
     }
     for (program, package) in tools {
         install::required(program, package)?;
