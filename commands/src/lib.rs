@@ -11,7 +11,7 @@
 //! | `drill` | `serve` | the procedures of operators, on real processes of any system |
 //! | `lab` | `lab` | `check`, `sim`, `trace` and the other commands that work on any protocol |
 //! | `completions`, `manual` | `completions` | the scripts for shells, and the pages for `man` |
-//! | `system` | `system` | a service whose nodes have a log and peers |
+//! | `system` | `served-system` | a service whose nodes have a log and peers |
 //!
 //! Invariant: without the feature `lab`, this crate compiles no simulator.
 
@@ -39,7 +39,7 @@ pub mod report;
 #[cfg(feature = "serve")]
 pub mod service;
 pub mod strict;
-#[cfg(feature = "system")]
+#[cfg(feature = "served-system")]
 pub mod system;
 #[cfg(feature = "serve")]
 pub mod version;

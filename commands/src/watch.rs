@@ -1,6 +1,6 @@
 //! Progress on the terminal, and Ctrl-C.
 
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 mod progress;
 
 use std::io;
@@ -10,7 +10,7 @@ use std::thread;
 
 use tokio::signal::unix::{SignalKind, signal};
 
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 pub use progress::ProgressLine;
 
 /// Returns a flag that the first Ctrl-C sets. The second Ctrl-C ends the program.

@@ -8,11 +8,11 @@ mod copy;
 mod failover;
 mod flags;
 mod foreign;
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 mod metered;
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 mod restore;
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 mod save;
 mod stop;
 mod summary;
@@ -21,11 +21,11 @@ pub use copy::{DataCopy, partial_directory};
 pub use failover::fail_over;
 pub use flags::{BackupFlags, DataFlag, RestoreFlags};
 pub use foreign::refuse_foreign;
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 pub use metered::MeteredFile;
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 pub use restore::Input;
-#[cfg(feature = "lab")]
+#[cfg(feature = "progress")]
 pub use save::Output;
 pub use stop::check_interrupt;
 pub use summary::Summary;

@@ -66,7 +66,7 @@ pub fn open(data: &Path, nodes: u16, order: Option<&str>) -> Result<u64, Failure
 }
 
 /// Returns whether a directory is that of a whole cluster.
-#[cfg(feature = "system")]
+#[cfg(feature = "served-system")]
 pub(crate) fn exists(data: &Path) -> bool {
     data.join(FILE).exists()
 }

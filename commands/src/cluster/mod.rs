@@ -8,5 +8,5 @@ pub mod request;
 pub mod supervisor;
 pub mod top;
 pub mod up;
-#[cfg(feature = "system")]
+#[cfg(feature = "served-system")]
 pub(crate) mod workers;

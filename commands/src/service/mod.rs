@@ -26,5 +26,6 @@ pub mod servers;
 pub mod settings;
 pub mod stop;
 pub mod systemd;
-#[cfg(all(feature = "completions", feature = "lab"))]
+#[cfg(feature = "completions")]
 mod tools;
+pub(crate) mod without_lab;

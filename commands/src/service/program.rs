@@ -7,8 +7,7 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand}
 
 use super::config::Config;
 use super::servers::Servers;
-#[cfg(all(feature = "completions", feature = "lab"))]
-use super::tools::Tool;
+use super::without_lab;
 use crate::failure::{CODES, Failure};
 use crate::name;
 use crate::program::{asks_for_json, finish, parse_matches};
@@ -23,6 +22,8 @@ pub trait Service: Subcommand {
     const START: Option<&'static str> = None;
     /// Whether the program gets `completions`, `manual` and the commands of the lab.
     const HAS_TOOLS: bool = true;
+    /// Whether those tools include the lab. Without it, its commands say how to get it.
+    const HAS_LAB: bool = true;
 
     /// Returns what `--version` prints after the name of the program.
     fn version() -> String;
@@ -61,15 +62,20 @@ pub fn run_as<S: Service>(program: clap::Command, arguments: Vec<OsString>) -> E
     if S::SERVERS.are_named_by(&arguments) {
         return S::SERVERS.run(program, &arguments, run::<S>);
     }
+    if !S::HAS_LAB
+        && let Some(command) = without_lab::missing_command(&program, &arguments)
+    {
+        return finish(Err(without_lab::refuse(command)), asks_for_json());
+    }
     finish(run::<S>(&parse_matches(program, arguments)), asks_for_json())
 }
 
 /// Returns the commands and flags of a service.
 pub fn command_line<S: Service>() -> clap::Command {
     let mut program = Program::<S>::command();
-    #[cfg(all(feature = "completions", feature = "lab"))]
+    #[cfg(feature = "completions")]
     if S::HAS_TOOLS {
-        program = Tool::augment_subcommands(program);
+        program = super::tools::add(program, S::HAS_LAB);
     }
     if let Some(start) = S::START {
         program = program.after_help(start).after_long_help(format!("{start}\n{CODES}"));
@@ -90,9 +96,9 @@ fn run<S: Service>(matches: &ArgMatches) -> Result<(), Failure> {
             read::<S>(server)?.check(warnings)
         });
     }
-    #[cfg(all(feature = "completions", feature = "lab"))]
+    #[cfg(feature = "completions")]
     if !S::has_subcommand(name) {
-        return read::<Tool>(matches)?.run(command_line::<S>);
+        return super::tools::run(matches, command_line::<S>);
     }
     read::<Program<S>>(matches)?.command.run(given)
 }

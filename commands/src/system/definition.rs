@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use exhibit::Entry;
 use model::Random;
 use node::admin::{Content, Page, Profile};
 use node::peers::Question;
@@ -53,6 +52,9 @@ pub trait System: Args + 'static {
     const WORKER_ROLE: Option<&'static str> = None;
     /// Whether [`System::serve`] gets connections before the node is ready, to answer probes.
     const SERVES_BEFORE_READY: bool = false;
+    /// Whether it has an exhibit, and so `chaos` and the commands of the lab. The feature `lab` of
+    /// this crate cannot tell, because any other crate of a build may turn that on.
+    const HAS_LAB: bool = true;
 
     /// The way in which its nodes share their state.
     type Replication: Replication;
@@ -188,10 +190,16 @@ pub trait System: Args + 'static {
     fn hints(&self, clients: SocketAddr) -> Vec<String>;
 
     /// Returns the simulation of the served process. `chaos` draws its plans from it, too.
-    fn exhibit() -> Entry;
+    /// Only a system without [`System::HAS_LAB`] may leave it out.
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
+        const { assert!(!Self::HAS_LAB, "Implement `System::exhibit`, or set `HAS_LAB` to false.") }
+        unreachable!("No command asks a system without the lab for its exhibit.")
+    }
 
     /// Returns its other simulations, such as one in which the members change.
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         &[]
     }
 }
@@ -257,6 +265,14 @@ pub trait Replication: 'static {
         config: &Config,
         node: &Handle<Self::Process>,
     ) -> impl Future<Output = Vec<u8>>;
+}
+
+/// Makes the exhibits of a system known to the commands of the lab.
+#[cfg(feature = "lab")]
+pub(super) fn register_exhibits<S: System>() {
+    if S::HAS_LAB {
+        exhibit::register([&[S::exhibit()], S::further_exhibits()].concat());
+    }
 }
 
 /// Returns the number by which the logs and the peers of a system name it.

@@ -11,8 +11,8 @@
 
 mod addresses;
 mod bench;
+#[cfg(feature = "lab")]
 mod chaos;
-mod chaos_workers;
 mod client;
 mod client_threads;
 mod copies;
@@ -20,7 +20,6 @@ mod definition;
 mod drill;
 mod drill_profile;
 mod forced;
-mod history;
 mod join;
 mod logins;
 mod lone_node;
@@ -38,13 +37,13 @@ mod salvage;
 mod security;
 mod serve;
 mod served_order;
+#[cfg(feature = "lab")]
 mod simulated;
 mod survey;
 mod top;
 mod up;
 mod worker_watch;
 mod workers;
-mod workload;
 
 pub use client::{Call, CallError, Client};
 pub use client_threads::ClientThreads;
@@ -62,6 +61,7 @@ pub use over_order::{
 pub use program::{OwnCommand, main, main_with};
 pub use security::only_reads_members;
 pub use served_order::ServedOrder;
+#[cfg(feature = "lab")]
 pub use simulated::SimulatedMachine;
 pub use survey::all_members_answer;
 pub use worker_watch::watch_workers;

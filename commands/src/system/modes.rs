@@ -30,7 +30,8 @@ struct Modes<S: System, T: SecondMode, C: OwnCommand> {
 pub fn main_with_modes<S: System, T: SecondMode, C: OwnCommand>() -> ExitCode {
     assert!(S::NUMBER == T::NUMBER, "Both modes belong to one system.");
     assert!(S::Replication::PROTOCOL != T::Replication::PROTOCOL, "A log must tell its mode.");
-    exhibit::register([&[S::exhibit()], S::further_exhibits()].concat());
+    #[cfg(feature = "lab")]
+    super::definition::register_exhibits::<S>();
     program::main::<Modes<S, T, C>>()
 }
 
@@ -61,6 +62,7 @@ impl<S: System, T: SecondMode, C: OwnCommand> Modes<S, T, C> {
 impl<S: System, T: SecondMode, C: OwnCommand> Service for Modes<S, T, C> {
     const SERVERS: Servers = Command::<S, C>::SERVERS;
     const ABOUT: &'static str = S::ABOUT;
+    const HAS_LAB: bool = S::HAS_LAB;
 
     fn version() -> String {
         Command::<S, C>::version()

@@ -5,7 +5,6 @@ use std::process::ExitCode;
 use clap::{ArgMatches, Subcommand};
 
 use super::bench::Bench;
-use super::chaos::Chaos;
 use super::definition::System;
 use super::drill::SystemDrill;
 use super::members::Members;
@@ -14,7 +13,6 @@ use super::serve::Serve;
 use super::top::Top;
 use super::up::Up;
 use crate::failure::Failure;
-use crate::lab::verify::Verify;
 use crate::service::program::{self, Service};
 use crate::service::servers::Servers;
 
@@ -35,9 +33,11 @@ pub(super) enum Command<S: System, C: OwnCommand> {
     /// Rehearse what operators do on real processes, and check that no write is lost
     Drill(SystemDrill<S>),
     /// Inject faults into real processes, and check what their clients saw
-    Chaos(Chaos<S>),
+    #[cfg(feature = "lab")]
+    Chaos(super::chaos::Chaos<S>),
     /// Check a recorded history
-    Verify(Verify),
+    #[cfg(feature = "lab")]
+    Verify(crate::lab::verify::Verify),
 }
 
 /// The commands that only one system has.
@@ -78,7 +78,8 @@ pub fn main<S: System>() -> ExitCode {
 
 /// Does the same for a system that has commands of its own.
 pub fn main_with<S: System, C: OwnCommand>() -> ExitCode {
-    exhibit::register([&[S::exhibit()], S::further_exhibits()].concat());
+    #[cfg(feature = "lab")]
+    super::definition::register_exhibits::<S>();
     program::main::<Command<S, C>>()
 }
 
@@ -86,6 +87,7 @@ impl<S: System, C: OwnCommand> Service for Command<S, C> {
     const SERVERS: Servers =
         Servers::new(S::NAME, &["serve", "up"]).and(C::SERVERS).with_spare_port(S::SPARE_PORT);
     const ABOUT: &'static str = S::ABOUT;
+    const HAS_LAB: bool = S::HAS_LAB;
 
     fn version() -> String {
         crate::version::describe(S::FORMATS)
@@ -100,7 +102,9 @@ impl<S: System, C: OwnCommand> Service for Command<S, C> {
             Command::Top(top) => top.run::<S>(),
             Command::Bench(bench) => bench.run(),
             Command::Drill(drill) => drill.run(NodeFlags::<S>::arguments(given)?),
+            #[cfg(feature = "lab")]
             Command::Chaos(chaos) => chaos.run(NodeFlags::<S>::arguments(given)?),
+            #[cfg(feature = "lab")]
             Command::Verify(verify) => verify.run(),
         }
     }

@@ -17,6 +17,7 @@ mod log;
 mod peers;
 mod room;
 mod salvage;
+#[cfg(feature = "lab")]
 mod simulation;
 mod sql;
 #[doc(hidden)]

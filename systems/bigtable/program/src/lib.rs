@@ -54,6 +54,7 @@ impl OwnCommand for Command {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "lab")]
     commands::lab::built_in::STORIES.register(&[
         ("bigtable-fence/recovery", include_str!("../../stories/recovery.story")),
         ("bigtable-fence/fence", include_str!("../../stories/fence.story")),

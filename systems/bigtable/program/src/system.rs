@@ -9,7 +9,6 @@ use bigtable::database::Identity;
 use bigtable::{Description, Node, Settings};
 use commands::failure::Failure;
 use commands::system::{DrillProfile, KeyRecords, Logins, Replication, Surroundings, System};
-use exhibit::Entry;
 use gfs_beside::faults;
 use model::Random;
 use node::admin::{Content, Page};
@@ -42,6 +41,7 @@ pub struct Running {
 impl System for Bigtable {
     const NAME: &str = "bigtable";
     const ABOUT: &str = "A store of sorted tables on GFS, for Google's clients of Bigtable";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &[
         "rows_read",
         "rows_written",
@@ -154,11 +154,13 @@ impl System for Bigtable {
         ]
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         bigtable::lab::entries()[0]
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         &bigtable::lab::entries()[1..]
     }
 }

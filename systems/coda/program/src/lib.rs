@@ -18,13 +18,14 @@ mod wire;
 
 use std::process::ExitCode;
 
-use commands::lab::built_in::STORIES;
 
+#[cfg(feature = "lab")]
 pub use node::simulation;
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    STORIES.register(&[
+    #[cfg(feature = "lab")]
+    commands::lab::built_in::STORIES.register(&[
         ("coda/merge", include_str!("../../stories/merge.story")),
         ("coda/conflict", include_str!("../../stories/conflict.story")),
         ("coda/last-writer-wins", include_str!("../../stories/last-writer-wins.story")),

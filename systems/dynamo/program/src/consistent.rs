@@ -10,7 +10,6 @@ use commands::system::{
     answer_member_question,
 };
 use dynamo_consistent::{Server, Settings, Store};
-use exhibit::Entry;
 use node::admin::Page;
 use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
@@ -39,6 +38,7 @@ impl SecondMode for Consistent {
 impl System for Consistent {
     const NAME: &str = Dynamo::NAME;
     const ABOUT: &str = Dynamo::ABOUT;
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const NUMBER: u8 = Dynamo::NUMBER;
     const CONSOLE: node::admin::Profile = databases::PROFILE;
     const PORT: u16 = Dynamo::PORT;
@@ -97,7 +97,8 @@ impl System for Consistent {
         modes::hints(node.port(), modes::CONSISTENT)
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         dynamo_consistent::lab::entries()[0]
     }
 }

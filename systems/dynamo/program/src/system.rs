@@ -10,7 +10,6 @@ use dynamo::node::Settings;
 use dynamo::request::Consistency;
 use dynamo::roster::{self, Description, Roster, Stage};
 use dynamo_types::eviction::Policy;
-use exhibit::Entry;
 use node::admin::Page;
 use node::{Config, Handle, Protocol};
 use replica::Member;
@@ -30,6 +29,7 @@ impl System for Dynamo {
     const NAME: &str = "dynamo";
     const ABOUT: &str =
         "A store for Redis' clients: always writable without a leader, or linearizable with one";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &[
         "read_repairs",
         "fetched_keys",
@@ -117,11 +117,13 @@ impl System for Dynamo {
         modes::hints(node.port(), modes::LEADERLESS)
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         dynamo::lab::entries()[0]
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         dynamo_consistent::lab::entries()
     }
 }

@@ -26,7 +26,7 @@ mod limits;
 mod migrate;
 mod named;
 mod program;
-#[cfg(feature = "lab")]
+#[cfg(feature = "quorum")]
 mod quorum;
 mod rejoin;
 mod restore;

@@ -18,7 +18,7 @@ use crate::serve::Serve;
 use crate::settings::Settings;
 use crate::{bench, config, keys, migrate, restore, top, up};
 
-/// The commands of `synod` that this program has only with the feature `lab`.
+/// The commands of `synod` that this program has only with further features.
 const LAB_COMMANDS: [&str; 13] = [
     "chaos", "quorum", "engines", "check", "sim", "trace", "story", "cut", "explore", "run",
     "theory", "list", "verify",
@@ -90,7 +90,7 @@ pub enum StoreCommand {
     /// Measure clusters with etcd's API under load, one or several side by side
     Bench(bench::Bench),
     /// Read and write with f+1 matching replies, so that no single node is trusted
-    #[cfg(feature = "lab")]
+    #[cfg(feature = "quorum")]
     Quorum(crate::quorum::Quorum),
 }
 
@@ -212,7 +212,7 @@ impl StoreCommand {
             StoreCommand::Migrate(migrate) => migrate.run(),
             StoreCommand::Top(command) => command.run(),
             StoreCommand::Bench(command) => command.run(),
-            #[cfg(feature = "lab")]
+            #[cfg(feature = "quorum")]
             StoreCommand::Quorum(command) => command.run(),
         }
     }

@@ -15,6 +15,7 @@ pub use webhdfs::fuzzing;
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> std::process::ExitCode {
+    #[cfg(feature = "lab")]
     commands::lab::built_in::STORIES.register(&[
         ("gfs-lease/write", include_str!("../../stories/write.story")),
         ("gfs-lease/concurrent-writes", include_str!("../../stories/concurrent-writes.story")),

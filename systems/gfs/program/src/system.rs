@@ -9,7 +9,6 @@ use commands::system::{
     DrillProfile, Logins, OverRaft, Replication, Surroundings, System, answer_with_workers,
     watch_workers,
 };
-use exhibit::Entry;
 use gfs::{Metadata, Node};
 use model::Random;
 use node::admin::{Content, Page};
@@ -26,6 +25,7 @@ use crate::{chaos, cli, console, webhdfs};
 impl System for Gfs {
     const NAME: &str = "gfs";
     const ABOUT: &str = "A file system for large files, which Hadoop's clients use through WebHDFS";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &["damaged_replicas"];
     const NUMBER: u8 = 3;
     const CONSOLE: node::admin::Profile = console::PROFILE;
@@ -121,11 +121,13 @@ impl System for Gfs {
         ]
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         gfs::lab::entries()[0]
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         &gfs::lab::entries()[1..]
     }
 }

@@ -16,13 +16,14 @@ mod secrets;
 
 use std::process::ExitCode;
 
-use commands::lab::built_in::STORIES;
 
+#[cfg(feature = "lab")]
 pub use node::simulation;
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    STORIES.register(&[
+    #[cfg(feature = "lab")]
+    commands::lab::built_in::STORIES.register(&[
         ("kerberos/tickets", include_str!("../../stories/tickets.story")),
         ("kerberos/stolen-ticket", include_str!("../../stories/stolen-ticket.story")),
         ("kerberos/late-replay", include_str!("../../stories/late-replay.story")),

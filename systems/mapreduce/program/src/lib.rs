@@ -32,13 +32,14 @@ mod task;
 
 use std::process::ExitCode;
 
-use commands::lab::built_in::STORIES;
 
+#[cfg(feature = "lab")]
 pub use node::simulation;
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    STORIES.register(&[
+    #[cfg(feature = "lab")]
+    commands::lab::built_in::STORIES.register(&[
         ("mapreduce/backup", include_str!("../../stories/backup.story")),
         ("mapreduce/both-commit", include_str!("../../stories/both-commit.story")),
     ]);

@@ -5,6 +5,7 @@
 mod agent;
 mod api;
 mod bench;
+#[cfg(feature = "lab")]
 mod chaos;
 mod client;
 mod example;
@@ -19,7 +20,6 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, Subcommand};
 use commands::failure::Failure;
-use commands::lab::built_in::STORIES;
 use commands::service::program::{self, Service};
 use commands::service::servers::Servers;
 use commands::version::describe_without_log;
@@ -42,23 +42,31 @@ enum Command {
     /// Measure registrations, queries, and the time until another agent knows of a change
     Bench(bench::Bench),
     /// Kill and pause real agents and their store, and check what clients see
+    #[cfg(feature = "lab")]
     Chaos(chaos::Chaos),
 }
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "lab")]
+    register_lab();
+    program::main::<Command>()
+}
+
+#[cfg(feature = "lab")]
+fn register_lab() {
     exhibit::register([vec![mesh::lab::MESH, mesh::lab::LOCKS], proxy::entries()].concat());
     let own = [
         ("mesh/late-write", include_str!("../../stories/late-write.story")),
         ("mesh/resurrection", include_str!("../../stories/resurrection.story")),
     ];
-    STORIES.register([&own, proxy::STORIES].concat().leak());
-    program::main::<Command>()
+    commands::lab::built_in::STORIES.register([&own, proxy::STORIES].concat().leak());
 }
 
 impl Service for Command {
     const SERVERS: Servers = Servers::new("mesh", &["serve", "up", "proxy"]);
     const ABOUT: &'static str = "Finds services, checks their health, and proxies their calls";
+    const HAS_LAB: bool = cfg!(feature = "lab");
 
     fn version() -> String {
         describe_without_log(&[
@@ -75,6 +83,7 @@ impl Service for Command {
             Command::Members(members) => members.run(),
             Command::Top(top) => top.run(),
             Command::Bench(bench) => bench.run(),
+            #[cfg(feature = "lab")]
             Command::Chaos(chaos) => chaos.run(),
         }
     }

@@ -26,6 +26,7 @@ mod mount;
 mod mutant;
 pub mod names;
 mod nlm;
+mod procedures;
 mod read_ahead;
 mod requests;
 mod results;
@@ -57,4 +58,5 @@ pub mod wire {
 
 pub use gateway::{Call, Counts, Effect, Gateway, Rejection, Response};
 pub use mutant::Mutant;
+pub use procedures::procedure_name;
 pub use settings::{MAX_TRANSFER, Settings, User};

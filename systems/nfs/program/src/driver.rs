@@ -138,7 +138,7 @@ impl Driver {
         let mut span = Span::server("MOUNT", None);
         if span.is_recorded() && caller.program != MOUNT_PROGRAM {
             span.rename(match (caller.program, caller.version) {
-                (NFS_PROGRAM, NFS_V3) => nfs::lab::procedure_name(caller.procedure),
+                (NFS_PROGRAM, NFS_V3) => nfs::procedure_name(caller.procedure),
                 (NFS_PROGRAM, _) => "COMPOUND",
                 (ACL_PROGRAM, _) => "ACL",
                 _ => "LOCK",

@@ -26,6 +26,7 @@ pub mod stubs {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> std::process::ExitCode {
+    #[cfg(feature = "lab")]
     commands::lab::built_in::STORIES.register(&[
         ("nfs/close-to-open", include_str!("../../stories/close-to-open.story")),
         ("nfs/not-linearizable", include_str!("../../stories/not-linearizable.story")),

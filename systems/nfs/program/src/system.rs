@@ -8,7 +8,6 @@ use std::sync::Arc;
 use commands::drill::Procedure;
 use commands::failure::Failure;
 use commands::system::{DrillProfile, Replication, SetRecords, Surroundings, System};
-use exhibit::Entry;
 use gfs_beside::faults;
 use model::Random;
 use node::admin::{Content, Page};
@@ -34,6 +33,7 @@ pub struct OverGfs(Loaded);
 impl System for Nfs {
     const NAME: &str = "nfs";
     const ABOUT: &str = "Gateways that export GFS to clients of NFS versions 3 and 4.1";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &["calls", "lost_writes"];
     const NUMBER: u8 = 10;
     const CONSOLE: node::admin::Profile = console::PROFILE;
@@ -100,11 +100,13 @@ impl System for Nfs {
         surroundings::hints(self, node)
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         nfs::lab::entries()[0].with_companions(&["nfs-locks"])
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         &nfs::lab::entries()[1..]
     }
 }

@@ -7,6 +7,7 @@
 //! | `cli` | the commands for tables, transactions, workers and benchmarks |
 //! | `chaos` | real clients that are killed at every step |
 
+#[cfg(feature = "lab")]
 mod chaos;
 mod cli;
 mod duplicates;
@@ -19,8 +20,6 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, Subcommand};
 use commands::failure::Failure;
-use commands::lab::built_in::STORIES;
-use commands::lab::verify::Verify;
 use commands::service::program::{self, Service};
 use commands::service::servers::Servers;
 use commands::version::describe_without_log;
@@ -37,27 +36,36 @@ enum Command {
     /// Measure transactions beside plain requests, or the age of documents in an index
     Bench(cli::Bench),
     /// Kill and stall real clients at every step, and check what they saw
+    #[cfg(feature = "lab")]
     Chaos(chaos::Chaos),
     /// Check a recorded history
-    Verify(Verify),
+    #[cfg(feature = "lab")]
+    Verify(commands::lab::verify::Verify),
 }
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "lab")]
+    register_lab();
+    program::main::<Command>()
+}
+
+#[cfg(feature = "lab")]
+fn register_lab() {
     exhibit::register([percolator::lab::entries(), percolator_stack::entries()].concat());
-    STORIES.register(&[
+    commands::lab::built_in::STORIES.register(&[
         ("percolator/dead-client", include_str!("../../stories/dead-client.story")),
         ("percolator/slow-client", include_str!("../../stories/slow-client.story")),
         ("percolator/late-prewrite", include_str!("../../stories/late-prewrite.story")),
         ("percolator/write-skew", include_str!("../../stories/write-skew.story")),
     ]);
-    program::main::<Command>()
 }
 
 impl Service for Command {
     const SERVERS: Servers =
         Servers::new("percolator", &["worker", "collect", "up"]).with_spare_port(Some(SPARE_PORT));
     const ABOUT: &'static str = "Transactions and observers on Bigtable";
+    const HAS_LAB: bool = cfg!(feature = "lab");
 
     fn version() -> String {
         describe_without_log(&[("cell format", percolator::layout::VERSION.into())])
@@ -68,7 +76,9 @@ impl Service for Command {
             Command::Up(up) => up.run(),
             Command::Client(command) => command.run(),
             Command::Bench(bench) => bench.run(),
+            #[cfg(feature = "lab")]
             Command::Chaos(chaos) => chaos.run(),
+            #[cfg(feature = "lab")]
             Command::Verify(verify) => verify.run(),
         }
     }

@@ -10,7 +10,6 @@ use std::process::ExitCode;
 
 use clap::Subcommand;
 use commands::failure::Failure;
-use commands::lab::built_in::STORIES;
 use commands::system::{OwnCommand, main_with};
 
 #[derive(Subcommand)]
@@ -26,7 +25,8 @@ enum Command {
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
-    STORIES.register(&[
+    #[cfg(feature = "lab")]
+    commands::lab::built_in::STORIES.register(&[
         ("rpc/maybe", include_str!("../../stories/maybe.story")),
         ("rpc/at-least-once", include_str!("../../stories/at-least-once.story")),
         ("rpc/at-most-once", include_str!("../../stories/at-most-once.story")),

@@ -27,7 +27,6 @@ use std::process::ExitCode;
 
 pub use backup::steps::{Failed, Outcome, Step};
 use commands::failure::Failure;
-use commands::lab::built_in::STORIES;
 use commands::system::{OwnCommand, main_with};
 
 /// The commands that only this system has.
@@ -54,7 +53,8 @@ impl OwnCommand for Command {
 /// Runs the program with the arguments of this process. The thread needs a stack of
 /// [`spanner_sql::STACK_BYTES`].
 pub fn main() -> ExitCode {
-    STORIES.register(&[
+    #[cfg(feature = "lab")]
+    commands::lab::built_in::STORIES.register(&[
         ("spanner-commit/commit-wait", include_str!("../../stories/commit-wait.story")),
         ("spanner-commit/no-commit-wait", include_str!("../../stories/no-commit-wait.story")),
         ("spanner-commit/wrong-clock", include_str!("../../stories/wrong-clock.story")),

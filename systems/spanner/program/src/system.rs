@@ -2,13 +2,12 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use commands::failure::Failure;
 use commands::system::{
     ClientThreads, DrillProfile, Logins, OverRaft, Replication, System, answer_member_question,
 };
-use exhibit::Entry;
 use node::admin::{Content, Page};
 use node::peers::Question;
 use node::{Config, Handle, Protocol};
@@ -37,6 +36,7 @@ impl System for Spanner {
     const NAME: &str = "spanner";
     const ABOUT: &str =
         "A sharded SQL database with externally consistent transactions, for PostgreSQL's clients";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &[
         "commits",
         "aborts",
@@ -132,12 +132,16 @@ impl System for Spanner {
         vec![format!("psql {target}"), format!("pgbench {target} --initialize postgres")]
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         spanner::lab::entries()[0].with_companions(&[spanner_bridge::lab::NAME])
     }
 
-    fn further_exhibits() -> &'static [Entry] {
-        static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
+        use std::sync::LazyLock;
+
+        static ALL: LazyLock<Vec<exhibit::Entry>> = LazyLock::new(|| {
             [&[spanner_bridge::lab::entry()], &spanner::lab::entries()[1..]].concat()
         });
         &ALL

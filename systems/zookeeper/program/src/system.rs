@@ -9,7 +9,6 @@ use commands::failure::Failure;
 use commands::system::{
     DrillProfile, KeyRecords, Logins, OverZab, Replication, System, answer_member_question,
 };
-use exhibit::Entry;
 use node::admin::Page;
 use node::peers::Question;
 use node::request_queue::lock;
@@ -43,6 +42,7 @@ impl System for ZooKeeper {
     const NAME: &str = "zookeeper";
     const ABOUT: &str =
         "A server for ZooKeeper's clients: a tree of small files, sessions and watches";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const NUMBER: u8 = 1;
     const CONSOLE: node::admin::Profile = browser::PROFILE;
     const PORT: u16 = 2181;
@@ -127,11 +127,13 @@ impl System for ZooKeeper {
         ]
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         zookeeper::lab::entries()[0]
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         &zookeeper::lab::entries()[1..]
     }
 }

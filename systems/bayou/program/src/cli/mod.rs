@@ -3,6 +3,7 @@
 mod adopt;
 mod application;
 mod bench;
+#[cfg(feature = "lab")]
 mod chaos;
 mod drill;
 mod failures;
@@ -12,6 +13,7 @@ mod replicas;
 mod retry;
 mod salvage;
 mod serve;
+#[cfg(feature = "lab")]
 mod simulate;
 mod stranded;
 mod synchronise;
@@ -20,7 +22,6 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, Subcommand};
 use commands::failure::Failure;
-use commands::lab::built_in::STORIES;
 use commands::service::program::{self, Service};
 use commands::service::servers::Servers;
 use commands::version::describe_without_log;
@@ -75,25 +76,34 @@ enum Command {
     /// Rehearse what operators do on real processes, and check that no write is lost
     Drill(commands::drill::Drill),
     /// Kill real processes inside synchronisations, and check that the replicas converge
+    #[cfg(feature = "lab")]
     Chaos(chaos::Chaos),
     /// Simulate offline writes in random SQL, and check that each finds its rows or fails
+    #[cfg(feature = "lab")]
     SimSql(simulate::Simulate),
 }
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "lab")]
+    register_lab();
+    program::main::<Command>()
+}
+
+#[cfg(feature = "lab")]
+fn register_lab() {
     exhibit::register(bayou::lab::entries().to_vec());
-    STORIES.register(&[
+    commands::lab::built_in::STORIES.register(&[
         ("bayou/meeting-room", include_str!("../../../stories/meeting-room.story")),
         ("bayou/no-undo", include_str!("../../../stories/no-undo.story")),
     ]);
-    program::main::<Command>()
 }
 
 impl Service for Command {
     const SERVERS: Servers = Servers::new("bayou", &["serve", "up"]);
     const ABOUT: &'static str =
         "Replicates an SQLite database between machines that are mostly offline";
+    const HAS_LAB: bool = cfg!(feature = "lab");
 
     fn version() -> String {
         // The format and the version of SQLite decide which replicas can meet.
@@ -141,7 +151,9 @@ fn run(command: Command) -> Result<(), Failure> {
         Command::Restore(restore) => restore.run(),
         Command::Bench(bench) => bench.run(),
         Command::Drill(drill) => return drill.run(&mut drill::BayouRunbook),
+        #[cfg(feature = "lab")]
         Command::Chaos(chaos) => return chaos.run(),
+        #[cfg(feature = "lab")]
         Command::SimSql(simulate) => return simulate.run(),
     }?)
 }

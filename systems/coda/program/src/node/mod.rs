@@ -6,6 +6,7 @@ mod console;
 mod flags;
 mod port;
 mod replication;
+#[cfg(feature = "lab")]
 pub mod simulation;
 mod surroundings;
 mod upgrade;
@@ -17,7 +18,6 @@ use std::sync::Arc;
 
 use commands::failure::Failure;
 use commands::system::{DrillProfile, KeyRecords, Logins, Surroundings, System};
-use exhibit::Entry;
 use node::Handle;
 use node::admin::Page;
 use tokio::net::TcpStream;
@@ -30,6 +30,7 @@ use upgrade::Process;
 impl System for Coda {
     const NAME: &str = "coda";
     const ABOUT: &str = "A file system over GFS that goes on working offline";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &["coda_clients"];
     const NUMBER: u8 = 11;
     const CONSOLE: node::admin::Profile = console::PROFILE;
@@ -91,11 +92,13 @@ impl System for Coda {
         surroundings::hints(node)
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         simulation::entry()
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         coda::lab::entries()
     }
 }

@@ -8,6 +8,7 @@ mod kadmin_port;
 mod master_change;
 mod ports;
 mod replication;
+#[cfg(feature = "lab")]
 pub mod simulation;
 mod surroundings;
 mod upgrade;
@@ -20,7 +21,6 @@ use std::sync::Arc;
 
 use commands::failure::Failure;
 use commands::system::{DrillProfile, KeyRecords, Logins, Surroundings, System};
-use exhibit::Entry;
 use kerberos::kdc::error_message;
 use kerberos::{Refusal, code};
 use tokio::net::TcpStream;
@@ -35,6 +35,7 @@ use crate::secrets::now;
 impl System for Kerberos {
     const NAME: &str = "kerberos";
     const ABOUT: &str = "A key distribution centre for Kerberos 5, replicated by consensus";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] =
         &["kerberos_logins", "kerberos_wrong_passwords", "kerberos_lockouts", "kerberos_replays"];
     const NUMBER: u8 = 12;
@@ -113,11 +114,13 @@ impl System for Kerberos {
         surroundings::hints(node)
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         simulation::entry()
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         kerberos::lab::entries()
     }
 }

@@ -5,6 +5,7 @@ mod console;
 mod flags;
 mod replication;
 mod server;
+#[cfg(feature = "lab")]
 pub mod simulation;
 mod surroundings;
 
@@ -16,7 +17,6 @@ use std::sync::Arc;
 use commands::drill::Procedure;
 use commands::failure::Failure;
 use commands::system::{DrillProfile, Logins, Surroundings, System, watch_workers};
-use exhibit::Entry;
 use mapreduce::Master;
 use node::Handle;
 use node::admin::{Content, Page};
@@ -28,6 +28,7 @@ use replication::{Masters, NodeState, Process};
 impl System for MapReduce {
     const NAME: &str = "mapreduce";
     const ABOUT: &str = "Runs jobs of Hadoop streaming, on one machine or on a cluster";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &["mapreduce_submitted_jobs"];
     const NUMBER: u8 = 4;
     const CONSOLE: node::admin::Profile = console::PROFILE;
@@ -95,11 +96,13 @@ impl System for MapReduce {
         surroundings::hints(node)
     }
 
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         simulation::entry()
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         mapreduce::lab::entries()
     }
 }

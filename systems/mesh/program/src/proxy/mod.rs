@@ -2,6 +2,7 @@
 
 mod agents;
 mod certificates;
+#[cfg(feature = "lab")]
 mod chaos;
 pub(crate) mod child;
 mod config;
@@ -17,7 +18,6 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, value_parser};
 use commands::failure::Failure;
 use commands::report::Format;
-use exhibit::Entry;
 use mesh_proxy::identity::{self, MAX_DAYS};
 use serde_json::json;
 
@@ -37,6 +37,7 @@ pub enum Command {
     /// Run a small service of HTTP, to try proxies with
     Example(service::Example),
     /// Kill and pause instances behind a proxy under load, and check what its clients see
+    #[cfg(feature = "lab")]
     ProxyChaos(chaos::Chaos),
 }
 
@@ -67,6 +68,7 @@ impl Command {
             Command::Proxy(serve) => serve.run(),
             Command::Certify(certify) => certify.run().map_err(Failure::new),
             Command::Example(example) => example.run(),
+            #[cfg(feature = "lab")]
             Command::ProxyChaos(chaos) => chaos.run(),
         }
     }
@@ -86,7 +88,8 @@ impl Certify {
 }
 
 /// Returns the simulations of the proxy.
-pub fn entries() -> Vec<Entry> {
+#[cfg(feature = "lab")]
+pub fn entries() -> Vec<exhibit::Entry> {
     vec![mesh_policy::lab::SIDECAR]
 }
 

@@ -7,8 +7,9 @@ use model::{NodeId, Out};
 
 use super::identity::{Identity, ROOT, handle};
 use super::interface::{
-    Action, Header, Indication, Message, Request, Timer, cells, file_name, procedure_name,
+    Action, Header, Indication, Message, Request, Timer, cells, file_name,
 };
+use crate::procedures::procedure_name;
 use super::session::{Session, bytes, opaque};
 use super::{CELL, CLIENT_TIMEOUT, Node};
 use crate::Mutant;

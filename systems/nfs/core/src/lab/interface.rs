@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::CELL;
 use super::identity::Identity;
+use crate::procedures::procedure_name;
 use crate::wire::{self, CommitResult, ReadResult, Status, WriteResult};
 
 /// What a program asks of its client, under a number.
@@ -121,14 +122,6 @@ pub enum Record {
     /// A client or a gateway has started. The count stands for the random number of a real one.
     Start,
     Files(Change),
-}
-
-const PROCEDURES: &str = "NULL GETATTR SETATTR LOOKUP ACCESS READLINK READ WRITE CREATE MKDIR \
-    SYMLINK MKNOD REMOVE RMDIR RENAME LINK READDIR READDIRPLUS FSSTAT FSINFO PATHCONF COMMIT";
-
-/// Returns the name of a procedure.
-pub fn procedure_name(procedure: u32) -> &'static str {
-    PROCEDURES.split(' ').nth(procedure as usize).unwrap_or("UNKNOWN")
 }
 
 /// Returns the name of a file.

@@ -34,7 +34,7 @@ use crate::{Gateway, Mutant, Settings};
 use client::Client;
 pub use exhibit::entries;
 use host::Host;
-pub use interface::procedure_name;
+pub use crate::procedures::procedure_name;
 use interface::{Action, Indication, Message, Record, Request, Timer};
 pub use loopback::{Loopback, fuzz};
 use storage::{Job, Storage};

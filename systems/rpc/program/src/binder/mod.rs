@@ -6,8 +6,10 @@ mod console;
 mod datagrams;
 mod ipv6_loopback;
 mod procedures;
+#[cfg(feature = "lab")]
 mod reference;
 mod salvage;
+#[cfg(feature = "lab")]
 mod simulation;
 mod transport_address;
 #[cfg(unix)]
@@ -19,7 +21,6 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
 use commands::system::{DrillProfile, OverRaft, Replication, SetRecords, System};
-use exhibit::Entry;
 use node::{Address, Config, Handle, Protocol};
 use procedures::{Arrival, Node, SERVED};
 use replica::joiner::Place;
@@ -45,6 +46,7 @@ type Process = <Raft as Replication>::Process;
 impl System for Flags {
     const NAME: &str = "rpc";
     const ABOUT: &str = "Remote procedure calls: a generator of stubs, and a replicated binder";
+    const HAS_LAB: bool = cfg!(feature = "lab");
     const NUMBER: u8 = 9;
     const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 7111;
@@ -86,11 +88,13 @@ impl System for Flags {
     }
 
     /// `chaos` draws its plans from this one, so it is the binder.
-    fn exhibit() -> Entry {
+    #[cfg(feature = "lab")]
+    fn exhibit() -> exhibit::Entry {
         simulation::entry()
     }
 
-    fn further_exhibits() -> &'static [Entry] {
+    #[cfg(feature = "lab")]
+    fn further_exhibits() -> &'static [exhibit::Entry] {
         const { &[rpc::lab::CALLS.with_companions(&["rpc-binder"])] }
     }
 }

@@ -2,6 +2,7 @@
 
 mod backup;
 mod bench;
+#[cfg(feature = "lab")]
 mod chaos;
 mod drill;
 mod flags;
@@ -13,7 +14,6 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, Subcommand};
 use commands::failure::Failure;
-use commands::lab::built_in::STORIES;
 use commands::service::program::{self, Service};
 use commands::service::servers::Servers;
 use commands::version::describe_without_log;
@@ -41,24 +41,32 @@ enum Command {
     /// Rehearse what operators do on real processes, and check that no write is lost
     Drill(commands::drill::Drill),
     /// Inject faults into real collectors, and check that they keep what they acknowledge
+    #[cfg(feature = "lab")]
     Chaos(chaos::Chaos),
 }
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
+    #[cfg(feature = "lab")]
+    register_lab();
+    program::main::<Command>()
+}
+
+#[cfg(feature = "lab")]
+fn register_lab() {
     exhibit::register(dapper::lab::entries().to_vec());
-    STORIES.register(&[
+    commands::lab::built_in::STORIES.register(&[
         ("tracing/one-request", include_str!("../../../stories/one-request.story")),
         ("tracing/lost-parent", include_str!("../../../stories/lost-parent.story")),
         ("tracing/trusted-clocks", include_str!("../../../stories/trusted-clocks.story")),
         ("tracing/sampled-at-each-hop", include_str!("../../../stories/sampled-at-each-hop.story")),
     ]);
-    program::main::<Command>()
 }
 
 impl Service for Command {
     const SERVERS: Servers = Servers::new("tracing", &["serve", "up"]);
     const ABOUT: &'static str = "Collects traces by OTLP, and draws them";
+    const HAS_LAB: bool = cfg!(feature = "lab");
 
     fn version() -> String {
         describe_without_log(&[("block format", dapper::block::VERSION.into())])
@@ -76,6 +84,7 @@ impl Service for Command {
             Command::Restore(restore) => restore.run(),
             Command::Bench(bench) => block_on(bench.run()),
             Command::Drill(drill) => drill.run(&mut drill::CollectorRunbook),
+            #[cfg(feature = "lab")]
             Command::Chaos(chaos) => block_on(chaos.run()),
         }
     }

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use model::{NodeId, NodeSet, Random};
 use tokio::time::{sleep, timeout};
 
-use super::client::{CallError, Client};
+use crate::system::client::{CallError, Client};
 use super::history::History;
 
 /// The pause of a client after a failure. Each write that fails makes the check harder.

@@ -8,7 +8,7 @@ use faults::served::Requests;
 use model::NodeId;
 use serde_json::{Value, json};
 
-use super::client::Call;
+use crate::system::client::Call;
 
 /// A history that threads add to. A response that was received before a call was sent comes before
 /// it.

@@ -9,7 +9,7 @@ use children::{NodeProcesses, Output, PORTS_PER_NODE, free_ports};
 use faults::served::Program;
 use model::{NodeId, Random};
 
-use super::addresses::loopback;
+use crate::system::addresses::loopback;
 use super::history::History;
 use crate::cluster::workers::arguments;
 

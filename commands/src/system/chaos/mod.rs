@@ -1,5 +1,9 @@
 //! `chaos`: real processes under the faults of a plan, with a check of what their clients saw.
 
+mod history;
+mod workers;
+mod workload;
+
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -11,17 +15,18 @@ use faults::served::{Class, Joining, Program, Report, Run, Violation, check_hist
 use model::{NodeId, NodeSet, Random};
 use simulator::Plan;
 
-use super::chaos_workers::Workers;
 use super::client::Client;
 use super::definition::System;
-use super::history::{History, Recorded};
 use super::node_flags::NodeFlags;
 use super::offered::{Offered, WorkersFlag};
-use super::workload::Workload;
 use crate::cluster::chaos::{ChaosFlags, Outcome, this_program};
 use crate::failure::Failure;
 use crate::program::runtime;
+use crate::service::without_lab;
 use crate::watch::interrupt;
+use history::{History, Recorded};
+use workers::Workers;
+use workload::Workload;
 
 /// The number of nodes without `--nodes`.
 const NODES: usize = 3;
@@ -62,6 +67,9 @@ impl<S: System> Chaos<S> {
     /// Runs the cluster, checks what its clients saw, and exits with the verdict's code. Each node
     /// gets the `arguments`.
     pub fn run(self, arguments: Vec<String>) -> Result<(), Failure> {
+        if !S::HAS_LAB {
+            return Err(without_lab::refuse("chaos"));
+        }
         self.node.timing()?;
         self.node.system.prepare()?;
         let plan = self.flags.plan(&S::exhibit(), NODES)?;
