@@ -24,7 +24,7 @@ use crate::notify::{Listeners, MAX_QUEUED_BYTES, Slots};
 use crate::session::{PACKET_BYTES, Prepared};
 use crate::statistics::{REFRESH_PERIOD, Statistics};
 use crate::store::{Budget, PAGE_ROWS, Signal, Snapshot, within};
-use crate::{Limits, Map};
+use crate::{Limits, Map, Task};
 
 /// The most templates of a node. A template has at most 2 KB, and its plan about 20 times that.
 const MAX_TEMPLATES: usize = 2000;
@@ -187,7 +187,7 @@ impl Database {
     pub async fn keep_statistics(&self) {
         loop {
             self.map.sleep(REFRESH_PERIOD).await;
-            self.refresh_statistics().await;
+            self.refresh_statistics_boxed().await;
         }
     }
 
@@ -195,6 +195,11 @@ impl Database {
     #[doc(hidden)]
     pub async fn refresh_statistics(&self) {
         self.statistics.refresh(&*self.map, &self.snapshot().catalog).await;
+    }
+
+    #[inline(never)]
+    fn refresh_statistics_boxed(&self) -> Task<'_, ()> {
+        Box::pin(self.refresh_statistics())
     }
 
     /// Returns a transaction with an unused number.

@@ -55,6 +55,9 @@
 //! - The body of a routine has at most 512 KiB, and calls nest about 500 deep.
 //! - A session has at most 256 custom settings. Its large prepared statements, portals and
 //!   savepoints count towards `--max-work-bytes`.
+//!
+//! An `async fn` is compiled in each crate that awaits it. So the public ones reach the executor
+//! only through functions that return a [`Task`] and are never inlined, such as `run_boxed`.
 mod account;
 mod activity;
 mod bind;

@@ -35,7 +35,7 @@ impl Database {
     pub async fn collect_temporary_tables(&self) {
         for round in 1u64.. {
             self.map.sleep(ROUND).await;
-            self.review_temporary_schemas(round.is_multiple_of(ROUNDS_PER_RENEWAL)).await;
+            self.review_temporary_schemas_boxed(round.is_multiple_of(ROUNDS_PER_RENEWAL)).await;
         }
     }
 
@@ -69,6 +69,11 @@ impl Database {
                 lock(&self.temporary_schemas).remove(name);
             }
         }
+    }
+
+    #[inline(never)]
+    fn review_temporary_schemas_boxed(&self, renews: bool) -> Task<'_, ()> {
+        Box::pin(self.review_temporary_schemas(renews))
     }
 
     /// Returns whether a session still has a schema, or `None` if that is not of this node.

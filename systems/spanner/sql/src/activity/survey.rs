@@ -11,7 +11,7 @@ use super::locks::{Lockable, SessionLock};
 use super::questions::{Answer, Interruption, Question};
 use super::registry::Activity;
 use super::slow::SlowStatement;
-use crate::Database;
+use crate::{Database, Task};
 
 /// A session with its node.
 #[derive(Clone)]
@@ -119,7 +119,16 @@ impl Database {
         answer.is_some_and(|answer| answer.sessions.iter().all(is_other))
     }
 
-    pub(super) async fn ask_all(
+    #[inline(never)]
+    pub(super) fn ask_all<'a>(
+        &'a self,
+        question: Question,
+        suffices: &'a (dyn Fn(&Activity) -> bool + Sync),
+    ) -> Task<'a, Survey> {
+        Box::pin(self.gather_answers(question, suffices))
+    }
+
+    async fn gather_answers(
         &self,
         question: Question,
         suffices: &(dyn Fn(&Activity) -> bool + Sync),

@@ -8,9 +8,9 @@ use spanner_keys::{Page, Read, Refusal, Request, Response, Scan, Span, Timestamp
 use spanner_values::error;
 
 use super::pending::Notification;
-use crate::Database;
 use crate::catalog::decode;
 use crate::store::prefix_span;
+use crate::{Database, Task};
 
 /// The pause after a read that has found something. It doubles with each read that finds nothing.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
@@ -36,7 +36,7 @@ impl Database {
         loop {
             self.listeners.wait_for_any().await;
             let began = self.map.now();
-            let outcome = self.read_notifications().await;
+            let outcome = self.read_notifications_boxed().await;
             pause = if outcome == Ok(true) { SHORTEST_PAUSE } else { LONGEST_PAUSE.min(2 * pause) };
             // Failures count from their first, for as long as the listeners get no further.
             let position = self.listeners.position();
@@ -71,6 +71,11 @@ impl Database {
         }
         self.listeners.advance(self, notifications, window.until);
         Ok(!window.values.is_empty())
+    }
+
+    #[inline(never)]
+    fn read_notifications_boxed(&self) -> Task<'_, Result<bool, Refusal>> {
+        Box::pin(self.read_notifications())
     }
 
     async fn read_window(&self, since: Timestamp) -> Result<Window, Refusal> {

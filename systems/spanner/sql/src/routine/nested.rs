@@ -230,7 +230,7 @@ impl Context {
             }
             Ok(plan) if plan.reads_catalog => Box::pin(transaction.revalidate()).await?,
             Err(error) if error.code.starts_with("42") => {
-                Box::pin(transaction.leave_outdated_snapshot()).await?;
+                transaction.leave_outdated_snapshot_boxed().await?;
                 Box::pin(transaction.revalidate()).await?
             }
             _ => {}

@@ -235,7 +235,7 @@ impl Session {
                     // The name may be newer than the snapshot of a transaction that has only read.
                     Err(error)
                         if error.code.starts_with("42")
-                            && self.context.transaction.leave_outdated_snapshot().await? =>
+                            && self.context.transaction.leave_outdated_snapshot_boxed().await? =>
                     {
                         self.compile(&prepared)?
                     }

@@ -112,9 +112,14 @@ impl Session {
 
     pub(super) async fn end_implicit(&mut self) -> Result<()> {
         if matches!(self.block, Block::Fresh | Block::Implicit) {
-            self.commit().await?;
+            self.commit_boxed().await?;
         }
         Ok(())
+    }
+
+    #[inline(never)]
+    fn commit_boxed(&mut self) -> Task<'_, Result<()>> {
+        Box::pin(self.commit())
     }
 
     pub(super) async fn commit(&mut self) -> Result<()> {

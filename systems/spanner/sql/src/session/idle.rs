@@ -11,7 +11,7 @@ use super::Session;
 use super::control::Block;
 use crate::run::CONFIRMED_AT_ONCE;
 use crate::store::{Signal, first_of};
-use crate::{Client, Database, Encoding, Message};
+use crate::{Client, Database, Encoding, Message, Task};
 
 /// The time between two confirmations of the advisory locks of an idle session.
 const CONFIRMATION_PERIOD: Duration = Duration::from_millis(500);
@@ -31,7 +31,7 @@ impl Session {
         if self.context.advisory.is_empty() && self.context.transaction.time_to_unlock().is_none() {
             return signal.terminated().await;
         }
-        first_of(Box::pin(signal.terminated()), Box::pin(self.keep_locks())).await
+        first_of(Box::pin(signal.terminated()), self.keep_locks_boxed()).await
     }
 
     /// Works like [`Self::idle`], and also sends notifications as they arrive.
@@ -59,6 +59,11 @@ impl Session {
             client.send(Message::Notice("WARNING", &warning));
         }
         if self.block == Block::Closed { self.delivery().send_queued(client).await } else { Ok(()) }
+    }
+
+    #[inline(never)]
+    fn keep_locks_boxed(&mut self) -> Task<'_, Error> {
+        Box::pin(self.keep_locks())
     }
 
     async fn keep_locks(&mut self) -> Error {

@@ -38,7 +38,7 @@ use crate::login::{INVALID_AUTHORIZATION, role_of_user};
 use crate::run::Context;
 use crate::settings::{REPLICATION_ROLE, Settings, Source, TEMP_FILE_LIMIT};
 use crate::store::{Budget, Isolation, Signal, Transaction};
-use crate::{Client, Column, Database, Encoding, Message, Status};
+use crate::{Client, Column, Database, Encoding, Message, Status, Task};
 
 /// The most prepared statements, portals or savepoints of a session.
 const MAX_NAMED: usize = 10_000;
@@ -143,7 +143,7 @@ impl Session {
         self.close_statement("");
         self.close_portal("");
         self.show_statement(text);
-        let result = self.run_query(text, client).await;
+        let result = self.run_query_boxed(text, client).await;
         self.note_end();
         let result = self.settle(result);
         self.show_idle();
@@ -276,7 +276,8 @@ impl Session {
         }
         self.show_statement(taken.origin.as_ref().map_or("", |it| &it.text));
         let limit = if max_rows == 0 { usize::MAX } else { max_rows as usize };
-        let result = self.run(&mut taken, &mut Output::new(client, false, limit), is_last).await;
+        let result =
+            self.run_boxed(&mut taken, &mut Output::new(client, false, limit), is_last).await;
         self.note_end();
         if result.is_ok() && (self.block != Block::Closed || taken.outlives(false)) {
             self.portals.insert(portal.into(), taken);
@@ -350,6 +351,25 @@ impl Session {
     /// Returns the encoding of the client's texts.
     pub fn encoding(&self) -> Encoding {
         self.context.settings.encoding()
+    }
+
+    #[inline(never)]
+    fn run_boxed<'a>(
+        &'a mut self,
+        portal: &'a mut Portal,
+        output: &'a mut Output<'_>,
+        is_last: bool,
+    ) -> Task<'a, Result<()>> {
+        Box::pin(self.run(portal, output, is_last))
+    }
+
+    #[inline(never)]
+    fn run_query_boxed<'a>(
+        &'a mut self,
+        text: &'a str,
+        client: &'a mut dyn Client,
+    ) -> Task<'a, Result<()>> {
+        Box::pin(self.run_query(text, client))
     }
 
     async fn run_query(&mut self, text: &str, client: &mut dyn Client) -> Result<()> {

@@ -5,8 +5,9 @@ use spanner_values::{Error, Expr, Result, Type, Value, fail};
 
 use super::Session;
 use super::compile::Compiled;
+use crate::Task;
 use crate::bind::{Binder, DeclaredParameters};
-use crate::catalog::{Column, FIRST_OID, Object};
+use crate::catalog::{Column, Declared, FIRST_OID, Object};
 
 impl Session {
     /// Returns the types that a client has named by their OIDs.
@@ -103,9 +104,18 @@ impl Session {
             if catalog.domain_oid(Some(oid)).is_some() {
                 let domain = catalog.declared(oid, None)?;
                 let value = std::mem::take(&mut values[place]);
-                values[place] = Box::pin(self.context.coerce(value, domain.ty, &domain)).await?;
+                values[place] = self.coerce_boxed(value, &domain).await?;
             }
         }
         Ok(())
+    }
+
+    #[inline(never)]
+    fn coerce_boxed<'a>(
+        &'a mut self,
+        value: Value,
+        domain: &'a Declared,
+    ) -> Task<'a, Result<Value>> {
+        Box::pin(self.context.coerce(value, domain.ty, domain))
     }
 }

@@ -32,6 +32,7 @@ use super::listing::PageComparison;
 use super::read_log::ReadLog;
 use super::reads::Access;
 use super::transaction::{Mode, Snapshot, Transaction};
+use crate::Task;
 
 /// The time for which a transaction that has only read may keep locks.
 const READ_LOCK_TIME: Duration = Duration::from_secs(1);
@@ -207,6 +208,11 @@ impl Transaction {
         self.leave_snapshot();
         self.lock_reads().await?;
         self.refresh(Timestamp::default()).await.map(|()| true)
+    }
+
+    #[inline(never)]
+    pub fn leave_outdated_snapshot_boxed(&mut self) -> Task<'_, Result<bool>> {
+        Box::pin(self.leave_outdated_snapshot())
     }
 
     /// Returns whether it has left its snapshot, and its reads from there have no locks yet.

@@ -343,7 +343,12 @@ impl Transaction {
     }
 
     /// Reads the header, and the rest of the catalog only if no copy has that header.
-    pub(super) async fn load(&mut self, mut view: View) -> Result<Snapshot> {
+    #[inline(never)]
+    pub(super) fn load(&mut self, view: View) -> Task<'_, Result<Snapshot>> {
+        Box::pin(self.read_catalog(view))
+    }
+
+    async fn read_catalog(&mut self, mut view: View) -> Result<Snapshot> {
         let all = Timestamp(u64::MAX);
         let read = self.call_read(view, all, vec![Read::Get(Bytes::from_static(HEADER_KEY))]);
         let (at, pages) = read.await?.map_err(refusal_error)?;
