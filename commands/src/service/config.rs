@@ -53,6 +53,9 @@ pub struct Findings {
     settings: Map<String, Value>,
 }
 
+type ServerCheck<'a> =
+    Box<dyn FnOnce(&ArgMatches, &mut Vec<String>) -> Result<String, Failure> + 'a>;
+
 impl Config {
     /// Runs the command; see [`Check::examine`].
     pub fn run(
@@ -84,6 +87,16 @@ impl Check {
         servers: &Servers,
         program: &Command,
         check_server: impl FnOnce(&ArgMatches, &mut Vec<String>) -> Result<String, Failure>,
+    ) -> Result<Findings, Failure> {
+        self.examine_boxed(servers, program, Box::new(check_server))
+    }
+
+    /// Has no type parameter, so that all programs share its code.
+    fn examine_boxed(
+        &self,
+        servers: &Servers,
+        program: &Command,
+        check_server: ServerCheck<'_>,
     ) -> Result<Findings, Failure> {
         let names = servers.names();
         let name = self.command().unwrap_or(names[0]);

@@ -9,8 +9,19 @@ use crate::name::name;
 
 /// The commands that some program has only with its feature `lab`.
 const COMMANDS: &[&str] = &[
-    "chaos", "check", "cut", "explore", "list", "proxy-chaos", "run", "sim", "sim-sql", "story",
-    "theory", "trace", "verify",
+    "chaos",
+    "check",
+    "cut",
+    "explore",
+    "list",
+    "proxy-chaos",
+    "run",
+    "sim",
+    "sim-sql",
+    "story",
+    "theory",
+    "trace",
+    "verify",
 ];
 
 /// Returns the command of the lab that the arguments name, unless the program has one of that name.

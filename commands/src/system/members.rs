@@ -63,9 +63,19 @@ pub struct Members {
 impl Members {
     /// Makes the change, if there is one, and prints the members after it.
     pub fn run<S: System>(self) -> Result<(), Failure> {
-        let (contact, mut listing) = self.first_to_answer::<S>()?;
+        let (contact, listing) = self.first_to_answer(Operator::contact::<S>)?;
+        self.run_at(contact, listing, S::WORKER_ROLE, S::Replication::NEEDS_LEADER)
+    }
+
+    fn run_at(
+        self,
+        contact: Contact,
+        mut listing: Listing,
+        worker_role: Option<&str>,
+        needs_leader: bool,
+    ) -> Result<(), Failure> {
         let mut workers = Vec::new();
-        if S::WORKER_ROLE.is_some() {
+        if worker_role.is_some() {
             let fail =
                 |why| Failure::new(format!("{} cannot list workers: {why}", contact.address));
             workers = contact.client.workers(&contact.url).map_err(fail)?;
@@ -77,7 +87,7 @@ impl Members {
         // A change goes to one member only: without an answer, it may still take effect.
         if let Some(change) = removed.map(MemberCall::Remove).or(promoted.map(MemberCall::Promote))
         {
-            let after = self.change::<S>(&contact, &change)?;
+            let after = self.change(&contact, &change, needs_leader)?;
             listing = match removed {
                 Some(member) if self.wait => wait_until_gone(&contact, member, &all)?,
                 _ => after,
@@ -93,7 +103,7 @@ impl Members {
             });
             let (cluster, members) = (format!("{:016x}", listing.cluster), Vec::from_iter(members));
             let mut all = json!({ "cluster": cluster, "removed": removed, "members": members });
-            if S::WORKER_ROLE.is_some() {
+            if worker_role.is_some() {
                 all["workers"] = workers.iter().map(describe_worker).collect();
             }
             print_line(all);
@@ -109,21 +119,24 @@ impl Members {
         listing.members.iter().for_each(|(number, member)| print_line(line(*number, member)));
         for (number, Registration { member, is_expired, .. }) in &workers {
             let lease = if *is_expired { ", lease expired" } else { "" };
-            let role = S::WORKER_ROLE.unwrap_or_default();
+            let role = worker_role.unwrap_or_default();
             print_line(format!("{}  {role}{lease}", line(*number, member)));
         }
         Ok(())
     }
 
     /// Returns the first of the named members that lists the members.
-    fn first_to_answer<S: System>(&self) -> Result<(Contact, Listing), Failure> {
+    fn first_to_answer(
+        &self,
+        contact_at: fn(&Operator, Option<Address>) -> Result<Contact, Failure>,
+    ) -> Result<(Contact, Listing), Failure> {
         let mut addresses = Vec::from_iter(self.endpoints.iter().cloned().map(Some));
         if addresses.is_empty() {
             addresses.push(self.address.clone());
         }
         let mut failures = Vec::new();
         for address in addresses {
-            let contact = self.operator.contact::<S>(address)?;
+            let contact = contact_at(&self.operator, address)?;
             match contact.client.call(&contact.url, &MemberCall::List) {
                 Ok(listing) => return Ok((contact, listing)),
                 Err(why) => {
@@ -135,12 +148,17 @@ impl Members {
         Err(Failure::new(format!("{}. {hint}", failures.join("; "))))
     }
 
-    fn change<S: System>(&self, contact: &Contact, call: &MemberCall) -> Result<Listing, Failure> {
+    fn change(
+        &self,
+        contact: &Contact,
+        call: &MemberCall,
+        needs_leader: bool,
+    ) -> Result<Listing, Failure> {
         let Contact { address, url, client } = contact;
         // The second mode of a system without a leader has one.
         let is_second_mode =
             || client.protocol_at(url).is_some_and(|it| it != client.engine.protocol);
-        let has_leader = S::Replication::NEEDS_LEADER || is_second_mode();
+        let has_leader = needs_leader || is_second_mode();
         loop {
             let result = match *call {
                 MemberCall::Remove(it) if has_leader => client.remove(url, it),

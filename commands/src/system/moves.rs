@@ -6,9 +6,9 @@ use std::thread;
 use std::time::Duration;
 
 use node::peers::Question;
-use node::{Config, Handle};
+use node::{Config, Detours, Status};
 use replica::{AddressBook, Member};
-use served::{Peer, Served};
+use served::Peer;
 use tokio::sync::oneshot;
 
 use super::join::{LOCAL_TIMEOUT, PeerClient};
@@ -21,19 +21,26 @@ pub(super) const PREFIX: &[u8] = b"addresses ";
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The search of a running node for its peers.
-pub struct Moves<'a, P: Served> {
-    node: &'a Handle<P>,
+pub struct Moves<'a> {
+    status: &'a Status,
+    detours: &'a Detours,
     client: PeerClient,
     book: RefCell<AddressBook>,
 }
 
-impl<'a, P: Served> Moves<'a, P> {
+impl<'a> Moves<'a> {
     /// Prepares the search. `contacts` are the peer URLs of any members.
-    pub fn new(node: &'a Handle<P>, config: &Config, own: &Member, contacts: &[String]) -> Self {
+    pub fn new(
+        status: &'a Status,
+        detours: &'a Detours,
+        config: &Config,
+        own: &Member,
+        contacts: &[String],
+    ) -> Self {
         let own = Peer { member: config.me, urls: own.peers.clone() };
         let book = RefCell::new(AddressBook::new(config.cluster, own, contacts.to_vec()));
         let client = PeerClient::of(config);
-        Moves { node, client, book }
+        Moves { status, detours, client, book }
     }
 
     /// Asks the others whenever a connection is missing, forever.
@@ -43,7 +50,7 @@ impl<'a, P: Served> Moves<'a, P> {
             // The event loop counts its callers after this.
             self.with_book(|_| ());
             tokio::time::sleep(INTERVAL / 2).await;
-            let callers = self.node.detours().callers();
+            let callers = self.detours.callers();
             for url in self.with_book(|book| book.next_round(callers)) {
                 let client = self.client.clone();
                 let question = self.message();
@@ -81,9 +88,9 @@ impl<'a, P: Served> Moves<'a, P> {
 
     /// Brings the book up to date, uses it, and passes its detours to the event loop.
     fn with_book<T>(&self, run: impl FnOnce(&mut AddressBook) -> T) -> T {
-        let detours = self.node.detours();
+        let detours = self.detours;
         let mut book = self.book.borrow_mut();
-        book.follow(detours.listed(), self.node.status().connected());
+        book.follow(detours.listed(), self.status.connected());
         let result = run(&mut book);
         for (member, urls) in book.detours() {
             if detours.of(*member) != *urls {

@@ -95,7 +95,7 @@ impl Setup {
         );
         let (cluster, me, needs_leader) = (place.cluster, place.node, S::Replication::NEEDS_LEADER);
         let description = Description { system: S::NAME, cluster, me, needs_leader };
-        let moves = Moves::new(&handle, config, own, &self.contacts);
+        let moves = Moves::new(handle.status(), handle.detours(), config, own, &self.contacts);
         let stopping = async {
             // An error means that the sender was dropped, which also requests a stop.
             let _ = stop.await;
@@ -193,7 +193,7 @@ async fn answer_questions<S: System>(
     config: &Config,
     node: &NodeOf<S>,
     state: &StateOf<S>,
-    moves: &Moves<'_, <S::Replication as Replication>::Process>,
+    moves: &Moves<'_>,
     console: &Admin<<S::Replication as Replication>::Process>,
 ) -> Infallible {
     let mut open = FuturesUnordered::new();

@@ -36,9 +36,13 @@ pub struct Top {
 impl Top {
     /// Prints the state every two seconds, or once if the output is not a terminal.
     pub fn run<S: System>(self) -> Result<(), Failure> {
+        self.show(S::PORT + ADMIN)
+    }
+
+    fn show(self, usual_port: u16) -> Result<(), Failure> {
         let mut hosts = self.endpoints;
         if hosts.is_empty() {
-            hosts.push(self.address.unwrap_or_else(|| loopback(S::PORT + ADMIN).into()));
+            hosts.push(self.address.unwrap_or_else(|| loopback(usual_port).into()));
         }
         let ask_one = async |host: &Address| ask(&host.to_string()).await;
         top::run(self.json, async || ask_any(&hosts, &ask_one).await, describe)

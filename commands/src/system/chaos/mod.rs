@@ -1,5 +1,6 @@
 //! `chaos`: real processes under the faults of a plan, with a check of what their clients saw.
 
+mod any_client;
 mod history;
 mod workers;
 mod workload;
@@ -15,8 +16,7 @@ use faults::served::{Class, Joining, Program, Report, Run, Violation, check_hist
 use model::{NodeId, NodeSet, Random};
 use simulator::Plan;
 
-use super::client::Client;
-use super::definition::System;
+use super::definition::{Surroundings, System};
 use super::node_flags::NodeFlags;
 use super::offered::{Offered, WorkersFlag};
 use crate::cluster::chaos::{ChaosFlags, Outcome, this_program};
@@ -24,6 +24,7 @@ use crate::failure::Failure;
 use crate::program::runtime;
 use crate::service::without_lab;
 use crate::watch::interrupt;
+use any_client::ClientKind;
 use history::{History, Recorded};
 use workers::Workers;
 use workload::Workload;
@@ -73,7 +74,38 @@ impl<S: System> Chaos<S> {
         self.node.timing()?;
         self.node.system.prepare()?;
         let plan = self.flags.plan(&S::exhibit(), NODES)?;
-        if plan.nodes + usize::from(self.workers.workers) > NodeSet::CAPACITY {
+        let experiment = Experiment {
+            flags: self.flags,
+            writes_per_fault: self.writes_per_fault,
+            workers: self.workers.workers,
+            worker_role: S::WORKER_ROLE.unwrap_or_default(),
+            client: ClientKind::of::<S::Client>(),
+            disturb: S::disturb,
+            heal: S::heal,
+        };
+        experiment.run(&plan, &arguments, &|folder| self.node.system.surround(folder, None))
+    }
+}
+
+/// What a run needs of the flags and of the system. It is not generic, so it is compiled once.
+struct Experiment {
+    flags: ChaosFlags,
+    writes_per_fault: u64,
+    workers: u16,
+    worker_role: &'static str,
+    client: ClientKind,
+    disturb: fn(&[PathBuf], &mut Random) -> Option<String>,
+    heal: fn(&[PathBuf]),
+}
+
+impl Experiment {
+    fn run(
+        &self,
+        plan: &Plan,
+        arguments: &[String],
+        surround: &dyn Fn(&Path) -> Result<Surroundings, Failure>,
+    ) -> Result<(), Failure> {
+        if plan.nodes + usize::from(self.workers) > NodeSet::CAPACITY {
             return Err(Failure::new(format!(
                 "chaos runs at most {} processes",
                 NodeSet::CAPACITY
@@ -81,14 +113,14 @@ impl<S: System> Chaos<S> {
         }
         let path = this_program()?;
         self.flags.run(|folder, progress| {
-            let around = self.node.system.surround(folder, None).map_err(|it| it.to_string())?;
+            let around = surround(folder).map_err(|it| it.to_string())?;
             let program = Program {
                 first_path: path.clone(),
                 path: path.clone(),
-                arguments: [&arguments[..], &around.flags].concat(),
+                arguments: [arguments, &around.flags].concat(),
                 joining: Joining::ThroughPeers,
             };
-            self.perform(&plan, &program, folder, progress)
+            self.perform(plan, &program, folder, progress)
         })
     }
 
@@ -104,10 +136,11 @@ impl<S: System> Chaos<S> {
             progress(at, text);
             history.record_fault(text);
         })?;
-        let wanted = (S::WORKER_ROLE.unwrap_or_default(), self.workers.workers);
+        let wanted = (self.worker_role, self.workers);
         let mut workers = Workers::start(wanted, program, folder, run.cluster.peers())?;
         let workload = Workload {
             nodes: [run.cluster.clients(), &workers.clients].concat(),
+            kind: &self.client,
             history: &history,
             clients: self.flags.clients,
             think_time: self.flags.think_time(),
@@ -116,19 +149,18 @@ impl<S: System> Chaos<S> {
         };
         let new_runtime = || runtime().map_err(|failure| failure.to_string());
         let (own, of_clients) = (new_runtime()?, new_runtime()?);
-        let probe =
-            |nodes, within| own.block_on(workload.use_every_node::<S::Client>(nodes, within));
+        let probe = |nodes, within| own.block_on(workload.use_every_node(nodes, within));
         let all = NodeSet::first(workload.nodes.len());
         let core = plan.core.union(all.iter().skip(plan.nodes).collect());
         probe(all, START_TIMEOUT)
             .map_err(|nodes| format!("before any fault, {nodes} acknowledged no write"))?;
         let is_over = AtomicBool::new(false);
         thread::scope(|scope| {
-            scope.spawn(|| of_clients.block_on(workload.run::<S::Client>(&is_over)));
+            scope.spawn(|| of_clients.block_on(workload.run(&is_over)));
             run.begin();
             let folders = Vec::from_iter(NodeId::first(plan.nodes).map(|it| run.cluster.log(it)));
             let ((planned, ends), history) = (mpsc::channel(), &history);
-            let faults = scope.spawn(move || disturb::<S>(&folders, plan.seed, &ends, history));
+            let faults = scope.spawn(move || self.inject(&folders, plan.seed, &ends, history));
             let ((of_workers, ends), workers) = (mpsc::channel(), &mut workers);
             let restarts = scope.spawn(move || workers.disturb(plan.seed, &ends, history));
             let count = || history.count_writes();
@@ -146,22 +178,24 @@ impl<S: System> Chaos<S> {
         run.violations.extend(workers.exits().into_iter().map(exit));
         let mut recorded = history.take();
         recorded.requests.clients = workload.clients;
-        let report = judge::<S::Client>(run, &recorded)?;
-        Ok((report, vec![(S::Client::MODEL.name(), recorded.lines)]))
+        let report = judge(&self.client, run, &recorded)?;
+        Ok((report, vec![(self.client.model.name(), recorded.lines)]))
+    }
+
+    /// Injects the system's own faults until the sender of `ends` is dropped, and then heals them.
+    fn inject(&self, folders: &[PathBuf], seed: u64, ends: &Receiver<()>, history: &History) {
+        let mut random = Random::child(seed, "faults of the system");
+        while ends.recv_timeout(DISTURBANCE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            (self.disturb)(folders, &mut random)
+                .iter()
+                .for_each(|fault| history.record_fault(fault));
+        }
+        (self.heal)(folders);
     }
 }
 
-/// Injects the system's own faults until the sender of `ends` is dropped, and then heals them.
-fn disturb<S: System>(folders: &[PathBuf], seed: u64, ends: &Receiver<()>, history: &History) {
-    let mut random = Random::child(seed, "faults of the system");
-    while ends.recv_timeout(DISTURBANCE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        S::disturb(folders, &mut random).iter().for_each(|fault| history.record_fault(fault));
-    }
-    S::heal(folders);
-}
-
-fn judge<C: Client>(mut run: Run<'_>, recorded: &Recorded) -> Result<Report, String> {
-    let (summary, violation) = check_history(&recorded.lines, C::MODEL, C::LEVEL, "server")
+fn judge(client: &ClientKind, mut run: Run<'_>, recorded: &Recorded) -> Result<Report, String> {
+    let (summary, violation) = check_history(&recorded.lines, client.model, client.level, "server")
         .map_err(|error| format!("the client's calls do not fit its model: {error}"))?;
     let invalid = recorded.invalid_response.clone();
     run.violations.extend(invalid.map(|text| Violation { class: Class::Safety, text: vec![text] }));

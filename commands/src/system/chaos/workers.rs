@@ -9,9 +9,9 @@ use children::{NodeProcesses, Output, PORTS_PER_NODE, free_ports};
 use faults::served::Program;
 use model::{NodeId, Random};
 
-use crate::system::addresses::loopback;
 use super::history::History;
 use crate::cluster::workers::arguments;
+use crate::system::addresses::loopback;
 
 /// The time between a fault and its end, and between that and the next fault.
 const INTERVAL: Duration = Duration::from_millis(1500);

@@ -8,8 +8,9 @@ use futures_util::future::join_all;
 use model::{NodeId, NodeSet, Random};
 use tokio::time::{sleep, timeout};
 
-use crate::system::client::{CallError, Client};
+use super::any_client::{AnyClient, ClientKind};
 use super::history::History;
+use crate::system::client::CallError;
 
 /// The pause of a client after a failure. Each write that fails makes the check harder.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -21,6 +22,7 @@ const CALLS_PER_NODE: u64 = 20;
 pub struct Workload<'a> {
     /// The client addresses of all nodes.
     pub nodes: Vec<SocketAddr>,
+    pub kind: &'a ClientKind,
     pub history: &'a History,
     pub clients: u64,
     /// The time between a response and the client's next call.
@@ -31,21 +33,22 @@ pub struct Workload<'a> {
 }
 
 /// One client with its connection.
-struct Session<C> {
+struct Session {
     number: u64,
     node: NodeId,
-    connection: Option<C>,
+    connection: Option<Box<dyn AnyClient>>,
     random: Random,
 }
 
 impl Workload<'_> {
     /// Lets all clients write and read at random nodes until `stop` is set.
-    pub async fn run<C: Client>(&self, stop: &AtomicBool) {
+    pub async fn run(&self, stop: &AtomicBool) {
         let client = async |number| {
             let first = NodeId((number % self.nodes.len() as u64) as u16);
-            let mut session = self.session::<C>(number, first);
+            let mut session = self.session(number, first);
             while !stop.load(Ordering::Relaxed) {
-                let operations = if session.random.chance(1, 2) { C::WRITES } else { C::READS };
+                let operations =
+                    if session.random.chance(1, 2) { self.kind.writes } else { self.kind.reads };
                 let has_succeeded = self.call(&mut session, operations).await;
                 if !has_succeeded || session.random.chance(1, CALLS_PER_NODE) {
                     session.node = NodeId(session.random.below(self.nodes.len() as u64) as u16);
@@ -59,15 +62,15 @@ impl Workload<'_> {
 
     /// Writes and then reads through each of these nodes, until that has worked everywhere. Returns
     /// how long it took, or the nodes that did not answer in time.
-    pub async fn use_every_node<C: Client>(
+    pub async fn use_every_node(
         &self,
         nodes: NodeSet,
         within: Duration,
     ) -> Result<Duration, NodeSet> {
         let began = Instant::now();
         let probe = async |node: NodeId| {
-            let mut session = self.session::<C>(self.clients + u64::from(node.0), node);
-            for operations in [C::WRITES, C::READS] {
+            let mut session = self.session(self.clients + u64::from(node.0), node);
+            for operations in [self.kind.writes, self.kind.reads] {
                 while !self.call(&mut session, operations).await {
                     if began.elapsed() > within {
                         return Some(node);
@@ -81,25 +84,31 @@ impl Workload<'_> {
         if missing.is_empty() { Ok(began.elapsed()) } else { Err(missing) }
     }
 
-    fn session<C>(&self, number: u64, node: NodeId) -> Session<C> {
+    fn session(&self, number: u64, node: NodeId) -> Session {
         let random = Random::child(self.seed, &format!("client {number}"));
         Session { number, node, connection: None, random }
     }
 
     /// Makes and records a call of one of these operations. Returns whether it has a result.
-    async fn call<C: Client>(&self, session: &mut Session<C>, operations: &[&'static str]) -> bool {
+    async fn call(&self, session: &mut Session, operations: &[&'static str]) -> bool {
         let Session { number, node, connection, random } = session;
         if connection.is_none() {
-            let connected = timeout(self.timeout, C::connect(self.nodes[node.index()])).await;
+            let connected =
+                timeout(self.timeout, (self.kind.connect)(self.nodes[node.index()])).await;
             *connection = connected.ok().and_then(Result::ok);
         }
         if let Some(client) = connection {
             let operation = operations[random.below(operations.len() as u64) as usize];
-            let call =
-                self.history.record_call(*number, *node, |it| C::draw(operation, it, random));
+            let call = self
+                .history
+                .record_call(*number, *node, |it| (self.kind.draw)(operation, it, random));
             let (why, is_invalid) = match timeout(self.timeout, client.call(&call)).await {
                 Ok(Ok(value)) => {
-                    self.history.record_response(*number, &value, C::WRITES.contains(&operation));
+                    self.history.record_response(
+                        *number,
+                        &value,
+                        self.kind.writes.contains(&operation),
+                    );
                     return true;
                 }
                 Ok(Err(CallError::Refused(why))) => (why, false),

@@ -1,21 +1,19 @@
 //! The metrics of a node, from its snapshot.
 
-use served::Served;
-
+use super::any_node::AnyNode;
 use super::snapshot::{Gauge, Snapshot};
-use crate::handle::Handle;
 pub use crate::metrics::CONTENT_TYPE;
 use crate::metrics::Metrics;
 
 /// Returns the metrics of a node.
-pub fn encode<P: Served + Send>(snapshot: Snapshot, node: Handle<P>) -> String {
+pub fn encode(snapshot: Snapshot, node: &dyn AnyNode) -> String {
     let status = node.status();
     let is_ready = snapshot.problem.is_none();
     let connected = snapshot.members.iter().filter(|member| member.is_connected).count();
     let mut metrics = Metrics::new(&snapshot.system);
     metrics.probes(is_ready, is_ready && status.health().problem().is_none());
     metrics.members(snapshot.members.len(), connected);
-    metrics.node(status, node.queue(), snapshot.leader == Some(snapshot.node));
+    node.add_metrics(&mut metrics, snapshot.leader == Some(snapshot.node));
     let sent = status.traffic.sent_messages();
     metrics.counter("peer_sent_messages", "The messages sent to all members.", sent);
     for Gauge { name, help, value } in &snapshot.gauges {

@@ -16,6 +16,7 @@
 //! or in a private network.
 
 mod activity;
+mod any_node;
 mod cache;
 mod cluster;
 pub mod console;

@@ -1,6 +1,7 @@
 //! Answers the requests at the admin port of a node.
 
 use std::convert::Infallible;
+use std::marker::PhantomData;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
@@ -14,6 +15,7 @@ use served::Served;
 use tokio::time::timeout;
 
 use super::activity::activity;
+use super::any_node::{AnyNode, Task};
 use super::cache::SurveyCache;
 use super::content::Content;
 use super::departures::Notice;
@@ -41,8 +43,15 @@ const PATHS: &str =
 
 /// The admin port of a node.
 pub struct Admin<P: Served> {
+    port: Arc<AdminPort>,
+    process: PhantomData<fn() -> P>,
+}
+
+/// The part that does not depend on the process. An `async fn` is compiled in each crate that
+/// awaits it, so [`Admin`] awaits only boxed futures from functions that are never inlined.
+struct AdminPort {
     description: Description,
-    node: Handle<P>,
+    node: Box<dyn AnyNode>,
     content: Content,
     history: History,
     load: Load,
@@ -56,7 +65,30 @@ pub struct Admin<P: Served> {
 impl<P: Served + Send> Admin<P> {
     /// Returns the admin port of a node that has started.
     pub fn new(description: Description, node: Handle<P>, content: Content) -> Arc<Admin<P>> {
-        Arc::new(Admin {
+        let port = AdminPort::new(description, Box::new(node), content);
+        Arc::new(Admin { port, process: PhantomData })
+    }
+
+    /// Answers requests and records the load, forever.
+    pub async fn serve(self: Arc<Self>, port: LimitedPort) -> Infallible {
+        self.port.clone().serve_boxed(port).await
+    }
+
+    /// Answers the question of another member's console, and returns any other question.
+    pub async fn adopt(&self, question: Question) -> Option<Question> {
+        self.port.adopt_boxed(question).await
+    }
+
+    /// Tells the other consoles that this node was stopped or removed, if it would otherwise vanish
+    /// like a failed one.
+    pub async fn announce_stop(&self) {
+        self.port.announce_stop().await;
+    }
+}
+
+impl AdminPort {
+    fn new(description: Description, node: Box<dyn AnyNode>, content: Content) -> Arc<AdminPort> {
+        Arc::new(AdminPort {
             description,
             node,
             content,
@@ -68,8 +100,12 @@ impl<P: Served + Send> Admin<P> {
         })
     }
 
-    /// Answers requests and records the load, forever.
-    pub async fn serve(self: Arc<Self>, port: LimitedPort) -> Infallible {
+    #[inline(never)]
+    fn serve_boxed(self: Arc<Self>, port: LimitedPort) -> Task<'static, Infallible> {
+        Box::pin(self.serve(port))
+    }
+
+    async fn serve(self: Arc<Self>, port: LimitedPort) -> Infallible {
         let shared = self.clone();
         let accept = Server::admin().serve(port, move |request, connection| {
             let admin = shared.clone();
@@ -84,8 +120,12 @@ impl<P: Served + Send> Admin<P> {
         }
     }
 
-    /// Answers the question of another member's console, and returns any other question.
-    pub async fn adopt(&self, question: Question) -> Option<Question> {
+    #[inline(never)]
+    fn adopt_boxed(&self, question: Question) -> Task<'_, Option<Question>> {
+        Box::pin(self.adopt(question))
+    }
+
+    async fn adopt(&self, question: Question) -> Option<Question> {
         if let Some(notice) = Notice::decode(&question.bytes) {
             if let Some(departures) = &self.content.departures
                 && notice.cluster == self.description.cluster
@@ -103,10 +143,9 @@ impl<P: Served + Send> Admin<P> {
         None
     }
 
-    /// Tells the other consoles that this node was stopped or removed, if it would otherwise vanish
-    /// like a failed one.
-    pub async fn announce_stop(&self) {
-        self.announce(false).await;
+    #[inline(never)]
+    fn announce_stop(&self) -> Task<'_, ()> {
+        Box::pin(self.announce(false))
     }
 
     /// Cancels the notice of an earlier stop, and then keeps the list of members current.
@@ -116,7 +155,7 @@ impl<P: Served + Send> Admin<P> {
         if is_permanent || self.content.departures.is_none() {
             return std::future::pending().await;
         }
-        self.node.ready().await;
+        self.node.status().wait_until_ready().await;
         loop {
             let members = self.snapshot().await.members;
             if let Some(own) = members.iter().find(|member| member.number == me)
@@ -138,18 +177,17 @@ impl<P: Served + Send> Admin<P> {
 
     fn totals(&self) -> Totals {
         let status = self.node.status();
-        let requests = self.node.queue().submitted();
+        let requests = self.node.submitted();
         Totals { requests, durations: status.syncs.totals(), size: status.size() }
     }
 
     fn total_load(&self) -> Sample {
-        let queue = self.node.queue();
-        let durations = self.content.durations.as_ref().unwrap_or(queue.durations());
-        Sample::total(self.node.status(), durations.distribution(), queue.failed())
+        let durations = self.content.durations.as_deref().unwrap_or(self.node.durations());
+        Sample::total(self.node.status(), durations.distribution(), self.node.failed())
     }
 
     async fn snapshot(&self) -> Snapshot {
-        let snapshot = Snapshot::take(&self.description, &self.node).await;
+        let snapshot = Snapshot::take(&self.description, &*self.node).await;
         if !snapshot.members.is_empty() {
             lock(&self.last_members).clone_from(&snapshot.members);
         }
@@ -169,7 +207,7 @@ impl<P: Served + Send> Admin<P> {
 
     /// Returns the JSON of the whole cluster.
     async fn survey(&self, window: Window) -> String {
-        let Admin { description, content, node, .. } = self;
+        let AdminPort { description, content, node, .. } = self;
         let snapshot = self.snapshot().await;
         let own = self.report(&snapshot, window).await;
         let members = lock(&self.last_members).clone();
@@ -184,7 +222,7 @@ impl<P: Served + Send> Admin<P> {
         if !matches!(request.method, Method::GET | Method::HEAD) {
             return refuse_method();
         }
-        let Admin { description, content, node, .. } = self;
+        let AdminPort { description, content, node, .. } = self;
         let path = request.uri.path();
         if let Some(page) = content.pages.iter().find(|it| path.get(1..) == Some(it.name)) {
             return show(page, description.system, content, request, remote).await;
@@ -204,7 +242,7 @@ impl<P: Served + Send> Admin<P> {
             "/activity" => ok(JSON, activity(description.me, node.status()).to_string()),
             "/metrics" => {
                 let snapshot = self.snapshot().await;
-                ok(metrics::CONTENT_TYPE, metrics::encode(snapshot, node.clone()))
+                ok(metrics::CONTENT_TYPE, metrics::encode(snapshot, &**node))
             }
             "/livez" => {
                 let snapshot = self.snapshot().await;

@@ -4,9 +4,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use model::NodeId;
 use serde::{Deserialize, Serialize};
-use served::{Report, Served};
+use served::Report;
 
-use crate::handle::Handle;
+use super::any_node::AnyNode;
 
 /// The problem of a node that needs a leader, and knows none.
 pub(super) const NO_LEADER: &str = "no leader is known";
@@ -85,7 +85,7 @@ pub struct Gauge {
 
 impl Snapshot {
     /// Asks a node for its state. A node whose event loop hangs has no members and no gauges.
-    pub(super) async fn take<P: Served + Send>(it: &Description, node: &Handle<P>) -> Snapshot {
+    pub(super) async fn take(it: &Description, node: &dyn AnyNode) -> Snapshot {
         let (status, health) = (node.status(), node.status().health());
         // A restart does not help a node that waits for room, so it counts as live.
         let is_waiting = health.is_log_waiting();
@@ -124,7 +124,7 @@ impl Snapshot {
             problem: problem.map(String::from),
             term: status.term(),
             leader,
-            pending: node.queue().pending(),
+            pending: node.pending(),
             members: members.into_iter().map(member).collect(),
             gauges: gauges.into_iter().map(gauge).collect(),
             elections: elections.map(|it| (millis(it.at), it.term, it.leader)).collect(),
