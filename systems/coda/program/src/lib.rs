@@ -18,7 +18,6 @@ mod wire;
 
 use std::process::ExitCode;
 
-
 #[cfg(feature = "lab")]
 pub use node::simulation;
 

@@ -16,7 +16,6 @@ mod secrets;
 
 use std::process::ExitCode;
 
-
 #[cfg(feature = "lab")]
 pub use node::simulation;
 

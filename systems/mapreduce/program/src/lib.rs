@@ -32,7 +32,6 @@ mod task;
 
 use std::process::ExitCode;
 
-
 #[cfg(feature = "lab")]
 pub use node::simulation;
 

@@ -36,6 +36,27 @@ const PURE_CRATES: &[&str] = &[
 /// features, and one of them can hide a difference in the other.
 const EDGES: [&str; 2] = ["--edges=normal,dev,build", "--edges=normal,dev,no-proc-macro"];
 
+/// The crates that only the lab needs.
+const LAB_CRATES: &[&str] = &[
+    "chaos",
+    "checker",
+    "draw",
+    "exhibit",
+    "faults",
+    "gfs-model",
+    "lab",
+    "monitors",
+    "percolator-stack",
+    "simulator",
+    "specifications",
+];
+
+/// Selects the programs of all systems without the lab.
+const SERVERS: [&str; 2] = ["--package=servers", "--features=all"];
+
+/// Lists each dependency with its features.
+const TREE: &str = "tree --locked --prefix=none --format={p}|{f}";
+
 /// For each library, the sets of features with which it is compiled.
 type Features = BTreeMap<String, BTreeSet<String>>;
 
@@ -44,7 +65,36 @@ type Features = BTreeMap<String, BTreeSet<String>>;
 pub fn check() -> Result<()> {
     cargo("check --quiet").args(PURE_CRATES.iter().flat_map(|name| ["-p", name])).run()?;
     SYSTEMS.iter().try_for_each(|system| cargo("check --quiet -p").arg(system.package).run())?;
+    check_servers_lack_lab()?;
+    check_servers_compile()?;
     EDGES.into_iter().try_for_each(compare)
+}
+
+/// Fails if the build that only serves lacks a system, or compiles any part of the lab.
+fn check_servers_lack_lab() -> Result<()> {
+    let tree = cargo(TREE).arg("--edges=normal,build").args(SERVERS).read()?.replace(" (*)", "");
+    let mut names = BTreeSet::new();
+    for (package, features) in tree.lines().filter_map(|line| line.split_once('|')) {
+        let name = package.split(' ').next().unwrap_or(package);
+        ensure!(
+            !LAB_CRATES.contains(&name) && features.split(',').all(|feature| feature != "lab"),
+            "the servers compile the lab in {name}: see `cargo tree {} -e features -i {name}`",
+            SERVERS.join(" ")
+        );
+        names.insert(name);
+    }
+    for package in SYSTEMS.iter().map(|system| system.package) {
+        ensure!(names.contains(package), "add {package} to cli/servers/Cargo.toml");
+    }
+    Ok(())
+}
+
+/// Fails on a warning too. A flag that denies warnings would compile all libraries again.
+fn check_servers_compile() -> Result<()> {
+    let result = cargo("check --quiet --color=never").args(SERVERS).capture()?;
+    let has_warning = result.err.lines().any(|line| line.starts_with("warning"));
+    ensure!(result.status.success() && !has_warning, "without the lab:\n{}", result.err);
+    Ok(())
 }
 
 /// Fails if `cargo test -p` would compile its own copy of our crates; see `tools/features`.
@@ -70,7 +120,7 @@ fn compare(edges: &str) -> Result<()> {
 }
 
 fn features(arguments: &[&str]) -> Result<Features> {
-    let tree = cargo("tree --locked --prefix=none --format={p}|{f}").args(arguments).read()?;
+    let tree = cargo(TREE).args(arguments).read()?;
     let mut found = Features::new();
     for line in tree.replace(" (*)", "").lines() {
         let is_ours = line.contains(" (/");

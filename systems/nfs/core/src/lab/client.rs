@@ -6,13 +6,11 @@ use bytes::Bytes;
 use model::{NodeId, Out};
 
 use super::identity::{Identity, ROOT, handle};
-use super::interface::{
-    Action, Header, Indication, Message, Request, Timer, cells, file_name,
-};
-use crate::procedures::procedure_name;
+use super::interface::{Action, Header, Indication, Message, Request, Timer, cells, file_name};
 use super::session::{Session, bytes, opaque};
 use super::{CELL, CLIENT_TIMEOUT, Node};
 use crate::Mutant;
+use crate::procedures::procedure_name;
 use crate::wire::*;
 
 /// The numbers of calls that one start of a client has, for its steps and for its session each.

@@ -30,11 +30,11 @@ use std::time::Duration;
 
 use model::{NodeId, Out, Process};
 
+pub use crate::procedures::procedure_name;
 use crate::{Gateway, Mutant, Settings};
 use client::Client;
 pub use exhibit::entries;
 use host::Host;
-pub use crate::procedures::procedure_name;
 use interface::{Action, Indication, Message, Record, Request, Timer};
 pub use loopback::{Loopback, fuzz};
 use storage::{Job, Storage};
